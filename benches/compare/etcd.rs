@@ -34,8 +34,8 @@ const RECORD_BYTES: usize = 300;
 /// etcd allows a transaction 128 operations.
 const PRELOAD_BATCH_ORDERS: usize = 100;
 const PRELOAD_CALLERS: usize = 8;
-/// stampede's default heartbeat, and the shortest election timeout that etcd allows with it.
-pub const FAILOVER_TIMING: [&str; 2] = ["--heartbeat-interval=30", "--election-timeout=150"];
+/// The heartbeat and the minimum election timeout of stampede's profile `zone`.
+pub const FAILOVER_TIMING: [&str; 2] = ["--heartbeat-interval=100", "--election-timeout=500"];
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct Etcd {

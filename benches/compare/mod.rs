@@ -116,7 +116,7 @@ async fn measure_pause(system: System, load: Load) -> Result<Duration, BenchErro
     if system == System::Etcd {
         failover::pause(Etcd::start(&etcd::FAILOVER_TIMING).await?, load.kind).await
     } else {
-        failover::pause(Cluster::start().await, load.kind).await
+        failover::pause(Cluster::start_with("[raft]\nprofile = \"zone\"\n").await, load.kind).await
     }
 }
 

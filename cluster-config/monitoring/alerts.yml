@@ -107,7 +107,7 @@ groups:
           runbook_url: runbooks/StampedeRaftStopped.md
       - alert: StampedeNodeNotReady
         # A drained node is exempt for an hour. After that, the drain is assumed to be forgotten.
-        expr: stampede_healthcheck{name!="leader"} == 0 unless on (cluster, job, instance) (stampede_draining > min_over_time(stampede_draining[1h]))
+        expr: stampede_healthcheck{name!~"leader|fit"} == 0 unless on (cluster, job, instance) (stampede_draining > min_over_time(stampede_draining[1h]))
         for: 10m
         labels:
           severity: warning
@@ -115,6 +115,16 @@ groups:
           summary: 'Node {{ $labels.instance }} is failing readiness check {{ $labels.name }}'
           description: '/readyz on {{ $labels.instance }} has failed check {{ $labels.name }} for 10 minutes (value {{ $value }}). The node should receive no traffic.'
           runbook_url: runbooks/StampedeNodeNotReady.md
+      - alert: StampedeNodeUnfit
+        # The range keeps the alert pending while a node relapses, or its cause changes.
+        expr: max_over_time(stampede_unfit[1m]) == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} is unfit to serve or to lead: {{ $labels.cause }}'
+          description: 'Node {{ $labels.instance }} keeps reporting the cause {{ $labels.cause }} (value {{ $value }}). Other nodes take over its work if they can.'
+          runbook_url: runbooks/StampedeNodeUnfit.md
       - alert: StampedeNodeRestarting
         expr: changes(process_start_time_seconds{job="stampede"}[30m]) > 3
         labels:

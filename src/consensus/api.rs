@@ -23,11 +23,11 @@ pub struct NodeSettings {
     pub cluster_name: String,
     /// Heartbeat interval. Must be shorter than `election_timeout_min`.
     pub heartbeat: Duration,
-    /// Minimum delay from the end of the leader's lease to an election. Must be shorter than
+    /// Minimum delay before a failed election is repeated. Must be shorter than
     /// `election_timeout_max`.
     pub election_timeout_min: Duration,
-    /// Maximum election timeout, and also the leader's lease. The longest pause after a leader dies
-    /// is about this plus `election_timeout_min`.
+    /// Maximum election timeout, and also the leader's lease. The pause after a leader's machine
+    /// dies is a little longer than this.
     pub election_timeout_max: Duration,
     /// Maximum number of log entries between two snapshots.
     pub snapshot_after_entries: u64,
@@ -187,7 +187,7 @@ pub enum TransferError {
     /// Only the leader can transfer leadership.
     #[error("this node is not the leader")]
     NotLeader { leader: Option<u64> },
-    /// The target is not a voter, or is this node.
+    /// The target is not a voter, or its ledger has diverged.
     #[error("node {0} is not eligible to take over leadership")]
     NotEligible(u64),
     /// No other voter is caught up, or the target did not take over in time. This node may still be
@@ -274,8 +274,7 @@ pub struct NodeStatus {
     /// The highest feature level that this node supports.
     pub supported_level: FeatureLevel,
     pub members: Vec<MemberStatus>,
-    /// The cluster is in a joint configuration: a membership change is in progress, or a leader
-    /// left one unfinished.
+    /// The cluster is in a joint configuration: a membership change is in progress.
     pub joint: bool,
     /// According to the applied log, this node was removed from the cluster. Removal is permanent.
     pub removed: bool,

@@ -11,6 +11,7 @@ pub mod api;
 mod compaction;
 mod deprecated;
 pub mod fair_share;
+pub mod fitness;
 mod health;
 pub mod levels;
 pub mod limits;

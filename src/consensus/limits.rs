@@ -60,8 +60,8 @@ pub const APPLY_COMMANDS_MAX: usize = 4_000;
 /// How stale the saved committed position of an idle node may be. Under load it is saved with every
 /// append.
 pub const COMMITTED_SAVE_INTERVAL: Duration = Duration::from_millis(200);
-/// Timeout of one ReadIndex round from a follower to the leader. Several rounds fit in a caller's
-/// deadline.
+/// How long later reads queue behind a follower's ReadIndex round. A slower round continues, but
+/// the next one starts beside it.
 pub const READ_INDEX_TIMEOUT: Duration = Duration::from_millis(500);
 /// Polling interval for changes of which openraft sends no notification.
 pub const RAFT_POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -157,12 +157,50 @@ pub const LEVEL_PLEDGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A shorter time would catch healthy network disks, which pause for hundreds of milliseconds. The
 /// time must also let a new leader serve within three seconds of the last sync.
 pub const DISK_STALL_MAX: Duration = Duration::from_secs(1);
-/// Polling interval for the log's sync progress, for members with low disk space, and for
-/// divergence of the leader's ledger.
+/// Interval at which the leader checks the members' disk space, and whether it should hand over.
 pub const DISK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Minimum interval between leadership transfers by a leader that is low on disk space. Each
 /// attempt pauses writes, and leadership must not bounce between nodes.
 pub const DISK_LOW_TRANSFER_INTERVAL: Duration = Duration::from_secs(5);
+
+/// A heartbeat's timeout is at most this many heartbeat intervals. openraft derives the resolution
+/// of its timers from that timeout.
+pub(crate) const HEARTBEAT_TIMEOUT_INTERVALS_MAX: u64 = 4;
+
+// Fitness (`consensus::fitness`)
+
+/// Pause between two verdicts, and between two calls to a peer. It must be shorter than the stalls
+/// that the calls should notice.
+pub(crate) const FITNESS_INTERVAL: Duration = Duration::from_millis(100);
+/// Pause between two timed reads. Each may cost a round of heartbeats, or a read from the disk.
+pub const FITNESS_READ_INTERVAL: Duration = Duration::from_millis(250);
+/// Timeout of a timed call. The delay keeps growing during the next attempt.
+pub(crate) const FITNESS_CALL_TIMEOUT: Duration = Duration::from_secs(2);
+/// A peer whose last report is older takes no part in comparisons.
+pub(crate) const FITNESS_REPORT_AGE_MAX: Duration = Duration::from_secs(2);
+/// How long a slow result hides faster ones. A purchase has many steps, so it suffers even if only
+/// some attempts are slow.
+pub(crate) const FITNESS_PEAK_HOLD: Duration = Duration::from_millis(500);
+/// Delays are capped here. A step that takes this long hangs, because its clients have given up.
+pub(crate) const FITNESS_DELAY_MAX: Duration = CALL_DEADLINE_DEFAULT;
+/// Bounds of the delay that is always tolerated, which is otherwise the minimum election timeout. A
+/// request of several such steps still meets the default deadline.
+pub(crate) const FITNESS_TOLERANCE_MIN: Duration = Duration::from_millis(500);
+pub(crate) const FITNESS_TOLERANCE_MAX: Duration = Duration::from_secs(2);
+/// The share of that tolerance for one round trip, of which a stamping needs up to four.
+pub(crate) const FITNESS_NETWORK_TOLERANCE_PERCENT: u32 = 30;
+/// An outlier takes more than this many times as long as its peers. Healthy nodes differ by less: a
+/// follower's read needs twice the leader's round trips.
+pub(crate) const FITNESS_OUTLIER_FACTOR: u32 = 4;
+/// How long a node must be an outlier to count as slow, and be normal again to recover. One hiccup
+/// is shorter, and a load balancer still learns of a fault within five seconds.
+pub(crate) const FITNESS_SLOW_AFTER: Duration = Duration::from_millis(1_500);
+/// Bounds of the backoff between a node's hand-overs, and between its returns to service.
+pub(crate) const FITNESS_BACKOFF_MIN: Duration = Duration::from_secs(5);
+pub(crate) const FITNESS_BACKOFF_MAX: Duration = Duration::from_secs(160);
+/// A backoff starts again from its minimum if nothing recurs for this long after it has ended. In
+/// this time, slowness that follows the leader can visit every voter.
+pub(crate) const FITNESS_BACKOFF_RESET: Duration = Duration::from_secs(20);
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
 
@@ -172,7 +210,7 @@ pub(crate) const LEASE_REFUSALS_MAX: usize = 256;
 
 // CLI
 
-/// Interval of the check whether a drained node is the leader.
+/// Interval of the check whether a drill's drain has expired.
 pub const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time after which a drill's drain of a node expires, in case the drill is killed before it undoes
 /// the drain. It is far longer than a fault needs, and safely below the promised five minutes.

@@ -1,8 +1,7 @@
 //! Planning and safety checks for membership changes. Pure logic, without I/O.
 //!
 //! A change moves from one voter set to another through a joint configuration, which needs a quorum
-//! of both. So the current and the future voters must each have a reachable quorum. If a leader
-//! left a change unfinished, only the same change is accepted, and it finishes the job.
+//! of both. So the current and the future voters must each have a reachable quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -100,7 +99,7 @@ pub struct MemberPlan {
     pub after: Quorum,
     /// The change has already been made.
     pub is_done: bool,
-    /// A leader started the change and did not finish it.
+    /// Always false: a leader finishes any change that has begun before it plans one.
     pub is_begun: bool,
 }
 
@@ -178,8 +177,7 @@ impl MemberError {
 /// The leader's view of the membership when a change is requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct MembershipView {
-    /// Normally one voter set. A joint configuration has the old set and then the new set.
-    pub(super) voter_sets: Vec<BTreeSet<u64>>,
+    pub(super) voters: BTreeSet<u64>,
     pub(super) members: BTreeSet<u64>,
     /// Reachable members, including the leader.
     pub(super) reachable: BTreeSet<u64>,
@@ -196,11 +194,6 @@ pub(super) struct MembershipView {
 }
 
 impl MembershipView {
-    /// The newest voter set: the target of a change in progress.
-    fn voters(&self) -> BTreeSet<u64> {
-        self.voter_sets.last().cloned().unwrap_or_default()
-    }
-
     fn quorum(&self, voters: &BTreeSet<u64>) -> Quorum {
         Quorum {
             voters: voters.iter().copied().collect(),
@@ -208,24 +201,12 @@ impl MembershipView {
         }
     }
 
-    pub(super) fn is_joint(&self) -> bool {
-        self.voter_sets.len() > 1
-    }
-
     pub(super) fn plan(&self, change: MemberChange) -> Result<MemberPlan, MemberError> {
-        let before = self.voter_sets.first().cloned().unwrap_or_default();
-        let mut after = self.voters();
+        let before = self.voters.clone();
+        let mut after = before.clone();
         after.extend(change.promotes());
         if let Some(node_id) = change.removes() {
             after.remove(&node_id);
-        }
-        if self.is_joint() && after != self.voters() {
-            let from = format_ids(&before);
-            let to = format_ids(&self.voters());
-            return Err(MemberError::InProgress(format!(
-                "from voters {from} to voters {to}, left unfinished: run the command that started \
-                 it again"
-            )));
         }
         // An assigned id that is not a member must have been removed.
         let was_removed = |node_id: u64| {
@@ -241,7 +222,6 @@ impl MembershipView {
             return Err(MemberError::Unknown(removed));
         }
         if let MemberChange::Replace { old, new } = change
-            && !self.is_joint()
             && known(old)
         {
             // `new` must be a learner and `old` a voter. Otherwise the replacement would be only a
@@ -262,10 +242,8 @@ impl MembershipView {
             change,
             before: self.quorum(&before),
             after: self.quorum(&after),
-            is_done: after == before
-                && !self.is_joint()
-                && change.removes().is_none_or(|node_id| !known(node_id)),
-            is_begun: self.is_joint(),
+            is_done: after == before && change.removes().is_none_or(|node_id| !known(node_id)),
+            is_begun: false,
         };
         if !plan.is_done {
             self.check(&plan)?;
@@ -283,10 +261,8 @@ impl MembershipView {
             );
             return Err(MemberError::Full(message));
         }
-        // Only a learner has to catch up first, and only if the change has not started.
-        let learner = change
-            .promotes()
-            .filter(|node_id| !plan.before.voters.contains(node_id) && !plan.is_begun);
+        // Only a learner has to catch up first.
+        let learner = change.promotes().filter(|node_id| !plan.before.voters.contains(node_id));
         // Promote no learner while the ledgers disagree. It may hold a copy of a wrong ledger,
         // which would then count twice when the voters compare digests.
         if learner.is_some() && self.ledgers_disagree {
@@ -317,10 +293,7 @@ impl MembershipView {
             quorum.heard.iter().filter(|id| !self.need_snapshot.contains(id)).count()
                 >= quorum.size()
         };
-        if self.ledgers_disagree
-            && !plan.is_begun
-            && !(can_commit(&plan.before) && can_commit(&plan.after))
-        {
+        if self.ledgers_disagree && !(can_commit(&plan.before) && can_commit(&plan.after)) {
             return Err(MemberError::QuorumAtRisk(format!(
                 "{change} depends on node {}, which cannot catch up while the ledgers disagree \
                  and must be removed first",
@@ -328,8 +301,7 @@ impl MembershipView {
             )));
         }
         // A majority of the new voters must have healthy ledgers, or the correct ledger could no
-        // longer be identified. A change that has already started is exempt, because it cannot be
-        // undone.
+        // longer be identified.
         let diverged: BTreeSet<u64> = plan
             .after
             .voters
@@ -338,9 +310,7 @@ impl MembershipView {
             .filter(|voter| self.diverged.contains(voter))
             .collect();
         let has_healthy_majority = plan.after.voters.len() - diverged.len() >= plan.after.size();
-        if !plan.is_begun
-            && (!has_healthy_majority || learner.is_some_and(|learner| diverged.contains(&learner)))
-        {
+        if !has_healthy_majority || learner.is_some_and(|learner| diverged.contains(&learner)) {
             let voters = plan.after.voters.len();
             let diverged = format_ids(&diverged);
             return Err(MemberError::QuorumAtRisk(format!(
@@ -407,7 +377,7 @@ mod tests {
     fn facts(voters: u64, heard: &[u64]) -> MembershipView {
         let members: BTreeSet<u64> = (1..=voters).chain([9]).collect();
         MembershipView {
-            voter_sets: vec![(1..=voters).collect()],
+            voters: (1..=voters).collect(),
             members,
             reachable: heard.iter().copied().collect(),
             diverged: BTreeSet::new(),
@@ -555,19 +525,5 @@ mod tests {
         for change in [MemberChange::Remove { node_id: 12 }, MemberChange::Promote { node_id: 5 }] {
             assert!(matches!(facts.plan(change), Err(MemberError::Unknown(5 | 12))), "{change}");
         }
-    }
-
-    #[test]
-    fn unfinished_change_is_completed_only_by_the_same_change() {
-        let mut facts = facts(3, &[1, 3, 9]);
-        facts.voter_sets.push([1, 3, 9].into());
-        let begun = facts.plan(MemberChange::Replace { old: 2, new: 9 }).unwrap();
-        assert!(begun.is_begun && !begun.is_done);
-        let other = refused(&facts, MemberChange::Remove { node_id: 3 });
-        assert!(
-            other.contains("from voters 1, 2, 3 to voters 1, 3, 9, left unfinished"),
-            "{other}"
-        );
-        facts.plan(PROMOTE_9).expect("it leads to the same voters");
     }
 }

@@ -151,16 +151,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         };
         while TypeConfig::<RT>::now() < deadline {
             let leader = self.leadership().leader();
-            let round = match leader {
-                Some(leader) if leader == *self.raft.node_id() => {
-                    self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
-                }
-                Some(_) => {
-                    self.join_round(&self.remote_rounds, Self::run_remote_rounds, deadline).await
-                }
-                None => Err(RoundError::NotLeader),
-            };
-            match round {
+            match self.try_read_index(deadline).await {
                 Ok(index) => return Ok(index),
                 Err(RoundError::Stopped(reason)) => return Err(ReadError::Stopped(reason)),
                 Err(RoundError::NotLeader) => failure = RetryReason::NoLeader,
@@ -177,6 +168,22 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
             }
         }
         Err(self.retry(failure))
+    }
+
+    /// Takes part in one round.
+    pub(super) async fn try_read_index(
+        self: &Arc<Self>,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Round {
+        match self.leadership().leader() {
+            Some(leader) if leader == *self.raft.node_id() => {
+                self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
+            }
+            Some(_) => {
+                self.join_round(&self.remote_rounds, Self::run_remote_rounds, deadline).await
+            }
+            None => Err(RoundError::NotLeader),
+        }
     }
 
     /// Returns the read index for a peer, if this node is the leader.
@@ -269,8 +276,13 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     async fn run_remote_rounds(self: Arc<Self>) {
         while let Some(waiting) = next_round(&self.remote_rounds) {
             self.metrics.read_rounds.add(1);
-            let round = self.ask_leader().await;
-            respond_all(waiting, &round);
+            let this = self.clone();
+            let mut round = Box::pin(async move { respond_all(waiting, &this.ask_leader().await) });
+
+            // A slow round keeps running for its own reads, but must not hold up later ones.
+            if TypeConfig::<RT>::timeout(limits::READ_INDEX_TIMEOUT, &mut round).await.is_err() {
+                drop(TypeConfig::<RT>::spawn(round));
+            }
         }
     }
 
@@ -279,11 +291,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         let (leader, term) = leadership.current().ok_or(RoundError::NotLeader)?;
         let member = leadership.member(leader).ok_or(RoundError::NotLeader)?;
         let link = self.links.get(leader, &member);
-        let heartbeat = Duration::from_millis(self.raft.config().heartbeat_interval);
-        let asked = link.read_index(
-            ReadIndexRequest {},
-            limits::scaled_timeout(limits::READ_INDEX_TIMEOUT, heartbeat),
-        );
+        let asked = link.read_index(ReadIndexRequest {}, limits::CALL_DEADLINE_MAX);
         // A paused leader does not respond, so the election that replaces it ends the wait.
         let response = match TypeConfig::<RT>::select2(
             asked,

@@ -9,8 +9,8 @@ pub(crate) const REFUND_SURVEY_PAUSE: Duration = Duration::from_secs(5);
 
 // Health
 
-/// Maximum number of entries that a ready node may have committed but not yet applied. Applying
-/// this many takes well under a second.
+/// Maximum number of entries that a node may have committed but not yet applied, and still count as
+/// caught up. Applying this many takes well under a second.
 pub const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
 /// Polling interval of the readiness checks, for gRPC health.
 pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);

@@ -13,6 +13,7 @@ use openraft_rt_sim::SimRuntime;
 use stampede_admin::limits;
 use stampede_consensus::node::repair::testing::Repairs as _;
 use stampede_consensus::{Node, NodeSettings, NodeStatus, StartError};
+use stampede_operations::config::Profile;
 use stampede_storage::StorageError;
 use stampede_storage::proto::MemberNode;
 
@@ -32,9 +33,7 @@ pub const NODES: [u64; 3] = [1, 2, 3];
 pub const SPARE: u64 = 4;
 
 /// The product's default timing, so that the faults meet its real leases and timeouts.
-const HEARTBEAT: Duration = Duration::from_millis(30);
-const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
-pub const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(150);
+pub const ELECTION_TIMEOUT_MAX: Duration = Profile::Local.timing().election_timeout_max;
 /// Interval between samples of every node's status.
 const SAMPLE_EVERY: Duration = Duration::from_millis(10);
 
@@ -124,12 +123,13 @@ impl Cluster {
     }
 
     fn settings(&self, node_id: u64) -> NodeSettings {
+        let timing = self.swarm.profile.timing();
         NodeSettings {
             node_id,
             cluster_name: "simulated".into(),
-            heartbeat: HEARTBEAT,
-            election_timeout_min: ELECTION_TIMEOUT_MIN,
-            election_timeout_max: ELECTION_TIMEOUT_MAX,
+            heartbeat: timing.heartbeat,
+            election_timeout_min: timing.election_timeout_min,
+            election_timeout_max: timing.election_timeout_max,
             snapshot_after_entries: self.swarm.snapshot_after_entries,
             entries_kept_after_snapshot: self.swarm.entries_kept_after_snapshot,
             append_entries_max: self.swarm.append_entries_max,

@@ -69,8 +69,8 @@ fn diverged_leader_steps_down_and_still_counts_for_the_quorum() {
             for node_id in others(diverged) {
                 assert!(serves(&cluster, node_id).await, "seed {seed}: node {node_id}");
             }
-            // The last healthy node needs the diverged node's vote and its log, which may be
-            // longer.
+            // The last healthy node needs the diverged node's vote and its acknowledgements.
+            sleep(A_WHILE).await;
             cluster.crash(leader);
             let last = others(diverged)
                 .into_iter()
@@ -85,6 +85,34 @@ fn diverged_leader_steps_down_and_still_counts_for_the_quorum() {
                 sleep(limits::DISK_POLL_INTERVAL).await;
             }
             assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
+        });
+    }
+}
+
+/// The diverged node cannot call one peer, so its own comparisons never find a majority.
+#[test]
+fn diverged_node_is_informed_and_not_elected_even_with_the_longest_log() {
+    for seed in 0..3 {
+        run_scenario(seed, nothing, |cluster, _workload| async move {
+            let (leader, _) = leader_and_term(&cluster);
+            let [diverged, behind] = others(leader)[..] else { unreachable!("three nodes") };
+            cluster.network.slow_calls(&[(diverged, behind)].into(), 60 * A_WHILE);
+            cluster.ledger(diverged).diverge("something");
+            sleep(NOTICED_WITHIN).await;
+            assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
+
+            cluster.network.slow_calls(&[(leader, behind)].into(), 60 * A_WHILE);
+            assert!(serves(&cluster, leader).await, "seed {seed}");
+            cluster.kill(leader);
+            for _ in 0..3_000 {
+                sleep(Duration::from_millis(1)).await;
+                assert_eq!(cluster.leader(), None, "seed {seed}");
+            }
+
+            cluster.network.slow_calls(&[].into(), Duration::ZERO);
+            cluster.start(leader).await;
+            sleep(3 * A_WHILE).await;
+            assert!(serves(&cluster, behind).await, "seed {seed}");
         });
     }
 }

@@ -15,7 +15,7 @@ use stampede_storage::LedgerStore as _;
 use stampede_storage::proto::MemberNode;
 
 use crate::cluster::{Cluster, SPARE, SimNode};
-use crate::directed::{A_WHILE, leader_and_term, others, run_scenario};
+use crate::directed::{A_WHILE, SEEDS, is_served, leader_and_term, others, run_scenario};
 use crate::world::{RngStream, elapsed, sleep, trace};
 
 const TOKEN: [u8; 16] = [1; 16];
@@ -162,4 +162,39 @@ fn second_concurrent_change_is_rejected_as_in_progress() {
             assert_eq!(node.status().members.iter().filter(|member| member.voter).count(), 2);
         },
     );
+}
+
+/// The replaced node is alive in half of the runs, and may then become the leader.
+#[test]
+fn next_leader_finishes_an_interrupted_change() {
+    for seed in 0..SEEDS {
+        run_scenario(
+            seed,
+            |_| (),
+            |cluster, workload| async move {
+                let (leader, _) = leader_and_term(&cluster);
+                let [old, stays] = others(leader)[..] else { unreachable!("three nodes") };
+                assert!(joins(&cluster).await);
+                sleep(A_WHILE).await;
+                if seed % 2 == 0 {
+                    cluster.retire(old);
+                }
+
+                // A leader proposes the final configuration only once it has applied the joint one.
+                cluster.ledger(leader).set_faults(crate::directed::stalled_disk(&cluster, A_WHILE));
+                let (node, _) = cluster.node(leader).unwrap();
+                swap(node, MemberChange::Replace { old, new: SPARE }).await.unwrap_err();
+                assert!(cluster.statuses().iter().all(|status| status.joint), "seed {seed}");
+                cluster.kill(leader);
+                cluster.heal_all().await;
+                sleep(2 * A_WHILE).await;
+
+                cluster.retire(old);
+                cluster.crash(stays);
+                sleep(A_WHILE).await;
+                assert!(cluster.statuses().iter().all(|status| !status.joint), "seed {seed}");
+                assert!(is_served(&workload, SPARE, A_WHILE).await, "seed {seed}");
+            },
+        );
+    }
 }

@@ -55,6 +55,9 @@ pub type Damage = fn(&mut AppendRequest);
 
 struct State {
     cuts: BTreeMap<Direction, Cut>,
+    /// Extra delay of each message on the connections that one node opens to another. Unlike a cut,
+    /// it spares the responses on connections that the other node opens, as a firewall does.
+    latencies: BTreeMap<Direction, Duration>,
     nodes: BTreeMap<u64, Arc<SimNode>>,
     /// The node's crash count. Messages to an earlier incarnation are lost.
     lives: BTreeMap<u64, u64>,
@@ -76,6 +79,7 @@ impl Network {
     pub fn new(world: World, faults: NetworkFaults) -> Self {
         let state = State {
             cuts: BTreeMap::new(),
+            latencies: BTreeMap::new(),
             nodes: BTreeMap::new(),
             lives: BTreeMap::new(),
             faults,
@@ -91,6 +95,11 @@ impl Network {
 
     pub fn set_faults(&self, faults: NetworkFaults) {
         self.lock().faults = faults;
+    }
+
+    /// Adds `round_trip` to the calls in these directions, and removes it from all others.
+    pub fn slow_calls(&self, directions: &BTreeSet<Direction>, round_trip: Duration) {
+        self.lock().latencies = directions.iter().map(|it| (*it, round_trip / 2)).collect();
     }
 
     pub fn set_snapshot_time(&self, time: Duration) {
@@ -235,6 +244,11 @@ impl SimLink {
         Ok((node, self.network.life(self.to)))
     }
 
+    fn draw_delay(&self) -> Option<Duration> {
+        let latency = self.network.lock().latencies.get(&(self.from, self.to)).copied();
+        Some(self.network.draw_delay()? + latency.unwrap_or_default())
+    }
+
     /// Whether both ends are still in these incarnations.
     fn lives(&self, to_life: u64) -> bool {
         self.network.life(self.from) == self.from_life && self.network.life(self.to) == to_life
@@ -289,7 +303,7 @@ impl SimLink {
 
     /// Waits while a message is in flight. Returns `None` if it is lost.
     async fn carry(&self, direction: Direction, to_life: u64) -> Option<()> {
-        sleep(self.network.draw_delay()?).await;
+        sleep(self.draw_delay()?).await;
         self.arrives(direction, to_life).then_some(())
     }
 
@@ -307,7 +321,7 @@ impl SimLink {
                 Either::Right(((), _)) => return,
             };
             // A lost message breaks the stream.
-            let (Some(mut request), Some(delay)) = (next, self.network.draw_delay()) else {
+            let (Some(mut request), Some(delay)) = (next, self.draw_delay()) else {
                 return;
             };
             self.network.apply_damage(self.to, &mut request);
@@ -331,7 +345,7 @@ impl SimLink {
                 Either::Left((next, _)) => next,
                 Either::Right(((), _)) => return,
             };
-            let (Some(answer), Some(delay)) = (next, self.network.draw_delay()) else { return };
+            let (Some(answer), Some(delay)) = (next, self.draw_delay()) else { return };
             arrival = arrival.max(SimInstant::now() + delay);
             let answer = answer.map(|message| over_the_wire(&message)).map_err(to_link_error);
             if to_caller.send((arrival, answer)).await.is_err() {

@@ -10,6 +10,7 @@ use rand::seq::IndexedRandom;
 use stampede_base::planted;
 use stampede_consensus::{LogBudget, Safeguard};
 use stampede_domain::FeatureLevel;
+use stampede_operations::config::Profile;
 use stampede_storage::log::integrity::RepairPolicy;
 
 use crate::cluster::NODES;
@@ -112,6 +113,7 @@ pub const REPAIRS: RepairPolicy =
 
 #[derive(Debug, Clone)]
 pub struct Swarm {
+    pub profile: Profile,
     /// Three or five.
     pub voters: u64,
     pub repair: RepairPolicy,
@@ -265,6 +267,7 @@ impl Swarm {
                 replaces: None,
                 supported_level: FeatureLevel::LATEST,
                 without: None,
+                profile: Profile::Local,
             }
         })
     }

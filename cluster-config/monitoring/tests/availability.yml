@@ -1238,6 +1238,23 @@ tests:
               description: '/readyz on 2 has failed check serial_key for 10 minutes (value 0). The node should receive no traffic.'
               runbook_url: 'runbooks/StampedeNodeNotReady.md'
               summary: 'Node 2 is failing readiness check serial_key'
+  - name: 'A node that stays unfit fires one alert; a brief slowdown does not'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_unfit{cluster="c",job="stampede",instance="1",cause="apply"}', values: '0 1 0x30'}
+      - {series: 'stampede_unfit{cluster="c",job="stampede",instance="2",cause="network"}', values: '0x10 1x20'}
+      - {series: 'stampede_healthcheck{cluster="c",job="stampede",instance="2",name="fit"}', values: '1x10 0x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: StampedeNodeUnfit, exp_alerts: []}
+      - {eval_time: 30m, alertname: StampedeNodeNotReady, exp_alerts: []}
+      - eval_time: 15m
+        alertname: StampedeNodeUnfit
+        exp_alerts:
+          - exp_labels: {severity: 'warning', instance: '2', cause: 'network', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Node 2 keeps reporting the cause network (value 1). Other nodes take over its work if they can.'
+              runbook_url: 'runbooks/StampedeNodeUnfit.md'
+              summary: 'Node 2 is unfit to serve or to lead: network'
   - name: 'A forgotten drain fires the readiness alert'
     interval: 1m
     input_series:

@@ -5,6 +5,8 @@
 //! age is measured by the target's own clock, so no two clocks are compared. An unchanged object
 //! proves nothing: the cluster may be cut off from its target, or may run a release that has no
 //! heartbeat.
+//!
+//! A follower tries a write just as often, so the cluster knows which nodes could lead.
 
 use std::time::Duration;
 
@@ -13,7 +15,7 @@ use stampede_base::clock;
 use stampede_base::exit::Failure;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::log::{Log, in_time};
+use super::log::in_time;
 use super::task::Task;
 use crate::limits::{
     BACKUP_MANIFEST_BYTES_MAX, BACKUP_POLL_INTERVAL, HEARTBEAT_GRACE, HEARTBEAT_INTERVALS_MISSED,
@@ -94,13 +96,22 @@ impl Task {
         let interval = self.settings.poll_interval;
         let mut was_failing = false;
         loop {
-            if self.node.leader_term().is_none() || self.node.is_halted() || self.stats.is_held() {
+            if self.node.is_halted() || self.stats.is_held() {
                 sleep(LEASE_IDLE_TICK).await;
                 continue;
             }
+
+            let leads = self.node.leader_term().is_some();
             let began = Instant::now();
             let sent = in_time(location, self.send_heartbeat(location)).await;
-            if !was_failing && let Err(Failure { message, next, .. }) = &sent {
+            let succeeded = (sent != Ok(false)).then_some(sent.is_ok());
+            self.node.fitness().record_target_write(succeeded, began.elapsed());
+            *self.stats.write_failure.lock() = sent.clone().err();
+
+            if leads
+                && !was_failing
+                && let Err(Failure { message, next, .. }) = &sent
+            {
                 tracing::warn!(
                     event = "backup_heartbeat_failed",
                     reason = message,
@@ -108,26 +119,37 @@ impl Task {
                     "the backup target does not show that this cluster is running"
                 );
             }
-            was_failing = sent.is_err();
+            was_failing = leads && sent.is_err();
+
             let pause = if sent == Ok(true) { interval } else { interval.min(LEASE_RETRY_DELAY) };
-            sleep_until(began + pause).await;
+            let next = began + pause;
+            // A new leader writes its first heartbeat at once.
+            while Instant::now() < next && self.node.leader_term().is_some() == leads {
+                sleep_until(next.min(Instant::now() + LEASE_IDLE_TICK)).await;
+            }
         }
     }
 
-    /// Writes one heartbeat. Returns false without writing if the target is not this cluster's.
+    /// Writes one heartbeat, or on a follower tests that it could. Returns false without writing if
+    /// the target is not this cluster's.
     async fn send_heartbeat(&self, location: &Location) -> Result<bool, Failure> {
-        let log = Log::at(location).await?;
+        let log = self.read_own_target(location).await?;
         let identity = self.source.identity();
         // The target counts as this cluster's if this cluster holds its lease. The owner file
         // decides only if there is no lease record, because a restored cluster may hold the lease
         // in a target that its predecessor owns.
-        let holder = match log.newest {
-            Some(record) => Some(record.holder),
+        let holder = match &log.newest {
+            Some(record) => Some(record.holder.clone()),
             None => catalog::read_owner(&log.target).await?.map(|owner| owner.cluster_id),
         };
         if holder.as_ref() != Some(&identity.cluster_id) {
             return Ok(false);
         }
+        if self.node.leader_term().is_none() {
+            log.probe().await?;
+            return Ok(true);
+        }
+
         let heartbeat = Heartbeat {
             version: VERSION,
             cluster_id: identity.cluster_id,

@@ -30,6 +30,8 @@ pub struct LeaseStats {
     pub(super) lease_failure: Mutex<Option<Failure>>,
     /// Why the last attempt to read the target's evidence failed.
     pub(super) check_failure: Mutex<Option<Failure>>,
+    /// Why the last heartbeat, or a follower's test of one, failed.
+    pub write_failure: Mutex<Option<Failure>>,
 }
 
 impl LeaseStats {
@@ -46,6 +48,7 @@ impl LeaseStats {
             awaits_upgrade: AtomicBool::default(),
             lease_failure: Mutex::default(),
             check_failure: Mutex::default(),
+            write_failure: Mutex::default(),
         }
     }
 

@@ -28,7 +28,7 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         ("CHANGE_IN_PROGRESS", _) => (
             Code::RefusedForSafety,
             "only one change can run at a time, so retry in a few seconds; if `stampede member \
-             list` shows an unfinished change, repeat the command that started it",
+             list` shows a change in progress, start the voters that are down",
         ),
         ("TLS_REQUIRED", _) => {
             (Code::Denied, "pass --tls-dir, or choose a context with `stampede context use`")

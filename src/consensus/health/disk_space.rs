@@ -6,7 +6,7 @@
 //! response. The leader decides for the cluster and sends its decision with each append. A node
 //! that reports nothing runs a version without this feature and counts as not low.
 //!
-//! See also `operations::disk_floor` (computes the minimum), `node::tasks::disk_floor` (the
+//! See also `operations::disk_floor` (computes the minimum), `node::tasks::hand_over` (the
 //! periodic check) and [`FirstFailure`](crate::raft::first_failure::FirstFailure) (a disk that
 //! fills up anyway stops its node).
 
@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 
-use crate::limits;
+use crate::api::NodeStatus;
 
 #[derive(Debug, Default)]
 pub(crate) struct LowDiskState {
@@ -65,132 +65,81 @@ impl LowDiskState {
         let decision = self.decision.load(Ordering::Relaxed);
         (decision & 1 == 1).then_some(decision >> 1)
     }
+
+    /// On the leader of `term`: decides whether new orders are accepted, and logs a change.
+    /// A leader that `is_new` counts every voter as reachable.
+    pub(crate) fn decide(&self, term: u64, status: &NodeStatus, is_new: bool) {
+        let voters = || status.members.iter().filter(|member| member.voter);
+        let low = voters().filter(|voter| voter.disk_low == Some(true));
+        let low = low.map(|voter| voter.node_id).collect();
+        let silent = voters().filter(|voter| !is_new && voter.heard != Some(true));
+        let silent = silent.map(|voter| voter.node_id).collect();
+
+        let refuses = !accepts_orders(status.node_id, voters().count(), &low, &silent);
+        if !self.record_decision(term, refuses) {
+            return;
+        }
+
+        let list =
+            |ids: BTreeSet<u64>| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
+        let low = list(low);
+        let silent = list(silent);
+        if refuses {
+            tracing::error!(
+                event = "new_orders_refused",
+                low,
+                silent,
+                "too few nodes have enough disk space: rejecting new orders"
+            );
+        } else {
+            tracing::info!(
+                event = "new_orders_taken",
+                low,
+                silent,
+                "enough nodes have disk space: accepting new orders again"
+            );
+        }
+    }
 }
 
-/// The leader's view of one voter.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Voter {
-    pub(crate) node_id: u64,
-    pub(crate) is_low: bool,
-    /// The voter has responded recently. Always true for the leader.
-    pub(crate) is_reachable: bool,
-    /// Log entries that the voter may lack.
-    pub(crate) lag: u64,
+/// Once any voter is low, a silent voter does not count as having space, because it may be low by
+/// the time it returns.
+fn accepts_orders(leader: u64, voters: usize, low: &BTreeSet<u64>, silent: &BTreeSet<u64>) -> bool {
+    let with_space = voters - low.union(silent).count();
+    low.is_empty() || (!low.contains(&leader) && with_space > voters / 2)
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LowDiskAction {
-    AcceptOrders,
-    RejectOrders,
-    TransferLeadershipTo(u64),
-}
-
-/// Decides whether the leader accepts new orders, rejects them or transfers leadership.
-///
-/// Only reachable voters count as having space, because an unreachable one may be low by the time
-/// it returns. `may_hand_over` is false shortly after an earlier leadership transfer.
-pub(crate) fn decide(me: u64, voters: &[Voter], may_hand_over: bool) -> LowDiskAction {
-    if !voters.iter().any(|voter| voter.is_low) {
-        return LowDiskAction::AcceptOrders;
-    }
-    let with_space: Vec<&Voter> =
-        voters.iter().filter(|voter| voter.is_reachable && !voter.is_low).collect();
-    if with_space.iter().any(|voter| voter.node_id == me) {
-        let is_majority = with_space.len() > voters.len() / 2;
-        return if is_majority { LowDiskAction::AcceptOrders } else { LowDiskAction::RejectOrders };
-    }
-    // The leader's own disk is low. A transfer can help only if a majority of the voters has space.
-    // Unreachable voters count here, because another leader may be able to reach them.
-    if voters.iter().filter(|voter| !voter.is_low).count() <= voters.len() / 2 {
-        return LowDiskAction::RejectOrders;
-    }
-    let able = with_space.iter().filter(|voter| voter.lag <= limits::TRANSFER_LAG_ENTRIES_MAX);
-    match able.min_by_key(|voter| voter.lag) {
-        Some(voter) if may_hand_over => LowDiskAction::TransferLeadershipTo(voter.node_id),
-        _ => LowDiskAction::RejectOrders,
-    }
+/// Whether another leader might accept new orders. Silent voters count here, because that leader
+/// may be able to reach them.
+pub(crate) fn may_majority_have_space(status: &NodeStatus) -> bool {
+    let voters = || status.members.iter().filter(|member| member.voter);
+    voters().filter(|voter| voter.disk_low != Some(true)).count() > voters().count() / 2
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const ME: u64 = 1;
-    const BEHIND: u64 = limits::TRANSFER_LAG_ENTRIES_MAX + 1;
-
-    fn voter(node_id: u64, is_low: bool) -> Voter {
-        Voter { node_id, is_low, is_reachable: true, lag: 0 }
-    }
-
-    /// Builds one voter per element of `low`, this node first.
-    fn voters<const N: usize>(low: [bool; N]) -> [Voter; N] {
-        let mut node_id = 0;
-        low.map(|is_low| {
-            node_id += 1;
-            voter(node_id, is_low)
-        })
-    }
-
     #[test]
     fn orders_are_accepted_while_a_majority_including_the_leader_has_space() {
-        for (low, expected) in [
-            ([false, false, false], LowDiskAction::AcceptOrders),
-            ([false, true, false], LowDiskAction::AcceptOrders),
-            ([true, false, false], LowDiskAction::TransferLeadershipTo(2)),
-            ([false, true, true], LowDiskAction::RejectOrders),
-            ([true, true, false], LowDiskAction::RejectOrders),
-            ([true, true, true], LowDiskAction::RejectOrders),
-        ] {
-            assert_eq!(decide(ME, &voters(low), true), expected, "{low:?}");
+        let table: [(usize, &[u64], &[u64], bool); 10] = [
+            (3, &[], &[], true),
+            (3, &[2], &[], true),
+            (3, &[1], &[], false),
+            (3, &[2, 3], &[], false),
+            (3, &[1, 2, 3], &[], false),
+            (1, &[1], &[], false),
+            (2, &[2], &[], false),
+            (5, &[2, 3], &[], true),
+            // A silent voter matters only when another is low.
+            (3, &[], &[2], true),
+            (3, &[3], &[2], false),
+        ];
+        for (voters, low, silent, expected) in table {
+            let low = low.iter().copied().collect();
+            let silent = silent.iter().copied().collect();
+            assert_eq!(accepts_orders(1, voters, &low, &silent), expected, "{low:?}, {silent:?}");
         }
-        assert_eq!(
-            decide(ME, &voters([true]), true),
-            LowDiskAction::RejectOrders,
-            "a single node has no transfer target"
-        );
-        assert_eq!(
-            decide(ME, &voters([false, true, true, false, false]), true),
-            LowDiskAction::AcceptOrders
-        );
-        assert_eq!(
-            decide(ME, &voters([false, true]), true),
-            LowDiskAction::RejectOrders,
-            "a majority of two is both"
-        );
-    }
-
-    #[test]
-    fn low_leader_transfers_to_the_least_lagging_voter_with_space() {
-        let behind = Voter { lag: BEHIND, ..voter(2, false) };
-        assert_eq!(
-            decide(ME, &[voter(ME, true), behind, voter(3, false)], true),
-            LowDiskAction::TransferLeadershipTo(3)
-        );
-        let slow = Voter { lag: 5, ..voter(2, false) };
-        assert_eq!(
-            decide(ME, &[voter(ME, true), slow, voter(3, false)], true),
-            LowDiskAction::TransferLeadershipTo(3)
-        );
-        let both_behind = [voter(ME, true), behind, Voter { node_id: 3, ..behind }];
-        assert_eq!(decide(ME, &both_behind, true), LowDiskAction::RejectOrders);
-        assert_eq!(
-            decide(ME, &voters([true, false, false]), false),
-            LowDiskAction::RejectOrders,
-            "a transfer was tried recently"
-        );
-    }
-
-    #[test]
-    fn unreachable_voter_matters_only_when_another_is_low() {
-        let silent = Voter { is_reachable: false, ..voter(2, false) };
-        assert_eq!(
-            decide(ME, &[voter(ME, false), silent, voter(3, true)], true),
-            LowDiskAction::RejectOrders
-        );
-        assert_eq!(
-            decide(ME, &[voter(ME, false), silent, voter(3, false)], true),
-            LowDiskAction::AcceptOrders
-        );
     }
 
     #[test]

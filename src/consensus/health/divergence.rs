@@ -7,6 +7,8 @@ use parking_lot::{Mutex, MutexGuard};
 use stampede_base::planted;
 use stampede_storage::StateDigest;
 
+use crate::api::PeerError;
+use crate::proto::FitnessReport;
 use crate::types::Membership;
 
 /// The divergence that this node has detected.
@@ -22,6 +24,8 @@ struct Findings {
     is_undecided: bool,
     /// See [`DivergenceState::has_compared`].
     has_compared: bool,
+    /// See [`DivergenceState::sound_at`].
+    sound_at: u64,
 }
 
 impl DivergenceState {
@@ -32,6 +36,14 @@ impl DivergenceState {
     /// The log index at which the member's ledger was first seen to differ, if it does.
     pub(crate) fn diverged_at(&self, node_id: u64) -> Option<u64> {
         self.lock().diverged.get(&node_id).copied()
+    }
+
+    /// Refuses a candidate whose ledger differs.
+    pub(crate) fn check_candidate(&self, node_id: u64) -> Result<(), PeerError> {
+        let Some(log_index) = self.diverged_at(node_id) else { return Ok(()) };
+        Err(PeerError::Refused(format!(
+            "the ledger of node {node_id} differs from the majority's at log index {log_index}"
+        )))
     }
 
     /// All members whose ledger differs.
@@ -64,8 +76,33 @@ impl DivergenceState {
         self.has_compared() && !self.is_undecided() && self.diverged_at(me).is_none()
     }
 
+    /// The latest log index at which this node's ledger agreed with the majority's. A finding
+    /// against this node from before that index is outdated.
+    pub(crate) fn sound_at(&self) -> u64 {
+        self.lock().sound_at
+    }
+
+    /// Takes over what a peer has found about `me`, and drops an outdated finding about that peer.
+    /// A node that lags or is cut off can learn neither from its own comparisons.
+    pub(crate) fn record_report(&self, me: u64, report: &FitnessReport, is_rebuilding: bool) {
+        let mut found = self.lock();
+        let before = found.clone();
+        found.diverged.retain(|node_id, at| *node_id != report.node_id || *at >= report.sound_at);
+
+        if let Some(at) = report.recipient_diverged_at.filter(|at| *at >= found.sound_at) {
+            if is_rebuilding {
+                // The finding is about the ledger that this node has discarded.
+                found.sound_at = at.saturating_add(1);
+            } else {
+                found.diverged.entry(me).or_insert(at);
+            }
+        }
+        log_changes(&before, &found);
+    }
+
     pub(crate) fn record_round(
         &self,
+        me: u64,
         log_index: u64,
         membership: &Membership,
         held: &BTreeMap<u64, StateDigest>,
@@ -73,7 +110,10 @@ impl DivergenceState {
     ) {
         let mut found = self.lock();
         let before = found.clone();
-        found.record_round(log_index, &membership.voter_ids().collect(), held);
+        let has_majority = found.record_round(log_index, &membership.voter_ids().collect(), held);
+        if has_majority && !found.diverged.contains_key(&me) {
+            found.sound_at = found.sound_at.max(log_index);
+        }
         found.has_compared |=
             leads || membership.voter_ids().filter(|voter| held.contains_key(voter)).count() > 1;
         // A removed member will never respond again, so forget it.
@@ -84,13 +124,13 @@ impl DivergenceState {
 
 impl Findings {
     /// Records the members' digests at one log index. A member that did not respond keeps its
-    /// previous state.
+    /// previous state. Returns whether a majority agrees.
     fn record_round(
         &mut self,
         log_index: u64,
         voters: &BTreeSet<u64>,
         held: &BTreeMap<u64, StateDigest>,
-    ) {
+    ) -> bool {
         let holders = |digest: &StateDigest| {
             voters.iter().filter(|voter| held.get(voter) == Some(digest)).count()
         };
@@ -99,12 +139,13 @@ impl Findings {
             self.is_undecided = false;
             for (node_id, digest) in held {
                 if digest == right {
-                    self.diverged.remove(node_id);
+                    // A slow round can end after a peer has reported a later divergence.
+                    self.diverged.retain(|other, at| other != node_id || *at > log_index);
                 } else {
                     self.diverged.entry(*node_id).or_insert(log_index);
                 }
             }
-            return;
+            return true;
         }
         let mut others = held
             .iter()
@@ -112,6 +153,7 @@ impl Findings {
             .map(|(_, digest)| digest);
         let first = others.next();
         self.is_undecided |= others.any(|digest| Some(digest) != first);
+        false
     }
 }
 
@@ -185,6 +227,25 @@ mod tests {
         ];
         for (rounds, diverged, is_undecided) in table {
             assert_eq!(after(rounds), (diverged.to_vec(), is_undecided), "{rounds:?}");
+        }
+    }
+
+    #[test]
+    fn finding_ends_with_the_rebuild_of_its_ledger() {
+        let peer = DivergenceState::default();
+        round(&mut peer.lock(), 7, "aab");
+        let finding =
+            FitnessReport { node_id: 1, recipient_diverged_at: Some(7), ..Default::default() };
+
+        let rebuilt = DivergenceState::default();
+        rebuilt.record_report(3, &finding, true);
+        rebuilt.record_report(3, &finding, false);
+        assert_eq!(rebuilt.diverged_at(3), None);
+
+        for (sound_at, expected) in [(7, Some(7)), (rebuilt.sound_at(), None)] {
+            let report = FitnessReport { node_id: 3, sound_at, ..Default::default() };
+            peer.record_report(1, &report, false);
+            assert_eq!(peer.diverged_at(3), expected);
         }
     }
 

@@ -138,14 +138,10 @@ where
         changes: &[MemberNode],
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<AddressPlan, MemberError> {
+        // Wait before taking the guard, which the completion of an earlier change needs.
+        self.wait_for_committed_membership(deadline).await?;
         let changing = self.begin_change_when_current(deadline).await?;
-        let (facts, at) = self.wait_for_committed_membership(deadline).await?;
-        if facts.is_joint() {
-            // `SetNodes` would complete the unfinished change as a side effect.
-            return Err(MemberError::InProgress(
-                "it was left unfinished: `stampede member list` shows it".to_owned(),
-            ));
-        }
+        let (_, at) = self.wait_for_committed_membership(deadline).await?;
         let before = self.inner.ledger.meta().members().to_vec();
         let moved =
             with_addresses(&before, changes)?.into_iter().filter(|node| !before.contains(node));

@@ -1,5 +1,6 @@
 //! Operator commands: cluster initialisation, leadership transfer, snapshots and log export.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -83,6 +84,17 @@ where
             return Ok(me);
         }
         let target = self.wait_for_caught_up_voter(to, deadline).await?;
+        self.transfer_to(target, term, deadline).await
+    }
+
+    /// On the leader of `term`: starts a transfer, and returns the new leader.
+    pub(super) async fn transfer_to(
+        &self,
+        target: u64,
+        term: u64,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<u64, TransferError> {
+        let me = self.inner.settings.node_id;
         let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| {
             TransferError::Stopped(fatal.to_string())
         };
@@ -124,8 +136,10 @@ where
             if !status.leads() {
                 return Err(TransferError::NotLeader { leader: status.leader });
             }
+            let is_eligible =
+                |member: &MemberStatus| member.voter && member.ledger_differs.is_none();
             if let Some(to) = to
-                && !status.members.iter().any(|member| member.node_id == to && member.voter)
+                && !status.members.iter().any(|member| member.node_id == to && is_eligible(member))
             {
                 return Err(TransferError::NotEligible(to));
             }
@@ -157,6 +171,7 @@ where
             member.voter
                 && member.node_id != status.node_id
                 && member.heard == Some(true)
+                && member.ledger_differs.is_none()
                 && is_near
         };
         let answered = |member: &MemberStatus| {
@@ -165,16 +180,9 @@ where
         let wanted = status.members.iter().filter(can_lead).filter(|member| is_wanted(member));
         wanted
             .max_by_key(|member| {
-                (self.would_keep_leadership(member), member.matched, answered(member))
+                (Reverse(self.handicap(member.node_id)), member.matched, answered(member))
             })
             .map(|member| member.node_id)
-    }
-
-    /// Whether the member would keep leadership instead of transferring it again at once.
-    pub(crate) fn would_keep_leadership(&self, member: &MemberStatus) -> bool {
-        member.disk_low != Some(true)
-            && member.ledger_differs.is_none()
-            && !self.inner.draining.is_peer_draining(member.node_id)
     }
 
     /// Builds a snapshot of the currently applied state and returns its log index.

@@ -1,14 +1,14 @@
-//! Start of a node's background tasks. Two small tasks are also defined here.
+//! Start of a node's background tasks. Three small tasks are also defined here.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
-use stampede_base::planted::{self, Bug};
+use stampede_base::planted;
 use stampede_storage::{LedgerStore, LogStore};
 
-use super::tasks::{compaction, disk_floor, disk_stall, divergence, expiry};
+use super::tasks::{compaction, divergence, expiry};
 use super::{Inner, Node, repair};
 use crate::health::isolation::IsolationDetector;
 use crate::limits;
@@ -29,19 +29,7 @@ where
 {
     /// Spawns the background tasks, which run until the node stops.
     pub(super) fn spawn_background_tasks(&self) {
-        let Inner {
-            settings,
-            raft,
-            log,
-            ledger,
-            metrics,
-            proposer,
-            reads,
-            time,
-            low_disks,
-            isolation,
-            ..
-        } = &*self.inner;
+        let Inner { log, ledger, proposer, reads, time, isolation, .. } = &*self.inner;
         let stopped = || self.inner.stopped.clone();
         drop(TypeConfig::<RT>::spawn(expiry::run(
             ledger.clone(),
@@ -51,38 +39,37 @@ where
         )));
         drop(TypeConfig::<RT>::spawn(save_committed::<RT, L>(log.clone(), stopped())));
         drop(TypeConfig::<RT>::spawn(compaction::run(self.inner.clone())));
-        if !Bug::LeadWithStalledDisk.is_active() {
-            let disk_watch = disk_stall::run(
-                raft.clone(),
-                log.clone(),
-                ledger.clone(),
-                metrics.clone(),
-                stopped(),
-            );
-            drop(TypeConfig::<RT>::spawn(disk_watch));
-        }
-        let heard_within = settings.member_heard_within();
-        let low_disk_watch = disk_floor::run(
-            raft.clone(),
-            low_disks.clone(),
-            metrics.clone(),
-            heard_within,
-            stopped(),
-        );
-        drop(TypeConfig::<RT>::spawn(low_disk_watch));
+        drop(TypeConfig::<RT>::spawn(self.clone().send_heartbeats()));
+        drop(TypeConfig::<RT>::spawn(self.clone().assess_fitness()));
+        drop(TypeConfig::<RT>::spawn(self.clone().time_reads()));
+        drop(TypeConfig::<RT>::spawn(self.clone().exchange_reports()));
+        drop(TypeConfig::<RT>::spawn(self.clone().hand_over_when_unfit()));
+        drop(TypeConfig::<RT>::spawn(self.clone().replace_silent_leaders()));
+        drop(TypeConfig::<RT>::spawn(self.clone().finish_joint_configurations()));
         drop(TypeConfig::<RT>::spawn(abort_when_isolated(
             isolation.clone(),
             proposer.clone(),
             reads.clone(),
             stopped(),
         )));
-        drop(TypeConfig::<RT>::spawn(self.clone().transfer_leadership_while_drained()));
+        drop(TypeConfig::<RT>::spawn(self.clone().expire_drill_drains()));
         drop(TypeConfig::<RT>::spawn(repair::watch_peers(self.clone())));
         drop(TypeConfig::<RT>::spawn(repair::record_progress(self.clone())));
         drop(TypeConfig::<RT>::spawn(self.clone().finish_giving_up()));
         // With a planted bug, leave divergence for the drill and simulation checkers to find.
         if !planted::disables_repair() {
             drop(TypeConfig::<RT>::spawn(divergence::run(self.clone())));
+        }
+    }
+
+    /// Takes the place of openraft's heartbeat timer: see `raft::config`.
+    async fn send_heartbeats(self) {
+        while self.is_running() {
+            TypeConfig::<RT>::sleep(self.inner.settings.heartbeat).await;
+            let leads = self.leadership().my_term().is_some();
+            if leads && self.inner.raft.trigger().heartbeat().await.is_err() {
+                return;
+            }
         }
     }
 }

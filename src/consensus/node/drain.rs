@@ -1,10 +1,10 @@
-//! Draining a node before a planned stop, and moving leadership off it.
+//! Draining a node before a planned stop.
 //!
 //! A drained node still votes, replicates the log and serves requests, so nothing in flight is cut
 //! short. It reports itself as not ready, which sends new requests elsewhere. Its append responses
 //! tell the leader that it is draining, so a planned leadership transfer avoids it. It can still
 //! win an election, or be chosen by a leader with a disk or ledger problem; it then transfers
-//! leadership again.
+//! leadership again (`tasks::hand_over`).
 //!
 //! A drill may drain the leader of a cluster that is otherwise in service. That drain expires.
 //!
@@ -18,6 +18,7 @@ use openraft::type_config::TypeConfigExt;
 use stampede_storage::{LedgerStore, LogStore};
 
 use super::Node;
+use super::tasks::hand_over::Handicap;
 use crate::health::draining::DrainState;
 use crate::peer_link::{PeerLink, Peers};
 use crate::types::TypeConfig;
@@ -84,8 +85,7 @@ where
                 return Err(format!("node {id} does not respond"));
             }
         }
-        let successor =
-            self.pick_transfer_target(&status, |member| self.would_keep_leadership(member));
+        let successor = self.successor(&status, Handicap::Drained);
         successor.map(drop).ok_or_else(|| "no other voter can take over".to_owned())
     }
 
@@ -95,10 +95,9 @@ where
         self.inner.draining.is_stopping.store(true, Ordering::Relaxed);
     }
 
-    /// Transfers leadership whenever this node is a drained leader, and lets a drill's drain
-    /// expire. Runs until shutdown begins.
-    pub(crate) async fn transfer_leadership_while_drained(self) {
-        let DrainState { is_drained, is_drained_by_drill, is_stopping, .. } = &*self.inner.draining;
+    /// Lets a drill's drain expire. Runs until shutdown begins.
+    pub(crate) async fn expire_drill_drains(self) {
+        let DrainState { is_drained_by_drill, is_stopping, .. } = &*self.inner.draining;
         let mut drill_drain_end = None;
         while !is_stopping.load(Ordering::Relaxed) {
             let now = TypeConfig::<RT>::now();
@@ -111,28 +110,6 @@ where
                 );
             }
             drill_drain_end = is_drained_by_drill.load(Ordering::Relaxed).then_some(end);
-            if (is_drained.load(Ordering::Relaxed) || drill_drain_end.is_some())
-                && let Some(to) = self.pick_transfer_target(&self.status(), |member| {
-                    self.would_keep_leadership(member)
-                })
-            {
-                match self
-                    .transfer_leader(
-                        Some(to),
-                        self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT),
-                    )
-                    .await
-                {
-                    Ok(leader) => tracing::info!(
-                        event = "leadership_handed_over",
-                        leader,
-                        "leadership transferred"
-                    ),
-                    Err(error) => {
-                        tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed")
-                    }
-                }
-            }
             TypeConfig::<RT>::sleep(limits::DRAIN_POLL_INTERVAL).await;
         }
     }

@@ -3,9 +3,10 @@
 //! Two mechanisms serialise the changes. On one leader, only one change is in flight, and it
 //! completes even if its caller goes away, because the joint configuration must be followed by the
 //! final one. Across leaders, each change carries the membership that it was planned against as a
-//! precondition, which openraft checks. A leader that dies half-way leaves a joint configuration:
-//! see [`crate::members`].
+//! precondition, which openraft checks. A leader that dies half-way leaves a joint configuration,
+//! which the next leader finishes before it plans any other change.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -92,9 +93,8 @@ where
         if !plan.after.voters.contains(&self.inner.settings.node_id) {
             return Err(self.transfer_to_remaining_voter(&plan, deadline).await);
         }
-        if let Some(learner) = change
-            .promotes()
-            .filter(|node_id| !plan.is_begun && !plan.before.voters.contains(node_id))
+        if let Some(learner) =
+            change.promotes().filter(|node_id| !plan.before.voters.contains(node_id))
         {
             self.pledge_learner(learner).await?;
         }
@@ -184,8 +184,7 @@ where
         // Check before an id is assigned, so that the token stays usable.
         check_level()?;
         let (facts, _) = self.wait_for_committed_membership(deadline).await?;
-        let learners = facts.members.len()
-            - facts.voter_sets.iter().flatten().collect::<std::collections::BTreeSet<_>>().len();
+        let learners = facts.members.len() - facts.voters.len();
         if learners >= limits::LEARNERS_MAX && known.is_some_and(|token| token.admitted.is_none()) {
             let message = format!(
                 "there are {learners} learners and the limit is {}: promote or remove one",
@@ -221,12 +220,6 @@ where
                 .iter()
                 .any(|member| member.node_id == node_id && is_at(member));
             return if is_the_same { Ok(node_id) } else { Err(ClusterRefusal::TokenUsed.into()) };
-        }
-        if facts.is_joint() {
-            // Adding a node would complete the unfinished change as a side effect.
-            return Err(MemberError::InProgress(
-                "it was left unfinished: `stampede member list` shows it".to_owned(),
-            ));
         }
         let MemberNode { peer_address, client_address, .. } = addresses;
         let member = Member { peer_address, client_address };
@@ -306,7 +299,47 @@ where
         limits::MEMBER_CONTACT_TIMEOUT.max(2 * self.inner.settings.election_timeout_max)
     }
 
-    /// Waits for a committed membership to plan against, and returns it with its log id.
+    /// Finishes each committed joint configuration that an earlier leader has left. This is always
+    /// safe: the final configuration needs only one of the two quorums that the joint one needs.
+    pub(super) async fn finish_joint_configurations(self) {
+        while self.is_running() {
+            TypeConfig::<RT>::sleep(self.inner.settings.heartbeat).await;
+
+            // While its proposals are held, a leader must not extend its history.
+            if self.hears_a_majority()
+                && !self.holds_proposals()
+                && let Err(error) = self.finish_joint_configuration().await
+            {
+                tracing::debug!(%error, "the membership change is not finished yet: retrying");
+            }
+        }
+    }
+
+    async fn finish_joint_configuration(&self) -> Result<(), MemberError> {
+        let metrics = self.inner.raft.metrics();
+        let committed = metrics.borrow_watched().committed_membership_config.clone();
+        let latest = *metrics.borrow_watched().membership_config.log_id();
+        let [_, voters] = &committed.membership().get_joint_config()[..] else { return Ok(()) };
+        if *committed.log_id() != latest {
+            return Ok(());
+        }
+
+        let changing = self.begin_change()?;
+        let deadline = TypeConfig::<RT>::now() + limits::CALL_DEADLINE_DEFAULT;
+        if voters.contains(&self.inner.settings.node_id) {
+            // openraft leaves a joint configuration with any change, even an empty one.
+            let nothing = ChangeMembers::AddVoterIds([].into());
+            return self.propose_members(changing, nothing, latest, deadline).await;
+        }
+
+        // The change removes this node, so a remaining voter must finish it.
+        let to = self.pick_transfer_target(&self.status(), |it| voters.contains(&it.node_id));
+        let Some(to) = to else { return Ok(()) };
+        let leader = self.transfer_to(to, changing.term, deadline).await.ok();
+        Err(MemberError::NotLeader { leader })
+    }
+
+    /// Waits until no change is in progress, and returns the membership with its log id.
     pub(super) async fn wait_for_committed_membership(
         &self,
         deadline: InstantOf<TypeConfig<RT>>,
@@ -317,7 +350,7 @@ where
             }
             if TypeConfig::<RT>::now() >= deadline {
                 return Err(MemberError::InProgress(
-                    "the previous change is not committed yet".to_owned(),
+                    "the previous change is not finished yet".to_owned(),
                 ));
             }
             TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
@@ -341,10 +374,11 @@ where
             return Err(MemberError::NotLeader { leader });
         }
         let at = *metrics.membership_config.log_id();
-        if metrics.committed_membership_config.log_id() != &at {
+        let membership = metrics.membership_config.membership();
+        let is_joint = membership.get_joint_config().len() > 1;
+        if is_joint || metrics.committed_membership_config.log_id() != &at {
             return Ok(None);
         }
-        let membership = metrics.membership_config.membership();
         let members = membership.nodes().map(|(node_id, _)| *node_id).collect();
         let answered = metrics.heartbeat.iter().flatten();
         let heard =
@@ -359,7 +393,7 @@ where
             **node_id != me && matched.as_ref().map(|matched| matched.index) < purged
         });
         let facts = MembershipView {
-            voter_sets: membership.get_joint_config().clone(),
+            voters: membership.voter_ids().collect(),
             members,
             reachable: heard.map(|(node_id, _)| *node_id).chain([me]).collect(),
             diverged: self.inner.divergence.diverged(),
@@ -384,7 +418,7 @@ where
         let candidates =
             status.members.iter().filter(|member| member.node_id != me && stays(member.node_id));
         let Some(to) = candidates
-            .max_by_key(|member| (self.would_keep_leadership(member), member.matched))
+            .max_by_key(|member| (Reverse(self.handicap(member.node_id)), member.matched))
             .map(|member| member.node_id)
         else {
             return MemberError::QuorumAtRisk(format!(
@@ -485,12 +519,8 @@ where
     }
 }
 
-/// Translates a plan into openraft's changes. For a change that has already started, an empty list
-/// of new voters completes the joint configuration.
+/// Translates a plan into openraft's changes.
 fn raft_changes(change: MemberChange, plan: &MemberPlan, facts: &MembershipView) -> Changes {
-    if plan.is_begun {
-        return ChangeMembers::AddVoterIds([].into());
-    }
     let promoted = change.promotes().filter(|node_id| !plan.before.voters.contains(node_id));
     let promote = promoted.map(|node_id| ChangeMembers::AddVoterIds([node_id].into()));
     let removed = change.removes().filter(|node_id| facts.members.contains(node_id));

@@ -24,8 +24,9 @@ use std::time::Duration;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::metrics::RaftMetrics;
 use openraft::type_config::TypeConfigExt;
-use openraft::type_config::alias::WatchReceiverOf;
+use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Config, Instant as _, Raft};
+use parking_lot::Mutex;
 #[cfg(feature = "planted-bugs")]
 use stampede_base::planted::Bug;
 use stampede_domain::Command;
@@ -39,6 +40,7 @@ use super::api::{
     StartError, SubmitError, Submitted,
 };
 use super::compaction::catch_up::CatchUps;
+use super::fitness::Fitness;
 use super::health::cluster_clock::ClusterClock;
 use super::health::disk_space::LowDiskState;
 use super::health::divergence::DivergenceState;
@@ -99,6 +101,8 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) draining: Arc<DrainState>,
     pub(super) gate: Arc<Gate>,
     pub(super) rebuild_permit: repair::rebuild::RebuildPermit<RT>,
+    fitness: Mutex<Fitness>,
+    started: InstantOf<TypeConfig<RT>>,
     pub(super) stopped: Arc<AtomicBool>,
 }
 
@@ -233,6 +237,7 @@ where
             settings.election_timeout_max,
         ));
         drop(TypeConfig::<RT>::spawn(links.clone().track_membership::<RT>(raft.server_metrics())));
+        let fitness = Fitness::new(settings.node_id, settings.election_timeout_min);
         let inner = Inner {
             settings,
             log_budget,
@@ -256,6 +261,8 @@ where
             draining: health.draining.clone(),
             gate,
             rebuild_permit: Default::default(),
+            fitness: Mutex::new(fitness),
+            started: TypeConfig::<RT>::now(),
             stopped: Arc::default(),
         };
         let node = Self { inner: Arc::new(inner) };
@@ -432,6 +439,10 @@ where
     #[must_use]
     pub fn ledger_differs(&self) -> bool {
         self.inner.divergence.diverged_at(self.inner.settings.node_id).is_some()
+    }
+
+    fn is_running(&self) -> bool {
+        !self.inner.stopped.load(Ordering::Acquire)
     }
 
     fn other_leader(&self) -> Option<u64> {

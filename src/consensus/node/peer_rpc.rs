@@ -196,6 +196,7 @@ where
         gate.learn_member_records(&request.mark)?;
         let request = wire::vote_request_from_wire(request)?;
         gate.check_vote(request.last_log_id)?;
+        self.inner.divergence.check_candidate(request.vote.leader_id.voted_for)?;
         if !request.leadership_transfer && self.hears_leader_again() {
             return Err(PeerError::Refused("this node has a leader".to_owned()));
         }
@@ -345,6 +346,8 @@ where
     /// Returns the state digest at the requested index as soon as that entry is applied here. The
     /// digest is empty if the entry is not applied in time, or is too old to be remembered.
     ///
+    /// A request with a fitness report gets this node's report instead.
+    ///
     /// # Errors
     /// Never fails.
     pub async fn on_digest(
@@ -352,6 +355,15 @@ where
         request: DigestRequest,
         within: Duration,
     ) -> Result<DigestResponse, PeerError> {
+        if let Some(report) = request.fitness {
+            let peer = report.node_id;
+            self.record_report(report);
+            return Ok(DigestResponse {
+                digest: Bytes::new(),
+                fitness: Some(self.report_for(peer)),
+            });
+        }
+
         let is_applied = TypeConfig::<RT>::timeout(within, self.applied(request.log_index))
             .await
             .unwrap_or(false);
@@ -360,6 +372,7 @@ where
         Ok(DigestResponse {
             digest: held
                 .map_or_else(Bytes::new, |(_, digest)| Bytes::copy_from_slice(&digest.to_bytes())),
+            fitness: None,
         })
     }
 }

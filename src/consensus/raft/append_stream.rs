@@ -69,7 +69,7 @@ impl<RT: AsyncRuntime> Heartbeats<RT> {
         within: Duration,
     ) -> Result<Responses, LinkError> {
         let now = TypeConfig::<RT>::now();
-        let is_frequent = self.last_sent.replace(now).is_some_and(|last| now < last + within / 4);
+        let is_frequent = self.last_sent.replace(now).is_some_and(|last| now < last + within / 8);
         let mut open = match self.open.get_mut().take() {
             Some(open) => {
                 open.requests

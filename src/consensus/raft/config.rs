@@ -25,10 +25,18 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
         return Err(StartError::Settings("entries_in_flight_max must be at least 1".into()));
     }
     let election_timeout_max = millis("election_timeout_max", settings.election_timeout_max)?;
+    let election_timeout_min = millis("election_timeout_min", settings.election_timeout_min)?;
+    let heartbeat = millis("heartbeat", settings.heartbeat)?;
+    let heartbeat_timeout = (election_timeout_min / 3 * 2)
+        .clamp(heartbeat, heartbeat.saturating_mul(limits::HEARTBEAT_TIMEOUT_INTERVALS_MAX));
+
     let config = Config {
         cluster_name: settings.cluster_name.clone(),
-        heartbeat_interval: millis("heartbeat", settings.heartbeat)?,
-        election_timeout_min: millis("election_timeout_min", settings.election_timeout_min)?,
+        // openraft uses this interval as a heartbeat's timeout too. The node triggers heartbeats
+        // itself, so that a round trip may take longer than the interval between them.
+        heartbeat_interval: heartbeat_timeout,
+        enable_heartbeat: false,
+        election_timeout_min,
         election_timeout_max,
         // With leader restore, a leader that restarts before its last append is synced writes
         // different commands under log ids that its followers already hold. See the simulation test

@@ -145,7 +145,7 @@ pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     link: P::Link,
     links: Arc<Links<P>>,
     /// Response timeout for replication. A sync on a slow disk can take many heartbeats, and
-    /// resending would not help. `None` uses openraft's timeout, which is under one heartbeat.
+    /// resending would not help. `None` uses openraft's timeout for a heartbeat.
     append_answer_within: Option<Duration>,
     heartbeats: Heartbeats<RT>,
     /// Records a failure to read this node's own snapshot for sending.
@@ -265,6 +265,7 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         rpc: &VoteRequest<TypeConfig<RT>>,
     ) -> Result<raft::VoteRequest, RPCError<TypeConfig<RT>>> {
         self.health.gate.check_send_to(self.target).map_err(withheld)?;
+        self.health.divergence.check_candidate(rpc.vote.leader_id.voted_for).map_err(withheld)?;
         Ok(raft::VoteRequest {
             mark: self.health.gate.member_record(self.target),
             ..wire::vote_request_to_wire(rpc)
@@ -337,7 +338,7 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             })
         };
         let gate = self.health.gate.clone();
-        let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());
+        let answer_within = self.append_answer_within.unwrap_or_else(|| option.hard_ttl());
         async move {
             // openraft sleeps for its back-off inside this stream, before the first request.
             // Connecting before polling it would skip the back-off and retry a dead peer in a tight

@@ -179,16 +179,16 @@ sections! {
         /// names the profile that fits. If too long, writes pause for longer when a leader hangs.
         profile: Profile = Kind::Choice { default: "local", among: PROFILES };
         /// Interval between the heartbeats of an idle leader.
-        /// If wrong: a heartbeat times out after three quarters of this interval. If the round trip
-        /// takes longer, leaders step down.
+        /// If wrong: a heartbeat times out after four intervals, or after two thirds of
+        /// `election_timeout_min` if that is sooner. If the round trip takes longer, leaders
+        /// step down.
         heartbeat: Duration = millis(30, 1, 10_000);
-        /// Lower bound of the election timeout. A follower starts an election after it has heard
-        /// nothing from the leader for its lease and then a random time between this and
-        /// `election_timeout_max`. It skips both if the leader's process is dead.
+        /// Lower bound of the election timeout. A node repeats a failed election after a random
+        /// time between this and `election_timeout_max`.
         /// If wrong: if too short, every pause of a machine or of the network causes an election.
         election_timeout_min: Duration = millis(100, 5, MINUTE_MS);
         /// Upper bound of the election timeout, and the length of the leader lease. If a leader
-        /// hangs or is cut off, writes pause for about this long plus the random timeout.
+        /// hangs or is cut off, writes pause for about this long.
         /// If wrong: if too close to the lower bound, votes are split. If too long, orders stall
         /// for that long.
         election_timeout_max: Duration = millis(150, 5, 2 * MINUTE_MS);

@@ -8,7 +8,7 @@ use stampede_proto::admin::{GetStatusResponse, NodeRole, Problem};
 use stampede_transport::peers::Cause;
 
 use super::waiting::has_stores;
-use super::{backups, diagnosis, repairs};
+use super::{backups, diagnosis, fitness, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 
 /// Determines the exit code of `status` from the worst condition that the responses show. `answers`
@@ -215,6 +215,7 @@ fn unhealthy_reason(
     answers: &[GetStatusResponse],
 ) -> Option<(String, String)> {
     let id = status.node_id;
+    let slow = status.problems.iter().find(|problem| problem.cause == fitness::CAUSE);
     let (why, next) = match status {
         status if !has_stores(status) => {
             let problem = status.problems.first();
@@ -250,14 +251,14 @@ fn unhealthy_reason(
             "is drained or shutting down",
             format!("restart it, or return it to service with `stampede undrain {id}`"),
         ),
-        status if status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => {
+        status if slow.is_none() && status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => {
             ("is catching up", "wait for it with `stampede health --wait`".to_owned())
         }
         status if status.problems.iter().any(|problem| problem.cause == HISTORY_PENDING) => (
             "is comparing its history with the backup target",
             "wait for it with `stampede health --wait`".to_owned(),
         ),
-        _ => return None,
+        _ => return slow.map(|slow| (slow.description.clone(), slow.next_step.clone())),
     };
     Some((format!("node {id} {why}"), next))
 }

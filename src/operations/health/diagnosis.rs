@@ -30,7 +30,8 @@ fn problems(answers: &[GetStatusResponse]) -> impl Iterator<Item = &Problem> {
 }
 
 fn breaks_contact(problem: &Problem) -> bool {
-    ![TIMING, super::backups::CAUSE, Cause::SerialKey.name()].contains(&problem.cause.as_str())
+    ![TIMING, super::backups::CAUSE, super::fitness::CAUSE, Cause::SerialKey.name()]
+        .contains(&problem.cause.as_str())
 }
 
 /// Returns the best explanation of why `node` does not respond, or has no contact with a leader.

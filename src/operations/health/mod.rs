@@ -10,6 +10,7 @@ pub mod assessment;
 pub(crate) mod backups;
 pub mod diagnosis;
 pub mod digests;
+pub(crate) mod fitness;
 mod repairs;
 pub mod waiting;
 
@@ -21,6 +22,7 @@ use parking_lot::{Mutex, MutexGuard};
 use stampede_backup::leases::LeaseStats;
 use stampede_backup::schedule::TargetProblems;
 use stampede_base::exit::{Code, Failure};
+use stampede_consensus::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_consensus::{NodeStatus, Role};
 use stampede_transport::wire;
@@ -97,7 +99,7 @@ fn check(name: &'static str, is_ok: bool, detail: impl FnOnce() -> String) -> Ch
     Check { name, is_ok, detail: if is_ok { String::new() } else { detail() } }
 }
 
-/// Names of the [`readiness`] checks, for `exclude` and for initialising the metrics.
+/// Names of the [`readiness`] checks. A running node also has the check `fit`.
 pub const READINESS: [&str; 10] = [
     "started",
     "running",
@@ -114,13 +116,14 @@ pub const READINESS: [&str; 10] = [
 /// Runs the [`READINESS`] checks in order, assuming that there is no repair and no fork.
 #[must_use]
 pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
-    readiness_with(status, &RepairReport::default(), lifecycle)
+    readiness_with(status, &RepairReport::default(), &FitnessStatus::default(), lifecycle)
 }
 
 /// Runs the [`READINESS`] checks in order. A repair or a fork fails the check `ledger`.
 pub(crate) fn readiness_with(
     status: &NodeStatus,
     report: &RepairReport,
+    fitness: &FitnessStatus,
     lifecycle: &Lifecycle,
 ) -> Vec<Check> {
     // A node that rebuilds its stores looks like a new learner. The checks below tell the two
@@ -159,7 +162,8 @@ pub(crate) fn readiness_with(
             }
             .to_owned()
         }),
-        check("applied", lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
+        // Covers only the catch-up after a start. Later, the fitness measure judges the lag.
+        check("applied", fitness.has_caught_up || lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
             format!(
                 "{lag} committed entries are not yet applied; the limit is \
                  {READY_APPLY_LAG_ENTRIES_MAX}"
@@ -332,10 +336,11 @@ pub mod tests {
             (healthy(), RepairReport { fork, ..RepairReport::default() }, "the history has forked"),
             (differs, RepairReport { fork, ..in_repair(true, false) }, "the history has forked"),
         ] {
-            let failed: Vec<_> = readiness_with(&status, &report, &lifecycle)
-                .into_iter()
-                .filter(|it| !it.is_ok)
-                .collect();
+            let failed: Vec<_> =
+                readiness_with(&status, &report, &FitnessStatus::default(), &lifecycle)
+                    .into_iter()
+                    .filter(|it| !it.is_ok)
+                    .collect();
             assert!(
                 matches!(&failed[..], [Check { name: "ledger", detail, .. }] if detail.contains(why)),
                 "{failed:?}"

@@ -23,6 +23,7 @@ use stampede_base::clock;
 use stampede_base::metrics::Histogram;
 use stampede_base::metrics::publish::{self, US_PER_SECOND};
 use stampede_consensus::NodeStatus;
+use stampede_consensus::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_domain::portal::{PortalName, Quota};
 use stampede_domain::{LedgerTime, Series, Totals};
@@ -36,7 +37,7 @@ use stampede_transport::{CallMetrics, OnStorageError};
 
 pub use self::runtimes::Runtimes;
 pub use self::security::{Reloaded, SecurityStats};
-use super::health::{Check, Lifecycle, readiness_with};
+use super::health::{Check, Lifecycle, fitness, readiness_with};
 use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;
 use super::storage_stats::StorageStatsCache;
@@ -56,6 +57,11 @@ pub trait Observed: Send + Sync + 'static {
     #[doc(hidden)]
     fn repairs(&self) -> RepairReport {
         RepairReport::default()
+    }
+    /// The compatibility promise does not cover this method.
+    #[doc(hidden)]
+    fn fitness_status(&self) -> FitnessStatus {
+        FitnessStatus::default()
     }
     /// The compatibility promise does not cover this method.
     #[doc(hidden)]
@@ -150,11 +156,19 @@ impl<O: Observed> Metrics<O> {
 
     #[must_use]
     pub fn readiness(&self) -> Vec<Check> {
-        readiness_with(&self.observed.status(), &self.observed.repairs(), &self.lifecycle)
+        self.checks_of(&self.observed.status(), &self.observed.repairs())
+    }
+
+    fn checks_of(&self, status: &NodeStatus, repairs: &RepairReport) -> Vec<Check> {
+        let fitness = self.observed.fitness_status();
+        let mut checks = readiness_with(status, repairs, &fitness, &self.lifecycle);
+        checks.push(fitness::check(&fitness));
+        checks
     }
 
     fn publish_node(&self, status: &NodeStatus, repairs: &RepairReport) {
-        let checks = readiness_with(status, repairs, &self.lifecycle);
+        let checks = self.checks_of(status, repairs);
+        self.observed.fitness_status().publish();
         publish_identity(&(self.names)(), &self.features, &checks);
         publish::gauge(
             "stampede_draining",

@@ -22,6 +22,7 @@ mod new_cluster;
 mod observe;
 mod ports;
 mod protection;
+mod readiness;
 mod refunds;
 pub mod reload;
 mod repair;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use stampede_base::clock;
 use stampede_base::metrics::Histogram;
 use stampede_consensus::NodeStatus;
+use stampede_consensus::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_domain::LedgerView as _;
 use stampede_domain::portal::{PortalName, Quota, QuotaHolder};
@@ -17,7 +18,7 @@ use tokio::runtime::Handle;
 
 use super::RunningNode;
 use crate::config::{Config, MemberAddresses};
-use crate::health::{Lifecycle, backups};
+use crate::health::{backups, fitness};
 use crate::limits::REFUND_SURVEY_PAUSE;
 use crate::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
 use crate::peer_watch::SharedFindings;
@@ -44,6 +45,10 @@ impl Observed for ClusterNode {
 
     fn repairs(&self) -> RepairReport {
         self.repair_report()
+    }
+
+    fn fitness_status(&self) -> FitnessStatus {
+        self.fitness().status()
     }
 
     fn quotas(&self, portals: &[PortalName]) -> Result<Vec<Quota>, StorageError> {
@@ -147,14 +152,15 @@ pub(super) fn start_refund_survey(
 pub(super) fn complete_status(
     config: &Config,
     findings: SharedFindings,
-    lifecycle: &Lifecycle,
+    running: &RunningNode,
 ) -> impl Fn(GetStatusResponse) -> GetStatusResponse + use<> {
     let address = |member: &MemberAddresses| {
         Some(AdminAddress { node_id: member.id, address: member.admin.clone()? })
     };
     let addresses: Vec<AdminAddress> = config.cluster.members.iter().filter_map(address).collect();
-    let backup_problems = lifecycle.backup_problems();
-    let leases = lifecycle.leases();
+    let backup_problems = running.lifecycle.backup_problems();
+    let node = running.node.clone();
+    let leases = running.lifecycle.leases();
     let takes_no_backups = config.backup.target.is_empty();
     let development_checks = serial_key::development_checks(&config.serials);
     move |mut status| {
@@ -164,6 +170,14 @@ pub(super) fn complete_status(
             backup_problems.first().map(|failure| backups::problem(status.node_id, failure)),
         );
         findings.problems.extend(leases.problems(status.hears_leader));
+
+        let measured = node.fitness_status();
+        let slowness = fitness::slowness(status.node_id, &measured);
+        // Without a leader, the node's slowness is only a symptom.
+        findings.problems.extend(slowness.filter(|_| status.hears_leader));
+        let failure = leases.write_failure.lock().clone().filter(|_| measured.lacks_target);
+        findings.problems.extend(failure.map(|it| fitness::lack_of_target(status.node_id, it)));
+
         let round_trip = findings.round_trips.into_values().max().unwrap_or_default();
         let round_trip_us = u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX);
         GetStatusResponse {

@@ -34,7 +34,7 @@ use crate::config::{Config, LoadedConfig, Size};
 use crate::disk_floor::DiskFloor;
 use crate::health::Lifecycle;
 use crate::http;
-use crate::limits::{HEALTH_INTERVAL, STATS_REFRESH_INTERVAL};
+use crate::limits::STATS_REFRESH_INTERVAL;
 use crate::metrics::Metrics;
 use crate::peer_watch::{PeerWatch, SharedFindings};
 use crate::status_watcher::StatusWatcher;
@@ -83,7 +83,7 @@ impl Ports {
         let metrics = Arc::new(metrics);
         let close_outer = watch::Sender::new(false);
         let close_peers = watch::Sender::new(false);
-        let is_ready = watch_readiness(metrics.clone());
+        let is_ready = super::readiness::watch(metrics.clone());
         let signals = |close: &watch::Sender<bool>| Signals {
             serving: is_ready.clone(),
             stop: close.subscribe(),
@@ -106,6 +106,11 @@ impl Ports {
         let apis = super::refunds::apis(&secrets);
         let edge = start_handler(running, secrets.serial_keys).await?;
         start_watchers(config, running, &edge, &metrics, &close_outer);
+        tokio::spawn(super::readiness::time_ledger_reads(
+            edge.clone(),
+            clients.clone(),
+            wait_for(close_outer.subscribe()),
+        ));
         protection.lock_out_removed_nodes(running, wait_for(close_peers.subscribe()));
         let refunder = super::refunds::start(
             config,
@@ -165,7 +170,7 @@ impl Ports {
         let service = service.completing_status(observe::complete_status(
             config,
             metrics.findings.clone(),
-            &running.lifecycle,
+            running,
         ));
         let service = super::leases::start(config, running, service, close_outer.subscribe())?;
         super::backups::start(
@@ -480,21 +485,4 @@ async fn watch_storage_stats(
         () = watching => {}
         () = wait_for(closed) => {}
     }
-}
-
-/// Publishes the result of `/readyz` for gRPC health.
-fn watch_readiness(metrics: Arc<Metrics<ClusterNode>>) -> watch::Receiver<bool> {
-    let (ready, is_ready) = watch::channel(false);
-    tokio::spawn(async move {
-        let mut ticks = interval(HEALTH_INTERVAL);
-        loop {
-            tokio::select! {
-                _ = ticks.tick() => {}
-                () = ready.closed() => return,
-            }
-            let now = metrics.readiness().iter().all(|check| check.is_ok);
-            ready.send_if_modified(|before| std::mem::replace(before, now) != now);
-        }
-    });
-    is_ready
 }

@@ -1,8 +1,8 @@
 //! Comparison of measured round trips and sync times with the node's Raft timing.
 //!
-//! A heartbeat must be answered within three quarters of `raft.heartbeat`. A vote, which includes a
-//! disk sync, must be answered within three quarters of `raft.election_timeout_min`. If the median
-//! delay exceeds half of either setting, slower calls are likely to time out.
+//! A heartbeat should be answered within `raft.heartbeat`, or the next one is late. A vote, which
+//! includes a disk sync, must be answered within three quarters of `raft.election_timeout_min`. If
+//! the median delay exceeds half of either setting, slower calls are likely to miss these limits.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

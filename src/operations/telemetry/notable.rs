@@ -16,7 +16,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
 /// The events at level info that are kept. Warnings and errors are always kept.
-const NOTABLE: [&str; 21] = [
+const NOTABLE: [&str; 22] = [
     "admitted",
     "archive_repaired",
     "backup_created",
@@ -29,6 +29,7 @@ const NOTABLE: [&str; 21] = [
     "level_raised",
     "membership_changes",
     "new_orders_taken",
+    "node_fit",
     "node_ready",
     "peer_back",
     "peer_problem_ended",

@@ -3,6 +3,7 @@
 mod addresses;
 mod console;
 mod distance;
+mod fitness;
 mod midtrans_https;
 mod moving;
 mod process;

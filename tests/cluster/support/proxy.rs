@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep_until};
 pub(crate) struct Proxy {
     pub(crate) address: String,
     target: Arc<Mutex<String>>,
+    round_trip: Arc<Mutex<Duration>>,
     /// Dropping it closes the listener and every connection.
     _runtime: Runtime,
 }
@@ -30,6 +31,8 @@ impl Proxy {
         let address = listener.local_addr().unwrap().to_string();
         let target = Arc::new(Mutex::new(target));
         let current = target.clone();
+        let round_trip = Arc::new(Mutex::new(round_trip));
+        let delay = round_trip.clone();
         runtime.spawn(async move {
             while let Ok((caller, _)) = listener.accept().await {
                 let target = current.lock().clone();
@@ -39,11 +42,15 @@ impl Proxy {
                         stream.set_nodelay(true).unwrap();
                         stream.into_split()
                     });
-                forward(from_caller, to_node, round_trip / 2);
-                forward(from_node, to_caller, round_trip / 2);
+                forward(from_caller, to_node, delay.clone());
+                forward(from_node, to_caller, delay.clone());
             }
         });
-        Self { address, target, _runtime: runtime }
+        Self { address, target, round_trip, _runtime: runtime }
+    }
+
+    pub(crate) fn set_round_trip(&self, round_trip: Duration) {
+        *self.round_trip.lock() = round_trip;
     }
 
     pub(crate) fn point_at(&self, target: String) {
@@ -52,11 +59,12 @@ impl Proxy {
 }
 
 /// Reads on while earlier bytes wait, so that delays do not add up.
-fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: Duration) {
+fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, round_trip: Arc<Mutex<Duration>>) {
     let (queue, mut queued) = mpsc::unbounded_channel();
     tokio::spawn(async move {
         let mut buffer = vec![0; 64 * 1024];
         while let Ok(read @ 1..) = from.read(&mut buffer).await {
+            let delay = *round_trip.lock() / 2;
             if queue.send((Instant::now() + delay, buffer[..read].to_vec())).is_err() {
                 return;
             }

@@ -1,4 +1,5 @@
 //! Changes of the leader, planned and unplanned.
 
 mod failover;
+mod fitness;
 mod transfer;

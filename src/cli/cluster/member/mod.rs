@@ -115,8 +115,8 @@ async fn show(global: &Global) -> Result<(), Failure> {
     note!("{}", plan::describe_quorum(members.quorum.as_ref()));
     if members.joint {
         note!(
-            "a change of voters is in progress or was left unfinished: repeat the command that \
-             started it to complete it"
+            "a change of voters is in progress: the leader completes it once a majority of both \
+             the old and the new voters responds"
         );
     }
     for token in members.tokens.iter().filter(|token| token.node_id == 0) {

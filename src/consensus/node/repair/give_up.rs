@@ -156,7 +156,9 @@ where
                 if !self.hears_a_majority() || self.holds_proposals() {
                     continue;
                 }
-                let Err(error) = self.advance_removal(member).await else { continue };
+                let removal = MemberChange::Remove { node_id: member };
+                let removed = self.change_members(removal, false, limits::CALL_DEADLINE_DEFAULT);
+                let Err(error) = removed.await else { continue };
                 if logged.get(&member) != Some(&error) {
                     tracing::warn!(
                         event = "member_not_removed",
@@ -169,24 +171,5 @@ where
             }
             TypeConfig::<RT>::sleep(self.inner.settings.scaled(limits::INSPECT_INTERVAL)).await;
         }
-    }
-
-    /// Removes the member, or else finishes the change that prevents its removal.
-    async fn advance_removal(&self, node_id: u64) -> Result<(), MemberError> {
-        let within = limits::CALL_DEADLINE_DEFAULT;
-        let deadline = TypeConfig::<RT>::now() + within;
-        let (view, _) = self.wait_for_committed_membership(deadline).await?;
-        let change = unfinished_change(&view.voter_sets);
-        let change = change.unwrap_or(MemberChange::Remove { node_id });
-        self.change_members(change, false, within).await.map(drop)
-    }
-}
-
-/// Returns the change that completes a joint configuration, or `None` if `voter_sets` is not joint.
-fn unfinished_change(voter_sets: &[BTreeSet<u64>]) -> Option<MemberChange> {
-    let [old, new] = voter_sets else { return None };
-    match old.difference(new).next() {
-        Some(&node_id) => Some(MemberChange::Remove { node_id }),
-        None => new.difference(old).next().map(|&node_id| MemberChange::Promote { node_id }),
     }
 }

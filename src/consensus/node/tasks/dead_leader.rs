@@ -1,18 +1,21 @@
-//! Early election after the death of the leader's process.
+//! Early election after the death of the leader's process or machine.
 //!
-//! A follower normally waits for the leader's lease and then for its own election timeout. But a
-//! dead process closes its connections, and its machine refuses new ones. A slow, paused or
-//! partitioned leader does neither. A follower that sees both signs gives up the lease, as in a
-//! leadership transfer, and starts a Pre-Vote. The Pre-Vote succeeds only once a quorum has seen
-//! the same signs. No read relies on the lease, so a mistake could cost only an election.
+//! openraft makes a follower wait for the leader's lease and then for its own election timeout.
+//! This module starts a Pre-Vote sooner, which succeeds only once a quorum has seen the same signs:
+//!
+//! - A dead process closes its connections, and its machine refuses new ones. A follower that sees
+//!   both gives up the lease, as in a leadership transfer.
+//! - A dead machine is silent. A follower then waits only for the lease.
+//!
+//! No read relies on the lease, so a mistake could cost only an election.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::raft::TransferLeaderRequest;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
+use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
 use stampede_storage::{LedgerStore, LogStore};
 
@@ -88,25 +91,69 @@ where
         let transfer = TransferLeaderRequest::new(vote(term, leader, true), leader, None);
         raft.handle_transfer_leader(transfer).await.ok()?.ok()?;
 
-        // The voters campaign in turn, so that they do not split the vote. A new leader responds
-        // only once it has applied its log, so a voter that is behind lets the others go first.
-        let membership = raft.server_metrics().borrow_watched().membership_config.clone();
+        self.wait_for_turn(leader, term).await?;
+        raft.trigger().elect(true).await.ok()
+    }
+
+    /// Campaigns whenever the leader has been silent for its whole lease.
+    pub(in crate::node) async fn replace_silent_leaders(self) {
+        let settings = &self.inner.settings;
+        let mut handled = None;
+        while self.is_running() {
+            let contact = self.inner.leader_contact.last();
+            let Some(heard) = contact.filter(|_| contact != handled) else {
+                TypeConfig::<RT>::sleep(settings.heartbeat).await;
+                continue;
+            };
+            handled = contact;
+
+            let lease_end = heard + settings.election_timeout_max;
+            TypeConfig::<RT>::sleep_until(lease_end).await;
+            // If this node woke late, it was stalled itself, and the leader may have been too.
+            let is_on_time = lease_end.elapsed() < settings.heartbeat;
+            if is_on_time && self.inner.leader_contact.last() == contact {
+                self.replace_leader_if_silent(heard).await;
+            }
+        }
+    }
+
+    async fn replace_leader_if_silent(&self, heard: InstantOf<TypeConfig<RT>>) -> Option<()> {
+        let leadership = self.leadership();
+        let (leader, term) =
+            leadership.current().filter(|(leader, _)| !leadership.is_me(*leader))?;
+        self.wait_for_turn(leader, term).await?;
+
+        // A leader that sent a report after its next heartbeat was overdue is late, and not dead.
+        let overdue = heard.elapsed().saturating_sub(2 * self.inner.settings.heartbeat);
+        let has_reported = self.fitness().silence_of(leader) < overdue;
+        if has_reported || self.inner.leader_contact.last() != Some(heard) {
+            return None;
+        }
+        self.inner.raft.trigger().elect(true).await.ok()
+    }
+
+    /// Waits for this node's turn to campaign, so that the voters do not split the vote. Returns
+    /// `None` if this node should not campaign against the leader of `term` after all.
+    async fn wait_for_turn(&self, leader: u64, term: u64) -> Option<()> {
+        let me = self.inner.settings.node_id;
+        let metrics = self.inner.raft.server_metrics();
+        let membership = metrics.borrow_watched().membership_config.clone();
         let voters = || membership.voter_ids().filter(|voter| *voter != leader);
-        let turns = voters().count();
-        let rank = voters().position(|voter| leadership.is_me(voter))?;
+        let turn = self.inner.settings.heartbeat / 2;
+        let round = turn * u32::try_from(voters().count()).ok()?;
+        let rank = u32::try_from(voters().position(|voter| voter == me)?).ok()?;
+
+        // A new leader responds only once it has applied its log, so a voter that is behind lets
+        // the others go first. So does a voter with a handicap.
         for step in limits::CAMPAIGN_LAG_STEPS_ENTRIES {
-            if self.status().apply_lag() <= step {
+            if self.status().apply_lag() <= step && self.handicap(me).is_none() {
                 break;
             }
-            TypeConfig::<RT>::sleep(heartbeat / 2 * u32::try_from(turns).ok()?).await;
+            TypeConfig::<RT>::sleep(round).await;
         }
-        TypeConfig::<RT>::sleep(heartbeat / 4 * (2 * u32::try_from(rank).ok()? + 1)).await;
-        if leadership.current() == Some((leader, term))
-            && self.may_campaign()
-            && !self.inner.draining.is_local_draining()
-        {
-            raft.trigger().elect(true).await.ok()?;
-        }
-        Some(())
+        TypeConfig::<RT>::sleep(turn * rank + turn / 2).await;
+
+        let is_needed = self.leadership().current() == Some((leader, term));
+        (is_needed && self.may_campaign() && !self.inner.draining.is_local_draining()).then_some(())
     }
 }

@@ -8,6 +8,9 @@
 //! the cluster keeps its quorum. From feature level 2, the node then rebuilds itself
 //! (`node::repair`).
 //!
+//! A node may be unable to collect a majority's digests itself. So its peers also tell it what they
+//! have found, and give it no vote.
+//!
 //! If no majority agrees, the correct ledger is unknown. All nodes keep serving, and report the
 //! disagreement. The leader sends no snapshot and promotes no node, because a copy would make its
 //! ledger count twice in the comparison.
@@ -17,7 +20,6 @@
 //! out of service again after its first comparison.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
 use openraft::AsyncRuntime;
@@ -25,12 +27,11 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
 use stampede_storage::{LedgerStore, LogStore, StateDigest};
 
-use super::disk_stall::most_up_to_date_voter;
 use crate::limits;
 use crate::node::Node;
 use crate::node::repair::inspect_all;
 use crate::peer_link::{PeerLink, Peers};
-use crate::proto::DigestRequest;
+use crate::proto::{DigestRequest, FitnessReport};
 use crate::types::{Member, TypeConfig};
 
 /// Runs until the node stops.
@@ -42,34 +43,10 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    let mut next_round = TypeConfig::<RT>::now();
-    let mut handed_over_in = None;
-    while !node.inner.stopped.load(Ordering::Acquire) {
-        if TypeConfig::<RT>::now() >= next_round {
-            next_round = TypeConfig::<RT>::now() + limits::DIGEST_INTERVAL;
-            compare_digests(&node).await;
-        }
-        let term = node
-            .leadership()
-            .my_term()
-            .filter(|term| node.ledger_differs() && handed_over_in != Some(*term));
-        let to = most_up_to_date_voter(&node.inner.raft.metrics().borrow_watched(), |voter| {
-            node.inner.divergence.diverged_at(voter).is_none()
-        });
-        if let Some((term, to)) = term.zip(to) {
-            tracing::warn!(
-                event = "ledger_hand_over",
-                term,
-                to,
-                "leader's ledger differs from the majority's: stepping down"
-            );
-            // At most once per term: openraft cannot undo a transfer within the term.
-            handed_over_in = Some(term);
-            if node.inner.raft.trigger().transfer_leader(to).await.is_err() {
-                return;
-            }
-        }
-        TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
+    while node.is_running() {
+        let next_round = TypeConfig::<RT>::now() + limits::DIGEST_INTERVAL;
+        compare_digests(&node).await;
+        TypeConfig::<RT>::sleep_until(next_round).await;
     }
 }
 
@@ -95,7 +72,7 @@ where
             // A member that lags, is down or runs an older version is skipped in this round.
             let response = link
                 .digest(
-                    DigestRequest { log_index },
+                    DigestRequest { log_index, fitness: None },
                     node.inner.settings.scaled(limits::DIGEST_TIMEOUT),
                 )
                 .await
@@ -117,11 +94,36 @@ where
     if node.inner.gate.fork().is_some() {
         return;
     }
-    node.inner.divergence.record_round(log_index, &membership, &held, leads);
+    node.inner.divergence.record_round(me, log_index, &membership, &held, leads);
     node.rebuild_if_diverged(&others);
-    if node.ledger_differs() {
-        // Abort the admitted requests, which would otherwise be served from the diverged ledger.
-        node.inner.proposer.abort_waiters();
-        node.inner.reads.abort_waiters();
+    node.abort_requests_if_diverged();
+}
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    pub(super) fn learn_of_divergence(&self, report: &FitnessReport) {
+        let gate = &self.inner.gate;
+        // After a fork the minority may be right, and a member that was given up has no say.
+        if gate.fork().is_some() || gate.check_peer(report.node_id).is_err() {
+            return;
+        }
+
+        let me = self.inner.settings.node_id;
+        self.inner.divergence.record_report(me, report, gate.is_rebuilding());
+        self.abort_requests_if_diverged();
+    }
+
+    /// Aborts the admitted requests, which would otherwise be served from the diverged ledger.
+    fn abort_requests_if_diverged(&self) {
+        if self.ledger_differs() {
+            self.inner.proposer.abort_waiters();
+            self.inner.reads.abort_waiters();
+        }
     }
 }

@@ -1,9 +1,9 @@
-//! Background tasks of a node: order expiry, log compaction, and the monitors of its disk, its
-//! state digest and its leader.
+//! Background tasks of a node: order expiry, log compaction, the monitors of its fitness, its state
+//! digest and its leader, and the hand-over of leadership.
 
 pub(crate) mod compaction;
 pub(crate) mod dead_leader;
-pub(crate) mod disk_floor;
-pub(crate) mod disk_stall;
 pub(crate) mod divergence;
 pub(crate) mod expiry;
+pub(crate) mod hand_over;
+mod probes;

@@ -23,16 +23,16 @@ fn start(target: &str, variables: &Variables) -> Cluster {
         1,
         &[&[format!("backup.target={target}").as_str()], &LEASES[..]].concat(),
     );
-    start_node(&mut cluster, variables);
+    start_node(&mut cluster, 1, variables);
     cluster.form();
     cluster
 }
 
-fn start_node(cluster: &mut Cluster, variables: &Variables) {
+fn start_node(cluster: &mut Cluster, node: u64, variables: &Variables) {
     let mut clean = Command::new("env");
     clean.arg("-i").args(variables.iter().map(|(name, value)| format!("{name}={value}")));
-    cluster.start_within(1, clean);
-    cluster.until_started(1);
+    cluster.start_within(node, clean);
+    cluster.until_started(node);
 }
 
 fn stop_after_a_backup(cluster: &mut Cluster) {
@@ -139,7 +139,7 @@ fn stale_mirror_at_another_endpoint_proves_no_ceiling() {
     stop_after_a_backup(&mut old);
     old.settings.retain(|setting| !setting.starts_with("backup.archive_interval"));
     old.settings.push("backup.archive_interval=1h".to_owned());
-    start_node(&mut old, &variables);
+    start_node(&mut old, 1, &variables);
     pay(&old, &placed(&old, "CPN", 500));
     old.kill(1);
 
@@ -166,7 +166,7 @@ fn lease_is_renewed_under_each_name_of_its_store() {
 
     let (_proxy, alias) = other_endpoint(&s3);
     for (variables, quantity) in [(&alias, 500), (&direct, 5_000)] {
-        start_node(&mut cluster, variables);
+        start_node(&mut cluster, 1, variables);
         pay(&cluster, &placed(&cluster, "CPN", quantity));
         until("the leader warns", || cluster.log(1).contains("lease_endpoint_changed"));
         cluster.kill(1);
@@ -186,7 +186,7 @@ fn mirror_that_lacks_the_lease_gets_a_new_one_once_that_is_abandoned() {
     let before = newest_record(&s3);
 
     let (_proxy, mirror) = other_endpoint(&s3);
-    start_node(&mut cluster, &mirror);
+    start_node(&mut cluster, 1, &mirror);
     until_status_says(&cluster, &["another S3 endpoint", "abandon-leases"]);
     pay(&cluster, &placed(&cluster, "CPN", 1));
     assert_eq!(newest_record(&s3), before);
@@ -219,7 +219,7 @@ fn lease_without_an_endpoint_gains_one_and_still_proves_its_ceiling() {
     stop_after_a_backup(&mut cluster);
     let number = remove_endpoint(&first);
 
-    start_node(&mut cluster, &variables);
+    start_node(&mut cluster, 1, &variables);
     let renewed = until_leased(&s3, &cluster, number);
     assert_eq!(renewed["target"], first["target"]);
     cluster.kill(1);
@@ -284,7 +284,7 @@ fn lease_in_s3_is_renewed_and_only_a_restore_that_can_write_takes_it() {
         gap["basis"] == "lease" && (500..1_000_000).contains(&gap["end_number"].as_u64().unwrap()),
         "{gap}"
     );
-    start_node(&mut old, &variables);
+    start_node(&mut old, 1, &variables);
     until_status_says(&old, &["the cluster has halted", "a restore is recorded in"]);
 }
 
@@ -308,7 +308,7 @@ fn store_without_conditional_writes_gets_no_lease_and_proves_no_ceiling() {
     pay(&old, &placed(&old, "CPN", 500));
     stop_after_a_backup(&mut old);
     assert_eq!(restore("s3://backups/leased", &refusing)["gaps"][0]["basis"], "sealed");
-    start_node(&mut old, &honest);
+    start_node(&mut old, 1, &honest);
     until_status_says(&old, &["the cluster has halted", "a restore is recorded in"]);
 }
 
@@ -336,4 +336,30 @@ fn target_that_never_responds_holds_orders_up_only_briefly() {
     until_status_says(&cluster, &["the history is not compared", "respond"]);
     cluster.send_sigterm(1);
     assert!(cluster.wait(1).success());
+}
+
+#[test]
+fn node_that_alone_cannot_write_is_reported_and_does_not_keep_the_lead() {
+    let Some(s3) = Server::start_for(&["test", "reader"]) else { return };
+    let settings = [&["backup.target=s3://backups/shared"], &LEASES[..]].concat();
+    let mut cluster = Cluster::with_settings(3, &settings);
+    let mut variables = s3.variables(SECRET).to_vec();
+    for node in cluster.nodes() {
+        start_node(&mut cluster, node, &variables);
+    }
+    cluster.form();
+    pay(&cluster, &placed(&cluster, "CPN", 1));
+
+    variables.push(("AWS_ACCESS_KEY_ID", "reader".to_owned()));
+    cluster.kill(3);
+    start_node(&mut cluster, 3, &variables);
+    until_status_says(&cluster, &["backups on node 3", "unfit to lead"]);
+
+    until("node 3 has led and handed over", || {
+        cluster.stampede(&["leader", "transfer", "--to", "3", "--timeout", "2s"]);
+        cluster.log(3).contains("\"event\":\"unfit_hand_over\"")
+    });
+    // This order needs a new lease.
+    pay(&cluster, &placed(&cluster, "CPN", 100));
+    assert_ne!(cluster.until_leader(), 3);
 }

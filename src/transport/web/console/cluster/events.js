@@ -44,6 +44,8 @@ const TITLES = {
   membership_changes: t("The membership is changing"),
   new_orders_refused: t("New orders are rejected for lack of disk space"),
   new_orders_taken: t("New orders are accepted again"),
+  node_fit: t("The node is no longer slow"),
+  node_unfit: t("The node is slow"),
   node_ready: t("The node started"),
   peer_back: t("A member is responding again"),
   peer_gone: t("A member stopped responding"),
@@ -64,6 +66,7 @@ const TITLES = {
   timing_too_short: t("The Raft timing is too short for this network"),
   traffic_resumed: t("Traffic was resumed after a restore"),
   webhook_notice: t("A gateway's notification needs attention"),
+  unfit_hand_over: t("An unfit leader stepped down"),
 };
 
 /**

@@ -46,6 +46,7 @@ const checkName = namer({
   disk: t("Its disk is nearly full"),
   serial_key: t("It lacks a serial key"),
   serving: t("It is drained or stopping"),
+  fit: t("It is much slower than the other nodes"),
 });
 
 /**

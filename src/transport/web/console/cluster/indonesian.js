@@ -34,6 +34,7 @@ export const CLUSTER = {
   "All nodes up": "Semua node aktif",
   "Applied index": "Indeks diterapkan",
   "Archive lag": "Ketertinggalan arsip",
+  "An unfit leader stepped down": "Leader yang tidak layak mundur",
   "Archiving failed": "Pengarsipan gagal",
   "Archiving is off": "Pengarsipan nonaktif",
   "At its limit": "Mencapai batas",
@@ -90,6 +91,7 @@ export const CLUSTER = {
   "It is starting": "Sedang dimulai",
   "It is up, but its older version reports nothing":
     "Node aktif, tetapi versi lamanya tidak mengirim laporan",
+  "It is much slower than the other nodes": "Jauh lebih lambat daripada node lain",
   "It lacks a serial key": "Ada kunci seri yang tidak dimilikinya",
   "It serves only stale reads": "Hanya melayani pembacaan data lama",
   "Its disk is nearly full": "Disknya hampir penuh",
@@ -204,6 +206,8 @@ export const CLUSTER = {
   "The leader verifies that the target has every file that a restore needs.":
     "Leader memastikan semua berkas untuk pemulihan ada di lokasi cadangan.",
   "The membership is changing": "Keanggotaan klaster berubah",
+  "The node is no longer slow": "Node tidak lagi lambat",
+  "The node is slow": "Node lambat",
   "The node joined the cluster": "Node bergabung dengan klaster",
   "The node started": "Node mulai berjalan",
   "The node was drained or undrained": "Status drain node diubah",

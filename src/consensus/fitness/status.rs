@@ -1,0 +1,99 @@
+//! The result of the fitness measure, as readiness, `health` and the metrics show it.
+
+use std::time::Duration;
+
+use stampede_base::metrics::publish;
+
+/// A timed part of a request's path. If several are slow, the first is named, because it is the
+/// likeliest cause of the others. Reports to peers use this order too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Step {
+    /// A pending write to the log or the ledger completes.
+    Disk,
+    /// The threads that serve clients read a record of the ledger.
+    Ledger,
+    /// This node and the rest of a majority call each other.
+    Network,
+    /// This node applies the log up to a read index.
+    Apply,
+    /// This node gets a read index from the leader.
+    Leader,
+}
+
+impl Step {
+    pub const ALL: [Self; 5] = [Self::Disk, Self::Ledger, Self::Network, Self::Apply, Self::Leader];
+
+    /// Whether the step is work on this node, and not a call between nodes.
+    pub(super) const fn is_local(self) -> bool {
+        matches!(self, Self::Disk | Self::Ledger | Self::Apply)
+    }
+
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Disk => "disk",
+            Self::Ledger => "ledger",
+            Self::Network => "network",
+            Self::Apply => "apply",
+            Self::Leader => "leader",
+        }
+    }
+
+    /// Completes a sentence whose subject is the slow node.
+    #[must_use]
+    pub const fn symptom(self) -> &'static str {
+        match self {
+            Self::Disk => "is slow to write its log or its ledger",
+            Self::Ledger => "is slow to read its ledger",
+            Self::Network => "is slow to exchange calls with its peers",
+            Self::Apply => "is slow to apply committed entries",
+            Self::Leader => "is slow to reach the leader",
+        }
+    }
+
+    #[must_use]
+    pub const fn next_step(self) -> &'static str {
+        match self {
+            Self::Disk | Self::Ledger => "check its disk and its CPU",
+            Self::Network => "check its network, its firewall and its CPU",
+            Self::Apply => {
+                "if it is catching up, wait for it with `stampede health --wait`; otherwise check \
+                 its disk and its CPU"
+            }
+            Self::Leader => "check the network and the firewalls between it and the leader",
+        }
+    }
+}
+
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub struct FitnessStatus {
+    /// In the order of [`Step::ALL`].
+    pub delays: [Duration; Step::ALL.len()],
+    /// The step that makes this node slow.
+    pub slow: Option<Step>,
+    /// The node is slow, and a peer can serve its clients instead.
+    pub is_withdrawn: bool,
+    /// The node cannot write to the backup target, but a peer can.
+    pub lacks_target: bool,
+    /// The node has completed a linearizable read since it started.
+    pub has_caught_up: bool,
+}
+
+impl FitnessStatus {
+    pub fn publish(&self) {
+        let delays = Step::ALL.into_iter().zip(self.delays);
+        publish::gauges(
+            "stampede_fitness_delay_seconds",
+            "Present delay of each step of a request on this node",
+            delays.map(|(step, delay)| ([("step", step.name())], delay.as_secs_f64())),
+        );
+
+        let steps = Step::ALL.map(|step| (step.name(), self.slow == Some(step)));
+        let causes = steps.into_iter().chain([("backup_target", self.lacks_target)]);
+        publish::gauges(
+            "stampede_unfit",
+            "1 while this node is unfit to serve or to lead, by cause",
+            causes.map(|(cause, is_unfit)| ([("cause", cause)], is_unfit)),
+        );
+    }
+}

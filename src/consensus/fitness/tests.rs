@@ -1,0 +1,84 @@
+//! The verdicts of node 1, for given delays of its own and given reports of nodes 2 and 3.
+
+use super::*;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+fn node() -> Fitness {
+    Fitness::new(1, Duration::from_millis(500))
+}
+
+/// A ready peer on which every step takes this long.
+fn peer(node_id: u64, delay_ms: u64) -> FitnessReport {
+    let step_delays_ms = vec![delay_ms; Step::ALL.len()];
+    FitnessReport { node_id, step_delays_ms, is_ready: true, ..FitnessReport::default() }
+}
+
+/// Lets time pass while each read of the ledger takes `read_ms`.
+fn run(node: &mut Fitness, seconds: u32, read_ms: u64, peers: &[FitnessReport]) -> FitnessStatus {
+    let end = node.now + seconds * SECOND;
+    while node.now < end {
+        node.begin(Step::Ledger);
+        node.set_time(node.now + limits::FITNESS_INTERVAL);
+        if node.steps[Step::Ledger as usize].in_flight(node.now) >= Duration::from_millis(read_ms) {
+            node.finish(Step::Ledger);
+        }
+
+        peers.iter().for_each(|report| node.record_report(report.clone()));
+        node.assess([1, 2, 3].into());
+    }
+    node.status()
+}
+
+#[test]
+fn node_withdraws_only_in_favour_of_a_much_faster_ready_peer() {
+    let drained = |node_id| FitnessReport { is_ready: false, ..peer(node_id, 1) };
+    for (case, read_ms, peers, is_slow, is_withdrawn) in [
+        ("harmless delay", 400, vec![peer(2, 1), peer(3, 1)], false, false),
+        ("outlier", 900, vec![peer(2, 1), peer(3, 1)], true, true),
+        ("outlier of two", 900, vec![peer(2, 1)], true, true),
+        ("surge", 3_000, vec![peer(2, 900), peer(3, 1_000)], false, false),
+        ("slow majority", 3_000, vec![peer(2, 1), peer(3, 2_000)], false, false),
+        ("two hang", u64::MAX, vec![peer(2, 1), peer(3, 5_000)], true, true),
+        ("all hang", u64::MAX, vec![peer(2, 5_000), peer(3, 5_000)], true, false),
+        ("last node", 900, vec![drained(2), drained(3)], true, false),
+    ] {
+        let status = run(&mut node(), 10, read_ms, &peers);
+        assert_eq!(status.slow, is_slow.then_some(Step::Ledger), "{case}");
+        assert_eq!(status.is_withdrawn, is_withdrawn, "{case}");
+    }
+}
+
+#[test]
+fn relapse_keeps_a_node_withdrawn_unless_it_is_needed() {
+    let peers = [peer(2, 1), peer(3, 1)];
+    let mut node = node();
+    assert!(run(&mut node, 3, 900, &peers).is_withdrawn);
+    assert!(!run(&mut node, 3, 0, &peers).is_withdrawn);
+
+    assert!(run(&mut node, 3, 900, &peers).is_withdrawn);
+    assert!(run(&mut node, 10, 0, &peers).is_withdrawn);
+    assert!(!run(&mut node, 3, 0, &peers).is_withdrawn);
+
+    assert!(run(&mut node, 3, 900, &peers).is_withdrawn);
+    assert!(run(&mut node, 15, 0, &peers).is_withdrawn);
+    assert!(!run(&mut node, 3, 0, &peers[..1]).is_withdrawn, "node 3 is down");
+}
+
+#[test]
+fn target_failure_is_the_nodes_own_only_around_a_peers_success() {
+    // Each list has the age in seconds of the peer's success, at each of this node's failures.
+    for (case, ages, lacks_target) in [
+        ("own outage", &[Some(5), Some(5), Some(5)][..], true),
+        ("the peer notices a shared outage late", &[Some(5), Some(15), Some(25)], false),
+        ("the peer notices its end first", &[None, None, Some(1)], false),
+    ] {
+        let mut node = node();
+        for age in ages {
+            let target_written_ms_ago = age.map(|seconds| seconds * 1_000);
+            run(&mut node, 10, 0, &[FitnessReport { target_written_ms_ago, ..peer(2, 1) }]);
+            node.record_target_write(Some(false), Duration::ZERO);
+        }
+        assert_eq!(node.status().lacks_target, lacks_target, "{case}");
+    }
+}

@@ -1,0 +1,172 @@
+//! The work that a node keeps timing for its [`Fitness`], and the exchange of the results.
+//!
+//! Every member calls every other. Only the calls between followers can tell a slow leader from a
+//! slow cluster. Reports travel in requests and in responses, so they still reach a node that can
+//! only open connections. The layer that serves clients times [`Step::Ledger`].
+
+use std::collections::BTreeSet;
+
+use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::type_config::TypeConfigExt;
+use openraft::{AsyncRuntime, Instant as _};
+use parking_lot::MutexGuard;
+use stampede_storage::{LedgerStore, LogStore};
+
+use crate::fitness::{Fitness, Step};
+use crate::limits;
+use crate::node::Node;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::{DigestRequest, FitnessReport};
+use crate::types::TypeConfig;
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// Locks this node's fitness measure. Call no other method of the node while the lock is held.
+    #[doc(hidden)]
+    pub fn fitness(&self) -> MutexGuard<'_, Fitness> {
+        let mut fitness = self.inner.fitness.lock();
+        fitness.set_time(self.inner.started.elapsed());
+        fitness
+    }
+
+    /// Times the disk, and assesses this node.
+    pub(in crate::node) async fn assess_fitness(self) {
+        let mut awaited = [None; 2];
+        let mut logged = None;
+        while self.is_running() {
+            self.time_disk(&mut awaited);
+
+            let metrics = self.inner.raft.server_metrics();
+            let voters = metrics.borrow_watched().membership_config.voter_ids().collect();
+            self.fitness().assess(voters);
+
+            let slow = self.fitness().slow_step();
+            log_change(logged, slow);
+            logged = slow;
+
+            TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
+        }
+    }
+
+    /// Times how long it takes until each store with pending writes has completed one. `awaited`
+    /// has the progress of the log and of the ledger at the start of that wait.
+    fn time_disk(&self, awaited: &mut [Option<u64>; 2]) {
+        let applied = self.inner.ledger.meta().applied.map_or(0, |applied| applied.index);
+        let committed = self.inner.log.committed_and_last().0.map_or(0, |id| id.index);
+        let progress = [self.inner.log.appends_synced(), (applied, committed)];
+        let pending = progress.map(|(done, due)| (done < due).then_some(done));
+
+        if pending.iter().zip(&*awaited).any(|(now, before)| now.is_some() && now == before) {
+            return;
+        }
+
+        self.fitness().finish(Step::Disk);
+        if pending.iter().any(Option::is_some) {
+            self.fitness().begin(Step::Disk);
+        }
+        *awaited = pending;
+    }
+
+    /// Times the steps of a linearizable read. These reads are never shed.
+    pub(in crate::node) async fn time_reads(self) {
+        while self.is_running() {
+            self.fitness().begin(Step::Leader);
+            let deadline = TypeConfig::<RT>::now() + limits::FITNESS_CALL_TIMEOUT;
+            if let Ok(index) = self.inner.reads.try_read_index(deadline).await {
+                self.fitness().finish(Step::Leader);
+
+                self.fitness().begin(Step::Apply);
+                if !self.applied(index).await {
+                    return;
+                }
+                self.fitness().finish(Step::Apply);
+            }
+
+            TypeConfig::<RT>::sleep(limits::FITNESS_READ_INTERVAL).await;
+        }
+    }
+
+    /// Runs one task for each other member, so that a silent member delays no other's reports.
+    pub(in crate::node) async fn exchange_reports(self) {
+        let mut leadership = self.leadership();
+        let mut called = BTreeSet::from([self.inner.settings.node_id]);
+        loop {
+            let metrics = self.inner.raft.server_metrics();
+            let membership = metrics.borrow_watched().membership_config.clone();
+            for (peer, _) in membership.nodes() {
+                if called.insert(*peer) {
+                    drop(TypeConfig::<RT>::spawn(self.clone().exchange_reports_with(*peer)));
+                }
+            }
+
+            if !leadership.changed().await {
+                return;
+            }
+        }
+    }
+
+    async fn exchange_reports_with(self, peer: u64) {
+        while self.is_running() {
+            TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
+
+            let Some(member) = self.leadership().member(peer) else {
+                self.fitness().forget(peer);
+                if self.was_removed(peer) {
+                    return;
+                }
+                continue;
+            };
+            // A restored node lists members that belong to no cluster before `init`.
+            if self.restored_members().is_some() {
+                continue;
+            }
+
+            let link = self.inner.links.get(peer, &member);
+            let request = DigestRequest { log_index: 0, fitness: Some(self.report_for(peer)) };
+            self.fitness().begin_call(peer);
+            let Ok(response) = link.digest(request, limits::FITNESS_CALL_TIMEOUT).await else {
+                continue;
+            };
+            self.fitness().finish_call(peer);
+
+            if let Some(report) = response.fitness {
+                self.record_report(report);
+            }
+        }
+    }
+
+    pub(in crate::node) fn report_for(&self, peer: u64) -> FitnessReport {
+        let hears_leader = self.hears_leader();
+        let report = self.fitness().report(hears_leader);
+        FitnessReport {
+            recipient_diverged_at: self.inner.divergence.diverged_at(peer),
+            sound_at: self.inner.divergence.sound_at(),
+            ..report
+        }
+    }
+
+    pub(in crate::node) fn record_report(&self, report: FitnessReport) {
+        self.learn_of_divergence(&report);
+        self.fitness().record_report(report);
+    }
+}
+
+fn log_change(before: Option<Step>, now: Option<Step>) {
+    match (before, now) {
+        (None, Some(step)) => tracing::warn!(
+            event = "node_unfit",
+            cause = step.name(),
+            next = step.next_step(),
+            "this node {}",
+            step.symptom()
+        ),
+        (Some(_), None) => tracing::info!(event = "node_fit", "this node is no longer slow"),
+        (None, None) | (Some(_), Some(_)) => {}
+    }
+}
