@@ -116,7 +116,7 @@ groups:
           description: '/readyz on {{ $labels.instance }} has failed check {{ $labels.name }} for 10 minutes (value {{ $value }}). The node should receive no traffic.'
           runbook_url: runbooks/StampedeNodeNotReady.md
       - alert: StampedeNodeUnfit
-        # The range keeps the alert pending while a node relapses, or its cause changes.
+        # The range keeps the alert pending while a node relapses.
         expr: max_over_time(stampede_unfit[1m]) == 1
         for: 3m
         labels:

@@ -189,6 +189,8 @@ pub(crate) const FITNESS_TOLERANCE_MIN: Duration = Duration::from_millis(500);
 pub(crate) const FITNESS_TOLERANCE_MAX: Duration = Duration::from_secs(2);
 /// The share of that tolerance for one round trip, of which a stamping needs up to four.
 pub(crate) const FITNESS_NETWORK_TOLERANCE_PERCENT: u32 = 30;
+/// The multiple of that tolerance for which no waiting write may complete.
+pub(crate) const FITNESS_WRITE_TOLERANCE_FACTOR: u32 = 3;
 /// An outlier takes more than this many times as long as its peers. Healthy nodes differ by less: a
 /// follower's read needs twice the leader's round trips.
 pub(crate) const FITNESS_OUTLIER_FACTOR: u32 = 4;
@@ -198,9 +200,11 @@ pub(crate) const FITNESS_SLOW_AFTER: Duration = Duration::from_millis(1_500);
 /// Bounds of the backoff between a node's hand-overs, and between its returns to service.
 pub(crate) const FITNESS_BACKOFF_MIN: Duration = Duration::from_secs(5);
 pub(crate) const FITNESS_BACKOFF_MAX: Duration = Duration::from_secs(160);
-/// A backoff starts again from its minimum if nothing recurs for this long after it has ended. In
-/// this time, slowness that follows the leader can visit every voter.
-pub(crate) const FITNESS_BACKOFF_RESET: Duration = Duration::from_secs(20);
+/// A node's hand-overs back off further if the next one comes this soon after the last pause. In
+/// this time, a problem that follows the leader can visit every voter.
+pub(crate) const HAND_OVER_RECURS_WITHIN: Duration = Duration::from_secs(2 * 60);
+/// The same for its recoveries. A fault that shows only under traffic is back within seconds.
+pub(crate) const FITNESS_RELAPSE_WITHIN: Duration = Duration::from_secs(20);
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
 

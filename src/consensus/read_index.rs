@@ -151,7 +151,16 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         };
         while TypeConfig::<RT>::now() < deadline {
             let leader = self.leadership().leader();
-            match self.try_read_index(deadline).await {
+            let round = match leader {
+                Some(leader) if leader == *self.raft.node_id() => {
+                    self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
+                }
+                Some(_) => {
+                    self.join_round(&self.remote_rounds, Self::run_remote_rounds, deadline).await
+                }
+                None => Err(RoundError::NotLeader),
+            };
+            match round {
                 Ok(index) => return Ok(index),
                 Err(RoundError::Stopped(reason)) => return Err(ReadError::Stopped(reason)),
                 Err(RoundError::NotLeader) => failure = RetryReason::NoLeader,
@@ -170,20 +179,15 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         Err(self.retry(failure))
     }
 
-    /// Takes part in one round.
-    pub(super) async fn try_read_index(
-        self: &Arc<Self>,
-        deadline: InstantOf<TypeConfig<RT>>,
-    ) -> Round {
-        match self.leadership().leader() {
-            Some(leader) if leader == *self.raft.node_id() => {
-                self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
-            }
-            Some(_) => {
-                self.join_round(&self.remote_rounds, Self::run_remote_rounds, deadline).await
-            }
-            None => Err(RoundError::NotLeader),
+    /// Makes one attempt to get a read index. A follower calls the leader outside its rounds, so
+    /// that no client's read queues behind the attempt.
+    pub(super) async fn probe(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Round {
+        if self.leadership().my_term().is_some() {
+            return self.local_read_index(deadline).await;
         }
+
+        let in_time = TypeConfig::<RT>::timeout_at(deadline, self.ask_leader()).await;
+        in_time.unwrap_or(Err(RoundError::Failed(RetryReason::LeaderUnreachable)))
     }
 
     /// Returns the read index for a peer, if this node is the leader.

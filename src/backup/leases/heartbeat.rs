@@ -146,7 +146,7 @@ impl Task {
             return Ok(false);
         }
         if self.node.leader_term().is_none() {
-            log.probe().await?;
+            log.rewrite_probe().await?;
             return Ok(true);
         }
 

@@ -17,6 +17,7 @@ use crate::volume::Volume;
 
 const LEASES: &str = "leases";
 const PROBE: &str = "leases/probe";
+const PROBE_CONTENT: &[u8] = b"This object tests writes.\n";
 
 /// A log as it was read.
 pub(super) struct Log {
@@ -147,8 +148,7 @@ impl Log {
     /// The target cannot be written at all.
     pub(super) async fn probe(&self) -> Result<Writes, Failure> {
         let location = &self.address.location;
-        let content = || b"This object tests conditional writes.\n".to_vec();
-        let create = || in_time(location, self.target.create(PROBE, content()));
+        let create = || in_time(location, self.target.create(PROBE, PROBE_CONTENT.to_vec()));
         match create().await {
             Ok(false) => return Ok(Writes::Conditional),
             Ok(true) => {
@@ -159,8 +159,13 @@ impl Log {
         }
         // The error does not show whether the store is down or only lacks conditional writes. Try a
         // plain write, which succeeds only in the second case.
-        in_time(location, self.target.put(PROBE, content())).await?;
+        self.rewrite_probe().await?;
         Ok(if create().await == Ok(false) { Writes::Conditional } else { Writes::Plain })
+    }
+
+    /// Makes a plain write that changes nothing of value.
+    pub(super) async fn rewrite_probe(&self) -> Result<(), Failure> {
+        in_time(&self.address.location, self.target.put(PROBE, PROBE_CONTENT.to_vec())).await
     }
 
     /// Appends `record`, and returns its number, or `None` if another writer was first.

@@ -32,6 +32,7 @@ pub struct Fitness {
     /// The time since the node started. All other times use the same clock.
     now: Duration,
     voters: BTreeSet<u64>,
+    leads: bool,
 
     steps: [Stopwatch; Step::ALL.len()],
     /// This node's calls to each peer.
@@ -47,6 +48,8 @@ pub struct Fitness {
     suspicion: Duration,
     /// Set when the bucket is full, and cleared when it is empty.
     slow: Option<Step>,
+    /// A second bucket, which fills while a ready peer is far faster at the suspect step.
+    disadvantage: Duration,
     withdrawn: Option<Step>,
     /// Some faults show only under traffic, so a node that relapses stays withdrawn for longer.
     recoveries: Backoff,
@@ -70,15 +73,22 @@ impl Fitness {
 
     /// Records that a step has succeeded.
     pub fn finish(&mut self, step: Step) {
+        let is_prompt = self.steps[step as usize].in_flight(self.now) <= self.tolerance(step);
         self.steps[step as usize].stop(self.now);
 
         // The catch-up after a start is no fault, and must not delay the node's return.
-        if step == Step::Apply && !std::mem::replace(&mut self.has_caught_up, true) {
+        if step == Step::Apply && is_prompt && !std::mem::replace(&mut self.has_caught_up, true) {
             self.steps[Step::Apply as usize] = Stopwatch::default();
             self.suspicion = Duration::ZERO;
             self.slow = None;
             self.withdrawn = None;
         }
+    }
+
+    /// Forgets the steps that need a leader. The lack of one says nothing about this node.
+    pub(crate) fn record_no_leader(&mut self) {
+        self.steps[Step::Leader as usize] = Stopwatch::default();
+        self.steps[Step::Write as usize] = Stopwatch::default();
     }
 
     pub(crate) fn begin_call(&mut self, peer: u64) {
@@ -116,20 +126,35 @@ impl Fitness {
         self.fails_other_checks = fails;
     }
 
-    pub(crate) fn delay(&self, step: Step) -> Duration {
-        if step != Step::Network {
-            return self.steps[step as usize].delay(self.now);
+    fn delay(&self, step: Step) -> Duration {
+        let own = self.steps[step as usize].delay(self.now);
+        match step {
+            Step::Network => self.network_delay(),
+            Step::Write if self.leads => own.max(self.majority_wait()),
+            Step::Disk | Step::Ledger | Step::Apply | Step::Leader | Step::Write => own,
         }
+    }
 
-        // The delay within which this node and the rest of a majority can call each other.
-        let both_ways = |peer: &FitnessReport| {
-            let outgoing = self.calls.get(&peer.node_id).map(|call| call.delay(self.now));
-            outgoing.max(peer.call_delay(self.node_id))
+    /// The delay within which this node and the rest of a majority can call each other.
+    fn network_delay(&self) -> Duration {
+        let both_ways = |peer: &u64| {
+            let outgoing = self.calls.get(peer).map(|call| call.delay(self.now));
+            outgoing.max(self.report_of(*peer).and_then(|it| it.call_delay(self.node_id)))
         };
-        let mut calls: Vec<Duration> = self.voter_reports().filter_map(both_ways).collect();
+
+        let mut calls: Vec<Duration> = self.voters.iter().filter_map(both_ways).collect();
         calls.sort_unstable();
         calls.truncate(self.voters.len() / 2);
         calls.pop().unwrap_or_default()
+    }
+
+    /// How long a majority of the voters has to wait for this node, their leader.
+    fn majority_wait(&self) -> Duration {
+        let wait = |peer: &FitnessReport| peer.delay(Step::Leader).max(peer.delay(Step::Write));
+
+        let mut waits: Vec<Duration> = self.voter_reports().map(wait).collect();
+        waits.sort_unstable();
+        waits.into_iter().nth_back(self.voters.len() / 2).unwrap_or_default()
     }
 }
 
@@ -175,8 +200,9 @@ impl Fitness {
 // Decisions.
 impl Fitness {
     /// Decides whether this node is slow, and whether it withdraws. Call it regularly.
-    pub(crate) fn assess(&mut self, voters: BTreeSet<u64>) {
+    pub(crate) fn assess(&mut self, voters: BTreeSet<u64>, leads: bool) {
         self.voters = voters;
+        self.leads = leads;
 
         // One long pause of the process must not fill the bucket.
         let elapsed = (self.now - self.assessed_at).min(limits::FITNESS_PEAK_HOLD);
@@ -189,16 +215,29 @@ impl Fitness {
             None => self.suspicion.saturating_sub(elapsed),
         };
 
+        let is_outdone = |step| self.ready_peers().any(|peer| self.is_outdone_by(peer, step));
+        self.disadvantage = if suspect.is_some_and(is_outdone) {
+            (self.disadvantage + elapsed).min(limits::FITNESS_SLOW_AFTER)
+        } else {
+            self.disadvantage.saturating_sub(elapsed)
+        };
+
         if self.suspicion == limits::FITNESS_SLOW_AFTER {
             self.slow = suspect.or(self.slow);
         } else if self.suspicion.is_zero() {
             let has_recovered = self.slow.take().is_some();
             if has_recovered && self.withdrawn.is_some() {
-                self.has_relapsed = self.recoveries.record(self.now);
+                self.has_relapsed =
+                    self.recoveries.record(self.now, limits::FITNESS_RELAPSE_WITHIN);
             }
         }
 
         self.withdrawn = self.slow_step().filter(|_| self.should_withdraw());
+    }
+
+    /// Whether a step has stopped, and is not only slow.
+    pub(crate) fn hangs(&self) -> bool {
+        self.is_disk_stalled() || self.status().delays.contains(&limits::FITNESS_DELAY_MAX)
     }
 
     fn is_disk_stalled(&self) -> bool {
@@ -213,37 +252,62 @@ impl Fitness {
         }
 
         // The lower median: of two nodes, the faster one sets the standard.
-        let peers = self.voter_reports().map(|report| report.comparable_delay(step));
+        let peers = self.voter_reports().map(|report| self.comparable_delay(report, step));
         let mut delays: Vec<Duration> = peers.chain([delay]).collect();
         delays.sort_unstable();
         self.is_far_slower(step, delays[(delays.len() - 1) / 2])
     }
 
+    pub(crate) fn is_outdone_by(&self, peer: &FitnessReport, step: Step) -> bool {
+        self.is_far_slower(step, self.comparable_delay(peer, step))
+    }
+
+    /// The peer's delay to compare with this node's `step`. The local steps count as one, because
+    /// the same load queues at different steps on the leader and on a follower.
+    fn comparable_delay(&self, peer: &FitnessReport, step: Step) -> Duration {
+        let local = Step::ALL.into_iter().filter(|step| step.is_local());
+        let local = local.map(|step| peer.delay(step)).max().unwrap_or_default();
+        match step {
+            Step::Network | Step::Leader => peer.delay(step),
+            Step::Write if !self.leads => local.max(peer.delay(step)),
+            // The followers' writes wait for the leader, so they cannot excuse it.
+            Step::Disk | Step::Ledger | Step::Apply | Step::Write => local,
+        }
+    }
+
     /// Whether the step takes long enough to harm clients, and several times as long as `other`.
-    pub(crate) fn is_far_slower(&self, step: Step, other: Duration) -> bool {
+    fn is_far_slower(&self, step: Step, other: Duration) -> bool {
+        let delay = self.delay(step);
+        delay > self.tolerance(step) && delay / limits::FITNESS_OUTLIER_FACTOR > other
+    }
+
+    fn tolerance(&self, step: Step) -> Duration {
         // Operators choose a longer election timeout for slower machines and networks.
-        let tolerated = self
+        let tolerance = self
             .election_timeout_min
             .clamp(limits::FITNESS_TOLERANCE_MIN, limits::FITNESS_TOLERANCE_MAX);
-        let tolerated = match step {
-            Step::Network => tolerated * limits::FITNESS_NETWORK_TOLERANCE_PERCENT / 100,
-            Step::Disk | Step::Ledger | Step::Apply | Step::Leader => tolerated,
-        };
-
-        let delay = self.delay(step);
-        delay > tolerated && delay / limits::FITNESS_OUTLIER_FACTOR > other
+        match step {
+            Step::Network => tolerance * limits::FITNESS_NETWORK_TOLERANCE_PERCENT / 100,
+            Step::Disk | Step::Ledger | Step::Apply | Step::Leader => tolerance,
+            // A write passes through all the other steps.
+            Step::Write => tolerance * limits::FITNESS_WRITE_TOLERANCE_FACTOR,
+        }
     }
 
     fn should_withdraw(&self) -> bool {
-        let mut ready = self.voter_reports().filter(|report| report.is_ready);
+        let ready = self.ready_peers().count();
         match (self.slow, self.withdrawn) {
-            (Some(step), None) => ready.any(|peer| self.is_far_slower(step, peer.delay(step))),
-            (Some(_), Some(_)) => ready.count() > 0,
+            (Some(_), None) => self.disadvantage == limits::FITNESS_SLOW_AFTER,
+            (Some(_), Some(_)) => ready > 0,
             (None, _) => {
                 let is_held = self.has_relapsed && self.recoveries.is_waiting(self.now);
-                is_held && ready.count() > self.voters.len() / 2
+                is_held && ready > self.voters.len() / 2
             }
         }
+    }
+
+    fn ready_peers(&self) -> impl Iterator<Item = &FitnessReport> {
+        self.voter_reports().filter(|report| report.is_ready)
     }
 
     /// Whether the peer's calls reach a majority, which it needs to win an election.
@@ -264,25 +328,14 @@ impl Fitness {
             slow: self.slow_step(),
             is_withdrawn: self.withdrawn.is_some(),
             lacks_target: self.target == TargetAccess::FailingAlone,
-            has_caught_up: self.has_caught_up,
+            covers_lag: self.has_caught_up && self.voter_reports().next().is_some(),
         }
     }
 }
 
 impl FitnessReport {
-    pub(crate) fn delay(&self, step: Step) -> Duration {
+    fn delay(&self, step: Step) -> Duration {
         Duration::from_millis(self.step_delays_ms.get(step as usize).copied().unwrap_or(0))
-    }
-
-    /// The delay to compare with another node's `step`. The local steps count as one, because the
-    /// same load queues at different steps on the leader and on a follower.
-    fn comparable_delay(&self, step: Step) -> Duration {
-        if !step.is_local() {
-            return self.delay(step);
-        }
-
-        let local = Step::ALL.into_iter().filter(|step| step.is_local());
-        local.map(|step| self.delay(step)).max().unwrap_or_default()
     }
 
     fn call_delay(&self, to: u64) -> Option<Duration> {

@@ -18,13 +18,17 @@ pub enum Step {
     Apply,
     /// This node gets a read index from the leader.
     Leader,
+    /// Any of the waiting writes completes. On the leader, this step also covers the wait of a
+    /// majority for their writes and read indexes.
+    Write,
 }
 
 impl Step {
-    pub const ALL: [Self; 5] = [Self::Disk, Self::Ledger, Self::Network, Self::Apply, Self::Leader];
+    pub const ALL: [Self; 6] =
+        [Self::Disk, Self::Ledger, Self::Network, Self::Apply, Self::Leader, Self::Write];
 
     /// Whether the step is work on this node, and not a call between nodes.
-    pub(super) const fn is_local(self) -> bool {
+    pub(crate) const fn is_local(self) -> bool {
         matches!(self, Self::Disk | Self::Ledger | Self::Apply)
     }
 
@@ -36,6 +40,7 @@ impl Step {
             Self::Network => "network",
             Self::Apply => "apply",
             Self::Leader => "leader",
+            Self::Write => "write",
         }
     }
 
@@ -48,6 +53,7 @@ impl Step {
             Self::Network => "is slow to exchange calls with its peers",
             Self::Apply => "is slow to apply committed entries",
             Self::Leader => "is slow to reach the leader",
+            Self::Write => "is slow to complete writes",
         }
     }
 
@@ -61,6 +67,7 @@ impl Step {
                  its disk and its CPU"
             }
             Self::Leader => "check the network and the firewalls between it and the leader",
+            Self::Write => "read its log, and check that its network carries large packets",
         }
     }
 }
@@ -75,8 +82,9 @@ pub struct FitnessStatus {
     pub is_withdrawn: bool,
     /// The node cannot write to the backup target, but a peer can.
     pub lacks_target: bool,
-    /// The node has completed a linearizable read since it started.
-    pub has_caught_up: bool,
+    /// The measure can judge the node's lag: the node has caught up since it started, and has a
+    /// peer to compare itself with.
+    pub covers_lag: bool,
 }
 
 impl FitnessStatus {

@@ -25,7 +25,7 @@ fn run(node: &mut Fitness, seconds: u32, read_ms: u64, peers: &[FitnessReport]) 
         }
 
         peers.iter().for_each(|report| node.record_report(report.clone()));
-        node.assess([1, 2, 3].into());
+        node.assess([1, 2, 3].into(), false);
     }
     node.status()
 }
@@ -81,4 +81,15 @@ fn target_failure_is_the_nodes_own_only_around_a_peers_success() {
         }
         assert_eq!(node.status().lacks_target, lacks_target, "{case}");
     }
+}
+
+#[test]
+fn death_of_the_only_reporting_peer_does_not_make_a_node_slow() {
+    let mut node = node();
+    run(&mut node, 1, 0, &[peer(3, 1)]);
+
+    // Node 2 runs an older release, which responds without a report.
+    node.finish_call(2);
+    node.begin_call(3);
+    assert_eq!(run(&mut node, 2, 0, &[]).slow, None);
 }

@@ -53,9 +53,9 @@ pub(crate) struct Backoff {
 }
 
 impl Backoff {
-    /// Records the event, and returns whether it is a recurrence.
-    pub(crate) fn record(&mut self, now: Duration) -> bool {
-        let recurs = self.since_last(now) < self.wait + limits::FITNESS_BACKOFF_RESET;
+    /// Records the event, and returns whether it recurs less than `within` after the last wait.
+    pub(crate) fn record(&mut self, now: Duration, within: Duration) -> bool {
+        let recurs = self.since_last(now) < self.wait + within;
         let wait = if recurs { 2 * self.wait } else { limits::FITNESS_BACKOFF_MIN };
 
         self.wait = wait.min(limits::FITNESS_BACKOFF_MAX);

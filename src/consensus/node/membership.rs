@@ -310,7 +310,7 @@ where
                 && !self.holds_proposals()
                 && let Err(error) = self.finish_joint_configuration().await
             {
-                tracing::debug!(%error, "the membership change is not finished yet: retrying");
+                tracing::debug!(event = "membership_unfinished", %error, "the membership change is not finished yet: retrying");
             }
         }
     }

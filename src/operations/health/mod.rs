@@ -162,8 +162,7 @@ pub(crate) fn readiness_with(
             }
             .to_owned()
         }),
-        // Covers only the catch-up after a start. Later, the fitness measure judges the lag.
-        check("applied", fitness.has_caught_up || lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
+        check("applied", fitness.covers_lag || lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
             format!(
                 "{lag} committed entries are not yet applied; the limit is \
                  {READY_APPLY_LAG_ENTRIES_MAX}"

@@ -19,7 +19,7 @@ use crate::world::{elapsed, sleep};
 const MOMENT: Duration = Duration::from_millis(1);
 
 fn applied(cluster: &Cluster, node_id: u64) -> u64 {
-    cluster.node(node_id).unwrap().0.status().applied.unwrap().index
+    cluster.node(node_id).unwrap().0.status().applied.map_or(0, |applied| applied.index)
 }
 
 #[test]

@@ -94,6 +94,23 @@ fn half_failed_node_withdraws_and_the_others_serve() {
     }
 }
 
+/// Heartbeats, reads and calls between the nodes all work here.
+#[test]
+fn leader_that_completes_no_write_hands_over() {
+    run_scenario(0, zone, |cluster, workload| async move {
+        sleep(A_WHILE).await;
+        let (leader, term) = leader_and_term(&cluster);
+        cluster.node(leader).unwrap().0.hold_proposals(true);
+
+        let writes = others(leader).into_iter().map(|id| is_served(&workload, id, NOTICED_WITHIN));
+        futures_util::future::join_all(writes).await;
+        assert!(is_served(&workload, others(leader)[0], ms(100)).await);
+
+        load(&cluster, &workload, 8 * A_WHILE, || ()).await;
+        assert_eq!(leader_and_term(&cluster).1, term + 1);
+    });
+}
+
 #[test]
 fn when_all_nodes_are_slow_they_stay_ready_and_the_leader_stays() {
     let faults: [(&str, Fault); 4] = [
@@ -180,7 +197,8 @@ fn silent_leader_is_replaced_when_its_lease_ends() {
             let (leader, term) = leader_and_term(&cluster);
             cluster.cut(&links_of(leader), Cut::BlackHole);
 
-            let within = timing.election_timeout_max + timing.heartbeat;
+            sleep(timing.election_timeout_max).await;
+            let within = timing.heartbeat;
             assert!(is_served(&workload, others(leader)[1], within).await, "seed {seed}");
             assert_eq!(leader_and_term(&cluster).1, term + 1, "seed {seed}");
         });

@@ -100,12 +100,12 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # An election is shorter than three periods, so it does not empty the client service.
+          # Followers stay ready while they wait for an election, so it does not empty the service.
           readinessProbe:
             httpGet: {path: /readyz, port: metrics, scheme: HTTPS}
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 2
-            failureThreshold: 3
+            failureThreshold: 2
           resources: {{ toJson $nodes.resources }}
           # No subPath: such a mount would never see a renewed certificate or secret.
           volumeMounts:

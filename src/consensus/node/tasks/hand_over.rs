@@ -90,7 +90,7 @@ where
                 && let Some(to) = self.successor(&status, handicap)
             {
                 if handicap != Handicap::Drained {
-                    backoff.record(self.inner.started.elapsed());
+                    backoff.record(self.inner.started.elapsed(), limits::HAND_OVER_RECURS_WITHIN);
                 }
                 return self.hand_over(term, to, handicap).await;
             }
@@ -109,7 +109,7 @@ where
         }
 
         let now = self.inner.started.elapsed();
-        let hangs = self.fitness().status().delays.contains(&limits::FITNESS_DELAY_MAX);
+        let hangs = self.fitness().hangs();
         match handicap {
             Handicap::Drained | Handicap::Ledger => true,
             // A leader that sells nothing must not wait out a long backoff.
@@ -138,12 +138,18 @@ where
 
         let fitness = self.fitness();
         let Some(report) = fitness.report_of(member.node_id) else {
-            // A member of an older release sends no reports.
-            return handicap != Handicap::BackupTarget;
+            // A member of an older release sends no reports, so only a plain case justifies it.
+            return match handicap {
+                Handicap::BackupTarget => false,
+                Handicap::Slow => fitness.slow_step().is_some_and(Step::is_local),
+                Handicap::Drained | Handicap::DiskLow | Handicap::Ledger => true,
+            };
         };
 
-        // A verdict follows the measurements with a delay, so compare the present values too.
-        let is_faster = |step| fitness.is_far_slower(step, report.delay(step));
+        // A verdict follows the measurements with a delay, so compare the present values too. A
+        // peer that is unready may hold back writes for the same reason as this node.
+        let is_faster =
+            |step| fitness.is_outdone_by(report, step) && (step != Step::Write || report.is_ready);
         let is_better = match handicap {
             Handicap::BackupTarget => report.target_written_ms_ago.is_some(),
             Handicap::Slow => fitness.slow_step().is_some_and(is_faster),

@@ -35,16 +35,22 @@ where
         fitness
     }
 
-    /// Times the disk, and assesses this node.
+    /// Times the disk and the writes, and assesses this node.
     pub(in crate::node) async fn assess_fitness(self) {
         let mut awaited = [None; 2];
+        let mut completed = 0;
         let mut logged = None;
         while self.is_running() {
             self.time_disk(&mut awaited);
+            let leads = self.leadership().my_term().is_some();
+            self.time_writes(leads, &mut completed);
+            if !self.hears_leader() {
+                self.fitness().record_no_leader();
+            }
 
             let metrics = self.inner.raft.server_metrics();
             let voters = metrics.borrow_watched().membership_config.voter_ids().collect();
-            self.fitness().assess(voters);
+            self.fitness().assess(voters, leads);
 
             let slow = self.fitness().slow_step();
             log_change(logged, slow);
@@ -73,12 +79,29 @@ where
         *awaited = pending;
     }
 
+    /// Times how long writes wait while none completes. Unlike their latency, this stays short in a
+    /// surge. `completed` is the progress at the last call.
+    fn time_writes(&self, leads: bool, completed: &mut u64) {
+        let progress = if leads {
+            self.inner.ledger.meta().applied.map_or(0, |applied| applied.index)
+        } else {
+            self.inner.metrics.commands_answered.get()
+        };
+
+        let has_advanced = std::mem::replace(completed, progress) != progress;
+        if has_advanced || !self.inner.proposer.has_waiters() {
+            self.fitness().finish(Step::Write);
+        } else {
+            self.fitness().begin(Step::Write);
+        }
+    }
+
     /// Times the steps of a linearizable read. These reads are never shed.
     pub(in crate::node) async fn time_reads(self) {
         while self.is_running() {
             self.fitness().begin(Step::Leader);
             let deadline = TypeConfig::<RT>::now() + limits::FITNESS_CALL_TIMEOUT;
-            if let Ok(index) = self.inner.reads.try_read_index(deadline).await {
+            if let Ok(index) = self.inner.reads.probe(deadline).await {
                 self.fitness().finish(Step::Leader);
 
                 self.fitness().begin(Step::Apply);
