@@ -99,6 +99,9 @@ pub(crate) const HISTORY_READ_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 
 // Limits of the heartbeat in a target. The heartbeat is written as often as the lease log is read.
 
+/// After a node has failed to write the heartbeat, its tests as a follower prove nothing for this
+/// long. Otherwise a fault of only that object would keep passing leadership around.
+pub(crate) const HEARTBEAT_FAILURE_MEMORY: Duration = Duration::from_secs(60 * 60);
 /// Intervals without a heartbeat after which a cluster counts as stopped. One write may be lost.
 pub(crate) const HEARTBEAT_INTERVALS_MISSED: u32 = 2;
 /// Extra wait for a heartbeat, because a store may round an object's time to a second.

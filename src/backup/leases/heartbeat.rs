@@ -18,8 +18,9 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::log::in_time;
 use super::task::Task;
 use crate::limits::{
-    BACKUP_MANIFEST_BYTES_MAX, BACKUP_POLL_INTERVAL, HEARTBEAT_GRACE, HEARTBEAT_INTERVALS_MISSED,
-    HEARTBEAT_SILENT_WAIT_MAX, LEASE_IDLE_TICK, LEASE_POLL_MAX, LEASE_RETRY_DELAY,
+    BACKUP_MANIFEST_BYTES_MAX, BACKUP_POLL_INTERVAL, HEARTBEAT_FAILURE_MEMORY, HEARTBEAT_GRACE,
+    HEARTBEAT_INTERVALS_MISSED, HEARTBEAT_SILENT_WAIT_MAX, LEASE_IDLE_TICK, LEASE_POLL_MAX,
+    LEASE_RETRY_DELAY,
 };
 use crate::location::Location;
 use crate::manifest::VERSION;
@@ -95,6 +96,7 @@ impl Task {
         let Some(location) = &self.settings.location else { return };
         let interval = self.settings.poll_interval;
         let mut was_failing = false;
+        let mut doubted_until = None;
         loop {
             if self.node.is_halted() || self.stats.is_held() {
                 sleep(LEASE_IDLE_TICK).await;
@@ -104,7 +106,15 @@ impl Task {
             let leads = self.node.leader_term().is_some();
             let began = Instant::now();
             let sent = in_time(location, self.send_heartbeat(location)).await;
-            let succeeded = (sent != Ok(false)).then_some(sent.is_ok());
+            if leads {
+                doubted_until = sent.is_err().then(|| began + HEARTBEAT_FAILURE_MEMORY);
+            }
+
+            let succeeded = match sent {
+                Ok(true) if doubted_until.is_none_or(|until| began > until) => Some(true),
+                Ok(_) => None,
+                Err(_) => Some(false),
+            };
             self.node.fitness().record_target_write(succeeded, began.elapsed());
             *self.stats.write_failure.lock() = sent.clone().err();
 

@@ -104,8 +104,8 @@ impl Fitness {
         self.reports.remove(&peer);
     }
 
-    /// Records an attempt to write to the backup target. `succeeded` is `None` if the node found
-    /// nothing to write.
+    /// Records an attempt to write to the backup target. `succeeded` is `None` if the attempt
+    /// proves nothing.
     pub fn record_target_write(&mut self, succeeded: Option<bool>, took: Duration) {
         let began = self.now.saturating_sub(took);
         let peers_wrote_at = self.voter_reports().filter_map(|report| {
@@ -215,7 +215,9 @@ impl Fitness {
             None => self.suspicion.saturating_sub(elapsed),
         };
 
-        let is_outdone = |step| self.ready_peers().any(|peer| self.is_outdone_by(peer, step));
+        let is_outdone = |step| {
+            self.hangs_alone(step) || self.ready_peers().any(|peer| self.is_outdone_by(peer, step))
+        };
         self.disadvantage = if suspect.is_some_and(is_outdone) {
             (self.disadvantage + elapsed).min(limits::FITNESS_SLOW_AFTER)
         } else {
@@ -240,6 +242,13 @@ impl Fitness {
         self.is_disk_stalled() || self.status().delays.contains(&limits::FITNESS_DELAY_MAX)
     }
 
+    /// Whether the step hangs on a follower that gets no reports. Such a node cannot serve, and
+    /// leaves its clients to the leader. Its calls prove nothing, because the peers may be down.
+    fn hangs_alone(&self, step: Step) -> bool {
+        let is_alone = !self.leads && self.voter_reports().next().is_none();
+        is_alone && step != Step::Network && self.delay(step) == limits::FITNESS_DELAY_MAX
+    }
+
     fn is_disk_stalled(&self) -> bool {
         self.steps[Step::Disk as usize].in_flight(self.now) > limits::DISK_STALL_MAX
     }
@@ -247,7 +256,8 @@ impl Fitness {
     fn is_too_slow(&self, step: Step) -> bool {
         let delay = self.delay(step);
         let hangs = step.is_local() && delay == limits::FITNESS_DELAY_MAX;
-        if hangs || step == Step::Disk && self.is_disk_stalled() {
+        let is_stalled = step == Step::Disk && self.is_disk_stalled();
+        if hangs || is_stalled || self.hangs_alone(step) {
             return true;
         }
 
@@ -298,7 +308,7 @@ impl Fitness {
         let ready = self.ready_peers().count();
         match (self.slow, self.withdrawn) {
             (Some(_), None) => self.disadvantage == limits::FITNESS_SLOW_AFTER,
-            (Some(_), Some(_)) => ready > 0,
+            (Some(step), Some(_)) => ready > 0 || self.hangs_alone(step),
             (None, _) => {
                 let is_held = self.has_relapsed && self.recoveries.is_waiting(self.now);
                 is_held && ready > self.voters.len() / 2

@@ -64,7 +64,7 @@ impl Step {
             Self::Network => "check its network, its firewall and its CPU",
             Self::Apply => {
                 "if it is catching up, wait for it with `stampede health --wait`; otherwise check \
-                 its disk and its CPU"
+                 its disk, its CPU and its network"
             }
             Self::Leader => "check the network and the firewalls between it and the leader",
             Self::Write => "read its log, and check that its network carries large packets",

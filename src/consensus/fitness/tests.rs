@@ -41,6 +41,7 @@ fn node_withdraws_only_in_favour_of_a_much_faster_ready_peer() {
         ("slow majority", 3_000, vec![peer(2, 1), peer(3, 2_000)], false, false),
         ("two hang", u64::MAX, vec![peer(2, 1), peer(3, 5_000)], true, true),
         ("all hang", u64::MAX, vec![peer(2, 5_000), peer(3, 5_000)], true, false),
+        ("hang without reports", u64::MAX, vec![], true, true),
         ("last node", 900, vec![drained(2), drained(3)], true, false),
     ] {
         let status = run(&mut node(), 10, read_ms, &peers);
