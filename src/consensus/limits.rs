@@ -178,6 +178,9 @@ pub const FITNESS_READ_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) const FITNESS_CALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// A peer whose last report is older takes no part in comparisons.
 pub(crate) const FITNESS_REPORT_AGE_MAX: Duration = Duration::from_secs(2);
+/// A node withdraws only in favour of a peer that has reported this recently. It is shorter than
+/// [`FITNESS_SLOW_AFTER`], so that a dead peer's last report is never enough.
+pub(crate) const FITNESS_PEER_ALIVE_WITHIN: Duration = Duration::from_secs(1);
 /// How long a slow result hides faster ones. A purchase has many steps, so it suffers even if only
 /// some attempts are slow.
 pub(crate) const FITNESS_PEAK_HOLD: Duration = Duration::from_millis(500);

@@ -215,10 +215,7 @@ impl Fitness {
             None => self.suspicion.saturating_sub(elapsed),
         };
 
-        let is_outdone = |step| {
-            self.hangs_alone(step) || self.ready_peers().any(|peer| self.is_outdone_by(peer, step))
-        };
-        self.disadvantage = if suspect.is_some_and(is_outdone) {
+        self.disadvantage = if suspect.is_some_and(|step| self.would_others_serve_better(step)) {
             (self.disadvantage + elapsed).min(limits::FITNESS_SLOW_AFTER)
         } else {
             self.disadvantage.saturating_sub(elapsed)
@@ -302,6 +299,14 @@ impl Fitness {
             // A write passes through all the other steps.
             Step::Write => tolerance * limits::FITNESS_WRITE_TOLERANCE_FACTOR,
         }
+    }
+
+    fn would_others_serve_better(&self, step: Step) -> bool {
+        let is_alive = |peer: &&FitnessReport| {
+            self.silence_of(peer.node_id) < limits::FITNESS_PEER_ALIVE_WITHIN
+        };
+        let mut peers = self.ready_peers().filter(is_alive);
+        self.hangs_alone(step) || peers.any(|peer| self.is_outdone_by(peer, step))
     }
 
     fn should_withdraw(&self) -> bool {

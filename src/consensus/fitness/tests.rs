@@ -94,3 +94,15 @@ fn death_of_the_only_reporting_peer_does_not_make_a_node_slow() {
     node.begin_call(3);
     assert_eq!(run(&mut node, 2, 0, &[]).slow, None);
 }
+
+#[test]
+fn survivor_does_not_withdraw_in_favour_of_dead_peers() {
+    let mut node = node();
+    run(&mut node, 1, 0, &[peer(2, 1), peer(3, 1)]);
+
+    node.begin_call(2);
+    node.begin_call(3);
+    for _ in 0..10 {
+        assert!(!run(&mut node, 1, 0, &[]).is_withdrawn);
+    }
+}

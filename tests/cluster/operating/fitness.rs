@@ -11,12 +11,13 @@ const UNFIT: &str = "stampede_unfit{cause=\"network\"}";
 fn slow_leader_hands_over_and_every_signal_names_it_until_it_recovers() {
     let mut cluster = Cluster::running();
     let (proxies, members) = proxies(&cluster, Duration::ZERO);
-    restart_all(&mut cluster, &[&members]);
+    // With this interval, heartbeats still get through the slow proxy in time.
+    restart_all(&mut cluster, &[&members, "raft.heartbeat=100ms"]);
     until_healthy(&cluster);
     let slow = cluster.until_leader();
     let proxy = &proxies[usize::try_from(slow).unwrap() - 1];
 
-    proxy.set_round_trip(Duration::from_millis(300));
+    proxy.set_round_trip(Duration::from_millis(220));
     until("another node leads", || cluster.leader().is_some_and(|leader| leader != slow));
     until("/readyz names the cause", || {
         let (status, text) = cluster.http(slow, "/readyz").unwrap();

@@ -197,10 +197,9 @@ fn silent_leader_is_replaced_when_its_lease_ends() {
             let (leader, term) = leader_and_term(&cluster);
             cluster.cut(&links_of(leader), Cut::BlackHole);
 
-            sleep(timing.election_timeout_max).await;
-            let within = timing.heartbeat;
-            assert!(is_served(&workload, others(leader)[1], within).await, "seed {seed}");
+            sleep(timing.election_timeout_max + timing.heartbeat / 2).await;
             assert_eq!(leader_and_term(&cluster).1, term + 1, "seed {seed}");
+            assert!(is_served(&workload, others(leader)[1], ms(50)).await, "seed {seed}");
         });
     }
 }
