@@ -27,7 +27,7 @@ fn slow_leader_hands_over_and_every_signal_names_it_until_it_recovers() {
         cluster.nodes().into_iter().all(|node| cluster.is_serving(node) == (node != slow))
     });
     until("the metric names the cause", || cluster.metric(slow, UNFIT) == Some(1));
-    until_reported(&cluster, "health", &[&format!("degraded: node {slow} is slow"), "firewall"]);
+    until_reported(&cluster, "health", &[&format!("error: node {slow} is slow"), "firewall"]);
 
     proxy.set_round_trip(Duration::ZERO);
     until_healthy(&cluster);
