@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Buys a stamp for each PDF over gRPC, has a sealer add it, and keeps going while nodes fail.
+"""Buys a stamp for each PDF over gRPC, has a sealer add it, and keeps going while machines fail.
 
 Usage: purchase.py [PDF ...]
 
@@ -8,7 +8,6 @@ README.md says how to generate the stubs, and lists the settings.
 
 import hashlib
 import http.client
-import itertools
 import json
 import os
 import random
@@ -19,6 +18,7 @@ import time
 import uuid
 from collections.abc import Callable
 from contextlib import closing
+from functools import cache
 from pathlib import Path
 from typing import TypeVar, cast
 from urllib.parse import urlsplit
@@ -30,6 +30,7 @@ from stampede.v1 import issuance_pb2 as api
 from stampede.v1.issuance_pb2_grpc import IssuanceServiceStub
 
 ATTEMPT_TIMEOUT_S = 2.0
+SEALER_CONNECT_TIMEOUT_S = 1.0
 SEALER_TIMEOUT_S = 60.0
 RETRY_FOR_S = 120.0
 BACKOFF_MIN_S = 0.05
@@ -37,6 +38,9 @@ BACKOFF_MAX_S = 2.0
 
 Request = TypeVar("Request")
 Response = TypeVar("Response")
+
+# The time of each sealer's latest failure. All purchases share it, so that they avoid a dead sealer.
+sealer_failed_at: dict[str, float] = {}
 
 
 class PurchaseError(Exception):
@@ -52,24 +56,39 @@ class AttemptError(Exception):
 
 
 def connect(key_file: str | None) -> IssuanceServiceStub:
-    """Opens a channel to all nodes, with connections that no other channel shares."""
+    """Opens a channel to a load balancer or to all nodes, with connections that no other channel shares."""
     addresses = []
     for server in os.getenv("STAMPEDE_SERVER", "127.0.0.1:7700,127.0.0.1:7710,127.0.0.1:7720").split(","):
         host, _, port = server.strip().partition(":")
         addresses.append(f"{socket.gethostbyname(host)}:{port or 7700}")
     target = "ipv4:" + ",".join(addresses)
+
+    # There is no retry policy, because gRPC would retry by status code and hide an unknown effect.
+    service_config: dict[str, object] = {"loadBalancingConfig": [{"round_robin": {}}]}
+    if len(addresses) > 1:
+        # Skip nodes that are not ready. Behind a balancer, one such node would stop all calls.
+        service_config["healthCheckConfig"] = {"serviceName": ""}
+
     options = [
+        ("grpc.service_config", json.dumps(service_config)),
         # An `ipv4:A,B,C` target needs this option. Without it gRPC sends "A,B,C" as the authority,
         # and the server's HTTP/2 library rejects an authority with several ports. With TLS, this
-        # is also the name that every node's certificate must have.
+        # is also the name that every server's certificate must have.
         ("grpc.default_authority", os.getenv("STAMPEDE_TLS_NAME", "localhost")),
-        # Each attempt goes to the next node that is connected.
-        ("grpc.lb_policy_name", "round_robin"),
+        # Pings detect a dead or frozen node within 2 s, even while the channel is idle.
+        ("grpc.keepalive_time_ms", 1000),
+        ("grpc.keepalive_timeout_ms", 1000),
+        ("grpc.keepalive_permit_without_calls", 1),
+        ("grpc.http2.ping_timeout_ms", 1000),
+        ("grpc.http2.max_pings_without_data", 0),
+        # Despite its name, this is the timeout for connecting, which is 20 s by default.
+        ("grpc.min_reconnect_backoff_ms", 1000),
         # By default, channels with the same target and options share their connections.
         ("grpc.use_local_subchannel_pool", 1),
         # By default, a node that is back may stay unused for two minutes.
         ("grpc.max_reconnect_backoff_ms", 2000),
     ]
+
     tls_dir = os.getenv("STAMPEDE_TLS_DIR")
     if not tls_dir:
         if key_file:
@@ -128,28 +147,41 @@ def call(method: "grpc.UnaryUnaryMultiCallable[Request, Response]", request: Req
     return retry(attempt)
 
 
+@cache
+def tls_context(tls_dir: str | None) -> ssl.SSLContext:
+    """Trusts the public CAs and the cluster's. Loading them is too slow to repeat for each document."""
+    context = ssl.create_default_context()
+    if tls_dir:
+        context.load_verify_locations(Path(tls_dir, "ca.crt"))
+    return context
+
+
 def connect_sealer(address: str) -> http.client.HTTPConnection:
     tls_dir = os.getenv("STAMPEDE_TLS_DIR")
     url = urlsplit(address if "://" in address else f"{'https' if tls_dir else 'http'}://{address}")
     if url.scheme == "http":
-        return http.client.HTTPConnection(url.netloc, timeout=SEALER_TIMEOUT_S)
-    # The sealer's certificate is from a public CA, or from the cluster's.
-    context = ssl.create_default_context()
-    if tls_dir:
-        context.load_verify_locations(Path(tls_dir, "ca.crt"))
-    return http.client.HTTPSConnection(url.netloc, timeout=SEALER_TIMEOUT_S, context=context)
+        return http.client.HTTPConnection(url.netloc, timeout=SEALER_CONNECT_TIMEOUT_S)
+    return http.client.HTTPSConnection(url.netloc, timeout=SEALER_CONNECT_TIMEOUT_S, context=tls_context(tls_dir))
 
 
 def seal(route: str, original: bytes) -> tuple[bytes, http.client.HTTPMessage]:
-    """Sends a PDF to the sealers in turn. Returns the stamped file and the response's headers."""
-    sealers = itertools.cycle(os.getenv("STAMPEDE_SEALER", "127.0.0.1:7705").split(","))
+    """Sends a PDF to a sealer that works. Returns the stamped file and the response's headers."""
+    sealers = os.getenv("STAMPEDE_SEALER", "127.0.0.1:7705").split(",")
     headers = {"Content-Type": "application/pdf"}
     if key_file := os.getenv("STAMPEDE_API_KEY_FILE"):
         headers["Authorization"] = f"Bearer {Path(key_file).read_text().strip()}"
 
-    def attempt() -> tuple[bytes, http.client.HTTPMessage]:
-        with closing(connect_sealer(next(sealers).strip())) as connection:
+    def send(sealer: str) -> tuple[bytes, http.client.HTTPMessage]:
+        with closing(connect_sealer(sealer.strip())) as connection:
             try:
+                if len(sealers) > 1:
+                    # A frozen sealer still accepts connections, so check that this one responds.
+                    connection.request("HEAD", "/docs")
+                    connection.getresponse().read()
+                if not connection.sock:
+                    connection.connect()
+
+                connection.sock.settimeout(SEALER_TIMEOUT_S)
                 connection.request("POST", route, original, headers)
                 response = connection.getresponse()
                 body = response.read()
@@ -162,6 +194,15 @@ def seal(route: str, original: bytes) -> tuple[bytes, http.client.HTTPMessage]:
             raise AttemptError(f"HTTP {response.status}", "unknown", response.reason)
         problem = json.loads(body)
         raise AttemptError(problem["reason"], problem["effect"], problem["detail"], problem.get("retry_after_ms", 0) / 1000)
+
+    def attempt() -> tuple[bytes, http.client.HTTPMessage]:
+        sealer = min(sealers, key=lambda address: sealer_failed_at.get(address, 0.0))
+        try:
+            return send(sealer)
+        except AttemptError as error:
+            if error.effect != "none":
+                sealer_failed_at[sealer] = time.monotonic()
+            raise
 
     return retry(attempt)
 

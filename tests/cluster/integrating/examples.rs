@@ -1,14 +1,15 @@
 //! The programs in `examples/`, the commands of the integrator's guide, and stock grpcio.
 
 use std::fs;
-use std::io::Write as _;
+use std::io::{Read as _, Write as _};
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
 use serde_json::Value;
 
 use super::sealer::Sealer;
-use crate::harness::{Cluster, until};
+use crate::harness::{Cluster, free_port, until};
 use crate::security::secure;
 use crate::support::skip;
 
@@ -42,10 +43,8 @@ fn succeeds(command: &mut Command) -> String {
 fn assert_fails(command: &mut Command, cause: &str) {
     let output = command.output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        !output.status.success() && said.contains(cause) && !said.contains("retrying"),
-        "{command:?}: {said}"
-    );
+    let is_retried = said.lines().any(|line| line.contains(cause) && line.contains("retrying"));
+    assert!(!output.status.success() && said.contains(cause) && !is_retried, "{command:?}: {said}");
 }
 
 fn has(what: &str, check: &str) -> bool {
@@ -127,13 +126,66 @@ impl Python {
     }
 }
 
-/// A process that ends with the test.
-struct Killed(Child);
+/// The Python example in the background. It is killed on drop.
+struct Portal {
+    child: Child,
+    stdout: PathBuf,
+    stderr: PathBuf,
+}
 
-impl Drop for Killed {
+impl Portal {
+    /// Starts [`PURCHASES`] purchases, which pause after `pause_after` until [`Self::resume`].
+    fn start(cluster: &Cluster, command: &mut Command, pause_after: usize) -> Self {
+        let mut documents = vec![repository(LETTER); PURCHASES];
+        documents[pause_after] = "/dev/stdin".into();
+
+        let stdout = cluster.path("purchase.out");
+        let stderr = cluster.path("purchase.err");
+        command.args(documents).stdin(Stdio::piped());
+        command.stdout(fs::File::create(&stdout).unwrap());
+        command.stderr(fs::File::create(&stderr).unwrap());
+        Self { child: command.spawn().unwrap(), stdout, stderr }
+    }
+
+    fn resume(&mut self) {
+        let letter = fs::read(repository(LETTER)).unwrap();
+        self.child.stdin.take().unwrap().write_all(&letter).unwrap();
+    }
+
+    fn printed(&self) -> String {
+        fs::read_to_string(&self.stdout).unwrap()
+    }
+
+    fn errors(&self) -> String {
+        fs::read_to_string(&self.stderr).unwrap()
+    }
+
+    fn count_errors(&self, text: &str) -> usize {
+        self.errors().matches(text).count()
+    }
+
+    fn purchases(&self) -> usize {
+        values(&self.printed(), "verified").len()
+    }
+
+    fn has_succeeded(&mut self) -> bool {
+        let Some(status) = self.child.try_wait().unwrap() else { return false };
+        assert!(status.success(), "{}", self.errors());
+        assert_eq!(self.purchases(), PURCHASES);
+        true
+    }
+
+    fn until_purchased(&mut self, count: usize) {
+        until(&format!("the example has made {count} purchases"), || {
+            self.has_succeeded() || self.purchases() >= count
+        });
+    }
+}
+
+impl Drop for Portal {
     fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.child.kill();
+        let _ = self.child.wait();
     }
 }
 
@@ -198,37 +250,80 @@ fn python_example_survives_a_leader_kill() {
     let leader = cluster.until_leader();
     let follower = leader % 3 + 1;
     let sealer = Sealer::start(&cluster, &[]);
-    let [stdout, stderr] = ["purchase.out", "purchase.err"].map(|name| cluster.path(name));
-    let read = |path: &Path| fs::read_to_string(path).unwrap();
-
-    // The last document is standard input, so the example cannot finish until that is closed.
     let mut command = example(&cluster, &sealer, python.example());
-    command.args(vec![repository(LETTER); PURCHASES - 1]).arg("/dev/stdin").stdin(Stdio::piped());
-    command.stdout(fs::File::create(&stdout).unwrap()).stderr(fs::File::create(&stderr).unwrap());
-    let mut example = Killed(command.spawn().unwrap());
-    until("the example has made a few purchases", || {
-        assert_eq!(example.0.try_wait().unwrap(), None, "{}", read(&stderr));
-        values(&read(&stdout), "stamp").len() >= 3
-    });
+    let mut portal = Portal::start(&cluster, &mut command, PURCHASES - 1);
+    portal.until_purchased(3);
 
     cluster.kill(leader);
-    until("the example waits for its last document", || {
-        assert_eq!(example.0.try_wait().unwrap(), None, "{}", read(&stderr));
-        values(&read(&stdout), "verified").len() == PURCHASES - 1
-    });
+    portal.until_purchased(PURCHASES - 1);
 
     // With a second node paused, the example has to retry.
     cluster.signal(follower, "-STOP");
-    let retries_before = read(&stderr).matches("retrying").count();
-    example.0.stdin.take().unwrap().write_all(&fs::read(repository(LETTER)).unwrap()).unwrap();
-    until("the example retries", || read(&stderr).matches("retrying").count() > retries_before);
-    assert!(values(&read(&stdout), "verified").len() < PURCHASES);
+    let retries_before = portal.count_errors("retrying");
+    portal.resume();
+    until("the example retries", || portal.count_errors("retrying") > retries_before);
+    assert!(portal.purchases() < PURCHASES);
     cluster.signal(follower, "-CONT");
 
-    until("the example ends", || example.0.try_wait().unwrap().is_some());
-    assert!(example.0.wait().unwrap().success(), "{}", read(&stderr));
-    assert_eq!(values(&read(&stdout), "order").len(), PURCHASES);
-    assert_each_issued_once(&cluster, &read(&stdout));
+    until("the example ends", || portal.has_succeeded());
+    assert_each_issued_once(&cluster, &portal.printed());
+}
+
+#[test]
+fn python_example_stops_calling_a_frozen_node_and_a_dead_sealer() {
+    let Some(python) = Python::new() else { return };
+    let cluster = Cluster::running();
+    let follower = cluster.until_leader() % 3 + 1;
+    let sealer = Sealer::start(&cluster, &[]);
+    let mut command = client(&cluster, python.example());
+    command.env("STAMPEDE_SEALER", format!("127.0.0.1:{},{}", free_port(), sealer.address));
+
+    // The node freezes only after the example has connected to it.
+    let mut portal = Portal::start(&cluster, &mut command, 3);
+    portal.until_purchased(3);
+    cluster.signal(follower, "-STOP");
+    portal.resume();
+
+    // A client that keeps calling these machines has both errors in every purchase.
+    until("the example ends", || {
+        let has_succeeded = portal.has_succeeded();
+        for error in ["DEADLINE_EXCEEDED", "ConnectionRefusedError"] {
+            assert!(portal.count_errors(error) < PURCHASES / 2, "{}", portal.errors());
+        }
+        has_succeeded
+    });
+
+    cluster.signal(follower, "-CONT");
+    assert_each_issued_once(&cluster, &portal.printed());
+}
+
+#[test]
+fn examples_start_while_the_first_node_and_sealer_are_frozen() {
+    let (Some(python), true) = (Python::new(), has_curl()) else { return };
+    let cluster = Cluster::running();
+    let sealer = Sealer::start(&cluster, &[]);
+    // As with a frozen process, the kernel accepts connections and nothing reads them.
+    let frozen = TcpListener::bind("127.0.0.1:0").unwrap();
+    let first = frozen.local_addr().unwrap();
+
+    let mut printed = String::new();
+    for program in [repository("examples/purchase.sh"), python.example()] {
+        let mut command = client(&cluster, program);
+        command.env("STAMPEDE_SERVER", format!("{first},{}", servers(&cluster)));
+        command.env("STAMPEDE_SEALER", format!("{first},{}", sealer.address));
+        printed += &succeeds(&mut command);
+    }
+    assert_each_issued_once(&cluster, &printed);
+
+    let mut received = Vec::new();
+    frozen.set_nonblocking(true).unwrap();
+    while let Ok((mut connection, _)) = frozen.accept() {
+        // A reset ends the input too.
+        let _ = connection.read_to_end(&mut received);
+    }
+    let received = String::from_utf8_lossy(&received);
+    assert!(received.contains("HEAD /docs"), "{received}");
+    assert!(!received.contains("%PDF"), "a document waited for its long timeout: {received}");
 }
 
 #[test]
