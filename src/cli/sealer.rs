@@ -51,6 +51,10 @@ pub(super) struct SealerArgs {
     /// is private
     #[arg(long, env = "STAMPEDE_SEALER_ALLOW_PLAINTEXT", action = ArgAction::SetTrue, value_parser = parse_flag)]
     allow_plaintext: bool,
+    /// Place and size new labels as release 0.3.0 did: by default at the bottom right, and at full
+    /// size on small pages
+    #[arg(long, env = "STAMPEDE_SEALER_LEGACY_STAMPING", action = ArgAction::SetTrue, value_parser = parse_flag)]
+    legacy_stamping: bool,
     /// Processes that read documents [default: one for each core, but 2 to 8]
     #[arg(long, value_name = "N", env = "STAMPEDE_SEALER_WORKERS", value_parser = parse_workers)]
     workers: Option<usize>,
@@ -162,6 +166,7 @@ impl SealerArgs {
             listen: self.listen,
             metrics_listen: self.metrics_listen,
             allows_plaintext: self.allow_plaintext,
+            legacy_stamping: self.legacy_stamping,
             workers: self.workers.unwrap_or(
                 cores.clamp(*SEALER_WORKERS_DEFAULT.start(), *SEALER_WORKERS_DEFAULT.end()),
             ),

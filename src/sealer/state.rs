@@ -21,6 +21,7 @@ use crate::limits::SEALER_CERTIFICATE_MARGIN;
 
 pub(super) struct Sealer {
     pub(super) public_url: String,
+    pub(super) legacy_stamping: bool,
     pub(super) keys: Keys,
     pub(super) nodes: Nodes,
     pub(super) pool: Pool,
@@ -52,6 +53,7 @@ impl Sealer {
         })?;
         Ok(Self {
             public_url: settings.public_url.clone(),
+            legacy_stamping: settings.legacy_stamping,
             nodes: Nodes::new(keys.connections.clone()),
             keys,
             pool,

@@ -127,7 +127,7 @@ async fn serve(
 
     // Load the signer once, so that a reload cannot change the certificate between the size check
     // and the signing.
-    let layouts = Layouts::new(plan, level, sealer.keys.signer.load_full());
+    let layouts = Layouts::new(plan, level, sealer.legacy_stamping, sealer.keys.signer.load_full());
     let sealed_bytes_max = layouts.sealed_bytes_max;
     if let Some(max_bytes) = query.max_bytes.filter(|max_bytes| sealed_bytes_max > *max_bytes) {
         return Err(problems::result_too_large(sealed_bytes_max, max_bytes));

@@ -11,7 +11,7 @@ use stampede_transport::security::TlsMode;
 
 use super::ConfigError;
 use super::profile::Profile;
-use super::schema::{KEYS, Key, SECTIONS};
+use super::schema::{Key, keys, sections};
 use super::security::Roles;
 use super::size::Size;
 use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
@@ -22,7 +22,7 @@ const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 const ENVIRONMENT_SEPARATOR: &str = "__";
 /// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
 /// build and the tests use them.
-const OTHER_VARIABLES: [&str; 21] = [
+const OTHER_VARIABLES: [&str; 22] = [
     "PORTAL_LIMIT",
     "ACCOUNT_LIMIT",
     "TLS_DIR",
@@ -35,6 +35,7 @@ const OTHER_VARIABLES: [&str; 21] = [
     "WEBHOOK",
     "SEALER",
     "JOIN",
+    "LENIENT",
     "REVISION",
     "SIM_SEED",
     "SIM_TRACE",
@@ -147,7 +148,7 @@ impl Values {
 
     pub(super) fn fill_defaults(&mut self) -> Result<(), ConfigError> {
         let mut problems = Vec::new();
-        for key in KEYS {
+        for key in keys() {
             if self.by_key.contains_key(key.name) {
                 continue;
             }
@@ -192,8 +193,8 @@ fn read_file(path: &Path, values: &mut Values, problems: &mut Vec<String>) {
     };
     let directory = path.parent().unwrap_or(Path::new(""));
     for (section, fields) in &table {
-        if !SECTIONS.iter().any(|(name, _)| name == section) {
-            let known: Vec<&str> = SECTIONS.iter().map(|(name, _)| *name).collect();
+        if !sections().any(|(name, _)| name == section) {
+            let known: Vec<&str> = sections().map(|(name, _)| *name).collect();
             problems.push(format!(
                 "unknown key {section} in {shown}; the sections are {}",
                 known.join(", ")
@@ -278,13 +279,13 @@ fn read_one(
 }
 
 fn find(name: &str) -> Option<&'static Key> {
-    KEYS.iter().find(|key| key.name == name)
+    keys().find(|key| key.name == name)
 }
 
 /// Suggests the configuration variable with the smallest edit distance.
 fn nearest_variable(rest: &str) -> String {
     let variables =
-        KEYS.iter().map(|key| key.name.replace('.', ENVIRONMENT_SEPARATOR).to_ascii_uppercase());
+        keys().map(|key| key.name.replace('.', ENVIRONMENT_SEPARATOR).to_ascii_uppercase());
     let nearest =
         variables.min_by_key(|variable| strsim::levenshtein(variable, rest)).unwrap_or_default();
     format!("{ENVIRONMENT_PREFIX}{nearest}")
@@ -293,8 +294,7 @@ fn nearest_variable(rest: &str) -> String {
 /// Reports an unknown key and lists the keys of its section, so that a typo is easy to spot.
 fn unknown(name: &str, origin: &Origin) -> String {
     let section = name.split_once('.').map_or(name, |(section, _)| section);
-    let fields: Vec<&str> = KEYS
-        .iter()
+    let fields: Vec<&str> = keys()
         .filter_map(|key| key.name.split_once('.'))
         .filter(|(prefix, _)| *prefix == section)
         .map(|(_, field)| field)

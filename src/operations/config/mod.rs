@@ -25,7 +25,8 @@ pub use layers::{Origin, Sources};
 pub use print::{effective, reference};
 pub use profile::{Profile, Timing};
 pub use schema::{
-    Advertise, Backup, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security, Serials,
+    Additions, Advertise, Backup, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security,
+    Serials,
 };
 pub use security::Roles;
 pub use size::Size;
@@ -48,6 +49,7 @@ impl From<String> for ConfigError {
 #[derive(Debug, Clone)]
 pub struct LoadedConfig {
     pub config: Config,
+    pub additions: Additions,
     values: layers::Values,
     /// Settings that are allowed but should be logged as warnings.
     pub warnings: Vec<String>,
@@ -73,13 +75,14 @@ pub fn load(sources: &Sources) -> Result<LoadedConfig, ConfigError> {
     warnings.extend(values.apply_profile());
     values.fill_defaults()?;
     let config = Config::from_values(&values);
+    let additions = Additions::from_values(&values);
     warnings.extend(check::check(&config)?);
     let mut mistakes = Vec::new();
     for mismatch in check::port_mismatches(&config) {
         mistakes.extend(mismatch.is_mistake.then(|| mismatch.message.clone()));
         warnings.push(mismatch.message);
     }
-    Ok(LoadedConfig { config, values, warnings, mistakes })
+    Ok(LoadedConfig { config, additions, values, warnings, mistakes })
 }
 
 #[cfg(test)]

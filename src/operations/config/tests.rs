@@ -193,6 +193,7 @@ fn typed_value_means_the_same_in_a_file_a_flag_and_a_variable() {
         ("log.format", "'Text'", "\"text\""),
         ("security.insecure", "True", "true"),
         ("security.insecure", "yes", "true"),
+        ("compatibility.legacy_stamping", "on", "true"),
         ("raft.snapshot_after_entries", "250_000", "250000"),
         ("listen.admin", "LocalHost:7000", "\"127.0.0.1:7000\""),
         ("advertise.peer", " http://a:1/", "\"a:1\""),

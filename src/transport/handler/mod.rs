@@ -57,6 +57,8 @@ pub struct Handler<N> {
     /// For a call on the client port: the caller whose fair share the writes use, and the metrics
     /// that count its orders.
     caller: Option<(Sharer, Arc<CallMetrics>)>,
+    /// Whether stampings ignore the header `Idempotency-Key`.
+    legacy_stamping: bool,
 }
 
 struct Inner<N> {
@@ -70,7 +72,12 @@ struct Inner<N> {
 
 impl<N> Clone for Handler<N> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone(), drill: self.drill, caller: self.caller.clone() }
+        Self {
+            inner: self.inner.clone(),
+            drill: self.drill,
+            caller: self.caller.clone(),
+            legacy_stamping: self.legacy_stamping,
+        }
     }
 }
 
@@ -87,7 +94,17 @@ impl<N: LedgerNode> Handler<N> {
         let drill_keys = Keys::for_drills();
         let inner =
             Inner { node, real_keys, drill_keys, reads, limiter: Arc::default(), on_storage_error };
-        Ok(Self { inner: Arc::new(inner), drill: None, caller: None })
+        Ok(Self { inner: Arc::new(inner), drill: None, caller: None, legacy_stamping: false })
+    }
+
+    /// Applies the setting `compatibility.legacy_stamping`.
+    #[must_use]
+    pub fn with_legacy_stamping(self, legacy_stamping: bool) -> Self {
+        Self { legacy_stamping, ..self }
+    }
+
+    pub(super) const fn has_legacy_stamping(&self) -> bool {
+        self.legacy_stamping
     }
 
     /// Returns the handler of a drill's ledger, or of the real one.

@@ -4,6 +4,10 @@
 //! every request. Those clients work correctly as long as a retry has the same digest. So the node
 //! turns the key into the stamping's reference. The ledger then refuses the same key with another
 //! digest, and still replays the result for a digest that it knows.
+//!
+//! With `compatibility.legacy_stamping`, a node ignores the header, as release 0.3.0 did. The
+//! ledger looks for the digest first in both cases, so a retry with the same digest is safe between
+//! nodes that differ (`retry_at_a_node_with_the_other_setting_uses_no_second_stamp`).
 
 use std::time::Duration;
 
@@ -26,6 +30,10 @@ pub(super) async fn attach<N: LedgerNode>(
 ) -> Result<Command, Failure> {
     let Some(key) = metadata.get("idempotency-key") else { return Ok(command) };
     let Some((source, document, None)) = command.as_stamp() else { return Ok(command) };
+    if handler.has_legacy_stamping() {
+        return Ok(command);
+    }
+
     if handler.node().may_have_missed(FeatureLevel::THREE) {
         handler.read(Consistency::Linearizable, within, |_| Ok(())).await?;
     }
@@ -36,4 +44,16 @@ pub(super) async fn attach<N: LedgerNode>(
     }
     let reference = DocumentRef::from_key(key.as_bytes());
     Ok(DocumentCommand::Stamp { source, document, reference }.into())
+}
+
+/// Rewords the refusal of a reference that [`attach`] made, because the caller never sent a
+/// `document_ref`.
+pub(super) fn reword_refusal(failure: &mut Failure) {
+    if let Some(field) = &failure.field {
+        failure.message = format!(
+            "this Idempotency-Key header already has a stamp, with a different {field}: send the \
+             first request unchanged, or send a new key to use another stamp; an operator can set \
+             compatibility.legacy_stamping to make nodes ignore the header"
+        );
+    }
 }

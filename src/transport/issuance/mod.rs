@@ -65,6 +65,7 @@ impl<N: LedgerNode> Issuance<N> {
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
         let command = validate(request.get_ref()).map_err(Failure::from)?;
+        let lacks_reference = matches!(command.as_stamp(), Some((_, _, None)));
         let deadline = Instant::now() + within;
         let handler = self.handler.for_caller(&request, &self.calls);
         let metadata = request.metadata();
@@ -85,7 +86,7 @@ impl<N: LedgerNode> Issuance<N> {
                 .await?;
             Ok((responded, receipt))
         };
-        let (responded, receipt) = responded.await.map_err(|failure: Failure| {
+        let (responded, receipt) = responded.await.map_err(|mut failure: Failure| {
             if failure.reason == Reason::StockExhausted {
                 self.calls.stock_exhausted.add(1);
             } else if matches!(
@@ -93,6 +94,9 @@ impl<N: LedgerNode> Issuance<N> {
                 Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded
             ) {
                 self.calls.quota_exceeded.add(1);
+            }
+            if failure.reason == Reason::DocumentRefReused && lacks_reference {
+                idempotency_key::reword_refusal(&mut failure);
             }
             let (kind, name) = about(request.get_ref());
             failure.about(kind, name)

@@ -150,7 +150,6 @@ fn refusals_use_no_stamp_and_write_nothing(user: &User) {
             &["RESULT_TOO_LARGE", "--max-bytes"],
         ),
         ("--file cut.pdf --out out.pdf", 1, &["PDF_DAMAGED"]),
-        ("--file cut.pdf", 5, &["a sealer would refuse", "--yes"]),
         ("--file huge.pdf --out out.pdf", 1, &["FILE_TOO_LARGE"]),
     ] {
         user.run(code, &format!("{APPLY} {arguments}"), messages);

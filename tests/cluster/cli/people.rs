@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::integrating::sealer::document_with_catalog;
 
 /// Returns the exit code, the standard output and the standard error.
 fn run(cluster: &Cluster, args: &[&str]) -> (i32, String, String) {
@@ -130,7 +131,7 @@ fn amounts_and_times_are_read_as_typed_and_shown_with_one_meaning() {
 #[test]
 fn irreversible_step_on_doubtful_input_needs_confirmation() {
     let cluster = Cluster::running();
-    let (order, _) = buy(&cluster, "2");
+    let (order, _) = buy(&cluster, "4");
     let stamped = || cluster.json(None, &["order", "get", &order])["stamped"].clone();
     let empty = cluster.path("empty.pdf");
     let digests = ["", "\n"].map(|text| hex::encode(Sha256::digest(text)));
@@ -158,6 +159,19 @@ fn irreversible_step_on_doubtful_input_needs_confirmation() {
     assert_eq!((at_terminal(&cluster, &apply, "y\n").0, stamped()), (0, json!(1)));
     cluster.json(None, &["stamp", "apply", &order, "--sha256", &digests[1], "--yes"]);
     assert_eq!(stamped(), 2);
+
+    for (entries, cause) in [("/Perms<</DocMDP<<>>>>", "certified"), ("/AcroForm<</XFA[]>>", "XFA")]
+    {
+        fs::write(&letter, document_with_catalog(entries, b"null")).unwrap();
+        let (code, screen) = at_terminal(&cluster, &without_out, "\n");
+        assert!(code == 5 && screen.contains(cause), "a person is asked: {screen}");
+
+        let (code, _, stderr) =
+            run(&cluster, &["stamp", "apply", &order, "--file", letter.to_str().unwrap()]);
+        assert_eq!(code, 0, "a script is only warned: {stderr}");
+        assert!(stderr.contains("warning: a sealer") && stderr.contains(cause), "{stderr}");
+    }
+    assert_eq!(stamped(), 4);
 
     for (terms, shown) in
         [("--face-value 10", "cost Rp10,"), ("--payment-window 3.600s", "within 3s 600ms")]

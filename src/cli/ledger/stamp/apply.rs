@@ -108,21 +108,23 @@ fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
 }
 
 /// Asks before stamping a PDF without a label, because a person has probably forgotten `--out`. A
-/// script omits `--out` on purpose, so it is stopped only if a sealer could not add the label
-/// later.
+/// script omits `--out` on purpose, and a certified or protected PDF can be stamped in no other
+/// way. So a script is only warned, and only if a sealer could not add the label later.
 fn confirm_without_label(file: &[u8]) -> Result<(), Failure> {
     // Ignore an invalid placement, because another page or position may have room for the label.
-    if let Err(rejection) = pdf::plan(file, &pdf::Request::default())
-        && rejection.kind != pdf::RejectionKind::PlacementInvalid
-    {
-        note!("{}", rejection.message);
-        return confirm(
-            "PDF gets no label without --out, and a sealer would refuse to add one later",
-            "pass the corrected file with --out stamped.pdf",
-        );
-    }
+    let rejection = pdf::plan(file, &pdf::Request::default())
+        .err()
+        .filter(|rejection| rejection.kind != pdf::RejectionKind::PlacementInvalid);
+
+    let next = if let Some(rejection) = rejection {
+        note!("warning: a sealer would refuse to add a label later: {}", rejection.message);
+        "pass the corrected file with --out stamped.pdf"
+    } else {
+        "add --out stamped.pdf"
+    };
+
     if output::is_interactive() {
-        return confirm("PDF gets no label without --out", "add --out stamped.pdf");
+        confirm("PDF gets no label without --out", next)?;
     }
     Ok(())
 }

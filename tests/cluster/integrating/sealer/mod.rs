@@ -4,6 +4,7 @@ mod failures;
 mod gate;
 pub(crate) mod http;
 mod keys;
+mod legacy_stamping;
 #[cfg(target_os = "linux")]
 mod limits;
 mod requests;
@@ -228,8 +229,14 @@ fn document(name: &str) -> Vec<u8> {
 
 /// Returns a PDF of one page, with a further object.
 fn document_with(object: &[u8]) -> Vec<u8> {
+    document_with_catalog("", object)
+}
+
+/// Like [`document_with`], with further entries in the PDF's catalogue.
+pub(crate) fn document_with_catalog(entries: &str, object: &[u8]) -> Vec<u8> {
+    let catalog = format!("<</Type/Catalog/Pages 2 0 R{entries}>>");
     let objects: [&[u8]; 4] = [
-        b"<</Type/Catalog/Pages 2 0 R>>",
+        catalog.as_bytes(),
         b"<</Type/Pages/Kids[3 0 R]/Count 1>>",
         b"<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Resources<<>>>>",
         object,
