@@ -62,13 +62,28 @@ impl LogFilter {
             released_targets::translate(target).into_iter().map(|target| (target, *level))
         });
         // If a target appears twice, the later level wins.
-        Targets::new()
+        let named = Targets::new()
             .with_default(libraries)
             .with_target(OWN_TARGET, self.ours)
             .with_targets(quiet)
             .with_targets(translated)
-            .with_targets(others)
+            .with_targets(others);
+
+        let moved = released_targets::MOVED_LINES
+            .into_iter()
+            .filter(|(current, _)| !self.others.contains_key(*current))
+            .map(|(current, earlier)| {
+                let levels = earlier.iter().map(|module| level_of(&named, module));
+                (current, levels.fold(level_of(&named, current), Ord::max))
+            });
+        named.clone().with_targets(moved)
     }
+}
+
+/// Returns the most verbose level at which `targets` lets a module log.
+fn level_of(targets: &Targets, module: &str) -> LevelFilter {
+    let mut levels = LEVELS.into_iter().filter_map(|(_, level)| level.into_level());
+    levels.rfind(|level| targets.would_enable(module, level)).into()
 }
 
 impl FromStr for LogFilter {
@@ -183,6 +198,29 @@ mod tests {
         for (filter, target, expected) in table {
             assert_eq!(
                 is_enabled(filter, target, tracing::Level::DEBUG),
+                expected,
+                "{filter}: {target}"
+            );
+        }
+    }
+
+    #[test]
+    fn released_filter_still_selects_lines_that_moved() {
+        let disk_space = "stampede_consensus::health::disk_space";
+        let hand_over = "stampede_consensus::node::tasks::hand_over";
+        let table = [
+            ("off,stampede::consensus::node=info", disk_space, true),
+            ("off,stampede::consensus::node=warn", disk_space, false),
+            ("off,stampede::consensus::node::drain=info", hand_over, true),
+            ("off,stampede::consensus::node::drain=info", disk_space, false),
+            ("off,stampede_consensus::node::tasks::disk_stall=info", hand_over, true),
+            ("stampede::consensus::node::drain=off", hand_over, true),
+            ("stampede::consensus=off", hand_over, false),
+            ("stampede_consensus::node::tasks::hand_over=off", hand_over, false),
+        ];
+        for (filter, target, expected) in table {
+            assert_eq!(
+                is_enabled(filter, target, tracing::Level::INFO),
                 expected,
                 "{filter}: {target}"
             );

@@ -25,6 +25,21 @@ const MODULES: [(&str, &str); 19] = [
     ("stampede::transport::server::client", "stampede_server::client"),
 ];
 
+/// Modules that took over log lines from other modules, each with those modules. A filter that
+/// selects one of the earlier modules also selects the current one.
+pub(super) const MOVED_LINES: [(&str, &[&str]); 2] = [
+    ("stampede_consensus::health::disk_space", &["stampede_consensus::node::tasks::disk_floor"]),
+    (
+        "stampede_consensus::node::tasks::hand_over",
+        &[
+            "stampede_consensus::node::drain",
+            "stampede_consensus::node::tasks::disk_floor",
+            "stampede_consensus::node::tasks::disk_stall",
+            "stampede_consensus::node::tasks::divergence",
+        ],
+    ),
+];
+
 /// Returns the current log targets that correspond to a released target. Targets match by prefix.
 pub(super) fn translate(target: &str) -> Vec<String> {
     if !target.starts_with("stampede::") {
