@@ -118,16 +118,21 @@ fn demo_pays_refunds_and_stamps_its_letter() {
         .unwrap();
     fs::copy(repository.join("examples/letter.pdf"), folder.path().join("letter.pdf")).unwrap();
     let page = |path| fs::read_to_string(repository.join(path)).unwrap();
-    let stamped = |text: String| {
-        let code = follow_to_a_stamped_pdf(&text, run);
-        fs::rename(folder.path().join("stamped.pdf"), folder.path().join("last.pdf")).unwrap();
-        code
-    };
-    let codes = [page("README.md"), page("docs/tutorial.md"), instructions.clone()].map(stamped);
-    assert_qr_leads_to(
-        &folder.path().join("last.pdf"),
-        &format!("http://127.0.0.1:{base}/verify/{}", codes[2]),
-    );
+    let stamped = folder.path().join("stamped.pdf");
+    let code = follow_to_a_stamped_pdf(&instructions, run);
+    assert_qr_leads_to(&stamped, &format!("http://127.0.0.1:{base}/verify/{code}"));
+    fs::remove_file(&stamped).unwrap();
+
+    // A reader goes from the README to the tutorial in the same folder.
+    for path in ["README.md", "docs/tutorial.md"] {
+        follow_to_a_stamped_pdf(&page(path), run);
+    }
+
+    // The guide's preview needs no stamp: its account has none.
+    let guide = page("docs/integrate/documents.md");
+    let preview = guide.lines().find(|line| line.ends_with(" --preview")).unwrap();
+    run(preview.strip_prefix("stampede ").unwrap());
+    assert!(folder.path().join("preview.pdf").exists());
 
     let printed = printed();
     let refunds: Vec<_> = printed
