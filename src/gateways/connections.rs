@@ -10,6 +10,7 @@ use stampede_base::descriptors::Share;
 pub(super) use stampede_transport::connection::http1::ConnectionLimits;
 use stampede_transport::connection::http1::Server;
 use stampede_transport::connection::listener::Listener;
+use stampede_transport::connection::readiness::Readiness;
 use stampede_transport::rest::envelope::{Envelope, check_host};
 use stampede_transport::security::Remote;
 use tokio::sync::watch;
@@ -33,6 +34,7 @@ pub(super) async fn serve(
     router: Router,
     bounds: ConnectionLimits,
     metrics: Arc<WebhookMetrics>,
+    readiness: Readiness,
     stop: watch::Receiver<bool>,
 ) {
     let respond = move |request: Request<Incoming>, remote: &Remote| {
@@ -50,7 +52,12 @@ pub(super) async fn serve(
 
     let connections_max = bounds.connections_max.min(Share::WEBHOOK_PORT.count());
     let bounds = ConnectionLimits { connections_max, ..bounds };
-    Server::new(bounds, move || metrics.made_room.add(1), stop).run(listener.into(), respond).await;
+    let server = Server::new(bounds, move || metrics.made_room.add(1), stop);
+    let server = server.following(readiness.clone());
+    let respond = move |request, remote: &Remote| {
+        readiness.probe_or(request, |request| respond(request, remote))
+    };
+    server.run(listener.into(), respond).await;
 }
 
 #[cfg(test)]
@@ -107,7 +114,7 @@ mod tests {
             address,
             stop,
             served: tokio::spawn(async move {
-                serve(listener, router, bounds, Arc::default(), stopped).await
+                serve(listener, router, bounds, Arc::default(), Readiness::default(), stopped).await
             }),
             begun,
             go_on,

@@ -21,6 +21,7 @@
 //! | 409 | `conflict` | the id was reported earlier with a different order or amount |
 //! | 413 | `oversized` | the body exceeds the size limit |
 //! | 422 | `unknown` | authentic, but its status is not recognised, or not confirmed yet: money may have arrived, needs review |
+//! | 429 | `unavailable` | shed, behind a load balancer that would repeat a 503: resend it |
 //! | 503 | `unavailable` | not recorded, or the outcome is unknown: resend it |
 //!
 //! For a payment that is in the ledger, `payment` holds the result of its `RecordPayment`. If the
@@ -48,6 +49,7 @@ use stampede_domain::serial_code::SerialKey;
 use stampede_domain::{DrillId, FeatureLevel, Rupiah};
 use stampede_input::gateway::SnapService;
 use stampede_transport::connection::listener::Listener;
+use stampede_transport::connection::readiness::Readiness;
 use stampede_transport::drill_ledger;
 use stampede_transport::handler::Handler;
 use stampede_transport::ledger_node::LedgerNode;
@@ -97,13 +99,14 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
         links: None,
         metrics,
     };
-    serve(listener, server, stop).await;
+    serve(listener, server, Readiness::default(), stop).await;
 }
 
 /// Like [`serve_with_shared_secrets`], also for SNAP notifications and payout links.
 pub async fn serve<N: LedgerNode>(
     listener: impl Into<Listener>,
     server: WebhookServer<N>,
+    readiness: Readiness,
     stop: watch::Receiver<bool>,
 ) {
     let counted = Arc::clone(&server.metrics);
@@ -124,23 +127,26 @@ pub async fn serve<N: LedgerNode>(
     let server = Arc::new(server);
     let router = router.fallback(unknown_path::<N>).with_state(Arc::clone(&server));
     tokio::select! {
-        () = connections::serve(listener, router, bounds, counted, stop) => {}
+        () = connections::serve(listener, router, bounds, counted, readiness, stop) => {}
         () = server.poll() => {}
     }
 }
 
 async fn midtrans_webhook<N: LedgerNode>(
     State(port): State<Arc<WebhookServer<N>>>,
+    headers: HeaderMap,
     body: Body,
 ) -> Response {
     let secrets = port.secrets.load_full();
     if secrets.midtrans.is_empty() {
-        return port.not_configured(Source::Midtrans, "gateways.midtrans_keys_file").into_http();
+        return port
+            .not_configured(Source::Midtrans, "gateways.midtrans_keys_file")
+            .into_http(&headers);
     }
     let read = |body: &Bytes, foreign: &ForeignIds| {
         midtrans::read(body, &secrets.midtrans, foreign).map(Received::from)
     };
-    port.handle(Source::Midtrans, body, read).await.into_http()
+    port.handle(Source::Midtrans, body, read).await.into_http(&headers)
 }
 
 async fn snap_webhook<N: LedgerNode>(
@@ -164,8 +170,8 @@ async fn snap_webhook<N: LedgerNode>(
     let now = humantime::format_rfc3339_seconds(
         UNIX_EPOCH + Duration::from_millis(stampede_base::clock::unix_ms()),
     );
-    let response =
-        response.into_http_with(|status| snap::response_members(service, status, &signed));
+    let response = response
+        .into_http_with(&headers, |status| snap::response_members(service, status, &signed));
     ([(snap::TIMESTAMP_HEADER, now.to_string())], response).into_response()
 }
 
@@ -176,12 +182,14 @@ async fn xendit_webhook<N: LedgerNode>(
 ) -> Response {
     let secrets = port.secrets.load_full();
     if secrets.xendit.is_empty() {
-        return port.not_configured(Source::Xendit, "gateways.xendit_tokens_file").into_http();
+        return port
+            .not_configured(Source::Xendit, "gateways.xendit_tokens_file")
+            .into_http(&headers);
     }
     let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
     let read =
         |body: &Bytes, foreign: &ForeignIds| xendit::receive(token, body, &secrets.xendit, foreign);
-    port.handle(Source::Xendit, body, read).await.into_http()
+    port.handle(Source::Xendit, body, read).await.into_http(&headers)
 }
 
 /// Handles a notification for a drill's ledger, which has its own secret and counts in no metric.
@@ -215,7 +223,7 @@ async fn drill_webhook<N: LedgerNode>(
         metrics: Arc::default(),
     }));
     match source {
-        Source::Midtrans => midtrans_webhook(port, body).await,
+        Source::Midtrans => midtrans_webhook(port, headers, body).await,
         Source::Xendit => xendit_webhook(port, headers, body).await,
     }
 }
@@ -224,6 +232,7 @@ async fn drill_webhook<N: LedgerNode>(
 async fn unknown_path<N: LedgerNode>(
     State(port): State<Arc<WebhookServer<N>>>,
     method: Method,
+    headers: HeaderMap,
 ) -> Response {
     if method != Method::POST {
         return StatusCode::NOT_FOUND.into_response();
@@ -232,7 +241,7 @@ async fn unknown_path<N: LedgerNode>(
     let paths = "notifications are accepted at /v1/webhooks/midtrans and /v1/webhooks/xendit";
     let response = WebhookResponse::new(Outcome::NotConfigured, Some(paths.to_owned()));
     response.log(OTHER_GATEWAY);
-    response.into_http()
+    response.into_http(&headers)
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
@@ -525,6 +534,11 @@ mod tests {
         assert_eq!(metrics.turned_away.get(), 1);
         assert_eq!(orders_shed(&handler).await, [true; 3]);
 
+        let header = "\r\nstampede-attempt-timeout-ms: 2000\r\n";
+        let behind_balancer = answer(&address, &notice().replacen("\r\n", header, 1)).await;
+        assert!(behind_balancer.starts_with("HTTP/1.1 429 "), "{behind_balancer}");
+        assert!(behind_balancer.contains(r#""effect":"unknown""#), "{behind_balancer}");
+
         permits.pop();
         assert_eq!(orders_shed(&handler).await, [false; 3]);
         assert!(!answer(&address, &notice()).await.contains("OVERLOADED"), "one permit is free");
@@ -537,7 +551,7 @@ mod tests {
         let take = |body: Body| async {
             let taken =
                 receive(body, Instant::now() + LONG, |_| panic!("a partial body was parsed")).await;
-            taken.expect_err("the body is incomplete").into_http()
+            taken.expect_err("the body is incomplete").into_http(&HeaderMap::new())
         };
         let bounds = connections::ConnectionLimits {
             connections_max: 1,
@@ -550,6 +564,7 @@ mod tests {
             Router::new().fallback(take),
             bounds,
             Arc::default(),
+            Readiness::default(),
             stop,
         ));
         let response =

@@ -46,6 +46,6 @@ pub const WEBHOOK_CONNECTIONS_MAX: usize = 2 * stampede_transport::limits::WEBHO
 /// many times the network latency from a gateway.
 pub const WEBHOOK_EVICTION_GRACE: Duration = Duration::from_millis(500);
 /// Timeout for a notification's request headers, and for an idle connection.
-pub const WEBHOOK_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+pub const WEBHOOK_HEADER_TIMEOUT: Duration = stampede_transport::limits::HTTP1_IDLE_TIMEOUT;
 /// Valid secrets per gateway: the old one and the new one during a rotation.
 pub const GATEWAY_SECRETS_MAX: usize = 2;

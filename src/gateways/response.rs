@@ -1,15 +1,15 @@
 //! HTTP response to a webhook notification, and the log line of one that needs review.
 
 use axum::Json;
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use stampede_domain::refund::failure::FailedTransferOf;
 use stampede_domain::{
     OrderId, Payment, PaymentName, PaymentOutcome, Refusal, Reply, ReversedPayment,
 };
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::wire;
+use stampede_transport::errors::{Effect, Failure, Reason};
+use stampede_transport::{balancer, wire};
 
 use super::midtrans::Charge;
 use super::{Notification, NotificationIds, Outcome};
@@ -248,13 +248,28 @@ impl WebhookResponse {
         }
     }
 
-    pub(super) fn into_http(self) -> Response {
-        self.into_http_with(|_| json!({}))
+    /// `request` has the headers of the notification.
+    pub(super) fn into_http(self, request: &HeaderMap) -> Response {
+        self.into_http_with(request, |_| json!({}))
     }
 
     /// `members` returns the JSON object to which the response's own members are added.
-    pub(super) fn into_http_with(self, members: impl FnOnce(StatusCode) -> Value) -> Response {
-        let status = status_of(self.outcome);
+    pub(super) fn into_http_with(
+        mut self,
+        request: &HeaderMap,
+        members: impl FnOnce(StatusCode) -> Value,
+    ) -> Response {
+        let mut status = status_of(self.outcome);
+        if self.outcome == Outcome::Unavailable
+            && balancer::may_be_repeat(request)
+            && let Some(("error", error)) = &mut self.extra
+        {
+            error["metadata"]["effect"] = Effect::Unknown.name().into();
+            if error["reason"] == Reason::Overloaded.name() {
+                status = StatusCode::TOO_MANY_REQUESTS;
+            }
+        }
+
         let outcome = if self.outcome == Outcome::ReversalRecorded {
             Outcome::Reversed
         } else {

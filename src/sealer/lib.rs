@@ -31,9 +31,10 @@ use std::sync::atomic::Ordering;
 
 use sd_notify::NotifyState;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::http;
+use stampede_operations::http::{self, Monitored as _};
 use stampede_operations::node::stop::StopRequests;
 use stampede_operations::node::supervisor;
+use stampede_transport::connection::readiness::Readiness;
 use stampede_transport::security::{Acceptor, Remote};
 use stampede_transport::{ConnectionLimits, HTTP1_LIMITS, Http1Server, Listener};
 use tokio::net::TcpListener;
@@ -76,19 +77,26 @@ pub async fn run(settings: Settings, mut requests: StopRequests) -> Result<(), F
 
     // The probes answer until the process ends, so that a supervisor sees the shutdown.
     tokio::spawn(http::serve_monitored(metrics_tcp.into(), sealer.clone(), std::future::pending()));
-    tokio::spawn(watch_cluster(sealer.clone()));
+    let (ready, is_ready) = watch::channel(false);
+    let readiness = Readiness::new(is_ready);
+    tokio::spawn(watch_cluster(sealer.clone(), ready.clone()));
+
     let (stop, stopped) = watch::channel(false);
     let server = Http1Server::new(
         ConnectionLimits { response_timeout: SEALER_DRAIN_TIMEOUT, ..HTTP1_LIMITS },
         || (),
         stopped,
     );
-    let serving = sealer.clone();
-    let port = tokio::spawn(
-        server.run(Listener { acceptor, ..tcp.into() }, move |request, remote: &Remote| {
-            steps::respond(serving.clone(), request, remote.clone())
-        }),
-    );
+    let respond = {
+        let sealer = sealer.clone();
+        let readiness = readiness.clone();
+        move |request, remote: &Remote| {
+            let seal = |request| steps::respond(sealer.clone(), request, remote.clone());
+            readiness.probe_or(request, seal)
+        }
+    };
+    let listener = Listener { acceptor, ..tcp.into() };
+    let port = tokio::spawn(server.following(readiness.clone()).run(listener, respond));
     let signer = sealer.keys.signer.load().subject().to_owned();
     tracing::info!(event = "sealer_listening", %listen, %metrics, signer, "all ports are open");
     supervisor::notify(NotifyState::Ready);
@@ -97,11 +105,16 @@ pub async fn run(settings: Settings, mut requests: StopRequests) -> Result<(), F
     tracing::info!(event = "stopping", reason, "shutting down gracefully");
     supervisor::notify(NotifyState::Stopping);
     sealer.is_stopping.store(true, Ordering::Relaxed);
-    stop.send_replace(true);
-    // Wait for the requests as well as the connections, because a request keeps running after its
-    // client has disconnected.
-    let drained =
-        timeout(SEALER_DRAIN_TIMEOUT, async { (port.await, sealer.budget.until_idle().await) });
+    ready.send_replace(false);
+    let drained = async {
+        readiness.wait_for_balancer().await;
+        stop.send_replace(true);
+
+        // Wait for the requests as well as the connections, because a request keeps running after
+        // its client has disconnected.
+        let idle = async { (port.await, sealer.budget.until_idle().await) };
+        timeout(SEALER_DRAIN_TIMEOUT, idle).await
+    };
     tokio::select! {
         drained = drained => if drained.is_err() {
             tracing::warn!(event = "shutdown_timeout", "some requests did not complete in time: their clients must send them again");
@@ -131,9 +144,10 @@ async fn bind(flag: &str, address: SocketAddr) -> Result<(TcpListener, SocketAdd
     })
 }
 
-async fn watch_cluster(sealer: Arc<Sealer>) {
+async fn watch_cluster(sealer: Arc<Sealer>, ready: watch::Sender<bool>) {
     loop {
         sealer.check_cluster().await;
+        ready.send_replace(sealer.checks().iter().all(|check| check.is_ok));
         sleep(SEALER_CHECK_INTERVAL).await;
     }
 }

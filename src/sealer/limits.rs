@@ -56,6 +56,10 @@ pub(crate) const WORKER_OVERHEAD_BYTES: u64 = 48 * MIB;
 pub(crate) const SEALER_CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout of one attempt. If two nodes hang, the call still has time to try a third.
 pub(crate) const SEALER_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+/// A node is pinged after this much silence, and left if it does not respond within the timeout.
+/// The sealer has then left a dead node before a buyer who has also waited for it arrives.
+pub(crate) const SEALER_KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const SEALER_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time to open a connection to a node.
 pub(crate) const SEALER_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval at which the sealer checks that the cluster accepts its own credentials.

@@ -73,8 +73,8 @@ fn connect(address: &str, dialer: &Dialer) -> Result<Channel, String> {
     let endpoint = Endpoint::from_shared(format!("http://{address}"));
     Ok(endpoint
         .map_err(|_| format!("--server has {address:?}, which is not a valid host:port"))?
-        .http2_keep_alive_interval(stampede_transport::limits::HTTP2_KEEP_ALIVE_INTERVAL)
-        .keep_alive_timeout(stampede_transport::limits::HTTP2_KEEP_ALIVE_TIMEOUT)
+        .http2_keep_alive_interval(limits::SEALER_KEEP_ALIVE_INTERVAL)
+        .keep_alive_timeout(limits::SEALER_KEEP_ALIVE_TIMEOUT)
         .keep_alive_while_idle(true)
         .connect_with_connector_lazy(Connector::Tcp(tcp, dialer.clone())))
 }

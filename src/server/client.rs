@@ -19,6 +19,7 @@ use stampede_transport::admission::load_shed::{LoadShed, NodeCallbacks};
 use stampede_transport::admission::sharer::Sharer;
 use stampede_transport::connection::http2::{self, CallResponse, headers_only_response};
 use stampede_transport::connection::listener::{Listener, connections};
+use stampede_transport::connection::readiness::Readiness;
 use stampede_transport::connection::request_log::Trace;
 use stampede_transport::connection::shutdown::stopped;
 use stampede_transport::connection::{http1, protocols};
@@ -60,7 +61,9 @@ pub async fn serve_client<N: LedgerNode>(
 ) -> Result<(), ServeError> {
     let refunder =
         Refunder::new(handler.clone(), Apis::default(), Settings::default(), Arc::default());
-    serve_client_with_links(listener.into(), handler, refunder, Arc::default(), calls, signals)
+    let readiness = Readiness::new(signals.serving.clone());
+    let feed = Arc::default();
+    serve_client_with_links(listener.into(), handler, refunder, feed, calls, signals, readiness)
         .await
 }
 
@@ -72,22 +75,26 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
     feed: Arc<Feed>,
     calls: Arc<CallMetrics>,
     signals: Signals,
+    readiness: Readiness,
 ) -> Result<(), ServeError> {
     let rest = Arc::new(Rest::for_client_port(&listener).map_err(ServeError::Reflection)?);
     let grpc = Arc::new(grpc_services(&listener, handler, refunder, feed, &calls, &signals)?);
     let in_rest = {
         let grpc = grpc.clone();
+        let readiness = readiness.clone();
         move |request: Request<Incoming>, remote: &Remote| {
-            rest.respond(request, remote, |call| match grpc(call, remote) {
+            let call = |call| match grpc(call, remote) {
                 Ok(served) => served,
                 Err(headers) => std::future::ready(Ok(headers_only_response(headers))).boxed(),
-            })
+            };
+            readiness.probe_or(request, |request| rest.respond(request, remote, call))
         }
     };
 
     let share = Share::CLIENT_PORT;
     let sockets_max = limits::CLIENT_SOCKETS_MAX.min(share.count());
-    let http1 = http1::Server::new(protocols::http1_limits(share), || (), signals.stop.clone());
+    let http1 = http1::Server::new(protocols::http1_limits(share), || (), signals.stop.clone())
+        .following(readiness.clone());
     let count_rejected = move || calls.client_connections_turned_away.add(1);
     let incoming = connections(listener, sockets_max, count_rejected.clone());
     let incoming = protocols::split(
@@ -104,7 +111,8 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
             Ok(in_rest(request, remote).map(Ok).boxed())
         }
     };
-    tokio::join!(http2::serve(incoming, in_http2, stopped(signals.stop)), http1.drained());
+    let http2 = http2::serve(incoming, in_http2, readiness, stopped(signals.stop));
+    tokio::join!(http2, http1.drained());
     Ok(())
 }
 

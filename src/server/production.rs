@@ -13,6 +13,7 @@ use stampede_consensus::{LogBudget, NodeSettings, StartError};
 use stampede_gateways::http::{self, WebhookServer};
 use stampede_refunds::Refunder;
 use stampede_storage::{RocksLedger, RocksLog};
+use stampede_transport::connection::readiness::Readiness;
 use stampede_transport::events::Feed;
 use stampede_transport::{
     CallMetrics, ClusterNode, GrpcPeers, Handler, Listener, ServeError, Signals,
@@ -42,8 +43,10 @@ pub fn serve_clients(
     feed: Arc<Feed>,
     calls: Arc<CallMetrics>,
     signals: Signals,
+    readiness: Readiness,
 ) -> BoxFuture<'static, Result<(), ServeError>> {
-    client::serve_client_with_links(listener, handler, refunder, feed, calls, signals).boxed()
+    client::serve_client_with_links(listener, handler, refunder, feed, calls, signals, readiness)
+        .boxed()
 }
 
 /// Serves the peer port until `stop` becomes true.
@@ -59,7 +62,8 @@ pub fn serve_peers(
 pub fn serve_gateways(
     listener: Listener,
     server: WebhookServer<ClusterNode>,
+    readiness: Readiness,
     stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, ()> {
-    http::serve(listener, server, stop).boxed()
+    http::serve(listener, server, readiness, stop).boxed()
 }

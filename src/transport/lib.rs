@@ -20,6 +20,7 @@
 //! crates `server`, `admin` and `gateways` put the ports together.
 
 pub mod admission;
+pub mod balancer;
 pub mod connection;
 mod deprecated;
 pub mod drill_ledger;

@@ -230,8 +230,9 @@ pub const HTTP1_CONNECTIONS_MAX: usize = 1_024;
 pub const HTTP1_CONNECTIONS_WAITING_MAX: usize = 1_024;
 /// Time that an HTTP/1.1 connection is given to send its request while others wait.
 pub const HTTP1_EVICTION_GRACE: Duration = Duration::from_millis(500);
-/// Timeout for an idle HTTP/1.1 connection, and for its request headers.
-pub const HTTP1_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Timeout for an idle HTTP/1.1 connection, and for its request headers. Proxies commonly keep an
+/// idle connection for 60 s, and must close it first, or a request can cross the close.
+pub const HTTP1_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 /// An HTTP/1.1 connection is closed if its client reads nothing of a response for this long.
 pub const HTTP1_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Buffer of an HTTP/1.1 connection, which limits a request's headers. Browsers send a few KiB.
@@ -277,6 +278,17 @@ pub const HTTP2_PREFACE_TIMEOUT: Duration = Duration::from_secs(5);
 pub const HTTP2_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// The connection is closed if the ping is not acknowledged in this time.
 pub const HTTP2_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+// Load balancers
+
+/// How long a connection stays at an unready server. By then a balancer has noticed, and sends the
+/// client's next connection elsewhere.
+pub(crate) const UNREADY_CONNECTION_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// How long a stopping server keeps its ports open for a balancer. It leaves clients a second to
+/// reconnect after `UNREADY_CONNECTION_TIMEOUT`.
+pub(crate) const BALANCER_STOP_DELAY: Duration = Duration::from_millis(2_500);
+/// How long a server assumes that it has a balancer, after the balancer's last request.
+pub(crate) const BALANCER_MEMORY: Duration = Duration::from_secs(60);
 
 // Request ids
 

@@ -408,13 +408,17 @@ async fn serve_until_stop(
 }
 
 impl RunningNode {
-    /// Shuts down gracefully. Half of `within` is for the leadership transfer, a quarter for
-    /// in-flight requests, and the rest for consensus and the stores.
+    /// Shuts down gracefully. Half of `within` is for the leadership transfer and the load
+    /// balancer, a quarter for in-flight requests, and the rest for consensus and the stores.
     async fn stop(&self, ports: &mut Ports, within: Duration) -> Result<(), Failure> {
         let begun = Instant::now();
         self.lifecycle.stopping();
         self.node.begin_stop();
-        if !hand_over(self, begun + within / 2).await {
+
+        let half_time = begun + within / 2;
+        let traffic_moved = timeout_at(half_time, ports.readiness.wait_for_balancer());
+        let (is_follower, _) = tokio::join!(hand_over(self, half_time), traffic_moved);
+        if !is_follower {
             tracing::warn!(
                 event = "leadership_kept",
                 "no node took over leadership: the others will elect a leader after this node \

@@ -17,6 +17,7 @@ use stampede_gateways::{MidtransSettings, Polling, StatusClient, WebhookMetrics}
 use stampede_server::peer_service::Peers;
 use stampede_server::production;
 use stampede_storage::StorageError;
+use stampede_transport::connection::readiness::Readiness;
 use stampede_transport::events::Feed;
 use stampede_transport::limits::SERIAL_KEY_INTERVAL;
 use stampede_transport::security::Port;
@@ -52,6 +53,7 @@ pub(super) struct Ports {
     close_outer: watch::Sender<bool>,
     close_peers: watch::Sender<bool>,
     status_watcher: Arc<StatusWatcher>,
+    pub(super) readiness: Readiness,
     _local_socket: Option<SocketFile>,
 }
 
@@ -84,6 +86,7 @@ impl Ports {
         let close_outer = watch::Sender::new(false);
         let close_peers = watch::Sender::new(false);
         let is_ready = super::readiness::watch(metrics.clone());
+        let readiness = Readiness::new(is_ready.clone());
         let signals = |close: &watch::Sender<bool>| Signals {
             serving: is_ready.clone(),
             stop: close.subscribe(),
@@ -105,6 +108,7 @@ impl Ports {
 
         let apis = super::refunds::apis(&secrets);
         let edge = start_handler(running, secrets.serial_keys).await?;
+        let edge = edge.with_legacy_stamping(loaded.additions.compatibility.legacy_stamping);
         start_watchers(config, running, &edge, &metrics, &close_outer);
         tokio::spawn(super::readiness::time_ledger_reads(
             edge.clone(),
@@ -137,6 +141,7 @@ impl Ports {
             feed,
             calls.clone(),
             signals(&close_outer),
+            readiness.clone(),
         );
         outer.spawn_on(
             async { ("client", served.await.map_err(|error| error.to_string())) },
@@ -153,7 +158,12 @@ impl Ports {
                 links: Some(refunder),
                 metrics: notices,
             };
-            let served = production::serve_gateways(listener, server, close_outer.subscribe());
+            let served = production::serve_gateways(
+                listener,
+                server,
+                readiness.clone(),
+                close_outer.subscribe(),
+            );
             outer.spawn_on(served.map(|()| ("webhook", Ok(()))), clients);
         }
         let service = Admin::new(
@@ -198,6 +208,7 @@ impl Ports {
             close_outer,
             close_peers,
             status_watcher: seen,
+            readiness,
             _local_socket: socket_file,
         })
     }

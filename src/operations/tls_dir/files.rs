@@ -7,7 +7,7 @@ use std::path::Path;
 use stampede_base::exit::{Code, Failure};
 
 pub const PRIVATE: u32 = 0o600;
-pub(crate) const PUBLIC: u32 = 0o644;
+pub const PUBLIC: u32 = 0o644;
 
 /// Writes a file atomically, so that a node never reloads a part of it.
 pub fn write_file(path: &Path, text: &str, mode: u32, may_replace: bool) -> Result<(), Failure> {

@@ -13,6 +13,7 @@ use std::convert::Infallible;
 use std::io::{self, ErrorKind};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -29,6 +30,7 @@ use tokio::time::{Instant, Interval, Sleep, interval_at, sleep, timeout};
 use tonic::body::Body;
 
 use crate::connection::listener::Listener;
+use crate::connection::readiness::Readiness;
 use crate::connection::shutdown::stopped;
 use crate::limits;
 use crate::security::Remote;
@@ -54,6 +56,7 @@ pub struct Server {
     permits: Arc<Semaphore>,
     on_evicted: Arc<dyn Fn() + Send + Sync>,
     stop: watch::Receiver<bool>,
+    readiness: Readiness,
     /// Each open connection holds a receiver of this channel, so the channel closes when the last
     /// connection ends.
     open: watch::Sender<()>,
@@ -72,8 +75,15 @@ impl Server {
             permits,
             on_evicted: Arc::new(on_evicted),
             stop,
+            readiness: Readiness::default(),
             open: watch::Sender::new(()),
         }
+    }
+
+    /// Makes the server ask its clients to reconnect while it stays unready.
+    #[must_use]
+    pub fn following(self, readiness: Readiness) -> Self {
+        Self { readiness, ..self }
     }
 
     /// Serves a port that has only HTTP/1.1, until it has stopped and [drained](Self::drained).
@@ -112,16 +122,34 @@ impl Server {
         A: Fn(Request<Incoming>) -> F + Send + 'static,
         F: Future<Output = Response<Body>> + Send + 'static,
     {
-        let Self { bounds, permits, on_evicted, stop, open } = self.clone();
+        let Self { bounds, permits, on_evicted, stop, readiness, open } = self.clone();
         let (reads, writes) = split(stream);
         let checks = interval_at(Instant::now() + bounds.grace_period, bounds.grace_period);
         let reads = EvictableReader { reads, checks, permits: permits.clone(), on_evicted };
         let writes = TimeoutWriter { writes, taken_within: bounds.response_timeout, stuck: None };
+
+        let is_dismissed = Arc::new(AtomicBool::new(false));
+        let must_close = {
+            let is_dismissed = is_dismissed.clone();
+            move || is_dismissed.load(Ordering::Relaxed) || is_full(&permits)
+        };
         let service = service_fn(move |request| {
-            let permits = permits.clone();
-            respond(request)
-                .map(move |response| Ok::<_, Infallible>(closing_if_full(response, &permits)))
+            let must_close = must_close.clone();
+            respond(request).map(move |mut response| {
+                if must_close() {
+                    response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+                }
+                Ok::<_, Infallible>(response)
+            })
         });
+        // An idle connection stays open until its next response, because closing it now could cross
+        // a request.
+        let dismissal = async move {
+            readiness.lost().await;
+            is_dismissed.store(true, Ordering::Relaxed);
+            std::future::pending::<()>().await;
+        };
+
         let mut http = http1::Builder::new();
         // Allow half-close, so that a client still gets its response after reading has stopped.
         http.timer(TokioTimer::new()).header_read_timeout(bounds.head_timeout).half_close(true);
@@ -135,6 +163,7 @@ impl Server {
             // Connection errors are not logged: the client sees them.
             tokio::select! {
                 _ = connection.as_mut() => return,
+                () = dismissal => {}
                 () = stopped(stop) => connection.as_mut().graceful_shutdown(),
             }
             let _ = connection.await;
@@ -147,13 +176,6 @@ impl Server {
         stopped(self.stop.clone()).await;
         let _ = timeout(self.bounds.response_timeout, self.open.closed()).await;
     }
-}
-
-fn closing_if_full(mut response: Response<Body>, permits: &Semaphore) -> Response<Body> {
-    if is_full(permits) {
-        response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
-    }
-    response
 }
 
 fn is_full(permits: &Semaphore) -> bool {

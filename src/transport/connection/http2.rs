@@ -25,12 +25,14 @@ use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper::{HeaderMap, Request, Response};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::server::graceful::GracefulShutdown;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::watch;
 use tonic::body::Body;
 
 use crate::connection::listener::Connection;
+use crate::connection::readiness::Readiness;
 use crate::connection::send_buffer::SendBuffer;
+use crate::connection::shutdown;
 use crate::limits;
 use crate::security::Remote;
 
@@ -43,26 +45,34 @@ pub type CallResponse = Result<BoxFuture<'static, Result<Response<Body>, Infalli
 pub async fn serve(
     incoming: impl Stream<Item = Connection>,
     respond: impl Fn(Request<Incoming>, &Remote) -> CallResponse + Clone + Send + 'static,
+    readiness: Readiness,
     stopped: impl Future<Output = ()>,
 ) {
-    let in_flight = GracefulShutdown::new();
+    // Each open connection holds a receiver, so the channel closes when the last connection ends.
+    let stop = watch::Sender::new(false);
     let buffer = Arc::default();
     {
         // Close the listener before draining, so that new clients are refused immediately.
         let mut incoming = pin!(incoming.take_until(stopped));
         while let Some(connection) = incoming.next().await {
-            tokio::spawn(run(connection, respond.clone(), SendBuffer::new(&buffer), &in_flight));
+            let buffer = SendBuffer::new(&buffer);
+            let served =
+                run(connection, respond.clone(), buffer, readiness.clone(), stop.subscribe());
+            tokio::spawn(served);
         }
     }
-    in_flight.shutdown().await;
+
+    stop.send_replace(true);
+    stop.closed().await;
 }
 
-/// Serves one connection until it closes.
+/// Serves one connection until it closes. Sends GOAWAY if the server stops or stays unready.
 fn run<A>(
     connection: Connection,
     respond: A,
     buffer: Arc<SendBuffer>,
-    in_flight: &GracefulShutdown,
+    readiness: Readiness,
+    stop: watch::Receiver<bool>,
 ) -> impl Future<Output = ()> + Send + use<A>
 where
     A: Fn(Request<Incoming>, &Remote) -> CallResponse + Send + 'static,
@@ -83,10 +93,24 @@ where
         }
     });
     let io = TokioIo::new(Corked { connection, cycle: cycle.clone() });
-    let served = Box::pin(
-        in_flight.watch(settings(InlineRejections(cycle.clone())).serve_connection(io, service)),
-    );
+    let mut connection =
+        Box::pin(settings(InlineRejections(cycle.clone())).serve_connection(io, service));
+
     async move {
+        let dismissed = async {
+            tokio::select! {
+                () = shutdown::stopped(stop.clone()) => {}
+                () = readiness.lost() => {}
+            }
+        };
+        let mut dismissed = pin!(dismissed.fuse());
+        let served = poll_fn(|context| {
+            if dismissed.poll_unpin(context).is_ready() {
+                connection.as_mut().graceful_shutdown();
+            }
+            connection.poll_unpin(context)
+        });
+
         tokio::select! {
             // Connection errors are not logged: the client sees them.
             _ = cycle.until_closed(served) => {}
@@ -297,8 +321,12 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (stop, stopped) = oneshot::channel();
-        let served =
-            tokio::spawn(serve(connections(listener, 1, || ()), respond, stopped.map(drop)));
+        let served = tokio::spawn(serve(
+            connections(listener, 1, || ()),
+            respond,
+            Readiness::default(),
+            stopped.map(drop),
+        ));
         let io = TokioIo::new(TcpStream::connect(address).await.unwrap());
         let (callers, connection) = handshake(TokioExecutor::new(), io).await.unwrap();
         tokio::spawn(connection);
@@ -350,12 +378,12 @@ mod tests {
         sent.extend(post(201));
         let (connection, mut caller) = connection_pair().await;
         caller.write_all(&sent).await.unwrap();
-        let in_flight = GracefulShutdown::new();
         tokio::spawn(run(
             connection,
             |_, _: &Remote| Err(HeaderMap::new()),
             SendBuffer::new(&Arc::default()),
-            &in_flight,
+            Readiness::default(),
+            watch::channel(false).1,
         ));
         let mut head = [0; 9];
         while (head[3], head[8]) != (headers, 201) {

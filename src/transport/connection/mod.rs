@@ -4,6 +4,7 @@ pub mod http1;
 pub mod http2;
 pub mod listener;
 pub mod protocols;
+pub mod readiness;
 pub mod request_log;
 mod reset_watch;
 pub(super) mod send_buffer;

@@ -23,6 +23,7 @@ use tonic::codegen::Service as _;
 use crate::connection::http1::{self, ConnectionLimits};
 use crate::connection::http2;
 use crate::connection::listener::{Connection, Listener, connections};
+use crate::connection::readiness::Readiness;
 use crate::connection::shutdown::stopped;
 use crate::connection::slots::Slots;
 use crate::limits;
@@ -53,7 +54,8 @@ pub async fn serve(listener: Listener, share: Share, router: Router, stop: watch
     let incoming = split(incoming, (http1.clone(), respond.clone()), share, usize::MAX, || ());
 
     let in_http2 = move |request, remote: &Remote| Ok(respond(request, remote).map(Ok).boxed());
-    tokio::join!(http2::serve(incoming, in_http2, stopped(stop)), http1.drained());
+    let http2 = http2::serve(incoming, in_http2, Readiness::default(), stopped(stop));
+    tokio::join!(http2, http1.drained());
 }
 
 /// Serves the HTTP/1.1 connections with `respond`, and yields the HTTP/2 connections. [`Slots`]

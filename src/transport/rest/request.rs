@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, ORIGIN};
+use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, ORIGIN};
 use hyper::{HeaderMap, Method, Request, StatusCode, Uri};
 use prost_reflect::MessageDescriptor;
 use serde_json::{Map, Value};
@@ -16,6 +16,7 @@ use super::problem::Problem;
 use super::routes::{Operation, PathFields};
 use super::{JSON, from_json, json_check};
 use crate::admission::decoder::Decoder;
+use crate::balancer::ATTEMPT_TIMEOUT_HEADER;
 use crate::errors::Failure;
 
 /// The call's deadline, in milliseconds from now.
@@ -37,8 +38,10 @@ pub(super) fn to_call(
     for name in ["grpc-timeout", "grpc-encoding", "grpc-accept-encoding"] {
         head.headers.remove(name);
     }
-    if let Some(timeout) = head.headers.get(TIMEOUT_HEADER) {
-        let timeout = grpc_timeout(timeout)?;
+    let of_call = timeout_ms(&head.headers, TIMEOUT_HEADER)?;
+    let of_attempt = timeout_ms(&head.headers, ATTEMPT_TIMEOUT_HEADER)?;
+    if let Some(ms) = of_call.into_iter().chain(of_attempt).min() {
+        let timeout = format!("{ms}m").parse().expect("digits are a valid header value");
         head.headers.insert("grpc-timeout", timeout);
     }
     let query = head.uri.query().unwrap_or_default().to_owned();
@@ -75,14 +78,14 @@ fn check_content_type(headers: &HeaderMap, is_empty: bool) -> Result<(), Problem
     Ok(())
 }
 
-fn grpc_timeout(header: &HeaderValue) -> Result<HeaderValue, Failure> {
+fn timeout_ms(headers: &HeaderMap, name: &'static str) -> Result<Option<u128>, Failure> {
+    let Some(header) = headers.get(name) else { return Ok(None) };
+
     let ms = header.to_str().ok().and_then(|ms| ms.parse::<u128>().ok()).filter(|ms| *ms > 0);
     let ms = ms.ok_or_else(|| {
-        Failure::invalid(TIMEOUT_HEADER, "must be a whole number of milliseconds, such as 2000")
+        Failure::invalid(name, "must be a whole number of milliseconds, such as 2000")
     })?;
-    Ok(format!("{}m", ms.min(limits::CALL_DEADLINE_MAX.as_millis()))
-        .parse()
-        .expect("digits are a valid header value"))
+    Ok(Some(ms.min(limits::CALL_DEADLINE_MAX.as_millis())))
 }
 
 /// Returns the encoded request message.

@@ -182,7 +182,7 @@ impl Shop {
             links: None,
             metrics: node.notices.clone(),
         };
-        tokio::spawn(serve(listener, server, stopped));
+        tokio::spawn(serve(listener, server, Default::default(), stopped));
         Self { node, port, midtrans, _stop: stop }
     }
 
