@@ -175,3 +175,26 @@ fn leases_wait_for_the_feature_level() {
     volume.until_bounded();
     assert_eq!(ceiling(&volume, 0), 100_500);
 }
+
+#[test]
+fn fault_that_only_leaders_meet_does_not_rotate_the_leadership() {
+    let volume = Volume::new();
+    let cluster = formed(3, &volume, &LEASES);
+    volume.until_bounded();
+
+    // A folder in the heartbeat's place fails a leader's write, but not a follower's test.
+    let heartbeat = volume.target().join("heartbeat.json");
+    until("the heartbeat cannot be written", || {
+        let _ = fs::remove_file(&heartbeat);
+        fs::create_dir(&heartbeat).is_ok()
+    });
+    until("every node has failed as the leader", || {
+        let has_failed = |node| cluster.log(node).contains("backup_heartbeat_failed");
+        cluster.nodes().into_iter().all(has_failed)
+    });
+
+    std::thread::sleep(std::time::Duration::from_secs(2));
+    let logs: String = cluster.nodes().into_iter().map(|node| cluster.log(node)).collect();
+    assert!(logs.matches(r#""cause":"backup_target""#).count() <= 2);
+    pay(&cluster, &placed(&cluster, "CPN", 100));
+}
