@@ -464,8 +464,15 @@ kubernetes: kubectl etcd
 	@.ci/need openssl openssl openssl || true
 	@.ci/need prometheus-pushgateway prometheus-pushgateway golang-github-prometheus-pushgateway || true
 
+# Debian's packages also start a server where systemd runs; nothing here needs those.
+.PHONY: balancers
+balancers:
+	@.ci/need haproxy haproxy haproxy haproxy || true
+	@.ci/need nginx nginx nginx nginx || true
+	@[ -n "$(wildcard /usr/lib*/nginx/modules/ngx_stream_module.so)" ] || .ci/need - libnginx-mod-stream nginx-mod-stream || true
+
 # For network faults in namespaces, and for disk faults.
-drill-tools:
+drill-tools: balancers
 	@.ci/need ip iproute2 iproute || true
 	@.ci/need nft nftables nftables || true
 	@.ci/need mkfs.ext4 e2fsprogs e2fsprogs || true

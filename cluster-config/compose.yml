@@ -1,5 +1,5 @@
-# Three nodes, a sealer, Prometheus with the rules and alerts, and Grafana with the dashboards, on
-# one machine. See docs/operate/deploy.md.
+# Three nodes, a sealer, HAProxy in front of them, Prometheus with the rules and alerts, and Grafana
+# with the dashboards, on one machine. See docs/operate/deploy.md.
 #
 # `make image` builds the nodes' image. The nodes require TLS and enforce roles. Ports are
 # published on loopback only, because the serial key is public and Prometheus has no login. The
@@ -80,6 +80,11 @@ services:
     <<: *cert
     command: [cert, signing, --name, "${STAMPEDE_ISSUER:-Stampede development issuer}", --out, /certs/signing, --root-dir, /certs/signing-root]
     volumes: ["ca:/certs", "signing:/certs/signing"]
+  balancer-configuration:
+    <<: *cert
+    command: [generate, balancer, --dir, /etc/stampede/containers, --out, /var/lib/stampede]
+    tmpfs: []
+    volumes: [*configuration, "balancer:/var/lib/stampede"]
 
   node-1:
     <<: *node
@@ -126,6 +131,19 @@ services:
     tmpfs: ["/var/lib/stampede:ro"]
     volumes: ["sealer-tls:/certs/sealer-compose:ro", "signing:/certs/signing:ro"]
 
+  balancer:
+    <<: *stampede
+    image: ${HAPROXY_IMAGE:-haproxy:3.2}
+    command: [haproxy, -W, -db, -f, /etc/balancer/haproxy.cfg]
+    # In place of a public certificate, it serves HTTPS with the sealer's, which this user owns.
+    user: "65532:65532"
+    depends_on:
+      sealer-certificate: {condition: service_completed_successfully}
+      balancer-configuration: {condition: service_completed_successfully}
+    restart: unless-stopped
+    ports: ["127.0.0.1:8443:8443", "127.0.0.1:8444:8444"]
+    volumes: ["balancer:/etc/balancer:ro", "sealer-tls:/certs/sealer-compose:ro"]
+
   prometheus:
     image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
     command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus]
@@ -152,6 +170,7 @@ volumes:
   ca:
   node-tls:
   sealer-tls:
+  balancer:
   # The signing key, which no node mounts.
   signing:
   node-1:

@@ -58,3 +58,9 @@ pub const ROWS_IN_FLIGHT: usize = 16;
 
 /// Bytes of a file of recovery receipts, which is read whole: about a million of them.
 pub(crate) const RECEIPTS_FILE_BYTES_MAX: u64 = 256 << 20;
+
+/// The shortest deadline that a load balancer gives one attempt. It covers an election in the
+/// profile `zone`, and a gateway's notification.
+pub(crate) const BALANCER_ATTEMPT_TIMEOUT_MIN: Duration = Duration::from_secs(2);
+/// How long a load balancer waits for a response after the attempt's deadline.
+pub(crate) const BALANCER_RESPONSE_MARGIN: Duration = Duration::from_millis(500);

@@ -17,6 +17,8 @@ use crate::harness::until;
 use crate::support::skip;
 
 const NODES: [&str; 3] = ["node-1", "node-2", "node-3"];
+/// The service, and its port.
+const SEALER: [&str; 2] = ["sealer", "7705"];
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster-config")
@@ -58,7 +60,8 @@ struct Containers {
     project: String,
     /// `compose.yml` with any free ports on the host: others may have the usual ones.
     file: tempfile::NamedTempFile,
-    has_prometheus: bool,
+    /// The services of other projects, if this machine has a program for their image.
+    others: Vec<&'static str>,
     /// Container id of each service, cached because asking Compose is slow.
     ids: BTreeMap<&'static str, String>,
 }
@@ -73,7 +76,12 @@ impl Drop for Containers {
         }
         let _ = self.compose(&["down", "--volumes", "--timeout", "1"]).output();
         let _ = Command::new("docker")
-            .args(["rmi", &self.image("stampede"), &self.image("prometheus")])
+            .args([
+                "rmi",
+                &self.image("stampede"),
+                &self.image("prometheus"),
+                &self.image("haproxy"),
+            ])
             .output();
     }
 }
@@ -83,40 +91,42 @@ impl Containers {
         let mut file = tempfile::Builder::new().suffix(".yml").tempfile().unwrap();
         let text = fs::read_to_string(folder().join("compose.yml")).unwrap();
         for line in text.lines() {
-            let any_ports =
-                r#"    ports: ["127.0.0.1::7700", "127.0.0.1::7703", "127.0.0.1::7705"]"#;
+            let any_ports = r#"    ports: ["127.0.0.1::7700", "127.0.0.1::7703", "127.0.0.1::7705", "127.0.0.1::8443"]"#;
             writeln!(file, "{}", if line.starts_with("    ports:") { any_ports } else { line })
                 .unwrap();
         }
         let project = format!("stampede-test-{}", std::process::id());
-        let mut all = Self { compose, project, file, has_prometheus: false, ids: BTreeMap::new() };
+        let mut all = Self { compose, project, file, others: Vec::new(), ids: BTreeMap::new() };
         all.build(
             "stampede",
             env!("CARGO_BIN_EXE_stampede"),
             &folder().join("containers/Dockerfile"),
         );
-        if let Ok(found) = Command::new("sh").args(["-c", "command -v prometheus"]).output()
-            && found.status.success()
-        {
-            let dockerfile = tempfile::NamedTempFile::new().unwrap();
-            let text = "FROM scratch\nCOPY root/ /\nCOPY --chown=65534 data/ /prometheus/\nUSER \
-                        65534\nENTRYPOINT [\"/usr/bin/prometheus\"]\n";
-            fs::write(dockerfile.path(), text).unwrap();
-            all.build(
-                "prometheus",
-                String::from_utf8(found.stdout).unwrap().trim(),
-                dockerfile.path(),
-            );
-            all.has_prometheus = true;
-        }
+        let prometheus = "COPY --chown=65534 data/ /prometheus/\nUSER 65534\n\
+                          ENTRYPOINT [\"/usr/bin/prometheus\"]";
+        all.build_other("prometheus", "prometheus", prometheus);
+        all.build_other("balancer", "haproxy", "");
         all.up();
         all
     }
 
+    /// Builds the image of a service from this machine's `program`, if it is installed.
+    fn build_other(&mut self, service: &'static str, program: &str, instructions: &str) {
+        let search = format!("PATH=$PATH:/usr/sbin; command -v {program}");
+        let found = Command::new("sh").args(["-c", &search]).output().unwrap();
+        if !found.status.success() {
+            return;
+        }
+
+        let dockerfile = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&dockerfile, format!("FROM scratch\nCOPY root/ /\n{instructions}\n")).unwrap();
+        self.build(program, String::from_utf8(found.stdout).unwrap().trim(), dockerfile.path());
+        self.others.push(service);
+    }
+
     fn up(&mut self) {
         // Grafana has no package to build an image from, so it is not started.
-        let services =
-            NODES.into_iter().chain(["sealer"]).chain(self.has_prometheus.then_some("prometheus"));
+        let services = NODES.into_iter().chain(["sealer"]).chain(self.others.clone());
         run(self.compose(&["up", "--detach"]).args(services.clone()));
         let id = |service| (service, run(&mut self.compose(&["ps", "--all", "--quiet", service])));
         self.ids = services.chain(["admin-certificate"]).map(id).collect();
@@ -138,6 +148,7 @@ impl Containers {
         command.args(["--project-name", &self.project, "--file"]).arg(self.file.path()).args(args);
         command
             .env("STAMPEDE_IMAGE", self.image("stampede"))
+            .env("HAPROXY_IMAGE", self.image("haproxy"))
             .env("PROMETHEUS_IMAGE", self.image("prometheus"));
         command
     }
@@ -256,9 +267,9 @@ fn buy_for_a_portal(all: &Containers, admin: &Path) {
 }
 
 /// Returns the stamped file, which is the same every time for as long as the signing key is.
-fn stamp_letter(all: &Containers, admin: &Path) -> Vec<u8> {
+fn stamp_letter(all: &Containers, admin: &Path, [service, port]: [&str; 2]) -> Vec<u8> {
     fs::write(admin.join("in.pdf"), include_bytes!("../../examples/letter.pdf")).unwrap();
-    let sealer = docker(&["port", all.container("sealer"), "7705"]);
+    let sealer = docker(&["port", all.container(service), port]);
     let flags = format!("--sealer {sealer} --api-key-file shop.key");
     ask(
         all,
@@ -298,11 +309,23 @@ fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
     };
     buy("node-2");
     buy_for_a_portal(&all, admin.path());
-    let stamped = stamp_letter(&all, admin.path());
+    let stamped = stamp_letter(&all, admin.path(), SEALER);
+    let has_balancer = all.others.contains(&"balancer");
+    if has_balancer {
+        let through_balancer = stamp_letter(&all, admin.path(), ["balancer", "8443"]);
+        assert!(through_balancer == stamped, "the balancer has changed the file");
+    }
 
     docker(&["kill", all.container("node-1")]);
     all.until_health(11);
-    buy("node-2");
+    if has_balancer {
+        let portals = docker(&["port", all.container("balancer"), "8443"]);
+        let flags = format!("--server {portals} --tls-dir . --api-key-file shop.key");
+        let line = format!("order place --series CPN --account shop.buyer --timeout 60s {flags}");
+        run(Command::new(env!("CARGO_BIN_EXE_stampede")).args(line.split(' ')).current_dir(&admin));
+    } else {
+        buy("node-2");
+    }
     docker(&["start", all.container("node-1")]);
     all.until_health(0);
 
@@ -319,7 +342,7 @@ fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
             || docker(&["inspect", "--format", "{{.State.Health.Status}}", all.container(node)]);
         until(&format!("Docker finds {node} healthy"), || health() == "healthy");
     }
-    if all.has_prometheus {
+    if all.others.contains(&"prometheus") {
         let is =
             |query: &str, value: &str| all.values(query).is_some_and(|values| values == [value]);
         until("Prometheus scrapes all three", || is("cluster:stampede_up:sum", "3"));
@@ -338,5 +361,5 @@ fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
     // The second start keeps the CA, so the copied certificate still works.
     all.up();
     run(&mut all.stampede_on_host(Some(admin.path()), &["health", "--wait", "--timeout", "60s"]));
-    assert!(stamp_letter(&all, admin.path()) == stamped, "the signing key has changed");
+    assert!(stamp_letter(&all, admin.path(), SEALER) == stamped, "the signing key has changed");
 }

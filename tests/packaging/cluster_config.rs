@@ -151,6 +151,8 @@ fn every_file_has_a_test() {
     names.sort();
     let known = [
         "README.md",
+        // tests/cluster/security/balancer
+        "balancer",
         "compose.yml",
         // tests/cluster/containers.rs
         "containers",

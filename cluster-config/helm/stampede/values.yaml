@@ -36,7 +36,7 @@ nodes:
   spread:
     hosts: required
     zones: preferred
-  # Must be longer than config.node.shutdown_timeout.
+  # Must be at least 3 s longer than config.node.shutdown_timeout.
   terminationGracePeriodSeconds: 30
   priorityClassName: ""
   # An existing ServiceAccount by `name`, or with `create` a new one, by default RELEASE-nodes.
@@ -80,6 +80,28 @@ service:
   loadBalancerSourceRanges: []
   # `Local` keeps the callers' addresses, which an ipBlock in `networkPolicy` needs.
   externalTrafficPolicy: ""
+
+# HAProxy in front of the nodes and sealers. A service alone never repeats a call, and keeps using a
+# dead machine for most of a minute. See docs/operate/load-balancer.md.
+balancer:
+  enabled: false
+  # Version 2.6 or newer.
+  image: haproxy:3.2
+  replicas: 2
+  # Required: a Secret with a public certificate, in tls.crt and tls.key.
+  tlsSecret: ""
+  # The address ranges from which notifications are accepted. An empty list accepts any.
+  gatewaySources: []
+  clusterDomain: cluster.local
+  # RELEASE-balancer, for portals.
+  service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], externalTrafficPolicy: ""}
+  # RELEASE-public, for notifications and the verification page. `gatewaySources` and the page's
+  # rate limit need the callers' addresses, so publish it with externalTrafficPolicy `Local`.
+  publicService: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], externalTrafficPolicy: ""}
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
+  nodeSelector: {}
+  tolerations: []
 
 # Closes the ports of the nodes and sealers to all but this release's pods and the sources below.
 networkPolicy:

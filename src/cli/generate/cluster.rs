@@ -21,6 +21,7 @@ use stampede_sealer as sealer;
 use stampede_transport::security::{Certificate, Holder};
 
 use super::backups::{self, BackupArgs};
+use super::balancer::Balancer;
 use super::folder::{SHARED, load, read};
 use super::machine::{self, CERTS, MACHINES, Machines, SharedArgs, at_port, parse_machine};
 use super::{backup_host, installer, private_folder, restore, settings, shell_word};
@@ -84,6 +85,7 @@ pub(super) fn run(args: &ClusterArgs) -> Result<(), Failure> {
     let saved = load(dir.join(SHARED))?;
     check_agreement(&dir, &saved, args)?;
     let authority = Authority::open(&certs)?;
+    let mut balancer = Balancer::open(&dir, Some(&saved))?;
     let target = choose_target(&dir, &saved, args)?;
     configure(&dir, &saved, &target, args)?;
 
@@ -102,6 +104,12 @@ pub(super) fn run(args: &ClusterArgs) -> Result<(), Failure> {
     }
     machines.write_cluster_files()?;
     select_context(&authority, &certs, &hosts, args)?;
+
+    // No call may reach a machine of the lost cluster, should it come back.
+    if args.restore {
+        balancer.set_nodes(&hosts);
+    }
+    balancer.write(None)?;
 
     warn_of_backups(&target, backup_host.as_ref(), &hosts);
     if args.restore {

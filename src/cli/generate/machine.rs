@@ -17,6 +17,7 @@ use stampede_operations::tls_dir::{self, CERTIFICATE};
 use stampede_transport::peers::token;
 use stampede_transport::security::Holder;
 
+use super::balancer::Balancer;
 use super::folder::{CREDENTIALS, SHARED, invalid_folder, load, read};
 use super::installer::{self, Installer};
 use super::{backup_host, cannot_write, private_folder, restore};
@@ -113,6 +114,7 @@ pub(super) fn member_hosts(config: &Config) -> Vec<String> {
 pub(super) fn run(args: &MachineArgs) -> Result<(), Failure> {
     restore::check_none_pending(&args.dir)?;
     let machines = Machines::open(&args.dir, args.shared.program()?, &args.shared.also)?;
+    let mut balancer = Balancer::open(&args.dir, Some(&machines.config))?;
     let join = args.join.as_deref().map(input::unquote);
     if let Some(text) = join {
         let refused = |problem| {
@@ -130,11 +132,13 @@ pub(super) fn run(args: &MachineArgs) -> Result<(), Failure> {
     let has_node = join.is_some() || args.dir.join(MACHINES).join(&args.host).exists();
     if has_node || !is_backup_host {
         machines.write(&args.host, join)?;
+        balancer.add_node(&args.host);
     }
     if is_backup_host {
         machines.write_backup_host(&args.host)?;
     }
     machines.write_cluster_files()?;
+    balancer.write(None)?;
     print_line(&format!("{} {}", installer::command(&args.dir), args.host));
     Ok(())
 }

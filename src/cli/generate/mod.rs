@@ -12,6 +12,7 @@ macro_rules! carried {
 
 mod backup_host;
 mod backups;
+mod balancer;
 mod cluster;
 mod folder;
 mod installer;
@@ -68,6 +69,7 @@ const SYSTEMD: &Files = &[
 const COMPOSE: &Files = &[
     ("compose.yml", carried!("compose.yml")),
     ("dev-only-serial.key", carried!("dev-only-serial.key")),
+    ("containers/balancer.toml", carried!("containers/balancer.toml")),
     ("containers/cluster.toml", carried!("containers/cluster.toml")),
     ("containers/prometheus.yml", carried!("containers/prometheus.yml")),
     (
@@ -102,6 +104,14 @@ pub(super) enum GenerateCommand {
         "stampede generate machine node1.example --dir prod",
     ))]
     Machine(machine::MachineArgs),
+    /// Write the configurations of HAProxy and nginx that put one address in front of a cluster
+    ///
+    /// The settings are in DIR/balancer.toml, which is created if it is missing.
+    #[command(after_help = examples!(
+        "stampede generate balancer --dir prod --sealers sealer-1.example,sealer-2.example",
+        "stampede generate balancer --hosts node1.example,node2.example,node3.example",
+    ))]
+    Balancer(balancer::BalancerArgs),
     /// Print a shell completion script to source or install: `source <(stampede generate completion
     /// bash)`
     Completion {
@@ -118,8 +128,8 @@ pub(super) enum GenerateCommand {
     /// configuration for three machines with TLS, the same files for a sealer, and a timer that
     /// verifies and prunes backups
     Systemd(Folder),
-    /// Print a Compose file for three nodes, a sealer, Prometheus and Grafana; with --dir, also
-    /// write the files that they read
+    /// Print a Compose file for three nodes, a sealer, HAProxy, Prometheus and Grafana; with --dir,
+    /// also write the files that they read
     Compose(Folder),
 }
 
@@ -150,6 +160,7 @@ pub(super) fn run(command: &GenerateCommand) -> Result<(), Failure> {
     match command {
         GenerateCommand::Cluster(args) => cluster::run(args)?,
         GenerateCommand::Machine(args) => machine::run(args)?,
+        GenerateCommand::Balancer(args) => balancer::run(args)?,
         GenerateCommand::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut help::command(), "stampede", &mut script);

@@ -26,6 +26,9 @@ const EVERYTHING: &str =
 /// Values on top of those, for a managed cluster.
 const PLATFORM: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/platform.yml");
+/// Values on top of [`EVERYTHING`], which move the public certificate to the load balancer.
+const BALANCER: &str =
+    "balancer.enabled=true,balancer.tlsSecret=public,gateways.tlsSecret=,sealer.httpsSecret=";
 const STAMPEDE: &str = env!("CARGO_BIN_EXE_stampede");
 
 fn find_program(name: &str) -> Option<PathBuf> {

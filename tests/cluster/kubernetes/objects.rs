@@ -5,7 +5,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::api_server::ApiServer;
-use super::{CHART, EVERYTHING, PLATFORM, assert_fails, has, objects_in, run};
+use super::{BALANCER, CHART, EVERYTHING, PLATFORM, assert_fails, has, objects_in, run};
 use crate::harness::until;
 
 /// Defines a kind of another project, without a schema.
@@ -252,11 +252,12 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
         get(&server, "pvc/data-restored-0")["metadata"]["annotations"]["helm.sh/resource-policy"],
         "keep"
     );
-    run(helm(&server, "install managed", "--set init=true").args(["--values", PLATFORM]));
+    run(helm(&server, "install managed", "--set init=true")
+        .args(["--values", PLATFORM, "--set", BALANCER]));
     assert_pods_are_restricted(
         &server,
         "managed",
-        &["backup", "backup", "drill", "init", "maintenance", "node", "sealer"],
+        &["backup", "backup", "balancer", "drill", "init", "maintenance", "node", "sealer"],
     );
     assert_drill_has_only_its_rights(&server);
 

@@ -12,7 +12,7 @@ use serde_json::Value;
 use stampede_operations::config::{Sources, load};
 
 use super::{
-    CHART, EVERYTHING, PLATFORM, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run,
+    BALANCER, CHART, EVERYTHING, PLATFORM, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run,
 };
 
 fn helm(args: &[&str]) -> Command {
@@ -145,7 +145,9 @@ fn default_of_every_key_is_accepted() {
     let file = fs::read_to_string(Path::new(CHART).join("keys.toml")).unwrap();
     let defaults: Value = toml::from_str(&file).unwrap();
     let mut command = template(CHART, "init=true");
-    for section in ["node", "raft", "repair", "gateways", "refunds", "backup", "log"] {
+    for section in
+        ["node", "raft", "repair", "gateways", "refunds", "backup", "log", "compatibility"]
+    {
         for (key, value) in defaults[section].as_object().unwrap() {
             // The chart sets the id, the paths and the lists.
             if key != "id" && value.as_str() != Some("") && !value.is_array() {
@@ -180,6 +182,28 @@ fn every_pod_gets_a_configuration_that_the_node_accepts() {
     let last_founder =
         find(&objects, "ConfigMap", "ledger-config")["data"]["ledger-0.toml"].as_str().unwrap();
     assert!(!last_founder.contains("members"), "it could form a cluster alone: {last_founder}");
+}
+
+#[test]
+fn balancer_gets_settings_that_the_program_accepts() {
+    if !has(&["helm"]) {
+        return;
+    }
+    assert_fails(&mut template(CHART, "balancer.enabled=true"), "balancer.tlsSecret is not set");
+
+    let objects = render(&format!("{BALANCER},balancer.gatewaySources={{192.0.2.0/24}}"));
+    let settings = &find(&objects, "ConfigMap", "ledger-balancer")["data"]["balancer.toml"];
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("balancer.toml"), settings.as_str().unwrap()).unwrap();
+    run(Command::new(STAMPEDE).args(["generate", "balancer"]).current_dir(&folder));
+
+    let generated = fs::read_to_string(folder.path().join("balancer/haproxy.cfg")).unwrap();
+    assert!(generated.contains("ledger-2.ledger-nodes.shop.svc.cluster.local:7702 check"));
+    assert!(generated.contains("acl gateway src 192.0.2.0/24"));
+    let pod = &find(&objects, "Deployment", "ledger-balancer")["spec"]["template"]["spec"];
+    for port in pod["containers"][0]["ports"].as_array().unwrap() {
+        assert!(generated.contains(&format!("bind 0.0.0.0:{}", port["containerPort"])), "{port}");
+    }
 }
 
 #[test]
@@ -237,6 +261,23 @@ fn sealers_run_only_on_request_and_share_no_key_with_the_nodes() {
     let scraped =
         &find(&objects, "ServiceMonitor", "ledger-sealer")["spec"]["selector"]["matchLabels"];
     assert_eq!(scraped, &find(&objects, "Service", "ledger-sealer-metrics")["spec"]["selector"]);
+}
+
+#[test]
+fn legacy_stamping_reaches_nodes_and_sealers() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let objects = render("config.compatibility.legacy_stamping=true");
+
+    let shared = &find(&objects, "ConfigMap", "ledger-config")["data"]["shared.toml"];
+    let shared: Value = toml::from_str(shared.as_str().unwrap()).unwrap();
+    assert_eq!(shared["compatibility"]["legacy_stamping"], true);
+
+    let pod = &find(&objects, "Deployment", "ledger-sealer")["spec"]["template"]["spec"];
+    let variables = pod["containers"][0]["env"].as_array().unwrap();
+    let setting = variables.iter().find(|it| it["name"] == "STAMPEDE_SEALER_LEGACY_STAMPING");
+    assert_eq!(setting.unwrap()["value"], "true");
 }
 
 #[test]

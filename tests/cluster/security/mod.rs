@@ -1,5 +1,6 @@
 //! TLS, roles and API keys, over real connections to real nodes.
 
+mod balancer;
 mod certificates;
 mod clerks;
 mod commands;

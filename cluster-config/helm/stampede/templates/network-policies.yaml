@@ -36,6 +36,10 @@ spec:
       from:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: stampede, app.kubernetes.io/component: restore}
+{{- if (.Values.balancer).enabled }}
+---
+{{ include "stampede.networkPolicy" (list . "balancer" "-balancer" (dict "portals" "client" "client" "client" "public" "webhook" "status" "metrics")) }}
+{{- end }}
 {{- if include "stampede.hasSealer" . }}
 ---
 {{ include "stampede.networkPolicy" (list . "sealer" "-sealer" (dict "https" "sealer" "metrics" "metrics")) }}

@@ -106,6 +106,12 @@ spec:
             periodSeconds: 1
             timeoutSeconds: 2
             failureThreshold: 2
+          # The services send new connections to a deleted pod for a moment longer. A short grace
+          # period is left whole for the node's own shutdown.
+          {{- if ge (int $nodes.terminationGracePeriodSeconds) 15 }}
+          lifecycle:
+            preStop: {sleep: {seconds: 2}}
+          {{- end }}
           resources: {{ toJson $nodes.resources }}
           # No subPath: such a mount would never see a renewed certificate or secret.
           volumeMounts:

@@ -94,7 +94,7 @@
 {{- end }}
 {{- end }}
 
-{{- range $name, $service := dict "service" $values.service "gateways.service" $values.gateways.service "sealer.service" ($values.sealer).service }}
+{{- range $name, $service := dict "service" $values.service "gateways.service" $values.gateways.service "sealer.service" ($values.sealer).service "balancer.service" ($values.balancer).service "balancer.publicService" ($values.balancer).publicService }}
 {{- if and ($service).loadBalancerSourceRanges (ne $service.type "LoadBalancer") }}
 {{- fail (printf "%s.loadBalancerSourceRanges limits only a load balancer: set %s.type to LoadBalancer, or use networkPolicy" $name $name) }}
 {{- else if and ($service).externalTrafficPolicy (eq $service.type "ClusterIP") }}

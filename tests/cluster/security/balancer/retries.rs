@@ -1,0 +1,111 @@
+//! The calls that a balancer repeats, counted at stand-ins for the nodes.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::{HeaderMap, Method, StatusCode};
+use axum::routing::get;
+use parking_lot::Mutex;
+use stampede_base::descriptors::Share;
+use stampede_transport::balancer::may_be_repeat;
+use stampede_transport::connection::protocols;
+use tokio::net::TcpListener;
+use tokio::runtime::Runtime;
+use tokio::sync::watch;
+
+use super::{Balancer, Ca, PROGRAMS, has_programs, status};
+
+/// In a script, a node that never responds.
+const SILENCE: u16 = 0;
+const READ: &str = "/v1/stock";
+const BODY: &str = "the request";
+
+#[derive(Default)]
+struct Script {
+    /// The status of each attempt. Any further attempt succeeds.
+    statuses: VecDeque<u16>,
+    /// Whether each attempt said that it may be a repeat.
+    attempts: Vec<bool>,
+}
+
+type Shared = Arc<Mutex<Script>>;
+
+async fn respond(
+    State(script): State<Shared>,
+    method: Method,
+    headers: HeaderMap,
+    body: String,
+) -> StatusCode {
+    assert_eq!(body, if method == Method::POST { BODY } else { "" });
+    script.lock().attempts.push(may_be_repeat(&headers));
+
+    let status = script.lock().statuses.pop_front();
+    match status {
+        Some(SILENCE) => std::future::pending().await,
+        _ => StatusCode::from_u16(status.unwrap_or(200)).unwrap(),
+    }
+}
+
+/// Starts three stand-ins that follow one script, and returns the keys of `[servers]`.
+fn stand_ins(runtime: &Runtime, script: &Shared, readiness: StatusCode) -> String {
+    let nodes = [(); 3].map(|()| {
+        let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+        let address = listener.local_addr().unwrap();
+        let router = Router::new().route("/readyz", get(readiness)).fallback(respond);
+        let router = router.with_state(script.clone());
+        let never = watch::channel(false).1;
+        runtime.spawn(protocols::serve(listener.into(), Share::CLIENT_PORT, router, never));
+        format!("{{ client = '{address}', webhook = '{address}', admin = '{address}' }}")
+    });
+    format!("tls = false\nnodes = [{}]", nodes.join(", "))
+}
+
+fn assert_retry_rules(program: &str, readiness: StatusCode) {
+    let runtime = Runtime::new().unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let ca = Ca::new(folder.path().to_owned(), "test");
+    let script = Shared::default();
+    let balancer = Balancer::start(program, &ca, &stand_ins(&runtime, &script, readiness));
+    let Balancer { public, portals, .. } = &balancer;
+
+    // The nodes' statuses, the caller's status, and the attempts.
+    let rows: [(_, _, &[u16], _, &[bool]); 12] = [
+        (public, "/v1/webhooks/xendit", &[SILENCE], 200, &[true; 2]),
+        (public, "/v1/webhooks/midtrans", &[503, 503], 200, &[true; 3]),
+        (public, "/v1.0/debit/notify", &[503], 200, &[true; 2]),
+        (public, "/v1/webhooks/xendit", &[429], 429, &[true]),
+        (public, "/v1/orders", &[], 404, &[]),
+        (portals, READ, &[503; 3], 503, &[true; 3]),
+        // The ledger could refuse a repeat, and then execute the first attempt.
+        (portals, "/v1/orders/one/void", &[SILENCE], 504, &[true]),
+        (portals, "/v1/orders", &[429], 429, &[true]),
+        (portals, "/v1/orders", &[504], 504, &[true]),
+        (portals, "/v1/batches", &[503], 503, &[false]),
+        (portals, "/v1/payments/xendit/one/payout-link", &[503], 503, &[false]),
+        (portals, "/v1/route-of-a-later-release", &[503], 503, &[false]),
+    ];
+    for (address, path, statuses, expected, attempts) in rows {
+        *script.lock() = Script { statuses: statuses.to_vec().into(), attempts: Vec::new() };
+
+        let options: &[&str] = if path == READ { &[] } else { &["--data", BODY] };
+        let status = status(&ca, address, path, options);
+        assert_eq!(status, expected, "{program}: {path} after {statuses:?}");
+        assert_eq!(script.lock().attempts, attempts, "{program}: {path} after {statuses:?}");
+    }
+}
+
+#[test]
+fn only_repeatable_calls_are_repeated_and_never_after_shedding() {
+    if has_programs() {
+        PROGRAMS.into_iter().for_each(|program| assert_retry_rules(program, StatusCode::OK));
+    }
+}
+
+#[test]
+fn calls_still_reach_the_nodes_when_none_is_ready() {
+    if has_programs() {
+        assert_retry_rules("haproxy", StatusCode::SERVICE_UNAVAILABLE);
+    }
+}
