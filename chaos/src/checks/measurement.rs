@@ -142,8 +142,13 @@ impl Measurements {
     /// Records a time. The time is rounded up, so that a missed bound never appears to be met
     /// exactly. `None` means that the bound was missed by an unknown amount.
     pub(crate) fn time(&mut self, objective: Objective, bound_ms: u64, took_ns: Option<u64>) {
+        self.named_time(objective.describe(), bound_ms, took_ns);
+    }
+
+    /// Like [`Self::time`], for an objective whose key and description depend on the run.
+    pub(crate) fn named_time(&mut self, name: (&str, &str), bound_ms: u64, took_ns: Option<u64>) {
         let took_ms = took_ns.map(|took_ns| float(took_ns.div_ceil(MS)));
-        self.record(objective.describe(), Unit::Ms, float(bound_ms), took_ms);
+        self.record(name, Unit::Ms, float(bound_ms), took_ms);
     }
 
     pub(crate) fn time_ms(&mut self, objective: Objective, bound_ms: u64, took_ms: f64) {

@@ -29,6 +29,14 @@ pub(crate) struct Cli {
     pub(crate) command: Command,
 }
 
+#[derive(clap::Args)]
+pub(crate) struct Validation {
+    /// Only warn about a schedule conflict or a wrong key in `cluster.config`, instead of exiting
+    /// with 64. This gives the exit codes of release 0.3.0.
+    #[arg(long, env = "STAMPEDE_LENIENT", value_parser = clap::builder::BoolishValueParser::new())]
+    pub(crate) lenient: bool,
+}
+
 #[derive(Subcommand)]
 pub(crate) enum Command {
     /// Run a scenario against local nodes or an existing cluster, and check the result.
@@ -92,6 +100,8 @@ pub(crate) enum Command {
         /// target/debug/stampede).
         #[arg(long)]
         node_binary: Option<PathBuf>,
+        #[command(flatten)]
+        validation: Validation,
     },
     /// Validate the checker: it must find every planted bug, and pass the bug-free build.
     PlantedBugs {
@@ -222,6 +232,8 @@ pub(crate) struct RunArguments {
     /// The stampede program (default: next to this tool, or target/debug/stampede).
     #[arg(long)]
     pub(crate) node_binary: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) validation: Validation,
     /// The stampede program from which an upgrade starts (default: the same program, limited to
     /// feature level 0, which needs a build with drill-controls).
     #[arg(long, conflicts_with = "cluster")]

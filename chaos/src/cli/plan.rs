@@ -11,7 +11,12 @@ use stampede_chaos_util::say_aside;
 
 use crate::{print_output, usage};
 
-pub(crate) fn run(name: &str, seed: u64, node_binary: Option<&Path>) -> anyhow::Result<Exit> {
+pub(crate) fn run(
+    name: &str,
+    seed: u64,
+    node_binary: Option<&Path>,
+    is_lenient: bool,
+) -> anyhow::Result<Exit> {
     let scenario = match Scenario::load(name) {
         Ok((scenario, _)) => scenario,
         Err(error) => return Ok(usage(&error)),
@@ -25,10 +30,12 @@ pub(crate) fn run(name: &str, seed: u64, node_binary: Option<&Path>) -> anyhow::
         Err(_) if scenario.cluster.config.is_empty() => {}
         Err(error) => say_aside!("warning: [cluster.config] is not checked: {error:#}"),
     }
+
+    let severity = if is_lenient { "warning" } else { "error" };
     for problem in &problems {
-        say_aside!("error: scenario {name}: {problem}");
+        say_aside!("{severity}: scenario {name}: {problem}");
     }
-    if !problems.is_empty() {
+    if !problems.is_empty() && !is_lenient {
         return Ok(Exit::Usage);
     }
     print_output(&plan::plan(&scenario, seed))?;

@@ -105,6 +105,9 @@ fn drill(
                     "note       automatic refunds, sealers and portals need local nodes: left out"
                 );
             }
+            if scenario.drop_dead_machine() {
+                say!("note       a dead machine needs local nodes: left out");
+            }
             let unfit = |error| {
                 NotStarted::unfit(format!("this cluster cannot run the scenario: {error:#}"))
             };
@@ -221,6 +224,11 @@ fn local_binaries(
     scenario: &mut Scenario,
     tool: &Path,
 ) -> Result<Binaries, NotStarted> {
+    if scenario.balancer_program().is_some() && !scenario.cluster.tls {
+        let reason = "calls.balancer.program needs TLS: set cluster.tls = true, or pass --tls";
+        return Err(NotStarted { exit: Exit::Usage, reason: reason.to_owned() });
+    }
+
     let node = find_node_binary(arguments.node_binary.as_deref(), tool)?;
     if let Some(missing) = doctor::missing(scenario, &node) {
         let reason = format!(
@@ -234,7 +242,10 @@ fn local_binaries(
     let problems = node_settings::problems(scenario, &binaries.node)?;
     if !problems.is_empty() {
         let reason = format!("scenario {}: {}", arguments.scenario, problems.join("\n"));
-        return Err(NotStarted { exit: Exit::Usage, reason });
+        if !arguments.validation.lenient {
+            return Err(NotStarted { exit: Exit::Usage, reason });
+        }
+        say_aside!("warning: {reason}");
     }
     let previous = arguments
         .previous_binary

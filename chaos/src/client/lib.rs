@@ -19,6 +19,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod accounts;
+mod balancer;
 mod batch;
 mod channel;
 mod classify;
@@ -47,6 +48,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use stampede_chaos_history::balancer::ANY_NODE;
 use stampede_chaos_history::{
     Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return,
 };
@@ -55,6 +57,7 @@ use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_chaos_scenario::Clients;
 use stampede_chaos_util::task_group::TaskGroup;
 
+use balancer::BalancerClient;
 use failures::FailedCalls;
 use receipts::Receipts;
 use rest::Rest;
@@ -152,6 +155,7 @@ impl CallResult {
 
 pub struct Client {
     nodes: Vec<NodeClient>,
+    balancer: Option<BalancerClient>,
     recorder: Recorder,
     attempt_deadline: Duration,
     late_responses: Arc<LateResponses>,
@@ -260,6 +264,7 @@ impl Client {
         let is_local = addresses.iter().all(|address| address.door.external.is_none());
         Self {
             nodes: addresses.iter().map(connect).collect(),
+            balancer: None,
             recorder: recorder.clone(),
             attempt_deadline,
             late_responses,
@@ -315,6 +320,11 @@ impl Client {
         call: Call,
         beside: Option<ExtraRecord>,
     ) -> Result<CallResult, HistoryClosed> {
+        if call.node == ANY_NODE && self.balancer.is_some() {
+            // Boxed, so that it does not enlarge the future of every other buyer.
+            return Box::pin(self.send_through_balancer(call, beside)).await;
+        }
+
         let node = self.node(call.node);
         let deadline = deadline_after(unknowns, self.attempt_deadline);
         // All calls on a stream share one deadline, so a call with a longer deadline is sent as a
@@ -333,19 +343,20 @@ impl Client {
                 // node responds a little before that deadline, so its error can still arrive.
                 let wire_deadline = deadline_on_wire.then_some(deadline);
                 let answer = self.call_grpc(node, call.request.clone(), wire_deadline);
-                self.send_single(node, call, answer, deadline, beside).await
+                self.send_single(&node.slots, call, answer, deadline, beside).await
             }
             Transport::Rest { deadline_on_wire } => {
                 let answer = self.call_rest(
-                    node,
+                    node.node,
+                    node.rest.get(),
                     call.request.clone(),
                     deadline_on_wire.then_some(deadline),
                 );
-                self.send_single(node, call, answer, deadline, beside).await
+                self.send_single(&node.slots, call, answer, deadline, beside).await
             }
             Transport::Webhook(gateway) | Transport::ReversalWebhook(gateway, _) => {
                 let answer = Self::call_webhook(node, gateway, call.clone());
-                self.send_single(node, call, answer, limits::WEBHOOK_TIMEOUT, beside).await
+                self.send_single(&node.slots, call, answer, limits::WEBHOOK_TIMEOUT, beside).await
             }
         }?;
         self.note_failure(node.node, self.recorder.now_ns(), &result);
@@ -375,12 +386,11 @@ impl Client {
     /// over gRPC would hide it.
     fn call_rest(
         &self,
-        node: &NodeClient,
+        id: u16,
+        rest: Rest,
         request: Request,
         deadline: Option<Duration>,
     ) -> BoxFuture<'static, Outcome> {
-        let id = node.node;
-        let rest = node.rest.get();
         let late_responses = Arc::clone(&self.late_responses);
         let receipts = Arc::clone(&self.receipts);
         Box::pin(async move {
@@ -434,7 +444,7 @@ impl Client {
     /// buyer.
     async fn send_single(
         &self,
-        node: &NodeClient,
+        slots: &ConnectionSlots,
         call: Call,
         answer: BoxFuture<'static, Outcome>,
         deadline: Duration,
@@ -443,18 +453,20 @@ impl Client {
         let op = self.recorder.next_op();
         record_invoke(&self.recorder, op, &call, 0, beside)?;
         let sent = SentCall { op, recorder: &self.recorder, is_settled: false };
-        let outcome = match tokio::time::timeout(
-            deadline,
-            Arc::clone(node.slots.for_call(&call)).acquire_owned(),
-        )
-        .await
-        {
-            Ok(place) => {
-                self.wait_for_response(op, answer.inspect(move |_| drop(place)).boxed(), deadline)
+        let outcome =
+            match tokio::time::timeout(deadline, Arc::clone(slots.for_call(&call)).acquire_owned())
+                .await
+            {
+                Ok(place) => {
+                    self.wait_for_response(
+                        op,
+                        answer.inspect(move |_| drop(place)).boxed(),
+                        deadline,
+                    )
                     .await
-            }
-            Err(_) => Outcome::NotDone { reason: CONNECTION_FULL.into() },
-        };
+                }
+                Err(_) => Outcome::NotDone { reason: CONNECTION_FULL.into() },
+            };
         sent.settle(self.recorder.now_ns(), outcome.clone())?;
         Ok(CallResult::Sent(op, outcome))
     }

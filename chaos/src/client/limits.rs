@@ -33,6 +33,8 @@ pub const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// Timeout of a webhook notification. Gateways wait longer than buyers do.
 pub const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout of a call through a real load balancer. It allows for three attempts of 2.5 s.
+pub const BALANCER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Concurrent webhook notifications to one node.
 pub const WEBHOOKS_IN_FLIGHT_MAX: u32 = 128;
 /// Size of a webhook response, which holds an outcome and its log position.

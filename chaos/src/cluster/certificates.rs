@@ -27,6 +27,7 @@ use super::member_commands::run_command;
 use crate::limits;
 
 const AUTHORITIES: &str = "ca.crt";
+const BALANCER: &str = "balancer";
 const SEALER: &str = "sealer";
 
 /// A CA, with a certificate for each node and each role.
@@ -191,6 +192,13 @@ impl Certificates {
 
     pub(crate) fn sealer_folder(&self) -> PathBuf {
         self.folder.path().join(SEALER)
+    }
+
+    /// Issues the load balancer's server certificate, and returns its folder.
+    pub(crate) async fn issue_for_balancer(&self) -> anyhow::Result<PathBuf> {
+        let authority = self.current().folder;
+        self.issuer.cert(&authority, &["create-node", BALANCER]).await?;
+        Ok(authority.join(BALANCER))
     }
 
     pub fn current(&self) -> Authority {

@@ -23,6 +23,7 @@ use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_network::{Dialer, External, Identity, client_config};
 use stampede_chaos_scenario::{FaultEffect, FaultKind, Scenario, Share};
 
+use super::balancer;
 use super::links::LinkCommands;
 use super::live::drain;
 
@@ -47,6 +48,7 @@ struct RawFile {
     midtrans_keys_file: Option<PathBuf>,
     xendit_tokens_file: Option<PathBuf>,
     nodes: Vec<NodeEntry>,
+    balancer: Option<BalancerEntry>,
     #[serde(default)]
     commands: Templates,
 }
@@ -65,6 +67,17 @@ struct NodeEntry {
     tls_name: Option<String>,
     #[serde(default)]
     variables: BTreeMap<String, String>,
+}
+
+/// The operator's load balancer. Its credentials default to those for the nodes.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct BalancerEntry {
+    portals: String,
+    public: String,
+    tls_dir: Option<PathBuf>,
+    tls_name: Option<String>,
+    api_key_file: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -95,6 +108,7 @@ pub struct ClusterFile {
     /// False if the client addresses pass only gRPC, as behind some proxies.
     pub(crate) has_rest: bool,
     pub nodes: Vec<ExternalNode>,
+    pub(crate) balancer: Option<NodeAddress>,
     pub cuts: LinkCommands,
     pub(crate) impairments: LinkCommands,
 }
@@ -146,8 +160,15 @@ impl ClusterFile {
             "serial_key_file must hold 64 hexadecimal digits"
         );
         let credentials = Credentials::read(&file, folder)?;
+        let balancer = file.balancer.as_ref().map(|entry| entry.address(&credentials, folder));
+        let balancer = balancer.transpose()?;
         let text = with_absolute_credentials(text, folder)?;
-        Ok(Self { serial_key, gateways, ..Self::without_secrets(text, file, &credentials)? })
+        Ok(Self {
+            serial_key,
+            gateways,
+            balancer,
+            ..Self::without_secrets(text, file, &credentials)?
+        })
     }
 
     fn without_secrets(
@@ -177,6 +198,7 @@ impl ClusterFile {
             gateways: None,
             has_rest,
             nodes,
+            balancer: None,
             cuts,
             impairments,
         })
@@ -305,9 +327,23 @@ impl ClusterFile {
             "a disaster is supported only on nodes that the tool starts itself"
         );
         ensure!(
-            scenario.balancer().is_none_or(|balancer| balancer.purchases.is_none()),
-            "calls.balancer.purchases is supported only on nodes that the tool starts itself"
+            scenario.balancer().is_none_or(|balancer| balancer.purchases.is_none())
+                || scenario.balancer_program().is_some(),
+            "calls.balancer.purchases is supported only on nodes that the tool starts itself, or \
+             with calls.balancer.program"
         );
+        if scenario.balancer_program().is_some() {
+            ensure!(
+                self.balancer.is_some(),
+                "calls.balancer.program needs your load balancer's addresses: add [balancer] with \
+                 portals and public to this cluster file"
+            );
+            ensure!(
+                self.serial_key.is_none() || self.gateways.is_some(),
+                "calls.balancer.program sends notifications: add midtrans_keys_file and \
+                 xendit_tokens_file, or remove serial_key_file for a live drill"
+            );
+        }
         for (kind, parameters) in scenario.faults.with_parameters() {
             let suffix = parameters.suffix();
             ensure!(
@@ -398,16 +434,53 @@ impl Credentials {
     }
 }
 
+impl BalancerEntry {
+    fn address(&self, defaults: &Credentials, folder: &Path) -> anyhow::Result<NodeAddress> {
+        let portals = checked_address(&self.portals).context("balancer.portals")?;
+        let public = checked_address(&self.public).context("balancer.public")?;
+
+        let tls = match &self.tls_dir {
+            Some(name) => Some(read_tls(&folder.join(name)).context("balancer.tls_dir")?),
+            None => defaults.tls.clone(),
+        };
+        let authorization = match &self.api_key_file {
+            Some(name) => Some(read_api_key(&folder.join(name)).context("balancer.api_key_file")?),
+            None => defaults.calls.authorization.clone(),
+        };
+        let name = self.tls_name.clone().map(ServerName::try_from).transpose();
+        let name = name.context("balancer.tls_name must be a DNS name or an IP address")?;
+
+        ensure!(tls.is_some() || name.is_none(), "balancer.tls_name needs tls_dir");
+        ensure!(
+            tls.is_some() || authorization.is_none() || is_loopback(&portals),
+            "the API key would travel to {portals} in plaintext; set balancer.tls_dir to a folder \
+             with the load balancer's ca.crt"
+        );
+
+        let dialer = Dialer::external(External { authorization, ..External::default() })
+            .with_identity(tls.map(|tls| Identity::fixed(&tls, name)));
+        Ok(balancer::address(portals, public, dialer))
+    }
+}
+
 fn with_absolute_credentials(text: String, folder: &Path) -> anyhow::Result<String> {
-    let mut file: toml::Table = text.parse()?;
-    let mut text = text;
+    let original: toml::Table = text.parse()?;
+    let mut file = original.clone();
+
+    make_credentials_absolute(&mut file, folder)?;
+    if let Some(toml::Value::Table(balancer)) = file.get_mut("balancer") {
+        make_credentials_absolute(balancer, folder)?;
+    }
+    Ok(if file == original { text } else { file.to_string() })
+}
+
+fn make_credentials_absolute(table: &mut toml::Table, folder: &Path) -> anyhow::Result<()> {
     for key in ["tls_dir", "api_key_file"] {
-        if let Some(toml::Value::String(path)) = file.get_mut(key) {
+        if let Some(toml::Value::String(path)) = table.get_mut(key) {
             *path = std::path::absolute(folder.join(&*path))?.display().to_string();
-            text = file.to_string();
         }
     }
-    Ok(text)
+    Ok(())
 }
 
 /// Reads the TLS files in `folder`. Only `ca.crt` is required, because a caller with an API key
@@ -738,6 +811,22 @@ mod tests {
         let (mut of_majority, _) = Scenario::load("leader-kill").unwrap();
         of_majority.faults.random[0].kind = FaultKind::KillMajority;
         assert_eq!(file.resized(of_majority).cluster.nodes, 3);
+    }
+
+    #[test]
+    fn balancer_drill_runs_without_its_dead_machine_and_keeps_the_key_secret() {
+        let text = format!("{}[balancer]\nportals = 'a:1'\npublic = 'a:2'\n", EXAMPLES[0].1);
+        let file = read(&text).unwrap();
+        let (mut scenario, _) = Scenario::load("front-door").unwrap();
+        scenario.cluster.tls = false;
+
+        assert!(file.serves(&scenario).unwrap_err().to_string().contains("at machine"));
+        assert!(scenario.drop_dead_machine());
+        file.serves(&scenario).unwrap();
+        assert_eq!(scenario.required.faults[&FaultKind::IsolateLeader], 1);
+
+        let error = read(&format!("{text}api_key_file = 'serial.key'")).unwrap_err();
+        assert!(format!("{error:#}").contains("would travel to a:1 in plaintext"), "{error:#}");
     }
 
     #[test]

@@ -10,6 +10,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod balancer;
 mod certificates;
 mod commands;
 mod config;
@@ -39,6 +40,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use parking_lot::Mutex;
 use stampede_chaos_client::limits::{FORM_DEADLINE, MESSAGE_BYTES_MAX};
 use stampede_chaos_client::{Channel, GatewaySecrets, NodeAddress, channel};
 use stampede_chaos_history::{LiveFacts, Recorder, RunFolder};
@@ -59,6 +61,7 @@ use stampede_chaos_util::slowdown::timeout;
 use local::{Files, LocalProcess, NodeResources};
 use node::Control;
 
+pub use balancer::find_balancer;
 pub use certificates::{Authority, Certificates};
 pub use file::ClusterFile;
 pub use links::Links;
@@ -96,6 +99,10 @@ pub struct Cluster {
     /// The spare nodes, which exist only in a disaster with a complication.
     spare: OnceLock<Spare>,
     sealers: OnceLock<sealers::Sealers>,
+    /// The load balancer that the tool started.
+    balancer: Mutex<Option<balancer::Process>>,
+    /// The operator's own load balancer, from the cluster file.
+    external_balancer: Option<NodeAddress>,
     /// Keeps other drills off a local node's ports while it is down.
     ports: Option<ports::Claim>,
     /// The watchdog undoes any remaining faults when the last handle to its pipe is dropped.
@@ -127,10 +134,7 @@ impl Cluster {
         let members: Vec<config::Member> =
             claim.ports.iter().copied().zip(1..).map(member).collect();
         let network = match scenario.needs_network() {
-            true => Some(
-                make_network(scenario.network.back_end, &members, seed, &root, journal.clone())
-                    .await?,
-            ),
+            true => Some(make_network(scenario, &members, seed, &root, journal.clone()).await?),
             false => None,
         };
         let serial_key = config::serial_key(seed);
@@ -171,6 +175,9 @@ impl Cluster {
                 .map(|tls| tls.node_settings(member.id))
                 .transpose()?
                 .unwrap_or_default();
+            if namespace.is_some() && scenario.balancer_program().is_some() {
+                merge(&mut settings, &balancer::node_settings(member));
+            }
             merge(&mut settings, &overrides);
             let text = config::node_file(member, &members, &dial, &data, &secrets, &settings)?;
             let config = directory.join("node.toml");
@@ -212,6 +219,8 @@ impl Cluster {
             uses_drill_controls: scenario.faults.need_controls(),
             spare: OnceLock::new(),
             sealers: OnceLock::new(),
+            balancer: Mutex::default(),
+            external_balancer: None,
             ports: Some(claim),
             _watchdog: watchdog,
         })
@@ -399,6 +408,7 @@ impl Cluster {
     /// stop within `deadline`. Returns a message for each unclean stop.
     pub async fn stop(&self, deadline: Duration) -> Vec<String> {
         let mut problems = self.stop_sealers(deadline).await;
+        problems.extend(self.stop_balancer().await);
         let stops = self.running().map(|node| async move {
             // Skip a node that has just exited by itself. `unexpected_exits` reports it.
             node.stop().ok().filter(|is_running| *is_running)?;
@@ -451,6 +461,8 @@ impl Cluster {
     /// Sends SIGKILL to every sealer and local node, and waits up to `deadline` for the nodes.
     pub async fn kill(&self, deadline: Duration) {
         self.kill_sealers().await;
+        // A load balancer that survives stays in the undo journal, for the final clean-up.
+        self.stop_balancer().await;
         self.thaw();
         let kills = self.running().map(|node| async move {
             // The node may have exited just now. The wait below then ends when that exit is
@@ -486,14 +498,15 @@ fn create_node_directory(folder: &RunFolder, node: u16) -> std::io::Result<PathB
 }
 
 async fn make_network(
-    back_end: BackEnd,
+    scenario: &Scenario,
     members: &[config::Member],
     seed: u64,
     run: &Path,
     journal: Journal,
 ) -> anyhow::Result<Network> {
-    let ids: Vec<u16> = members.iter().map(|member| member.id).collect();
-    let made = match back_end {
+    let balancer = scenario.balancer_program().map(|_| network::BALANCER_HOST);
+    let ids: Vec<u16> = members.iter().map(|member| member.id).chain(balancer).collect();
+    let made = match scenario.network.back_end {
         BackEnd::Proxies => {
             Network::proxies(&members.iter().map(|member| (member.id, member.peer())).collect())
                 .await

@@ -78,3 +78,6 @@ pub(crate) const SHUTDOWN_TIMEOUT_MAX: Duration = Duration::from_secs(24);
 pub(crate) const SELF_CHECK_DEADLINE: Duration = Duration::from_secs(1_200);
 /// Interval between calls to a node that refuses them until it has caught up.
 pub(crate) const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Polling interval of a load balancer that is starting.
+pub(crate) const BALANCER_POLL_INTERVAL: Duration = Duration::from_millis(20);

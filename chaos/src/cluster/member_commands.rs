@@ -186,7 +186,11 @@ pub(crate) async fn run_command(
     journal: &Journal,
     deadline: Duration,
 ) -> anyhow::Result<Vec<u8>> {
-    let Output { status, stdout, stderr } = run_to_end(command, shown, journal, deadline).await?;
+    stdout_of_success(run_to_end(command, shown, journal, deadline).await?, shown)
+}
+
+fn stdout_of_success(output: Output, shown: &str) -> anyhow::Result<Vec<u8>> {
+    let Output { status, stdout, stderr } = output;
     if status.success() {
         return Ok(stdout);
     }
@@ -321,13 +325,20 @@ impl Cluster {
         words: &[&str],
         add_flags: impl FnOnce(&mut Command) -> &mut Command,
     ) -> anyhow::Result<()> {
-        let LocalProcess { binaries, journal, files, .. } = self.nodes[0].local()?;
+        // In a namespace, a command reaches only that namespace's node, so prefer the leader's.
+        let node = self.leader().await.map_or(&self.nodes[0], |(id, _)| self.node(id));
+        let LocalProcess { binaries, journal, files, resources, .. } = node.local()?;
+
         let mut command = Command::new(&binaries.node);
         let shown = format!("stampede {}", words.join(" "));
         // Any credentials in the user's environment belong to another cluster.
         command.env_remove("STAMPEDE_TLS_DIR").env_remove("STAMPEDE_API_KEY_FILE");
         add_flags(command.args(words).current_dir(&files.directory));
-        let ran = run_command(&mut command, &shown, journal, limits::CERT_COMMAND_DEADLINE).await;
+
+        let namespace = resources.namespace.as_ref();
+        let deadline = limits::CERT_COMMAND_DEADLINE;
+        let output = run_in_namespace(&mut command, namespace, &shown, journal, deadline).await;
+        let ran = output.and_then(|output| stdout_of_success(output, &shown));
         ran.map(drop).map_err(|error| anyhow!("{error:#}"))
     }
 }

@@ -71,16 +71,15 @@ impl Cluster {
         let watchdog =
             Watchdog::start(tool, &root, Some(&copy)).context("starting the watchdog")?;
         let runner = Runner { output_path: root.join("commands.log"), journal };
-        let node = |found: &ExternalNode| {
-            let commands = Commands::new(runner.clone(), found);
-            let dialer = &found.address.door;
+        let in_ledger = |address: &NodeAddress| {
+            let dialer = &address.door;
             let dialer = ledger
                 .map_or_else(|| dialer.clone(), |ledger| dialer.in_drill(ledger.facts.drill_id));
-            Node::new(
-                NodeAddress { door: dialer, ..found.address.clone() },
-                Control::Commands(commands),
-                recorder.clone(),
-            )
+            NodeAddress { door: dialer, ..address.clone() }
+        };
+        let node = |found: &ExternalNode| {
+            let commands = Commands::new(runner.clone(), found);
+            Node::new(in_ledger(&found.address), Control::Commands(commands), recorder.clone())
         };
         Ok(Self {
             nodes: file.nodes.iter().map(node).collect(),
@@ -95,6 +94,8 @@ impl Cluster {
             uses_drill_controls: false,
             spare: std::sync::OnceLock::new(),
             sealers: std::sync::OnceLock::new(),
+            balancer: parking_lot::Mutex::default(),
+            external_balancer: file.balancer.as_ref().map(in_ledger),
             ports: None,
             _watchdog: watchdog,
         })

@@ -5,12 +5,12 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
 use stampede_chaos_checks::verdict::Exit;
-use stampede_chaos_cluster::DRILL_CONTROLS;
+use stampede_chaos_cluster::{DRILL_CONTROLS, find_balancer};
 use stampede_chaos_history::folder::DRILLS;
 use stampede_chaos_host::disk;
 use stampede_chaos_host::resources::probe;
 use stampede_chaos_network as network;
-use stampede_chaos_scenario::{self as scenario, BUILT_IN, Scenario};
+use stampede_chaos_scenario::{self as scenario, BUILT_IN, BalancerProgram, Scenario};
 use stampede_chaos_util::say;
 
 /// A mechanism for injecting faults.
@@ -23,10 +23,11 @@ enum BackEnd {
     Descriptors,
     Controls,
     Sealers,
+    Balancer(BalancerProgram),
 }
 
 impl BackEnd {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 11] = [
         Self::Signals,
         Self::Network(scenario::BackEnd::Proxies),
         Self::Network(scenario::BackEnd::Switch),
@@ -36,6 +37,8 @@ impl BackEnd {
         Self::Descriptors,
         Self::Controls,
         Self::Sealers,
+        Self::Balancer(BalancerProgram::Haproxy),
+        Self::Balancer(BalancerProgram::Nginx),
     ];
 
     const fn name(self) -> &'static str {
@@ -47,6 +50,7 @@ impl BackEnd {
             Self::Descriptors => "descriptors",
             Self::Controls => "controls",
             Self::Sealers => "sealers",
+            Self::Balancer(program) => program.name(),
         }
     }
 
@@ -72,6 +76,7 @@ impl BackEnd {
                  drill-controls"
             }
             Self::Sealers => "run and kill sealers: needs a version of stampede that stamps PDFs",
+            Self::Balancer(_) => "send purchases through this load balancer",
         }
     }
 
@@ -85,6 +90,7 @@ impl BackEnd {
             Self::Descriptors => scenario.faults.need_descriptors(),
             Self::Controls => scenario.faults.need_controls(),
             Self::Sealers => scenario.documents.is_some(),
+            Self::Balancer(program) => scenario.balancer_program() == Some(program),
         }
     }
 
@@ -99,6 +105,7 @@ impl BackEnd {
             Self::Descriptors => probe::descriptors(Path::new(DRILLS), &std::env::current_exe()?),
             Self::Controls => probe_controls(node),
             Self::Sealers => probe_sealers(node),
+            Self::Balancer(program) => find_balancer(program).map(drop),
         }
     }
 }
@@ -207,6 +214,9 @@ pub fn examine_and_print(node: &Path) -> anyhow::Result<Exit> {
         let availability = if can_run { "can run" } else { "CANNOT RUN HERE" };
         say!("  {name:<26} {:<26} {availability}", names.join(" "));
     }
+
+    // The load balancers are optional, so that a machine which passed without them still does.
+    missing.retain(|back_end| !matches!(back_end, BackEnd::Balancer(_)));
     Ok(if missing.is_empty() { Exit::Held } else { Exit::Inconclusive })
 }
 
@@ -240,6 +250,7 @@ mod tests {
         assert_eq!(used("limit-descriptors"), ["signals", "descriptors"]);
         assert_eq!(used("clock-jump"), ["signals", "controls"]);
         assert_eq!(used("stamp-documents"), ["signals", "sealers"]);
+        assert_eq!(used("front-door"), ["signals", "nftables", "haproxy"]);
         assert_eq!(used("lossy-links"), ["signals", "switch"]);
     }
 

@@ -67,6 +67,9 @@ fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Re
     if let Some(documents) = scenario.documents {
         writeln!(text, "           further buyers, {}, send PDFs to sealers", documents.buyers)?;
     }
+    if let Some(purchases) = scenario.balancer().and_then(|balancer| balancer.purchases) {
+        writeln!(text, "           further buyers, {}, use a load balancer", purchases.rate)?;
+    }
     if let Some(portals) = scenario.portals {
         let flood = portals
             .flood

@@ -105,8 +105,12 @@ pub fn run_failing_on(
         match doctor::missing(&loaded.scenario, &options.binaries.node) {
             None => can_run.push(loaded),
             Some(missing) => {
-                let name = loaded.scenario.name;
+                let name = &loaded.scenario.name;
                 say!("{name:<26} cannot run here: this machine lacks {missing}");
+                // As in `doctor`, a load balancer is optional, unless its scenario was named.
+                if options.scenarios.is_empty() && loaded.scenario.balancer_program().is_some() {
+                    continue;
+                }
                 not_held.push(Done {
                     what: format!("{name} cannot run here"),
                     exit: Exit::Inconclusive,

@@ -5,19 +5,23 @@ use std::time::Duration;
 use anyhow::Context;
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_network::Firewall;
+use stampede_chaos_scenario::CrashPoint;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Injection, Target, poll_until};
 use crate::limits;
 
 impl Injection<'_> {
-    /// Drops the packets to the node's `listeners`. Takes effect with the first dropped packet.
-    pub(crate) async fn block(&self, target: Target, listeners: &str) -> anyhow::Result<bool> {
+    /// Drops the packets at the node's `point`. Takes effect with the first dropped packet.
+    pub(crate) async fn block(&self, target: Target, point: &str) -> anyhow::Result<bool> {
         let namespace = self.cluster.network().and_then(|network| network.namespace(target.node));
         let namespace = namespace.context("this fault needs a network namespace")?;
-        let ports = self.cluster.node(target.node).listening_ports(listeners)?;
 
-        let firewall = Firewall::block(namespace, &ports)?;
+        let firewall = if point == CrashPoint::MACHINE {
+            Firewall::block_all(namespace)?
+        } else {
+            Firewall::block(namespace, &self.cluster.node(target.node).listening_ports(point)?)?
+        };
         let end = Instant::now() + self.fault.lasts();
         self.record_stage(FaultStage::Injected, target)?;
 

@@ -225,7 +225,7 @@ impl Injection<'_> {
                 self.impair_by_commands(targets).await
             }
             FaultEffect::Cuts => match parameters.point {
-                Some(listeners) => self.block(single_target(targets)?, listeners.name()).await,
+                Some(point) => self.block(single_target(targets)?, point.name()).await,
                 None => self.change_network(targets, LinkState::Cut, LinkEffect::Cut).await,
             },
             FaultEffect::Resets => {

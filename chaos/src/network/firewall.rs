@@ -1,5 +1,4 @@
-//! Inbound firewall rule in a node's namespace. It drops the packets to some listening ports,
-//! from peers and clients alike. Connections that the node opens keep working.
+//! Firewall in a node's namespace. It drops the packets of peers and clients alike.
 
 use super::{Namespace, nftables};
 
@@ -9,12 +8,24 @@ const TABLE: &str = "listeners";
 pub struct Firewall<'a>(&'a Namespace);
 
 impl<'a> Firewall<'a> {
+    /// Drops the packets to these ports. Connections that the node opens keep working.
+    ///
     /// # Errors
     /// `nft` is missing or fails.
     pub fn block(namespace: &'a Namespace, ports: &[u16]) -> anyhow::Result<Self> {
         let ports: Vec<String> = ports.iter().map(u16::to_string).collect();
         let condition = format!("tcp dport {{ {} }}", ports.join(", "));
-        namespace.command("nft", &["-f", "-"], &nftables::drop_rule(TABLE, &condition))?;
+        namespace.command("nft", &["-f", "-"], &nftables::drop_rule(TABLE, "input", &condition))?;
+        Ok(Self(namespace))
+    }
+
+    /// Drops every packet, in both directions.
+    ///
+    /// # Errors
+    /// `nft` is missing or fails.
+    pub fn block_all(namespace: &'a Namespace) -> anyhow::Result<Self> {
+        let rules = ["input", "output"].map(|hook| nftables::drop_rule(TABLE, hook, ""));
+        namespace.command("nft", &["-f", "-"], &rules.concat())?;
         Ok(Self(namespace))
     }
 

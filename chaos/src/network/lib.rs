@@ -54,6 +54,10 @@ pub use tls::{Configs, Connector, Identity, Renewal, Role, client_config, crypto
 /// Node ids of the sender and the receiver.
 pub type Direction = (u16, u16);
 
+/// The number of the load balancer's host, if it is on the network. No node has this id, so no
+/// partition affects its links.
+pub const BALANCER_HOST: u16 = 254;
+
 /// Link control, as implemented by a back end.
 trait LinkControl: Send + Sync {
     fn set(&self, directions: &[Direction], link_state: LinkState) -> anyhow::Result<()>;
@@ -192,12 +196,13 @@ impl Network {
         Ok(())
     }
 
-    /// Returns the current state of every direction.
+    /// Returns the current state of every direction between nodes.
     #[must_use]
     pub fn link_states(&self) -> BTreeMap<Direction, LinkState> {
         let set = self.link_states.lock();
         self.directions
             .iter()
+            .filter(|(from, to)| *from != BALANCER_HOST && *to != BALANCER_HOST)
             .map(|direction| (*direction, set.get(direction).copied().unwrap_or_default()))
             .collect()
     }

@@ -99,13 +99,13 @@ fn table(from: u16) -> String {
 }
 
 fn cut(from: u16) -> String {
-    drop_rule(&table(from), &format!("ip saddr {}", address(from)))
+    drop_rule(&table(from), "input", &format!("ip saddr {}", address(from)))
 }
 
-/// Returns a table that drops and counts the inbound packets which match `condition`.
-pub(crate) fn drop_rule(table: &str, condition: &str) -> String {
+/// Returns a table that drops and counts the packets at `hook` which match `condition`.
+pub(crate) fn drop_rule(table: &str, hook: &str, condition: &str) -> String {
     format!(
-        "table inet {table} {{\nchain input {{\ntype filter hook input priority 0; policy \
+        "table inet {table} {{\nchain {hook} {{\ntype filter hook {hook} priority 0; policy \
          accept;\n{condition} counter drop\n}}\n}}\n"
     )
 }

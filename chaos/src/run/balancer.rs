@@ -13,9 +13,14 @@ use tokio::time::sleep;
 
 use crate::limits;
 
-/// An external cluster gets no load balancer, because its metrics addresses are unknown.
+/// An external cluster's metrics addresses are unknown, so it gets no probes. It gets only the
+/// purchases through its own load balancer.
 pub(crate) fn settings(scenario: &Scenario, cluster: &Cluster) -> Option<Balancer> {
-    scenario.balancer().filter(|_| cluster.nodes().iter().all(Node::is_local))
+    let balancer = scenario.balancer()?;
+    if cluster.nodes().iter().all(Node::is_local) {
+        return Some(balancer);
+    }
+    balancer.program.map(|_| Balancer { nodes_stay_ready: false, leader_stays: false, ..balancer })
 }
 
 /// Runs the load balancer, if there is one, until the result is dropped.
@@ -34,7 +39,8 @@ pub(crate) fn start(
     let scenario = scenario.clone();
 
     task.spawn(async move {
-        let probes = join_all(cluster.nodes().iter().map(|node| probe(node, &balancer, &workload)));
+        let local = cluster.nodes().iter().filter(|node| node.is_local());
+        let probes = join_all(local.map(|node| probe(node, &balancer, &workload)));
         join(probes, balancer.run_arrivals(&workload, &scenario, seed, epoch_ms)).await;
     });
     task

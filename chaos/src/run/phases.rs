@@ -22,7 +22,7 @@ use stampede_chaos_host::limits::STOP_DEADLINE;
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_scenario::limits::PAYMENT_WINDOW_MAX;
 use stampede_chaos_scenario::{Disaster, Scenario, Share};
-use stampede_chaos_traffic::balancer::LoadBalancer;
+use stampede_chaos_traffic::balancer::{LoadBalancer, check_route};
 use stampede_chaos_traffic::documents::{DocumentTraffic, Endpoints};
 use stampede_chaos_traffic::portals::PortalTraffic;
 use stampede_chaos_traffic::prefill::Prefill;
@@ -78,7 +78,7 @@ pub(crate) async fn run_phases(
             .say(&format!("live drill {}: its orders go to a ledger of its own", live.drill_id));
     }
 
-    let workload = start_workload(options, cluster, gauges, &recorder).await?;
+    let workload = start_workload(options, cluster, folder, gauges, &recorder).await?;
     let portals = PortalTraffic::start(
         &workload,
         scenario,
@@ -98,6 +98,9 @@ pub(crate) async fn run_phases(
         .await
         .context("starting the sealers")?;
     let (mut collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
+    if scenario.balancer_program().is_some() {
+        check_route(&workload, scenario, options.seed, epoch_ms).await?;
+    }
     if scenario.traffic.prefill > 0 {
         progress.enter("prefill");
         Prefill::new(&workload, scenario, options.seed, epoch_ms)
@@ -188,6 +191,7 @@ async fn form_cluster(
 async fn start_workload(
     Options { scenario, seed, nodes, .. }: &Options,
     cluster: &Cluster,
+    folder: &RunFolder,
     gauges: &Arc<Gauges>,
     recorder: &Recorder,
 ) -> anyhow::Result<Arc<Workload>> {
@@ -197,6 +201,10 @@ async fn start_workload(
     if let Some(portals) = scenario.portals {
         client
             .connect_portals(&cluster.addresses(), &cluster.admit_portals(portals.names()).await?);
+    }
+    let balancer = cluster.open_balancer(scenario, folder).await;
+    if let Some(address) = balancer.context("starting the load balancer")? {
+        client.connect_balancer(&address, cluster.gateways());
     }
     let codes =
         SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;

@@ -1,5 +1,5 @@
 //! Values of a fault's `point`: the crash points, which are named steps in a node's code at which a
-//! drill can abort it, and the listeners at which a firewall can drop packets.
+//! drill can abort it, and the places at which a firewall can drop packets.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -32,8 +32,10 @@ impl CrashPoint {
 
     /// A node reaches this crash point only in the middle of a membership change.
     pub(crate) const JOINT: &str = "ledger.apply.joint";
-    /// The listeners that a firewall can block: all of them, or only the one for peers.
-    pub(crate) const LISTENERS: [&str; 2] = ["listen", "listen.peer"];
+    /// The point at which a firewall drops every packet, as if the machine were dead.
+    pub const MACHINE: &str = "machine";
+    /// The points that a firewall can block: all listeners, the one for peers, or the machine.
+    pub(crate) const FIREWALL: [&str; 3] = ["listen", "listen.peer", Self::MACHINE];
 
     pub const fn named(name: &'static str) -> Self {
         Self(name)
@@ -58,7 +60,7 @@ impl CrashPoint {
 impl<'de> Deserialize<'de> for CrashPoint {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let names = [&Self::ALL[..], &[Self::JOINT], &Self::LISTENERS].concat();
+        let names = [&Self::ALL[..], &[Self::JOINT], &Self::FIREWALL].concat();
         let known = names.iter().copied().find(|name| *name == text);
         let unknown = || {
             D::Error::custom(format!(

@@ -1,13 +1,15 @@
 //! The default drill, which uses every feature that its cluster allows.
 //!
 //! On a cluster that lacks some features, the default drill runs without them. The restore drill
-//! does the same on the nodes of an earlier release. Other scenarios are not changed here, because
-//! they exist to test their features.
+//! does the same on the nodes of an earlier release. The load balancer's drill runs without its
+//! dead machine on an external cluster. Other scenarios are not changed here, because they exist to
+//! test their features.
 
-use crate::Scenario;
+use crate::{CrashPoint, Scenario};
 
 const NAME: &str = "casn2024-leader-kill";
 const RESTORE: &str = "restore-from-backup";
+const BALANCER: &str = "front-door";
 
 impl Scenario {
     /// Fits the default drill to nodes that the tool did not start. Returns whether it changed.
@@ -16,6 +18,20 @@ impl Scenario {
             return false;
         }
         self.drop_features()
+    }
+
+    /// Fits the load balancer's drill to nodes that the tool did not start. Returns whether it
+    /// changed.
+    pub fn drop_dead_machine(&mut self) -> bool {
+        let point = Some(CrashPoint::named(CrashPoint::MACHINE));
+        let position = self.faults.at.iter().position(|fault| fault.point == point);
+        let Some(position) = position.filter(|_| self.name == BALANCER) else { return false };
+
+        let fault = self.faults.at.remove(position);
+        if let Some(count) = self.required.faults.get_mut(&fault.kind) {
+            *count = count.saturating_sub(1);
+        }
+        true
     }
 
     /// Whether the scenario has features that [`Self::fit_to_release`] leaves out.

@@ -59,7 +59,7 @@ pub use network::{BackEnd, Network, Packets};
 pub use parameters::Parameters;
 pub use refunds::{Mishap, RefundTimes, Refunds};
 pub(crate) use traffic::calls::Calls;
-pub use traffic::calls::{Balancer, Purchases};
+pub use traffic::calls::{Balancer, BalancerProgram, Purchases};
 pub use traffic::merge;
 pub use traffic::portals::{Flood, Portals, Webhooks};
 pub use traffic::{Bulk, Clients, Policy, Series, Shares, Traffic};
@@ -70,7 +70,7 @@ pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
 pub const CALLER_NAME: &str = "drill";
 
 /// The name and text of each built-in scenario.
-pub const BUILT_IN: [(&str, &str); 58] = [
+pub const BUILT_IN: [(&str, &str); 59] = [
     ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
     ("bridge", include_str!("../../scenarios/bridge.toml")),
     ("casn2024-full", include_str!("../../scenarios/casn2024-full.toml")),
@@ -84,6 +84,7 @@ pub const BUILT_IN: [(&str, &str); 58] = [
     ("disk-full", include_str!("../../scenarios/disk-full.toml")),
     ("five-nodes", include_str!("../../scenarios/five-nodes.toml")),
     ("flapping-node", include_str!("../../scenarios/flapping-node.toml")),
+    ("front-door", include_str!("../../scenarios/front-door.toml")),
     ("grey-failures", include_str!("../../scenarios/grey-failures.toml")),
     ("install-interrupted", include_str!("../../scenarios/install-interrupted.toml")),
     ("isolate-leader", include_str!("../../scenarios/isolate-leader.toml")),
@@ -340,6 +341,11 @@ impl Scenario {
     #[must_use]
     pub fn balancer(&self) -> Option<Balancer> {
         self.calls?.balancer
+    }
+
+    #[must_use]
+    pub fn balancer_program(&self) -> Option<BalancerProgram> {
+        self.balancer()?.program
     }
 
     /// How long buyers arrive.

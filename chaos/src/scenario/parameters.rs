@@ -15,7 +15,7 @@ pub struct Parameters {
     pub packets: Option<Packets>,
     /// For clock faults: the size of the error.
     pub offset: Option<Span>,
-    /// For crashes and lost disks: the crash point. For isolations: the listeners to block.
+    /// For crashes and lost disks: the crash point. For isolations: the place to block.
     pub point: Option<CrashPoint>,
     /// For resource limits: the limit.
     pub limit: Option<Limit>,

@@ -1,26 +1,31 @@
-//! A plain load balancer, and the buyers behind it.
+//! The buyers behind a load balancer, which is either simulated or real.
 //!
-//! Other buyers retry at the next node, which hides a node that is ready but cannot serve. Here the
-//! ready nodes take purchases in turn, and a purchase fails with its first failed call. The caller
-//! probes the nodes, and the checker judges the log.
+//! Other buyers retry at the next node, which hides a node that is ready but cannot serve. In the
+//! simulation, the ready nodes take purchases in turn, and a purchase fails with its first failed
+//! call. Behind a real load balancer, buyers retry at its one address, and their gateway never
+//! does. The caller probes the nodes, and the checker judges the log.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use anyhow::{Context, ensure};
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use stampede_chaos_client::{Gateway, Transport};
 use stampede_chaos_history::balancer::{Attempt, BalancerLog};
-use stampede_chaos_history::{Consistency, HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_history::{
+    Consistency, HistoryClosed, OrderState, Outcome, Purpose, ReadAnswer, Request,
+};
 use stampede_chaos_scenario::Scenario;
-use tokio::time::{Instant, sleep_until};
+use stampede_chaos_util::slowdown::Deadline;
+use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::Workload;
 use crate::charge::{Charge, payment_name};
 use crate::plan::{self, Buyer};
 use crate::retry::RetryableCall;
+use crate::{Workload, limits};
 
 /// The first buyer's number. It lies between the numbers of the account buyers and the prefill's.
 const FIRST_BUYER: u32 = 7 << 25;
@@ -39,7 +44,8 @@ impl LoadBalancer {
         } else {
             self.ready.lock().remove(&node);
         }
-        self.log.lock().probes.push(Attempt { at_ns, node: Some(node), failure });
+        let probe = Attempt { at_ns, node: Some(node), failure, ..Attempt::default() };
+        self.log.lock().probes.push(probe);
     }
 
     /// Starts the scenario's purchases on schedule, until the future is dropped.
@@ -62,30 +68,61 @@ impl LoadBalancer {
                 sleep_until(start + after).await;
 
                 let now_ms = epoch_ms + workload.client.recorder().now_ns() / 1_000_000;
-                self.route(workload, plain_buyer(scenario, seed, FIRST_BUYER + nth, now_ms));
+                let buyer = plain_buyer(scenario, seed, FIRST_BUYER + nth, now_ms);
+                if scenario.balancer_program().is_some() {
+                    self.forward(workload, buyer);
+                } else {
+                    self.route(workload, buyer);
+                }
             }
         })
     }
 
-    /// Starts a purchase at the next ready node. It counts as failed until it has succeeded.
+    /// Logs a new purchase, and returns its row. It counts as failed until it has succeeded.
+    fn begin(&self, at_ns: u64, node: Option<u16>, failure: &str) -> usize {
+        let failure = Some(failure.into());
+        let mut log = self.log.lock();
+        log.purchases.push(Attempt { at_ns, node, failure, ..Attempt::default() });
+        log.purchases.len() - 1
+    }
+
+    /// Starts a purchase through the real load balancer.
+    fn forward(self: &Arc<Self>, workload: &Arc<Workload>, buyer: Buyer) {
+        let row = self.begin(workload.client.recorder().now_ns(), None, "it never ended");
+        let balancer = Arc::clone(self);
+        let its_workload = Arc::clone(workload);
+        self.admit(workload, row, async move {
+            balancer.purchase_over_rest(&its_workload, buyer, row).await
+        });
+    }
+
+    /// Starts a purchase at the next ready node.
     fn route(self: &Arc<Self>, workload: &Arc<Workload>, buyer: Buyer) {
         let at_ns = workload.client.recorder().now_ns();
         let ready = self.ready.lock().clone();
         let node = ready.iter().copied().nth(buyer.number as usize % ready.len().max(1));
         let failure = if node.is_some() { "it never ended" } else { "no node was ready" };
-
-        let mut log = self.log.lock();
-        let row = log.purchases.len();
-        log.purchases.push(Attempt { at_ns, node, failure: Some(failure.into()) });
-        drop(log);
+        let row = self.begin(at_ns, node, failure);
 
         let Some(first_node) = workload.client.node_ids().position(|id| Some(id) == node) else {
             return;
         };
+        let its_workload = Arc::clone(workload);
+        let buyer = Buyer { first_node, ..buyer };
+        self.admit(workload, row, async move { purchase(&its_workload, buyer).await });
+    }
+
+    /// Runs a purchase as a buyer's task, and logs what went wrong, if anything.
+    fn admit(
+        self: &Arc<Self>,
+        workload: &Arc<Workload>,
+        row: usize,
+        purchase: impl Future<Output = Result<Option<&'static str>, HistoryClosed>> + Send + 'static,
+    ) {
         let balancer = Arc::clone(self);
         let its_workload = Arc::clone(workload);
         let is_admitted = workload.buyers.admit(async move {
-            let result = purchase(&its_workload, Buyer { first_node, ..buyer }).await;
+            let result = purchase.await;
             its_workload.note_closed(result.map(|failure| {
                 balancer.log.lock().purchases[row].failure = failure.map(str::to_owned);
             }));
@@ -93,6 +130,85 @@ impl LoadBalancer {
         if !is_admitted {
             workload.gauges.shed.fetch_add(1, Ordering::Relaxed);
         }
+    }
+
+    /// Orders, pays by notification, and reads the order. Returns what went wrong, if anything.
+    async fn purchase_over_rest(
+        &self,
+        workload: &Arc<Workload>,
+        buyer: Buyer,
+        row: usize,
+    ) -> Result<Option<&'static str>, HistoryClosed> {
+        let way = Transport::Rest { deadline_on_wire: false };
+        let send =
+            |request| workload.until_known_through_balancer(call(workload, &buyer, request, way));
+
+        let Some(Outcome::Written(_)) = send(buyer.place()).await? else {
+            return Ok(Some("the order failed"));
+        };
+
+        let charge = Charge {
+            way: Transport::Webhook(Gateway::Xendit),
+            through_balancer: true,
+            ..buyer.payments[0].clone()
+        };
+        let paid = workload.provider.charge(workload, charge).await;
+        let is_acknowledged = matches!(paid, Ok(Outcome::Written(_)));
+        self.log.lock().purchases[row].acknowledged = Some(is_acknowledged);
+        if !is_acknowledged {
+            return Ok(Some("the notification got no 2xx"));
+        }
+
+        let get = Request::GetOrder { order: buyer.order, consistency: Consistency::Linearizable };
+        let Some(Outcome::Read(read)) = send(get).await? else {
+            return Ok(Some("the read failed"));
+        };
+        if !matches!(read.answer, ReadAnswer::Order(order) if order.state == OrderState::Issued) {
+            return Ok(Some("the order was not issued"));
+        }
+
+        let logged = &mut self.log.lock().purchases[row];
+        let waited_ns = workload.client.recorder().now_ns() - logged.at_ns;
+        logged.waited_ns = Some(waited_ns);
+        let is_delayed = Duration::from_nanos(waited_ns) >= workload.clients.attempt_deadline.get();
+        Ok(is_delayed.then_some("it took too long"))
+    }
+}
+
+/// Places an order directly, and waits until the real load balancer finds it. No write may go
+/// through it before that, because a wrong route could lead to a real ledger.
+///
+/// # Errors
+/// The order cannot be placed, or is not found in time.
+pub async fn check_route(
+    workload: &Workload,
+    scenario: &Scenario,
+    seed: u64,
+    epoch_ms: u64,
+) -> anyhow::Result<()> {
+    let buyer = plain_buyer(scenario, seed, FIRST_BUYER, epoch_ms);
+    let way = Transport::Unary { deadline_on_wire: true };
+    let placed = workload.until_known(call(workload, &buyer, buyer.place(), way)).await?;
+    ensure!(matches!(placed, Some(Outcome::Written(_))), "the first order failed: {placed:?}");
+
+    let deadline = Deadline::after(limits::BALANCER_ROUTE_DEADLINE);
+    loop {
+        let found = workload.client.find_through_balancer(buyer.order).await;
+        if found.is_ok() || deadline.has_passed() {
+            return found.context("reading an order through the load balancer");
+        }
+        sleep(limits::BALANCER_ROUTE_PAUSE).await;
+    }
+}
+
+fn call(workload: &Workload, buyer: &Buyer, request: Request, way: Transport) -> RetryableCall {
+    RetryableCall {
+        session: buyer.number,
+        intended_ns: workload.client.recorder().now_ns(),
+        purpose: Purpose::Traffic,
+        request,
+        first_node: buyer.first_node,
+        way,
     }
 }
 
@@ -116,16 +232,8 @@ async fn purchase(
 ) -> Result<Option<&'static str>, HistoryClosed> {
     let Buyer { order, first_node, .. } = buyer;
     let deadline = Instant::now() + workload.clients.attempt_deadline.get();
-    let send = |request| {
-        workload.try_once(RetryableCall {
-            session: buyer.number,
-            intended_ns: workload.client.recorder().now_ns(),
-            purpose: Purpose::Traffic,
-            request,
-            first_node,
-            way: Transport::Unary { deadline_on_wire: true },
-        })
-    };
+    let way = Transport::Unary { deadline_on_wire: true };
+    let send = |request| workload.try_once(call(workload, &buyer, request, way));
 
     let Some(Outcome::Written(_)) = send(buyer.place()).await? else {
         return Ok(Some("the order failed"));

@@ -43,6 +43,8 @@ pub struct Charge {
     pub repeat_after_ms: Option<u64>,
     pub first_node: usize,
     pub way: Transport,
+    /// The notification goes through the real load balancer, and is never sent again.
+    pub(crate) through_balancer: bool,
     /// The name of a forged payment, which was never made and which no gateway signed.
     pub forgery: Option<PaymentName>,
     /// How the notification may be lost. With `None`, it is retried until it is accepted.
@@ -121,6 +123,7 @@ impl Charge {
             repeat_after_ms: None,
             first_node: 0,
             way: Transport::Unary { deadline_on_wire: false },
+            through_balancer: false,
             forgery: None,
             loss: None,
             overtaken_by: None,

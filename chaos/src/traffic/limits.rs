@@ -136,3 +136,7 @@ pub(crate) const DELIVERY_DEADLINE: Duration = Duration::from_secs(120);
 /// How often the endpoints are listed while the tool waits for the deliveries. A leader records its
 /// progress at the same interval.
 pub(crate) const DELIVERY_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Time for a real load balancer to serve its first read, and the pause between the attempts.
+pub(crate) const BALANCER_ROUTE_DEADLINE: Duration = Duration::from_secs(5);
+pub(crate) const BALANCER_ROUTE_PAUSE: Duration = Duration::from_millis(200);

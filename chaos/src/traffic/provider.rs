@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use stampede_chaos_client::{Call, CallResult, ExtraRecord};
+use stampede_chaos_history::balancer::ANY_NODE;
 use stampede_chaos_history::{
     HistoryClosed, Outcome, PaymentName, ProviderEvent, ProviderStep, Purpose, Record, Request,
 };
@@ -271,7 +272,11 @@ impl Delivery {
         repetition: usize,
         due_ns: u64,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let nodes: Vec<u16> = self.workload.client.node_ids().collect();
+        let nodes = if self.charge.through_balancer {
+            vec![ANY_NODE]
+        } else {
+            self.workload.client.node_ids().collect()
+        };
         let session = self.workload.provider.session();
         let recorder = self.workload.client.recorder();
         let mut pause = Backoff::new(&self.workload.clients, nodes.len(), session);
@@ -311,6 +316,9 @@ impl Delivery {
                     return Ok(Some(outcome));
                 }
                 purpose = retry_purpose(purpose);
+            }
+            if self.charge.through_balancer {
+                break;
             }
             tokio::time::sleep(backoff).await;
         }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use stampede_chaos_client::{Call, CallResult, ExtraRecord, Transport};
+use stampede_chaos_history::balancer::ANY_NODE;
 use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
 use stampede_chaos_scenario::Clients;
 use stampede_chaos_scenario::limits::ATTEMPTS_MAX;
@@ -86,6 +87,17 @@ impl Workload {
         )
         .await
         .unwrap_or(Ok(None))
+    }
+
+    /// Like [`Self::until_known`], but as a stock client: with one address, and no retry budget.
+    pub(crate) async fn until_known_through_balancer(
+        &self,
+        retryable: RetryableCall,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
+        let mut open = PendingRequest::new(self, retryable.request.clone());
+        open.is_urgent = true;
+        let attempts_max = self.clients.attempts_max;
+        self.retry_pending(&mut open, &retryable, vec![ANY_NODE], attempts_max, is_known).await
     }
 
     /// Like [`Self::until_known`], but it gives up after the first attempt.

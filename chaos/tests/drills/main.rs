@@ -7,6 +7,7 @@
 
 mod support;
 
+mod balancer;
 mod bulk;
 mod cleanup;
 mod cluster_disks;

@@ -49,7 +49,8 @@ fn on_scenario(command: &str, keys: &str, node: &Path) -> Output {
     );
     std::fs::write(folder.path().join("mine.toml"), scenario).unwrap();
     Command::new(TOOL)
-        .args([command, "mine.toml", "--node-binary"])
+        .args(command.split(' '))
+        .args(["mine.toml", "--node-binary"])
         .arg(node)
         .current_dir(folder.path())
         .output()
@@ -70,6 +71,10 @@ fn node_setting_that_the_node_refuses_is_a_usage_error() {
             assert!(stderr.contains(expected), "{command}: {stderr}");
         }
     }
+    for (command, code) in [("plan --lenient", 0), ("run --lenient", 3)] {
+        let output = on_scenario(command, "cluster.config.raft.profil = 'region'", &node);
+        assert_eq!(output.status.code(), Some(code), "{command}: {}", text(&output.stderr));
+    }
     let valid = on_scenario("plan", "cluster.config.raft.profile = 'region'", &node);
     assert!(valid.status.success(), "{}", text(&valid.stderr));
 }
@@ -83,6 +88,11 @@ fn plan_refuses_a_schedule_conflict_and_run_notes_it() {
     let plan = on_scenario("plan", faults, Path::new("/bin/false"));
     assert_eq!(plan.status.code(), Some(64));
     assert!(text(&plan.stderr).contains("beside = true"), "{}", text(&plan.stderr));
+
+    let lenient = on_scenario("plan --lenient", faults, Path::new("/bin/false"));
+    assert_eq!(lenient.status.code(), Some(0));
+    assert!(text(&lenient.stderr).starts_with("warning: "), "{}", text(&lenient.stderr));
+    assert!(text(&lenient.stdout).contains("pause-follower"), "{}", text(&lenient.stdout));
 
     let run = on_scenario("run", faults, Path::new("/bin/false"));
     assert!(text(&run.stdout).contains("beside = true"), "{}", text(&run.stdout));

@@ -1,18 +1,22 @@
-//! Objectives of the load balancer: purchases at ready nodes succeed during each fault (V14), and
-//! neither readiness nor leadership changes under overload (V22).
+//! Objectives of the load balancer: purchases succeed during each fault, without a long wait or a
+//! lost notification (V14), and neither readiness nor leadership changes under overload (V22).
 
 use std::io;
+use std::ops::Range;
 
 use serde::Deserialize;
 use stampede_chaos_history::balancer::{Attempt, BalancerLog};
 use stampede_chaos_history::{Phase, RunFolder};
-use stampede_chaos_scenario::{Balancer, Parameters, Purchases, Share};
+use stampede_chaos_scenario::{Balancer, Parameters, Purchases, Share, Span};
 use stampede_chaos_util::stats::MS;
 
 use super::harness_lag::{lag_excuse, share_on_time};
 use super::timeline::{Window, arrivals_start, due_ns, windows};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
+
+/// A purchase that began this long before a fault may still be in flight when it fires.
+const IN_FLIGHT_NS: u64 = 1_000 * MS;
 
 /// Adds the results to the findings of their invariants. Without the load balancer's log, its
 /// objectives are inconclusive.
@@ -26,8 +30,11 @@ pub(crate) fn check_balancer(
     };
     let log = BalancerLog::read(folder)?.unwrap_or_default();
 
+    let wait_max = balancer.purchases.and_then(|bounds| bounds.wait_max);
     let results = [
-        balancer.purchases.map(|bounds| purchases_succeed(evidence, bounds, &log.purchases)),
+        purchase_bounds(balancer).map(|bounds| purchases_succeed(evidence, bounds, &log.purchases)),
+        balancer.program.map(|_| notifications_are_acknowledged(evidence, &log.purchases)),
+        wait_max.map(|bound| waits_are_short(evidence, bound, &log.purchases)),
         balancer.nodes_stay_ready.then(|| nodes_stay_ready(&log.probes)),
         balancer.leader_stays.then(|| leader_stays(evidence)),
     ];
@@ -37,6 +44,15 @@ pub(crate) fn check_balancer(
         }
     }
     Ok(())
+}
+
+/// Without active checks, the share of purchases that succeed is measured but not required.
+fn purchase_bounds(balancer: Balancer) -> Option<Purchases> {
+    let mut bounds = balancer.purchases?;
+    if balancer.program.is_some_and(|program| !program.has_active_checks()) {
+        bounds.succeed = Share::default();
+    }
+    Some(bounds)
 }
 
 fn purchases_succeed(evidence: &Evidence, bounds: Purchases, purchases: &[Attempt]) -> Finding {
@@ -64,6 +80,76 @@ fn purchases_succeed(evidence: &Evidence, bounds: Purchases, purchases: &[Attemp
             let why = format!("fault {number}: too few purchases succeeded, {what}; {first}");
             let is_explained = share >= share_min * share_on_time(evidence, &period);
             finding.missed_unless(lag_excuse(evidence, period).filter(|_| is_explained), &[], why);
+        }
+    }
+    finding
+}
+
+/// Each fault with the period whose purchases count for it. The periods cover the whole run, so
+/// they include each node's return.
+fn periods(evidence: &Evidence) -> Vec<(Window, Range<u64>)> {
+    let start_ns = |window: &Window| window.fired_ns.saturating_sub(IN_FLIGHT_NS);
+    let mut windows = windows(evidence).into_iter().peekable();
+    let mut periods = Vec::new();
+
+    while let Some(window) = windows.next() {
+        let from_ns = if periods.is_empty() { 0 } else { start_ns(&window) };
+        let to_ns = windows.peek().map_or(u64::MAX, start_ns).max(window.undone_ns);
+        periods.push((window, from_ns..to_ns));
+    }
+    periods
+}
+
+fn notifications_are_acknowledged(evidence: &Evidence, purchases: &[Attempt]) -> Finding {
+    let mut finding = Finding::of(Invariant::Recovery);
+
+    for (window, period) in periods(evidence) {
+        let number = window.fault;
+        let counted = purchases.iter().filter(|purchase| period.contains(&purchase.at_ns));
+        let sent = counted.clone().filter(|purchase| purchase.acknowledged.is_some()).count();
+        let lost = counted.filter(|purchase| purchase.acknowledged == Some(false)).count();
+
+        let key = format!("notifications.{number:02}");
+        let what = format!("{lost} of {sent} got no 2xx around {}", describe(evidence, &window));
+        finding.checked += sent as u64;
+        finding.measurements.named_share((&key, &what), 1.0, (sent - lost) as f64, sent as f64);
+
+        if lost > 0 {
+            finding.missed(&[], format!("fault {number}: notifications were lost, {what}"));
+        } else if sent == 0 {
+            finding.unmeasured(format!("fault {number}: no notification was sent"));
+        }
+    }
+    finding
+}
+
+fn waits_are_short(evidence: &Evidence, bound: Span, purchases: &[Attempt]) -> Finding {
+    let mut finding = Finding::of(Invariant::Recovery);
+
+    for (window, period) in periods(evidence) {
+        let number = window.fault;
+        let counted = purchases.iter().filter(|purchase| period.contains(&purchase.at_ns));
+        let longest = counted.max_by_key(|purchase| purchase.waited_ns.unwrap_or(u64::MAX));
+        let Some(Attempt { at_ns, waited_ns, failure, .. }) = longest else {
+            finding.unmeasured(format!("fault {number}: no purchase began"));
+            continue;
+        };
+
+        let key = format!("wait_max.{number:02}");
+        let what = format!("a buyer's wait around {}", describe(evidence, &window));
+        finding.checked += 1;
+        finding.measurements.named_time((&key, &what), bound.ms(), *waited_ns);
+
+        let buyer = format!("fault {number}: the buyer who arrived at {} ms", at_ns / MS);
+        let Some(waited_ns) = *waited_ns else {
+            let failure = failure.as_deref().unwrap_or_default();
+            finding.missed(&[], format!("{buyer} saw no stamp: {failure}"));
+            continue;
+        };
+        let waited_ms = waited_ns.div_ceil(MS);
+        if waited_ms > bound.ms() {
+            let why = format!("{buyer} waited {waited_ms} ms; the bound is {bound}");
+            finding.missed_unless(lag_excuse(evidence, *at_ns..at_ns + waited_ns), &[], why);
         }
     }
     finding
@@ -135,14 +221,13 @@ mod tests {
             at_ns: second * SECOND,
             node: None,
             failure: failing.contains(&second).then(|| "no response".into()),
+            waited_ns: Some(MS),
+            acknowledged: Some(!failing.contains(&second)),
         };
         (0..seconds).map(attempt).collect()
     }
 
-    #[test]
-    fn each_fault_is_checked_alone_from_its_grace_to_its_heal() {
-        let (scenario, _) = Scenario::load("grey-failures").unwrap();
-        let bounds = scenario.balancer().unwrap().purchases.unwrap();
+    fn three_faults() -> Evidence {
         let mut evidence = Evidence::default();
         for (fault, start) in [(1, 0), (2, 200), (3, 400)] {
             let stages =
@@ -157,11 +242,46 @@ mod tests {
                 term: 1,
             }));
         }
+        evidence
+    }
+
+    fn worst(finding: &Finding) -> Vec<Option<f64>> {
+        finding.measurements.iter().map(|(_, measurement)| measurement.worst).collect()
+    }
+
+    #[test]
+    fn one_lost_notification_misses_the_objective_even_after_the_heal() {
+        let check = |lost| notifications_are_acknowledged(&three_faults(), &attempts(600, lost));
+        assert_eq!(check(&[]).state(), "held");
+
+        let finding = check(&[350]);
+        assert_eq!(worst(&finding), [Some(100.0), Some(99.5), Some(100.0)]);
+        assert!(finding.only_missed_objectives());
+    }
+
+    #[test]
+    fn longest_wait_counts_buyers_in_flight_and_buyers_never_served() {
+        let mut purchases = attempts(600, &[]);
+        purchases[1].waited_ns = Some(4 * SECOND);
+        purchases[199].waited_ns = Some(4 * SECOND + 1);
+        purchases[401].waited_ns = None;
+
+        let finding = waits_are_short(&three_faults(), Span::from_millis(4_000), &purchases);
+
+        assert_eq!(worst(&finding), [Some(4_000.0), Some(4_001.0), None]);
+        // A history without calls excuses the long wait, but not the missing stamp.
+        assert_eq!((finding.inconclusive.len(), finding.violations), (1, 1));
+    }
+
+    #[test]
+    fn each_fault_is_checked_alone_from_its_grace_to_its_heal() {
+        let (scenario, _) = Scenario::load("grey-failures").unwrap();
+        let bounds = scenario.balancer().unwrap().purchases.unwrap();
+        let evidence = three_faults();
 
         let finding = purchases_succeed(&evidence, bounds, &attempts(400, &[4, 5, 105, 205, 304]));
 
-        let shares: Vec<_> = finding.measurements.iter().map(|(_, share)| share.worst).collect();
-        assert_eq!(shares, [Some(99.0), Some(98.0)]);
+        assert_eq!(worst(&finding), [Some(99.0), Some(98.0)]);
         // A history without calls excuses the miss.
         let [missed, unmeasured] = &finding.inconclusive[..] else { panic!("{finding:?}") };
         assert!(missed.starts_with("fault 2: too few purchases succeeded, 98 of 100"), "{missed}");

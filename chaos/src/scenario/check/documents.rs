@@ -3,7 +3,7 @@
 use anyhow::{Context, ensure};
 
 use super::check_range;
-use crate::{BackEnd, FaultEffect, FaultKind, Scenario, Share, limits};
+use crate::{BackEnd, Balancer, FaultEffect, FaultKind, Scenario, Share, limits};
 
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(calls) = scenario.calls else { return Ok(()) };
@@ -27,7 +27,12 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
             scenario.disaster.is_none() && scenario.portals.is_none() && scenario.refunds.is_none(),
             "{key} cannot be combined with a disaster, [portals] or [refunds]"
         );
+        ensure!(
+            purchases.wait_max.is_none() || scenario.balancer_program().is_some(),
+            "{key}.wait_max needs calls.balancer.program, without which no purchase is retried"
+        );
     }
+    check_balancer_program(scenario)?;
     if calls.stamp_bulk {
         let series =
             scenario.traffic.bulk_series().context("calls.stamp_bulk needs [traffic.bulk]")?;
@@ -45,6 +50,20 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
             limits::BULK_ORDERS_MAX.into(),
         )?;
     }
+    Ok(())
+}
+
+fn check_balancer_program(scenario: &Scenario) -> anyhow::Result<()> {
+    let Some(Balancer { program: Some(_), purchases, .. }) = scenario.balancer() else {
+        return Ok(());
+    };
+    let key = "calls.balancer.program";
+    let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
+
+    ensure!(purchases.is_some(), "{key} needs [calls.balancer.purchases]");
+    ensure!(scenario.documents.is_none(), "{key} cannot be combined with [documents]");
+    ensure!(!rotates, "{key} cannot be combined with rotate-certificates");
+    ensure!(!scenario.traffic.loses_notices(), "{key} cannot be combined with lost notifications");
     Ok(())
 }
 

@@ -44,7 +44,7 @@ pub(super) fn check(
     };
     let (point, points): (_, &[&str]) = match effect {
         FaultEffect::Crashes => (Presence::Required, &CrashPoint::ALL),
-        FaultEffect::Cuts if isolates_one => (Presence::Optional, &CrashPoint::LISTENERS),
+        FaultEffect::Cuts if isolates_one => (Presence::Optional, &CrashPoint::FIREWALL),
         _ if kind == FaultKind::LoseDiskFollower => (Presence::Optional, &[CrashPoint::JOINT]),
         _ => (Presence::Forbidden, &[]),
     };

@@ -21,10 +21,14 @@ pub struct Calls {
     pub balancer: Option<Balancer>,
 }
 
-/// A plain load balancer that probes each node's `/readyz`, and its objectives.
+/// A load balancer, and its objectives.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Balancer {
+    /// The real load balancer that carries the purchases. Without one, the tool sends each purchase
+    /// to one ready node, and does not retry it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub program: Option<BalancerProgram>,
     /// Every probe must pass.
     pub nodes_stay_ready: bool,
     /// No new term may begin.
@@ -33,7 +37,30 @@ pub struct Balancer {
     pub purchases: Option<Purchases>,
 }
 
-/// Purchases through the load balancer. Each uses one ready node, and is not retried.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum BalancerProgram {
+    Haproxy,
+    Nginx,
+}
+
+impl BalancerProgram {
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Haproxy => "haproxy",
+            Self::Nginx => "nginx",
+        }
+    }
+
+    /// Whether it probes the nodes. If not, it finds a failed node only by delaying a call.
+    #[must_use]
+    pub const fn has_active_checks(self) -> bool {
+        matches!(self, Self::Haproxy)
+    }
+}
+
+/// Purchases through the load balancer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Purchases {
@@ -42,4 +69,7 @@ pub struct Purchases {
     pub succeed: Share,
     /// The time from the start of a fault until purchases count.
     pub grace: Span,
+    /// The longest time that any purchase may take, even within the grace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_max: Option<Span>,
 }

@@ -1,6 +1,7 @@
 //! Drills of an external cluster: three real local nodes, which the tool controls through commands.
 
 mod alerts;
+mod balancer;
 mod guards;
 mod live;
 

@@ -3,9 +3,10 @@
 use std::path::Path;
 use std::process::Command;
 
+use stampede_chaos_cluster::find_balancer;
 use stampede_chaos_host::{disk, resources};
 use stampede_chaos_network as network;
-use stampede_chaos_scenario::BackEnd;
+use stampede_chaos_scenario::{BackEnd, BalancerProgram};
 
 use super::TOOL;
 use super::skip::skip;
@@ -28,6 +29,10 @@ pub fn has_groups() -> bool {
 /// Needs root, and TUN or nftables.
 pub fn has_network(back_end: BackEnd) -> bool {
     has(back_end.name(), |folder| network::probe::probe(back_end, folder))
+}
+
+pub fn has_balancer(program: BalancerProgram) -> bool {
+    has(program.name(), |_| find_balancer(program).map(drop))
 }
 
 pub fn has_prometheus() -> bool {
