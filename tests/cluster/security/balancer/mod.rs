@@ -44,6 +44,7 @@ struct Balancer {
     portals: String,
     client: String,
     admin: String,
+    status: String,
 }
 
 impl Balancer {
@@ -77,10 +78,13 @@ impl Balancer {
             _ => "-p . -c nginx.conf -e stderr",
         };
         let process = command(program).args(line.split(' ')).current_dir(&folder).spawn().unwrap();
-        let mut balancer = Self { process, _folder: folder, public, portals, client, admin };
+        let mut balancer =
+            Self { process, _folder: folder, public, portals, client, admin, status };
         until("the balancer listens", || {
             assert_eq!(balancer.process.try_wait().unwrap(), None);
-            [&status, &balancer.admin].iter().all(|address| TcpStream::connect(address).is_ok())
+            [&balancer.status, &balancer.admin]
+                .iter()
+                .all(|address| TcpStream::connect(address).is_ok())
         });
         balancer
     }

@@ -1,6 +1,7 @@
 //! Real nodes and a sealer behind a balancer.
 
 use std::fs;
+use std::process::Command;
 
 use http_body_util::BodyExt as _;
 use hyper::client::conn::{http1, http2};
@@ -67,6 +68,16 @@ fn assert_purchase(cluster: &Cluster, ca: &Ca, balancer: &Balancer, key: &str) {
     assert_eq!(status(ca, public, &format!("/verify/{code}"), &[]), 200);
 }
 
+/// Calls would succeed even if no check ever passed, because HAProxy then uses all servers.
+fn until_health_checks_pass(haproxy: &Balancer) {
+    let url = format!("http://{}/metrics", haproxy.status);
+    until("the client port, the webhook port and the sealer pass their checks", || {
+        let page = Command::new("curl").args(["--noproxy", "*", &url]).output().unwrap().stdout;
+        let second_server_passed = r#"2",state="L7OK"} 1"#;
+        String::from_utf8(page).unwrap().matches(second_server_passed).count() == 3
+    });
+}
+
 #[test]
 fn every_outside_caller_passes_with_its_own_identity() {
     if !has_programs() {
@@ -80,6 +91,9 @@ fn every_outside_caller_passes_with_its_own_identity() {
 
     for program in PROGRAMS {
         let balancer = Balancer::start(program, &ca, &servers(&cluster, &sealer));
+        if program == "haproxy" {
+            until_health_checks_pass(&balancer);
+        }
         assert_purchase(&cluster, &ca, &balancer, &key);
 
         let Balancer { portals, client, admin, .. } = &balancer;
