@@ -209,6 +209,21 @@ pub(crate) const HAND_OVER_RECURS_WITHIN: Duration = Duration::from_secs(2 * 60)
 /// The same for its recoveries. A fault that shows only under traffic is back within seconds.
 pub(crate) const FITNESS_RELAPSE_WITHIN: Duration = Duration::from_secs(20);
 
+// Flow control (`consensus::fitness::flow_control`)
+
+/// A voter is behind if its backlog is this much larger than the smallest one. That is about 8,000
+/// commands, which a new leader applies in a fraction of a second.
+pub(crate) const BACKLOG_BYTES_MAX: u64 = 512 << 10;
+/// How long batches are slowed for a minority that is behind. It covers the replay after a crash.
+pub(crate) const BACKLOG_WAIT_MAX: Duration = Duration::from_secs(10);
+/// A voter that keeps up earns that time back this many times more slowly. So in the long run, a
+/// sick voter slows batches for at most a fifth of the time.
+pub(crate) const BACKLOG_WAIT_REFILL_DIVISOR: u32 = 4;
+/// Commands that a node's slowed lanes still send in each [`FITNESS_INTERVAL`]. They are far fewer
+/// than a node applies, but a full batch waits for only half a second.
+pub(crate) const SLOWED_BATCH_COMMANDS: isize = 200;
+pub(crate) const SLOWED_ORDER_COMMANDS: isize = 400;
+
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
 
 /// Between two checks of its serial leases, the leader remembers up to this many commands that were

@@ -12,6 +12,9 @@ pub(crate) const REFUND_SURVEY_PAUSE: Duration = Duration::from_secs(5);
 /// Maximum number of entries that a node may have committed but not yet applied, and still count as
 /// caught up. Applying this many takes well under a second.
 pub const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
+/// The same for a node that has not applied promptly since its start. Its entries may all be full
+/// batches, and are then 8,000 commands.
+pub(crate) const START_APPLY_LAG_ENTRIES_MAX: u64 = 8;
 /// Polling interval of the readiness checks, for gRPC health.
 pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
 /// Interval of the check that logs changes of status, such as a peer that becomes unreachable.

@@ -10,6 +10,7 @@
 //! This module only decides. `node::tasks::probes` does the timed work, and
 //! `node::tasks::hand_over` moves leadership. No safety guarantee depends on any of them.
 
+mod flow_control;
 mod status;
 mod target;
 #[cfg(test)]
@@ -19,6 +20,8 @@ pub(crate) mod timers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use self::flow_control::FlowControl;
+pub use self::flow_control::Throttle;
 pub use self::status::{FitnessStatus, Step};
 use self::target::TargetAccess;
 use self::timers::{Backoff, Stopwatch};
@@ -42,6 +45,9 @@ pub struct Fitness {
     target: TargetAccess,
     fails_other_checks: bool,
     has_caught_up: bool,
+    /// The size of the entries that this node has committed, but not applied.
+    pub(crate) backlog_bytes: u64,
+    flow_control: FlowControl,
 
     assessed_at: Duration,
     /// A leaky bucket, which fills while a step is too slow, and drains at other times.
@@ -173,6 +179,7 @@ impl Fitness {
             is_ready: hears_leader && !is_slow && !self.fails_other_checks,
             is_target_failing: self.target.is_failing(),
             target_written_ms_ago: self.target.written_at().map(|at| ms(self.now - at)),
+            backlog_bytes: self.backlog_bytes,
             ..FitnessReport::default()
         }
     }
@@ -207,6 +214,7 @@ impl Fitness {
         // One long pause of the process must not fill the bucket.
         let elapsed = (self.now - self.assessed_at).min(limits::FITNESS_PEAK_HOLD);
         self.assessed_at = self.now;
+        self.control_flow(elapsed);
 
         let suspect = Step::ALL.into_iter().find(|step| self.is_too_slow(*step));
         self.suspicion = match suspect {
@@ -232,6 +240,13 @@ impl Fitness {
         }
 
         self.withdrawn = self.slow_step().filter(|_| self.should_withdraw());
+    }
+
+    fn control_flow(&mut self, elapsed: Duration) {
+        let own = self.voters.contains(&self.node_id).then_some((self.node_id, self.backlog_bytes));
+        let peers = self.voter_reports().map(|peer| (peer.node_id, peer.backlog_bytes));
+        let backlogs: Vec<_> = peers.chain(own).collect();
+        self.flow_control.update(&backlogs, self.voters.len(), elapsed);
     }
 
     /// Whether a step has stopped, and is not only slow.
@@ -343,6 +358,9 @@ impl Fitness {
             slow: self.slow_step(),
             is_withdrawn: self.withdrawn.is_some(),
             lacks_target: self.target == TargetAccess::FailingAlone,
+            backlog_bytes: self.backlog_bytes,
+            throttle: self.flow_control.throttle,
+            is_starting: !self.has_caught_up,
             covers_lag: self.has_caught_up && self.voter_reports().next().is_some(),
         }
     }

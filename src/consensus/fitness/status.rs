@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use stampede_base::metrics::publish;
 
+use super::Throttle;
+
 /// A timed part of a request's path. If several are slow, the first is named, because it is the
 /// likeliest cause of the others. Reports to peers use this order too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,6 +84,11 @@ pub struct FitnessStatus {
     pub is_withdrawn: bool,
     /// The node cannot write to the backup target, but a peer can.
     pub lacks_target: bool,
+    /// The size of the entries that the node has committed, but not applied.
+    pub backlog_bytes: u64,
+    pub throttle: Throttle,
+    /// Since its start, the node has not yet applied up to a read index in good time.
+    pub is_starting: bool,
     /// The measure can judge the node's lag: the node has caught up since it started, and has a
     /// peer to compare itself with.
     pub covers_lag: bool,
@@ -102,6 +109,18 @@ impl FitnessStatus {
             "stampede_unfit",
             "1 while this node is unfit to serve or to lead, by cause",
             causes.map(|(cause, is_unfit)| ([("cause", cause)], is_unfit)),
+        );
+
+        publish::gauge(
+            "stampede_flow_control_backlog_bytes",
+            "Size of the entries that this node has committed, but not applied",
+            self.backlog_bytes,
+        );
+        let classes = [("batch", Throttle::Batches), ("new_order", Throttle::BatchesAndOrders)];
+        publish::gauges(
+            "stampede_flow_control_slowed",
+            "1 while this node slows a class of requests, so that voters can catch up",
+            classes.map(|(class, from)| ([("class", class)], self.throttle >= from)),
         );
     }
 }

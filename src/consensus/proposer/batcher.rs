@@ -10,10 +10,12 @@ use stampede_domain::limits;
 
 use super::Proposer;
 use super::in_flight::{InFlightBatch, InFlightBatches, LeaderTerm};
+use super::pacer::Pacer;
 use super::priority_queue::{PriorityQueue, StreamOrder, StreamSlot};
 use super::request::{Request, RequestBatch};
 use super::target::Target;
 use crate::api::RetryReason;
+use crate::fitness::Throttle;
 use crate::types::TypeConfig;
 
 pub(crate) struct Batcher<RT: AsyncRuntime> {
@@ -29,6 +31,7 @@ pub(crate) struct Batcher<RT: AsyncRuntime> {
     /// While this is set, the node proposes nothing as the leader. As a follower, it still
     /// forwards.
     is_held: bool,
+    pacer: Pacer,
 }
 
 /// Requests dequeued in one pass.
@@ -50,6 +53,15 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         self.changed.notify_one();
     }
 
+    /// Applies the decision of flow control. Call it once in each `FITNESS_INTERVAL`.
+    pub(crate) fn pace(&self, throttle: Throttle) {
+        let mut queue = self.queue();
+        queue.pacer.refill(throttle);
+        if !queue.lanes.is_empty() {
+            self.changed.notify_one();
+        }
+    }
+
     pub(crate) const fn target(&self) -> &T {
         &self.target
     }
@@ -65,6 +77,7 @@ impl<RT: AsyncRuntime> Batcher<RT> {
             last_failure: None,
             stopped: None,
             is_held: false,
+            pacer: Pacer::default(),
         }
     }
 
@@ -110,6 +123,7 @@ impl<RT: AsyncRuntime> Batcher<RT> {
         let batch = &mut taken.batch;
         let mut eligible =
             self.in_flight_batches.eligibility(leader_term, is_local, entries_in_flight_max);
+        self.pacer.restrict(&mut eligible);
         let fits = |batch: &RequestBatch<RT>, request: &Request<RT>| {
             batch.requests.is_empty()
                 || batch.commands + request.count <= limits::BATCH_COMMANDS_MAX
@@ -127,6 +141,9 @@ impl<RT: AsyncRuntime> Batcher<RT> {
             if !is_local {
                 eligible = eligible.only(request.lane());
             }
+            self.pacer.charge(request.lane(), request.count);
+            self.pacer.restrict(&mut eligible);
+
             batch.commands += request.count;
             batch.requests.push(request);
         }

@@ -27,7 +27,7 @@ use stampede_consensus::repair::report::RepairReport;
 use stampede_consensus::{NodeStatus, Role};
 use stampede_transport::wire;
 
-use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
+use crate::limits::{READY_APPLY_LAG_ENTRIES_MAX, START_APPLY_LAG_ENTRIES_MAX};
 use crate::task_metrics::TaskMetrics;
 
 /// Process state that readiness and the metrics depend on, in addition to the node's status.
@@ -136,6 +136,8 @@ pub(crate) fn readiness_with(
         .then(|| "this node is comparing its history with the backup target".to_owned());
     let ledger_problem = ledger_problem(status, report).or(comparing);
     let lag = status.apply_lag();
+    let lag_max =
+        if fitness.is_starting { START_APPLY_LAG_ENTRIES_MAX } else { READY_APPLY_LAG_ENTRIES_MAX };
     let others = lifecycle.series_of_other_keys();
     let missing_keys = lifecycle.missing_serial_keys.lock();
     vec![
@@ -162,11 +164,8 @@ pub(crate) fn readiness_with(
             }
             .to_owned()
         }),
-        check("applied", fitness.covers_lag || lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
-            format!(
-                "{lag} committed entries are not yet applied; the limit is \
-                 {READY_APPLY_LAG_ENTRIES_MAX}"
-            )
+        check("applied", fitness.covers_lag || lag <= lag_max, || {
+            format!("{lag} committed entries are not yet applied; the limit is {lag_max}")
         }),
         check("ledger", ledger_problem.is_none(), || ledger_problem.unwrap_or_default()),
         // Fails only while other nodes have space: if all disks are low, every node must keep

@@ -105,6 +105,9 @@ impl Ports {
         if !running.node.replayed().await {
             return Err(running.fatal(&running.node.status()));
         }
+        if let Err(error) = running.node.ledger().warm_up().await {
+            running.on_storage_error()(&error);
+        }
 
         let apis = super::refunds::apis(&secrets);
         let edge = start_handler(running, secrets.serial_keys).await?;

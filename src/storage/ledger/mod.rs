@@ -237,6 +237,16 @@ impl RocksLedger {
         }
     }
 
+    /// Does the reading that would otherwise delay the first apply, by seconds if many orders are
+    /// unpaid.
+    ///
+    /// # Errors
+    /// The ledger cannot be read, or has failed before.
+    #[doc(hidden)]
+    pub async fn warm_up(&self) -> Result<(), StorageError> {
+        job_result(self.enqueue(Job::WarmUp)).await
+    }
+
     /// Queues a job and returns the receiver of its result.
     fn enqueue<T>(
         &self,

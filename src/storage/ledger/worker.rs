@@ -49,6 +49,7 @@ pub(super) enum Job {
     /// read would also make an apply fail.
     HasExpired(LedgerTime, ResultSender<bool>),
     DrillsWithExpired(LedgerTime, ResultSender<Vec<DrillId>>),
+    WarmUp(ResultSender<()>),
     Flush(ResultSender<()>),
     /// The directory must not exist yet.
     Checkpoint(PathBuf, ResultSender<LedgerMeta>),
@@ -248,6 +249,10 @@ impl Worker {
             Job::DrillsWithExpired(now, reply) => {
                 let read = |worker: &mut Self| worker.drills_with_expired(now);
                 drop(reply.send(self.unless_failed(|worker| worker.run_or_rebuild(read))));
+            }
+            Job::WarmUp(reply) => {
+                let count = |worker: &mut Self| worker.store.count_expiries();
+                drop(reply.send(self.unless_failed(|worker| worker.run_or_rebuild(count))));
             }
             Job::Flush(reply) => drop(reply.send(self.unless_failed(Self::flush))),
             Job::Checkpoint(dir, reply) => match self.unless_failed(Self::finish_flush) {

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use stampede_consensus::Consistency;
-use stampede_consensus::fitness::Step;
+use stampede_consensus::fitness::{Step, Throttle};
+use stampede_domain::{Command, OrderId};
 use stampede_operations::config::Profile;
 
 use crate::cluster::{Cluster, NODES};
@@ -220,4 +221,34 @@ fn long_round_trips_cause_no_election_and_fail_no_read() {
             node.read(Consistency::Linearizable, 2 * A_WHILE).await.map(drop).unwrap();
         });
     }
+}
+
+#[test]
+fn stalled_follower_slows_batches_for_a_while_and_nothing_else() {
+    run_scenario(0, zone, |cluster, workload| async move {
+        sleep(A_WHILE).await;
+        let (leader, _) = leader_and_term(&cluster);
+        let throttle = || cluster.node(leader).unwrap().0.fitness().status().throttle;
+        let batch = vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }; 1_000];
+        let time_of_batch = async || {
+            let begun = elapsed();
+            workload.call(leader, batch.clone(), 2 * A_WHILE).await;
+            elapsed() - begun
+        };
+
+        slow_ledger(&cluster, others(leader)[0], FOREVER);
+        for _ in 0..30 {
+            time_of_batch().await;
+        }
+        sleep(A_WHILE).await;
+        assert_eq!(throttle(), Throttle::Batches);
+
+        time_of_batch().await;
+        assert!(time_of_batch().await > ms(300));
+        assert!(is_served(&workload, leader, ms(100)).await);
+
+        sleep(10 * A_WHILE).await;
+        time_of_batch().await;
+        assert!(time_of_batch().await < ms(100));
+    });
 }

@@ -35,7 +35,7 @@ where
         fitness
     }
 
-    /// Times the disk and the writes, and assesses this node.
+    /// Times the disk and the writes, assesses this node, and paces its proposals.
     pub(in crate::node) async fn assess_fitness(self) {
         let mut awaited = [None; 2];
         let mut completed = 0;
@@ -50,7 +50,11 @@ where
 
             let metrics = self.inner.raft.server_metrics();
             let voters = metrics.borrow_watched().membership_config.voter_ids().collect();
+            self.measure_backlog();
             self.fitness().assess(voters, leads);
+
+            let throttle = self.fitness().status().throttle;
+            self.inner.proposer.pace(throttle);
 
             let slow = self.fitness().slow_step();
             log_change(logged, slow);
@@ -58,6 +62,13 @@ where
 
             TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
         }
+    }
+
+    fn measure_backlog(&self) {
+        let applied_end = self.inner.ledger.meta().applied.map_or(0, |applied| applied.index + 1);
+        let committed_end = self.inner.log.committed_and_last().0.map_or(0, |id| id.index + 1);
+        let bytes = self.inner.log.with_sizes(|sizes| sizes.bytes(applied_end..committed_end));
+        self.fitness().backlog_bytes = bytes;
     }
 
     /// Times how long it takes until each store with pending writes has completed one. `awaited`
@@ -165,6 +176,7 @@ where
     }
 
     pub(in crate::node) fn report_for(&self, peer: u64) -> FitnessReport {
+        self.measure_backlog();
         let hears_leader = self.hears_leader();
         let report = self.fitness().report(hears_leader);
         FitnessReport {

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::admission::PriorityClass;
 use crate::api::{RetryReason, SubmitError};
+use crate::fitness::Throttle;
 use crate::limits;
 use crate::proposer::priority_queue::StreamOrder;
 
@@ -315,5 +316,27 @@ fn batch_shed_by_the_leader_is_rejected_without_a_retry() {
             answer(harness.submit(LONG)).await.is_ok(),
             "a request that may have taken effect is retried"
         );
+    });
+}
+
+#[test]
+fn slowed_orders_wait_for_tokens_while_payments_pass_and_no_lower_lane_overtakes() {
+    simulate(async {
+        let mut harness = Harness::with(8, true, Some(ME), []);
+        harness.proposer.pace(Throttle::BatchesAndOrders);
+        let two_grants = 2 * limits::SLOWED_ORDER_COMMANDS.unsigned_abs();
+        let mut waiting = vec![harness.submit_all(vec![place_order(); two_grants], LONG, true)];
+        assert_eq!(harness.next_batch_len().await, two_grants);
+
+        harness.proposer.pace(Throttle::BatchesAndOrders);
+        waiting.push(harness.submit_all(vec![place_order()], LONG, false));
+        waiting.push(harness.submit_all(vec![cancel_order(); 2], LONG, false));
+        harness.wait_for_queue_depth(3).await;
+        waiting.push(harness.submit(LONG));
+        assert_eq!(harness.next_commands().await, [CONFIRMATION]);
+
+        harness.proposer.pace(Throttle::BatchesAndOrders);
+        assert_eq!(harness.next_commands().await, [place_order(), cancel_order(), cancel_order()]);
+        assert_pending(waiting);
     });
 }
