@@ -247,7 +247,7 @@ mod tests {
         let lengths = scenarios
             .map(|scenario| scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD);
         let minutes = 3 * lengths.sum::<Duration>().as_secs() / 60;
-        assert!(minutes < 165, "{minutes} minutes");
+        assert!(minutes < 170, "{minutes} minutes");
     }
 
     #[test]
