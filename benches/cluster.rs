@@ -16,6 +16,7 @@
 )]
 
 mod compare;
+mod deployed;
 mod growth;
 mod load;
 mod support;
@@ -41,7 +42,7 @@ struct Arguments {
     /// Measure, as under `cargo bench`
     #[arg(long)]
     bench: bool,
-    #[arg(default_values = ["compare", "scrape", "handover", "rolling", "restart", "overload", "tls", "documents"])]
+    #[arg(default_values = ["compare", "deployed", "scrape", "handover", "rolling", "restart", "overload", "tls", "documents"])]
     parts: Vec<Part>,
 }
 
@@ -52,7 +53,9 @@ enum Part {
     Unary,
     Batches,
     Failover,
+    Deployed,
     Growth,
+    GrowthRates,
     Scrape,
     Handover,
     Rolling,
@@ -110,7 +113,9 @@ async fn measure(part: Part) -> Result<(), BenchError> {
         Part::Unary => compare::run("unary", "stampede", loads::UNARY).await?,
         Part::Batches => compare::run("batches", "stampede", loads::BATCHES).await?,
         Part::Failover => compare::run("failover", "stampede etcd", loads::FAILOVER).await?,
-        Part::Growth => growth::run().await?,
+        Part::Deployed => deployed::run().await?,
+        Part::Growth => growth::run(growth::Scope::Operations).await?,
+        Part::GrowthRates => growth::run(growth::Scope::Rates).await?,
         Part::Scrape => scrape::scrape(&Cluster::start().await).await,
         Part::Handover => handover::handover(&mut Cluster::start().await).await,
         Part::Rolling => restarts::rolling(&mut Cluster::start().await).await?,

@@ -9,10 +9,13 @@ use clap::ValueEnum;
 use serde::{Serialize, Serializer};
 use stampede_domain::limits::BATCH_COMMANDS_MAX;
 
+use crate::load::realistic::Api;
+
 /// The loads that add fewest orders come first, so that a shared ledger has about the same size in
 /// every system.
 pub const REALISTIC: &str = "stale-16 stale-64 lookup-64 sale-1 stamp-16 stamp-64 stamp-256 \
-                             sale-16 sale-64 sale-256 rest-256 sale-2x1000 sale-4x1000 rest-4x1000";
+                             sale-16 sale-64 sale-256 rest-256 sale-4x100 sale-4x250 \
+                             sale-2x1000 sale-4x1000 rest-4x1000";
 pub const UNARY: &str = "unary-1 unary-16 unary-64 unary-256";
 pub const BATCHES: &str = "batch-2x1000 batch-4x1000 stream-4x1000 random-4x1000";
 pub const READS: &str = "read-64";
@@ -38,6 +41,10 @@ pub enum Kind {
 }
 
 impl Kind {
+    pub fn api(self) -> Api {
+        if self == Self::Rest { Api::Rest } else { Api::Grpc }
+    }
+
     pub const fn is_batched(self) -> bool {
         matches!(self, Self::Batch | Self::Stream | Self::Random)
     }

@@ -8,13 +8,12 @@ mod etcd;
 mod failover;
 pub mod ledger;
 pub mod loads;
-mod nodes;
+pub mod nodes;
 mod plot;
 pub mod postgres;
 mod report;
 pub mod system;
 
-use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
 
 use self::etcd::Etcd;
@@ -27,7 +26,6 @@ use crate::support::cluster::{self, Cluster};
 use crate::support::failed::BenchError;
 use crate::support::{results, settings};
 
-const ROUNDS: usize = 3;
 const WARM_UP: Duration = Duration::from_secs(1);
 /// Election timeouts are random, so a pause needs more samples than a rate.
 const FAULTS_PER_ROUND: usize = 3;
@@ -41,9 +39,8 @@ pub async fn all_systems() -> Result<(), BenchError> {
 pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchError> {
     let systems: Vec<System> = settings::list("BENCH_SYSTEMS", systems)?;
     let loads: Vec<Load> = settings::list("BENCH_LOADS", loads)?;
-    let rounds = settings::value("BENCH_ROUNDS")?.map_or(ROUNDS, NonZeroUsize::get);
-    let length = settings::value::<NonZeroU32>("BENCH_SECONDS")?
-        .map(|seconds| Duration::from_secs(seconds.get().into()));
+    let rounds = settings::rounds()?;
+    let length = settings::window()?;
     let are_loads_named = settings::value::<String>("BENCH_LOADS")?.is_some();
     let runs = |system: System, load: Load| {
         if are_loads_named { system.runs(load.kind) } else { system.is_comparable(load.kind) }

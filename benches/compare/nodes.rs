@@ -11,11 +11,11 @@ use super::loads::{Kind, Load};
 use super::system::{Servers, eventually};
 use crate::load::grpc::{Connection, connections_for};
 use crate::load::orders::{self, Ids};
-use crate::load::realistic::{ACCOUNT_QUOTA_STAMPS, Api, PORTAL_QUOTA_STAMPS, Stamps, Unpaid};
+use crate::load::realistic::{ACCOUNT_QUOTA_STAMPS, PORTAL_QUOTA_STAMPS, Stamps, Unpaid};
 use crate::load::{Plan, Window};
 use crate::support::cluster::Cluster;
 use crate::support::failed::BenchError;
-use crate::support::{process, scrape, settings};
+use crate::support::{process, scrape};
 
 /// Table files of this size hold orders. The flushes of a new cluster write a few kilobytes.
 const FLUSHED_MIB_MIN: f64 = 8.0;
@@ -89,7 +89,7 @@ impl Ledger for Cluster {
         Load { kind, callers, size }: Load,
         plan: Plan,
     ) -> Result<Window, BenchError> {
-        let api = if kind == Kind::Rest { Api::Rest } else { Api::Grpc };
+        let api = kind.api();
         self.buyers(connections_for(callers)).await?.sales(unpaid, api, callers, size, plan).await
     }
 
@@ -125,21 +125,18 @@ impl RaftGroup for Cluster {
     }
 }
 
-async fn set_quotas(cluster: &Cluster) -> Result<(), BenchError> {
+pub async fn set_quotas(cluster: &Cluster) -> Result<(), BenchError> {
     let set = async |flags: &str| {
-        let mut command = settings::stampede();
-        command.args(["portal", "quota", "set"]).args(flags.split(' '));
+        let mut command = cluster.command(&["portal", "quota", "set"]).await;
+        command.args(flags.split(' '));
         process::run(command).await.map(drop)
     };
     if set("--help").await.is_err() {
         println!("this build of stampede has no quotas");
         return Ok(());
     }
-    let admin = cluster.admin_address(cluster.leader().await);
-    let flags = format!(
-        "--portal-limit {PORTAL_QUOTA_STAMPS} --account-limit {ACCOUNT_QUOTA_STAMPS} \
-         --admin {admin}"
-    );
+    let flags =
+        format!("--portal-limit {PORTAL_QUOTA_STAMPS} --account-limit {ACCOUNT_QUOTA_STAMPS}");
     // A new cluster may still be raising its feature level.
     eventually(async || set(&flags).await).await
 }

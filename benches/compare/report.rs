@@ -1,4 +1,4 @@
-//! Results of the comparison: every round, the medians, and the ratios against their targets.
+//! Results of the comparison: every round, the medians, and their ratios.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,54 +15,32 @@ pub struct Group {
     pub name: &'static str,
     pub unit: &'static str,
     contains: fn(Load) -> bool,
-    /// Lowest acceptable ratio to the other system.
-    target: Option<f64>,
 }
 
-const fn group(
-    name: &'static str,
-    unit: &'static str,
-    contains: fn(Load) -> bool,
-    target: Option<f64>,
-) -> Group {
-    Group { name, unit, contains, target }
+const fn group(name: &'static str, unit: &'static str, contains: fn(Load) -> bool) -> Group {
+    Group { name, unit, contains }
 }
 
 pub const GROUPS: [Group; 11] = [
-    group(
-        "realistic, one client",
-        "orders/s",
-        |it| it.kind == Kind::Sale && it.callers == 1 && it.size == 1,
-        Some(0.85),
-    ),
-    group(
-        "realistic, best unary",
-        "orders/s",
-        |it| it.kind == Kind::Sale && it.callers > 1 && it.size == 1,
-        Some(3.0),
-    ),
-    group(
-        "realistic, best batch",
-        "orders/s",
-        |it| it.kind == Kind::Sale && it.size > 1,
-        Some(1.5),
-    ),
-    group("stampings", "stampings/s", |it| it.kind == Kind::Stamp, Some(3.0)),
-    group("stale reads", "reads/s", |it| it.kind == Kind::Stale, Some(1.0)),
-    group("reads of old orders", "linearizable, reads/s", |it| it.kind == Kind::Lookup, Some(1.5)),
-    group("one client", "orders/s", |it| it.kind == Kind::Unary && it.callers == 1, None),
-    group("best unary", "orders/s", |it| it.kind == Kind::Unary && it.callers > 1, None),
-    group("best batch", "orders/s", |it| it.kind == Kind::Batch, None),
-    group("batches with random ids", "orders/s", |it| it.kind == Kind::Random, None),
-    group("reads", "reads/s", |it| it.kind == Kind::Read, None),
+    group("realistic, one client", "orders/s", |it| {
+        it.kind == Kind::Sale && it.callers == 1 && it.size == 1
+    }),
+    group("realistic, best unary", "orders/s", |it| {
+        it.kind == Kind::Sale && it.callers > 1 && it.size == 1
+    }),
+    group("realistic, best batch", "orders/s", |it| it.kind == Kind::Sale && it.size > 1),
+    group("stampings", "stampings/s", |it| it.kind == Kind::Stamp),
+    group("stale reads", "reads/s", |it| it.kind == Kind::Stale),
+    group("reads of old orders", "linearizable, reads/s", |it| it.kind == Kind::Lookup),
+    group("one client", "orders/s", |it| it.kind == Kind::Unary && it.callers == 1),
+    group("best unary", "orders/s", |it| it.kind == Kind::Unary && it.callers > 1),
+    group("best batch", "orders/s", |it| it.kind == Kind::Batch),
+    group("batches with random ids", "orders/s", |it| it.kind == Kind::Random),
+    group("reads", "reads/s", |it| it.kind == Kind::Read),
 ];
-/// Kinds that are compared with another of stampede's own in the same shape, and the lowest
-/// acceptable ratio.
-const OWN_TARGETS: [(Kind, Kind, f64); 3] = [
-    (Kind::Rest, Kind::Sale, 0.6),
-    (Kind::Stream, Kind::Batch, 1.0),
-    (Kind::Random, Kind::Batch, 2.0 / 3.0),
-];
+/// Kinds that are compared with another of stampede's own in the same shape.
+const OWN_RATIOS: [(Kind, Kind); 3] =
+    [(Kind::Rest, Kind::Sale), (Kind::Stream, Kind::Batch), (Kind::Random, Kind::Batch)];
 
 #[derive(Serialize)]
 pub struct Report {
@@ -97,25 +75,14 @@ struct Ratio {
     per_second: f64,
     against_per_second: f64,
     ratio: f64,
-    target: Option<f64>,
-    met: Option<bool>,
 }
 
 impl Ratio {
-    fn new(name: &str, against: &str, ours: &Row, other: &Row, target: Option<f64>) -> Self {
+    fn new(name: &str, against: &str, ours: &Row, other: &Row) -> Self {
         let per_second = ours.median.per_second;
         let against_per_second = other.median.per_second;
         let ratio = per_second / against_per_second;
-        let met = target.map(|target| ratio >= target);
-        Self {
-            name: name.into(),
-            against: against.into(),
-            per_second,
-            against_per_second,
-            ratio,
-            target,
-            met,
-        }
+        Self { name: name.into(), against: against.into(), per_second, against_per_second, ratio }
     }
 }
 
@@ -183,22 +150,15 @@ impl Report {
         for other in [System::Postgres, System::Etcd] {
             ratios.extend(GROUPS.iter().filter_map(|group| {
                 let ours = self.best(System::Stampede, group)?;
-                let target = group.target.filter(|_| other.is_comparable(ours.load.kind));
-                Some(Ratio::new(group.name, other.name(), ours, self.best(other, group)?, target))
+                Some(Ratio::new(group.name, other.name(), ours, self.best(other, group)?))
             }));
         }
         let ours = || self.results.iter().filter(|row| row.system == System::Stampede);
-        for (kind, against, target) in OWN_TARGETS {
+        for (kind, against) in OWN_RATIOS {
             ratios.extend(ours().filter(|row| row.load.kind == kind).filter_map(|row| {
                 let other =
                     ours().find(|other| other.load == Load { kind: against, ..row.load })?;
-                Some(Ratio::new(
-                    &row.load.to_string(),
-                    &other.load.to_string(),
-                    row,
-                    other,
-                    Some(target),
-                ))
+                Some(Ratio::new(&row.load.to_string(), &other.load.to_string(), row, other))
             }));
         }
         ratios
@@ -213,16 +173,10 @@ impl Report {
                  together\n"
             );
         }
-        for Ratio { name, against, per_second, against_per_second, ratio, target, met } in
-            &self.ratios
-        {
-            let verdict = if *met == Some(true) { "met" } else { "missed" };
-            let target = target
-                .map(|target| format!(" (target {target:.2}: {verdict})"))
-                .unwrap_or_default();
+        for Ratio { name, against, per_second, against_per_second, ratio } in &self.ratios {
             println!(
                 "{name:24} {per_second:>7.0}/s, {against:12} {against_per_second:>7.0}/s: ratio \
-                 {ratio:.2}{target}"
+                 {ratio:.2}"
             );
         }
         for (fault, by_system) in self.failovers() {

@@ -2,7 +2,7 @@
 //! PostgreSQL then gets the same fill.
 //!
 //! A run can be long, so results are saved as they come, and a failed measurement does not prevent
-//! the later ones. It still fails the run.
+//! the later ones of its round. It still fails the run.
 
 mod operations;
 mod plot;
@@ -31,6 +31,13 @@ const MARKS: &str = "400000 4000000";
 /// This sets the orders between two samples.
 const SAMPLES_TO_FIRST_MARK: u64 = 4;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    Rates,
+    /// The rates, and in the first round also the slow tasks of an operator.
+    Operations,
+}
+
 struct Growth {
     cluster: Cluster,
     unpaid: Unpaid,
@@ -39,7 +46,7 @@ struct Growth {
     step: u64,
 }
 
-pub async fn run() -> Result<(), BenchError> {
+pub async fn run(scope: Scope) -> Result<(), BenchError> {
     let total = settings::value("BENCH_ORDERS")?.map_or(ORDERS, NonZeroU64::get);
     let marks: Vec<u64> =
         settings::list("BENCH_MARKS", MARKS)?.into_iter().map(NonZeroU64::get).collect();
@@ -54,27 +61,41 @@ pub async fn run() -> Result<(), BenchError> {
         return Err(BenchError::Setting { name: "BENCH_SYSTEMS", cause });
     }
     let has_postgres = systems.contains(&System::Postgres);
-    let mut report = Report::new(cluster::version().await?);
-    if has_postgres {
-        report.postgres.version = Some(compare::postgres::version().await?);
+
+    let rounds = settings::rounds()?;
+    let mut reports = Vec::new();
+    for round in 1..=rounds {
+        println!("round {round} of {rounds}");
+        let name = if round == 1 { "growth".to_owned() } else { format!("growth-{round}") };
+        let scope = if round == 1 { scope } else { Scope::Rates };
+        let mut report = Report::new(name, cluster::version().await?);
+        if has_postgres {
+            report.postgres.version = Some(compare::postgres::version().await?);
+        }
+
+        if systems.contains(&System::Stampede) {
+            report = grow_stampede(report, scope, &stops, &marks, step).await?;
+        }
+        if has_postgres && let Err(error) = postgres::grow(&mut report, &stops, step).await {
+            report.failures.push(format!("PostgreSQL: {error}"));
+        }
+
+        plot::save(&report)?;
+        report.print();
+        results::print_paths(&report.name)?;
+        if !report.failures.is_empty() {
+            return Err(BenchError::failed("growth", report.failures.join("; ")));
+        }
+        reports.push(report);
     }
-    if systems.contains(&System::Stampede) {
-        report = grow_stampede(report, &stops, &marks, step).await?;
-    }
-    if has_postgres && let Err(error) = postgres::grow(&mut report, &stops, step).await {
-        report.failures.push(format!("PostgreSQL: {error}"));
-    }
-    plot::save(&report)?;
-    report.print();
-    results::print_paths("growth")?;
-    match report.failures.as_slice() {
-        [] => Ok(()),
-        failures => Err(BenchError::failed("growth", failures.join("; "))),
-    }
+
+    report::print_medians(&reports);
+    Ok(())
 }
 
 async fn grow_stampede(
     report: Report,
+    scope: Scope,
     stops: &[u64],
     marks: &[u64],
     step: u64,
@@ -88,9 +109,14 @@ async fn grow_stampede(
         if !growth.attempt("filling", async |growth| growth.fill(stop).await).await? {
             break;
         }
-        growth.measure_mark(marks.contains(&stop)).await?;
+        growth.report.marks.push(Milestone::after(&growth.report.samples, loads::FILL));
+        if scope == Scope::Operations {
+            growth.measure_mark(marks.contains(&stop)).await?;
+        }
     }
-    growth.measure_operations().await?;
+    if scope == Scope::Operations {
+        growth.measure_operations().await?;
+    }
     Ok(growth.report)
 }
 
@@ -114,7 +140,7 @@ impl Growth {
         for node in self.cluster.nodes() {
             std::fs::copy(
                 self.cluster.log_file(node),
-                settings::output(&format!("growth-node-{node}.log"))?,
+                settings::output(&format!("{}-node-{node}.log", self.report.name))?,
             )?;
         }
         Ok(outcome.is_ok())
@@ -153,8 +179,7 @@ impl Growth {
     }
 
     async fn measure_mark(&mut self, checks_invariants: bool) -> Result<(), BenchError> {
-        let index = self.report.marks.len();
-        self.report.marks.push(Milestone::after(&self.report.samples));
+        let index = self.report.marks.len() - 1;
         let list = async |growth: &mut Self| {
             growth.report.marks[index].list_seconds =
                 Some(operations::list_small_account(&growth.cluster).await?);

@@ -13,7 +13,7 @@ const LEGEND_X: [i32; 2] = [720, 820];
 
 /// Saves the report with its plot.
 pub fn save(report: &Report) -> Result<(), BenchError> {
-    results::save("growth", report, HEIGHT, |area| {
+    results::save(&report.name, report, HEIGHT, |area| {
         let panels = area.split_evenly((3, 1));
         draw(&panels[0], "batch throughput (orders/s)", report, |sample| Some(sample.per_second))?;
         draw(&panels[1], "resident memory of a node (MiB)", report, |sample| {

@@ -5,16 +5,18 @@ use std::fmt;
 
 use serde::Serialize;
 
+use crate::compare::loads::Load;
 use crate::load::Window;
 use crate::support::machine::Machine;
+use crate::support::results::median;
 
-/// Throughput at a later mark, in percent of that at the first.
-const THROUGHPUT_TARGET_PERCENT: u32 = 70;
-const CHECK_MEMORY_TARGET_MIB: u32 = 1024;
 const MARK_SAMPLES_MIN: usize = 3;
 
 #[derive(Serialize)]
 pub struct Report {
+    /// The name of its files.
+    #[serde(skip)]
+    pub name: String,
     machine: Machine,
     version: String,
     pub marks: Vec<Milestone>,
@@ -65,6 +67,7 @@ impl Sample {
 #[derive(Serialize)]
 pub struct Milestone {
     orders: u64,
+    load: Load,
     per_second: f64,
     ratio_to_postgres: Option<f64>,
     pub list_seconds: Option<f64>,
@@ -103,14 +106,20 @@ impl From<&Window> for Service {
 }
 
 impl Milestone {
+    /// Returns how many of the last samples make up the throughput.
+    pub fn samples_counted(samples: usize) -> usize {
+        MARK_SAMPLES_MIN.max(samples / 4)
+    }
+
     /// Takes the throughput from the last quarter of the fill. A window after a pause would miss
     /// the compactions of a sustained load.
-    pub fn after(samples: &[Sample]) -> Self {
-        let recent = || samples.iter().rev().take(MARK_SAMPLES_MIN.max(samples.len() / 4));
+    pub fn after(samples: &[Sample], load: Load) -> Self {
+        let recent = || samples.iter().rev().take(Self::samples_counted(samples.len()));
         let seconds: f64 = recent().map(|sample| sample.added as f64 / sample.per_second).sum();
         let per_second = recent().map(|sample| sample.added as f64).sum::<f64>() / seconds;
         Self {
             orders: samples.last().map_or(0, |sample| sample.orders),
+            load,
             per_second,
             ratio_to_postgres: None,
             list_seconds: None,
@@ -121,7 +130,7 @@ impl Milestone {
 
 impl fmt::Display for Milestone {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "at {} orders: {:.0} orders/s", self.orders, self.per_second)?;
+        write!(f, "at {} orders: {:.0} orders/s with {}", self.orders, self.per_second, self.load)?;
         if let Some(ratio) = self.ratio_to_postgres {
             write!(f, ", ratio to PostgreSQL {ratio:.2}")?;
         }
@@ -129,20 +138,17 @@ impl fmt::Display for Milestone {
             write!(f, "; order list {seconds:.3} s")?;
         }
         if let Some(Check { seconds, memory_peak_mib }) = self.check {
-            write!(
-                f,
-                "; check invariants {seconds:.1} s and {memory_peak_mib} MiB (target: at most \
-                 {CHECK_MEMORY_TARGET_MIB})"
-            )?;
+            write!(f, "; check invariants {seconds:.1} s and {memory_peak_mib} MiB")?;
         }
         Ok(())
     }
 }
 
 impl Report {
-    pub fn new(version: String) -> Self {
+    pub fn new(name: String, version: String) -> Self {
         let (marks, seconds, failures, samples) = Default::default();
         Self {
+            name,
             machine: Machine::this(),
             version,
             marks,
@@ -188,10 +194,29 @@ impl Report {
         println!("\n{first}");
         for mark in later {
             let percent = 100.0 * mark.per_second / first.per_second;
-            println!(
-                "{mark}\n  {percent:.0} % of the first throughput (target: at least \
-                 {THROUGHPUT_TARGET_PERCENT} %)"
-            );
+            println!("{mark}\n  {percent:.0} % of the first throughput");
         }
     }
+}
+
+/// Prints each system's median throughput at each milestone, and the ratio of the two.
+pub fn print_medians(rounds: &[Report]) {
+    let rate = |marks: fn(&Report) -> &[Milestone], index: usize| {
+        median(rounds.iter().filter_map(|round| Some(marks(round).get(index)?.per_second)))
+    };
+    let first = &rounds[0];
+    let marks = if first.marks.is_empty() { &first.postgres.marks } else { &first.marks };
+
+    println!("medians of {} rounds", rounds.len());
+    for (index, mark) in marks.iter().enumerate() {
+        let ours = rate(|round| &round.marks, index);
+        let theirs = rate(|round| &round.postgres.marks, index);
+
+        let mut parts = Vec::new();
+        parts.extend(ours.map(|rate| format!("stampede {rate:.0} orders/s")));
+        parts.extend(theirs.map(|rate| format!("PostgreSQL {rate:.0} orders/s")));
+        parts.extend(ours.zip(theirs).map(|(ours, theirs)| format!("ratio {:.2}", ours / theirs)));
+        println!("at {} orders: {}", mark.orders, parts.join(", "));
+    }
+    println!();
 }

@@ -55,6 +55,17 @@ impl Buyers {
         Ok(self.with_retries(load.await?))
     }
 
+    /// Places one order and records a payment, which need not issue it.
+    pub async fn place_and_record(
+        &self,
+        order: &v1::PlaceOrderRequest,
+        payment: &v1::RecordPaymentRequest,
+    ) -> Result<(), BenchError> {
+        let (portal, clerk) = self.connections(0);
+        self.retry("an order", async || portal.call(orders::PLACE_ORDER, order).await).await?;
+        self.retry("a payment", async || clerk.call(orders::RECORD_PAYMENT, payment).await).await
+    }
+
     /// `size` orders are placed in one call, then paid in one call.
     pub async fn batches(
         &self,

@@ -4,7 +4,8 @@
 use bytes::{Buf, BufMut, Bytes};
 use h2::client::{ResponseFuture, SendRequest};
 use h2::{RecvStream, SendStream};
-use hyper::header::{CONTENT_TYPE, HeaderValue, TE};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue, TE};
+use hyper::http::request::Builder;
 use hyper::{HeaderMap, Request, StatusCode, Uri};
 use prost::Message;
 use stampede_transport::security::Dialer;
@@ -24,7 +25,10 @@ pub fn connections_for(callers: usize) -> usize {
 }
 
 #[derive(Clone)]
-pub struct Connection(SendRequest<Bytes>);
+pub struct Connection {
+    requests: SendRequest<Bytes>,
+    authorization: Option<HeaderValue>,
+}
 
 impl Connection {
     pub async fn open(address: &str, dialer: &Dialer) -> Result<Self, Status> {
@@ -39,7 +43,21 @@ impl Connection {
             .max_frame_size(WINDOW_BYTES);
         let (requests, driver) = builder.handshake(stream).await.map_err(broken)?;
         tokio::spawn(driver);
-        Ok(Self(requests))
+        Ok(Self { requests, authorization: None })
+    }
+
+    /// Sends an API key with every call.
+    pub fn with_key(self, key: &str) -> Self {
+        let bearer = format!("Bearer {key}").parse().expect("a key is ASCII");
+        Self { authorization: Some(bearer), ..self }
+    }
+
+    fn post(&self, url: &'static str) -> Builder {
+        let request = Request::post(Uri::from_static(url));
+        match &self.authorization {
+            Some(bearer) => request.header(AUTHORIZATION, bearer),
+            None => request,
+        }
     }
 
     /// Sends the headers of a call. `method` is a whole URL, whose host the servers ignore.
@@ -47,10 +65,15 @@ impl Connection {
         &self,
         method: &'static str,
     ) -> Result<(ResponseFuture, SendStream<Bytes>), h2::Error> {
-        let request = Request::post(Uri::from_static(method))
+        let request = self
+            .post(method)
             .header(CONTENT_TYPE, const { HeaderValue::from_static("application/grpc") })
             .header(TE, const { HeaderValue::from_static("trailers") });
-        self.0.clone().ready().await?.send_request(request.body(()).expect("valid headers"), false)
+        self.requests
+            .clone()
+            .ready()
+            .await?
+            .send_request(request.body(()).expect("valid headers"), false)
     }
 
     /// Returns the response, if any, and the headers or trailers that carry the status.
@@ -74,10 +97,11 @@ impl Connection {
         url: &'static str,
         json: Bytes,
     ) -> Result<(StatusCode, Vec<u8>), h2::Error> {
-        let request = Request::post(Uri::from_static(url))
+        let request = self
+            .post(url)
             .header(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
         let (response, mut body) = self
-            .0
+            .requests
             .clone()
             .ready()
             .await?

@@ -1,5 +1,5 @@
-//! Closed-loop load generator. It shares the cores with the servers, so it does as little as it can
-//! while still checking every response.
+//! Load generator. It shares the cores with the servers, so it does as little as it can while still
+//! checking every response.
 
 pub mod buyers;
 pub mod grpc;
@@ -9,4 +9,4 @@ mod rest;
 mod stream;
 mod window;
 
-pub use window::{Plan, Window, closed_loop};
+pub use window::{Plan, Window, closed_loop, open_loop};

@@ -17,7 +17,7 @@ use super::grpc::Connection;
 use super::orders::{
     self, BatchResponse, Batches, Ids, PaymentResponse, write_id, write_prefixed_id,
 };
-use super::{Plan, Window, closed_loop, rest};
+use super::{Plan, Window, closed_loop, open_loop, rest};
 use crate::support::failed::BenchError;
 
 const ACCOUNTS: u64 = 1_000_000;
@@ -173,15 +173,37 @@ impl Buyers {
         plan: Plan,
     ) -> Result<Window, BenchError> {
         let load = closed_loop(callers, size, plan, |caller| {
-            let (portal, clerk) = self.connections(caller);
             let mut batches = Batches::new(caller, size, "");
-            async move || {
-                self.place(portal, api, &mut batches.orders, unpaid).await?;
-                unpaid.assign_oldest(&mut batches.payments);
-                self.retry("a payment", async || send(clerk, api, &batches.payments).await).await
-            }
+            async move || self.sell(caller, api, &mut batches, unpaid).await
         });
         Ok(self.with_retries(load.await?))
+    }
+
+    /// Like [`Self::sales`], with single orders that arrive at a fixed rate.
+    pub async fn sales_at_rate(
+        &self,
+        unpaid: &Unpaid,
+        api: Api,
+        per_second: f64,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
+        let load = open_loop(per_second, plan, async |caller| {
+            self.sell(caller, api, &mut Batches::new(caller, 1, ""), unpaid).await
+        });
+        Ok(self.with_retries(load.await?))
+    }
+
+    async fn sell(
+        &self,
+        caller: usize,
+        api: Api,
+        batches: &mut Batches,
+        unpaid: &Unpaid,
+    ) -> Result<(), BenchError> {
+        let (portal, clerk) = self.connections(caller);
+        self.place(portal, api, &mut batches.orders, unpaid).await?;
+        unpaid.assign_oldest(&mut batches.payments);
+        self.retry("a payment", async || send(clerk, api, &batches.payments).await).await
     }
 
     async fn place(

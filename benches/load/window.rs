@@ -6,8 +6,8 @@ use std::fmt;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use futures_util::TryStreamExt;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{StreamExt, TryStreamExt};
 
 use crate::support::failed::BenchError;
 
@@ -71,8 +71,12 @@ impl Window {
     }
 
     pub fn latency_ms(&self, percentile: usize) -> f64 {
+        self.latency_ms_at_permille(10 * percentile)
+    }
+
+    pub fn latency_ms_at_permille(&self, permille: usize) -> f64 {
         self.latencies
-            .get(self.latencies.len() * percentile / 100)
+            .get(self.latencies.len() * permille / 1_000)
             .map_or(0.0, |latency| latency.as_secs_f64() * 1e3)
     }
 
@@ -126,4 +130,36 @@ pub async fn closed_loop<P: AsyncFnMut() -> Result<(), BenchError>>(
     };
     let loops: FuturesUnordered<_> = (0..callers).map(|index| caller(make(index))).collect();
     Ok(Window::from_passes(&loops.try_concat().await?, size, plan.warm_up()))
+}
+
+/// Begins passes of one order at a fixed rate, whether or not earlier ones have ended. Each is
+/// timed from when it was due, so a stall counts for every pass that it delays.
+pub async fn open_loop(
+    per_second: f64,
+    plan: Plan,
+    pass: impl AsyncFn(usize) -> Result<(), BenchError>,
+) -> Result<Window, BenchError> {
+    let count = match plan {
+        Plan::Time { .. } => (plan.length().as_secs_f64() * per_second) as usize,
+        Plan::Orders(orders) => orders as usize,
+    };
+    let start = Instant::now();
+    let due = |nth: usize| Duration::from_secs_f64(nth as f64 / per_second);
+    let timed = async |nth: usize| pass(nth).await.map(|()| due(nth)..start.elapsed());
+
+    let mut in_flight = FuturesUnordered::new();
+    let mut passes = Vec::with_capacity(count);
+    let mut begun = 0;
+    while passes.len() < count {
+        while begun < count && due(begun) <= start.elapsed() {
+            in_flight.push(timed(begun));
+            begun += 1;
+        }
+        tokio::select! {
+            biased;
+            Some(ended) = in_flight.next() => passes.push(ended?),
+            () = tokio::time::sleep_until((start + due(begun)).into()), if begun < count => {}
+        }
+    }
+    Ok(Window::from_passes(&passes, 1, plan.warm_up()))
 }

@@ -48,7 +48,7 @@ pub async fn backup_and_restore() -> Result<(), BenchError> {
     println!("{:34} {:>10} {:>9} {:>9}", "", "orders/s", "p50 ms", "p99 ms");
     println!("{:34} {without}\n{:34} {during}", "before and after the backup", "during the backup");
     println!(
-        "p99 during the backup: {:.2} times that without (target: at most 2)",
+        "p99 during the backup: {:.2} times that without",
         during.latency_ms(99) / without.latency_ms(99)
     );
 

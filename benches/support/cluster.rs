@@ -4,7 +4,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
@@ -35,6 +35,7 @@ struct Ports {
     peer: u16,
     admin: u16,
     metrics: u16,
+    webhook: u16,
 }
 
 pub struct Cluster {
@@ -56,7 +57,7 @@ impl Cluster {
     }
 
     /// Requires TLS on every port, and enforces roles. Each role's name is `bench`.
-    pub async fn start_with_tls() -> Self {
+    pub async fn start_with_tls(sections: &str) -> Self {
         let folder = TempDir::new().expect("temporary folder");
         let certs = folder.path().join("certs");
         let cert = |arguments: &[&str]| {
@@ -82,7 +83,8 @@ impl Cluster {
                     .expect("a dialer"),
             )
         });
-        let sections = format!("[security]\ntls_dir = \"{}/localhost\"\n", certs.display());
+        let sections =
+            format!("{sections}[security]\ntls_dir = \"{}/localhost\"\n", certs.display());
         Self::start_in(folder, &sections, dialers.into()).await
     }
 
@@ -186,13 +188,14 @@ impl Cluster {
                 )
             })
             .collect();
-        let Ports { client, peer, admin, metrics } = self.ports(node);
+        let Ports { client, peer, admin, metrics, webhook } = self.ports(node);
         let folder = self.folder.path().display();
         format!(
             "[node]\nid = {node}\ndata_dir = \"{folder}/data-{node}\"\n\n[cluster]\nname = \
              \"bench\"\nmembers = [{}]\n\n[listen]\nclient = \"127.0.0.1:{client}\"\npeer = \
              \"127.0.0.1:{peer}\"\nadmin = \"127.0.0.1:{admin}\"\nmetrics = \
-             \"127.0.0.1:{metrics}\"\n\n[serials]\nkey_file = \"{folder}/serials.key\"\n",
+             \"127.0.0.1:{metrics}\"\nwebhook = \"127.0.0.1:{webhook}\"\n\n[serials]\nkey_file = \
+             \"{folder}/serials.key\"\n",
             members.join(", ")
         )
     }
@@ -235,9 +238,30 @@ impl Cluster {
         role: &str,
         count: usize,
     ) -> Result<Vec<Connection>, BenchError> {
+        self.open(node, &self.dialer(role), count).await
+    }
+
+    /// Returns TLS connections that present an API key, and no certificate.
+    pub async fn connections_with_key(
+        &self,
+        node: u64,
+        key: &str,
+        count: usize,
+    ) -> Result<Vec<Connection>, BenchError> {
+        let ca = read_certificates(&fs::read_to_string(self.path("certs/ca.crt"))?).expect("a CA");
+        let dialer = Dialer::of_client(&ca, None).expect("a dialer");
+        let connections = self.open(node, &dialer, count).await?;
+        Ok(connections.into_iter().map(|connection| connection.with_key(key)).collect())
+    }
+
+    async fn open(
+        &self,
+        node: u64,
+        dialer: &Dialer,
+        count: usize,
+    ) -> Result<Vec<Connection>, BenchError> {
         let address = self.client_address(node);
-        let dialer = self.dialer(role);
-        let opened = try_join_all((0..count).map(|_| Connection::open(&address, &dialer))).await;
+        let opened = try_join_all((0..count).map(|_| Connection::open(&address, dialer))).await;
         opened.map_err(|status| BenchError::failed("connecting to a node", status))
     }
 
@@ -245,6 +269,19 @@ impl Cluster {
     pub async fn buyers(&self, connections: usize) -> Result<Buyers, BenchError> {
         let connections = self.connections(self.leader().await, "portal", connections).await?;
         Ok(Buyers::new(connections.clone(), connections))
+    }
+
+    /// Returns an admin's command for the leader, with JSON output.
+    pub async fn command(&self, arguments: &[&str]) -> Command {
+        let leader = self.leader().await;
+        let mut command = settings::stampede();
+        command.args(arguments).args(["-o", "json"]);
+        command.args(["--admin", &self.admin_address(leader)]);
+        command.args(["--server", &self.client_address(leader)]);
+        if !self.dialers.is_empty() {
+            command.args(["--tls-dir", &self.path("certs/admin-bench")]);
+        }
+        command
     }
 
     pub fn admin(&self, node: u64) -> AdminServiceClient<Channel> {
@@ -374,9 +411,15 @@ fn index(node: u64) -> usize {
 }
 
 fn free_ports() -> Vec<Ports> {
-    let ports = machine::free_ports(3 * 4);
+    let ports = machine::free_ports(3 * 5);
     ports
-        .chunks(4)
-        .map(|four| Ports { client: four[0], peer: four[1], admin: four[2], metrics: four[3] })
+        .chunks(5)
+        .map(|five| Ports {
+            client: five[0],
+            peer: five[1],
+            admin: five[2],
+            metrics: five[3],
+            webhook: five[4],
+        })
         .collect()
 }

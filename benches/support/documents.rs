@@ -31,7 +31,6 @@ const CALLERS: usize = 32;
 const WARM_UP: Duration = Duration::from_secs(1);
 /// Maximum number of stamps of one order. One is bought for each second of stamping.
 const ORDER_STAMPS: &str = "10000";
-const RATIO_TARGET: f64 = 10.0;
 
 /// # Errors
 /// A document was not stamped, or a program could not be run.
@@ -47,19 +46,14 @@ pub async fn beside_pyhanko() -> Result<(), BenchError> {
 }
 
 async fn measure() -> Result<(), BenchError> {
-    let rounds: u32 =
-        settings::value::<std::num::NonZeroU32>("BENCH_ROUNDS")?.map_or(3, Into::into);
-    let seconds: u64 =
-        settings::value::<std::num::NonZeroU64>("BENCH_SECONDS")?.map_or(3, Into::into);
+    let rounds = settings::rounds()?;
+    let seconds = settings::window()?.map_or(3, |window| window.as_secs());
     let cluster = Cluster::start().await;
     let folder = cluster.path("documents");
     command(&cluster, &["cert", "signing", "--name", "Benchmark", "--out", &folder]).await?;
     peer(&["generate", &folder]).await?;
     let sealer = Sealer::start(&cluster, &folder).await?;
-    println!(
-        "documents a second on one core, as medians of {rounds} rounds (target: {RATIO_TARGET} \
-         times pyHanko)"
-    );
+    println!("documents a second on one core, as medians of {rounds} rounds");
     for name in FILES {
         let path = format!("{folder}/{name}.pdf");
         let file = Bytes::from(fs::read(&path)?);

@@ -1,4 +1,4 @@
-//! Overload benchmark: goodput at three times the cluster's capacity, as a share of its peak (G10).
+//! Overload benchmark: goodput at three times the cluster's capacity, as a ratio to its peak.
 //!
 //! The peak is measured with closed-loop clients before and after each rush. A growing ledger gets
 //! slower and the machine is noisy, so the mean of the two is used. The ratio of one rush may be
@@ -17,11 +17,10 @@ use super::cluster::Cluster;
 use super::failed::BenchError;
 use super::process::{self, pin};
 use super::rush::{BackoffPolicy, PORTALS, Rush, rush};
+use super::{results, settings};
 use crate::load::Plan;
 use crate::load::buyers::Buyers;
 
-/// Rushes of each kind of portal.
-const ROUNDS: usize = 5;
 const GATEWAY_CONNECTIONS: usize = 8;
 /// Concurrency for measuring the peak: close to the admission limit. Fewer callers produce smaller
 /// log entries than a rush does, and underestimate the peak.
@@ -30,10 +29,8 @@ const CALLERS: usize = 512;
 const WARM_UP: Duration = Duration::from_secs(3);
 const PEAK_WINDOW: Duration = Duration::from_secs(6);
 /// Long enough to reach a steady state after the queues fill up.
-const RUSH_WINDOW: Duration = Duration::from_secs(12);
+const PEAK_WINDOWS_PER_RUSH: u32 = 2;
 const TIMES_THE_PEAK: f64 = 3.0;
-/// Target goodput, in percent of the peak.
-const GOODPUT_TARGET_PERCENT: f64 = 90.0;
 
 /// # Errors
 /// A payment was shed, or the cluster could not be measured.
@@ -46,10 +43,12 @@ pub async fn overload() -> Result<(), BenchError> {
         );
         return Ok(());
     }
+
+    let length = settings::window()?.unwrap_or(PEAK_WINDOW);
     let mut held_back = Vec::new();
     let mut deaf = Vec::new();
-    for _ in 0..ROUNDS {
-        for (manners, percents) in
+    for _ in 0..settings::rounds()? {
+        for (manners, ratios) in
             [(BackoffPolicy::HoldsBack, &mut held_back), (BackoffPolicy::Deaf, &mut deaf)]
         {
             let cluster = Cluster::start().await;
@@ -57,7 +56,7 @@ pub async fn overload() -> Result<(), BenchError> {
                 pin(std::process::id(), &format!("1-{last}"))
                     && cluster.nodes().all(|node| pin(cluster.pid(node), "0"))
             );
-            percents.push(round(&cluster, manners).await?);
+            ratios.push(round(&cluster, manners, length).await?);
             pin(std::process::id(), &format!("0-{last}"));
         }
     }
@@ -67,23 +66,29 @@ pub async fn overload() -> Result<(), BenchError> {
     Ok(())
 }
 
-/// Returns the goodput in percent of the peak.
-async fn round(cluster: &Cluster, manners: BackoffPolicy) -> Result<f64, BenchError> {
+/// Returns the goodput as a ratio to the peak.
+async fn round(
+    cluster: &Cluster,
+    manners: BackoffPolicy,
+    length: Duration,
+) -> Result<f64, BenchError> {
     let leader = cluster.leader().await;
     let portals = cluster.connections(leader, "portal", PORTALS).await?;
     let gateway = cluster.connections(leader, "clerk", GATEWAY_CONNECTIONS).await?;
     let buyers = cluster.buyers(PORTALS).await?;
     buyers.unary(CALLERS, Plan::lasting(WARM_UP)).await?;
-    let before = peak(&buyers).await?;
+    let before = peak(&buyers, length).await?;
     let begun = CoreTimes::now();
-    let seen = rush(portals, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
+    let seen =
+        rush(portals, &gateway, TIMES_THE_PEAK * before, PEAK_WINDOWS_PER_RUSH * length, manners)
+            .await;
     let busy = begun.busy_percents();
-    let after = peak(&buyers).await?;
+    let after = peak(&buyers, length).await?;
     println!(
         "peak {before:.0} orders/s before, {after:.0} after; offered load is {TIMES_THE_PEAK} \
          times the peak:"
     );
-    let percent = print_round(manners, f64::midpoint(before, after), &seen);
+    let ratio = print_round(manners, f64::midpoint(before, after), &seen);
     println!("  CPU use per core: {busy:?} % (the nodes' core is first)");
     println!(
         "  node {leader} was the leader, with a peak of {} MiB; node {} is the leader now",
@@ -91,14 +96,14 @@ async fn round(cluster: &Cluster, manners: BackoffPolicy) -> Result<f64, BenchEr
         cluster.leader().await
     );
     match seen.payments_shed.load(Ordering::Relaxed) {
-        0 => Ok(percent),
+        0 => Ok(ratio),
         count => Err(BenchError::PaymentsShed { count }),
     }
 }
 
 /// Orders a second.
-async fn peak(buyers: &Buyers) -> Result<f64, BenchError> {
-    let window = buyers.unary(CALLERS, Plan::lasting(PEAK_WINDOW)).await?;
+async fn peak(buyers: &Buyers, length: Duration) -> Result<f64, BenchError> {
+    let window = buyers.unary(CALLERS, Plan::lasting(length)).await?;
     // A peak that is too low would flatter the goodput.
     match window.retries {
         0 => Ok(window.per_second()),
@@ -109,12 +114,12 @@ async fn peak(buyers: &Buyers) -> Result<f64, BenchError> {
     }
 }
 
-/// Prints the results of a rush, and returns the goodput in percent of the peak.
+/// Prints the results of a rush, and returns the goodput as a ratio to the peak.
 fn print_round(manners: BackoffPolicy, peak: f64, seen: &Rush) -> f64 {
     let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
     let goodput = *seen.goodput.lock().expect("no panic");
-    let percent = 100.0 * goodput / peak;
-    println!("portals {manners:?}: {goodput:.0} orders/s issued ({percent:.0} %)");
+    let ratio = goodput / peak;
+    println!("portals {manners:?}: {goodput:.0} orders/s issued (ratio {ratio:.2})");
     println!(
         "  shed: {} new orders, {} payments; held back by their portals: {}; failed: {}",
         of(&seen.orders_shed),
@@ -122,17 +127,18 @@ fn print_round(manners: BackoffPolicy, peak: f64, seen: &Rush) -> f64 {
         of(&seen.held_back),
         of(&seen.failed)
     );
-    percent
+    ratio
 }
 
-fn print_median(who: &str, percents: &mut [f64]) {
-    percents.sort_by(f64::total_cmp);
-    let least = percents[0];
-    let median = percents[percents.len() / 2];
-    let most = percents[percents.len() - 1];
+fn print_median(who: &str, ratios: &mut [f64]) {
+    ratios.sort_by(f64::total_cmp);
+    let rounds = ratios.len();
+    let median = results::median(ratios.iter().copied()).expect("one round at least");
     println!(
-        "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to \
-         {most:.0}); the target is {GOODPUT_TARGET_PERCENT:.0} %"
+        "portals {who}: goodput at {TIMES_THE_PEAK} times the capacity, ratio to the peak \
+         {median:.2} (median of {rounds} rounds, {:.2} to {:.2})",
+        ratios[0],
+        ratios[rounds - 1]
     );
 }
 

@@ -1,11 +1,15 @@
 //! Settings from the environment; docs/reference/benchmarks.md lists them.
 
 use std::fmt::Display;
+use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::str::FromStr;
+use std::time::Duration;
 
 use super::failed::BenchError;
+
+const ROUNDS: usize = 3;
 
 fn text(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|text| !text.trim().is_empty())
@@ -33,6 +37,16 @@ pub fn list<T: FromStr<Err: Display>>(
         .split_whitespace()
         .map(|item| parse(name, item))
         .collect()
+}
+
+pub fn rounds() -> Result<usize, BenchError> {
+    Ok(value("BENCH_ROUNDS")?.map_or(ROUNDS, NonZeroUsize::get))
+}
+
+/// Returns the length of a measurement window, if it is set.
+pub fn window() -> Result<Option<Duration>, BenchError> {
+    let seconds = value::<NonZeroU32>("BENCH_SECONDS")?;
+    Ok(seconds.map(|seconds| Duration::from_secs(seconds.get().into())))
 }
 
 pub fn path(name: &str) -> Option<PathBuf> {

@@ -33,7 +33,7 @@ async fn buyers(cluster: &Cluster) -> Result<Buyers, BenchError> {
 pub async fn with_and_without() -> Result<(), BenchError> {
     println!("{:34} {:>10} {:>9} {:>9}", "TLS and roles", "orders/s", "p50 ms", "p99 ms");
     for (name, api, callers, size) in LOADS {
-        let clusters = [Cluster::start().await, Cluster::start_with_tls().await];
+        let clusters = [Cluster::start().await, Cluster::start_with_tls("").await];
         let unpaid: [Unpaid; 2] = [
             buyers(&clusters[0]).await?.place_unpaid().await?,
             buyers(&clusters[1]).await?.place_unpaid().await?,
