@@ -245,7 +245,7 @@ fix: setup ## Format the code and apply clippy's automatic fixes
 # folder of its own: nothing that is shipped comes from there.
 CARGO_BENCH := $(CARGO_DRILL) bench --locked --workspace --profile release --target-dir $(CARGO_TARGET_DIR)/bench
 BENCH_PARTS := $(or $(BENCH),compare)
-BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare realistic growth,$(BENCH_PARTS)),postgres) $(if $(filter compare realistic failover,$(BENCH_PARTS)),etcd))
+BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare realistic growth growth-rates,$(BENCH_PARTS)),postgres) $(if $(filter compare realistic failover,$(BENCH_PARTS)),etcd))
 BENCH_PYTHON := $(if $(filter documents,$(or $(BENCH),documents)),$(PYTHON_INSTALLED))
 bench: setup $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEERS)) $(BENCH_PYTHON) ## Benchmark throughput against PostgreSQL, etcd and pyHanko, restarts and overload (BENCH="compare growth" selects parts)
 	PATH="$(ETCD)/bin:$(PYTHON_TOOLS)/bin:$$PATH" $(CARGO_BENCH) --bench cluster -- $(BENCH)
