@@ -9,6 +9,7 @@ use stampede_chaos_history::FaultStage;
 use stampede_chaos_scenario::{FaultEffect, FaultKind};
 
 use crate::liveness::overload::offers_overload;
+use crate::liveness::surge::SurgeResults;
 use crate::{Evidence, Finding, Invariant};
 
 /// The faults that a node must repair, report or refuse, as V19 describes.
@@ -48,7 +49,12 @@ fn missing_condition(evidence: &Evidence, finding: &Finding) -> Option<&'static 
             Some("no clock was wrong")
         }
         Invariant::DiskFaults if !has_effect(&DAMAGE) => Some("no disk was damaged or wiped"),
-        Invariant::Overload if !offers_overload(evidence) => Some("there was no surge or flood"),
+        Invariant::Overload if !offers_overload(evidence) => {
+            match SurgeResults::measure(evidence) {
+                Some(surge) => (surge.orders_shed == 0).then_some("no order was shed in the surge"),
+                None => Some("there was no surge or flood"),
+            }
+        }
         _ => (finding.checked == 0).then_some("there was nothing to check"),
     }
 }

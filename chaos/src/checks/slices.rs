@@ -4,7 +4,7 @@ use stampede_chaos_history::Purpose;
 use stampede_chaos_util::stats::{MS, ms, percentile};
 
 use crate::Evidence;
-use crate::evidence::{CallSummary, OutcomeKind};
+use crate::evidence::{CallSummary, Known, OutcomeKind, RequestKind};
 use crate::liveness::timeline::Acknowledged;
 use crate::verdict::is_answered;
 
@@ -19,6 +19,12 @@ pub struct Slice {
     pub refused: u64,
     pub not_done: u64,
     pub unknown: u64,
+    /// New orders that were due in the slice, whenever they ended. Retries do not count.
+    pub orders_offered: u64,
+    /// Payments that issued their order.
+    pub orders_sold: u64,
+    /// Attempts of new orders that a node shed.
+    pub orders_shed: u64,
     /// Latency of acknowledged writes.
     pub p50_ms: Option<f64>,
     pub p99_ms: Option<f64>,
@@ -40,10 +46,16 @@ impl Slices {
         let count = usize::try_from(length_ms.div_ceil(width_ms)).unwrap_or(usize::MAX);
         let mut slices = vec![Slice::default(); count];
         let width_ns = width_ms * MS;
+        let index = |at_ns: u64| usize::try_from(at_ns / width_ns).unwrap_or(usize::MAX);
         for call in &evidence.moments {
-            let at = usize::try_from(call.ended_ns / width_ns).unwrap_or(usize::MAX);
-            if let Some(slice) = slices.get_mut(at) {
+            if let Some(slice) = slices.get_mut(index(call.ended_ns)) {
                 slice.count(call);
+            }
+
+            let is_arrival =
+                call.asked == RequestKind::NewOrder && call.purpose == Purpose::Traffic;
+            if is_arrival && let Some(slice) = slices.get_mut(index(call.intended_ns)) {
+                slice.orders_offered += 1;
             }
         }
         let mut rest = writes;
@@ -59,6 +71,10 @@ impl Slices {
 
 impl Slice {
     fn count(&mut self, call: &CallSummary) {
+        self.orders_sold += u64::from(call.known == Known::Issued);
+        self.orders_shed +=
+            u64::from(call.asked == RequestKind::NewOrder && call.known == Known::Shed);
+
         if call.purpose != Purpose::Retry {
             self.ended += 1;
             self.answered += u64::from(is_answered(call));

@@ -102,7 +102,8 @@ fn drill(
             scenario = file.resized(scenario);
             if scenario.drop_local_features() {
                 say!(
-                    "note       automatic refunds, sealers and portals need local nodes: left out"
+                    "note       the surge, automatic refunds, sealers and portals need local \
+                     nodes: left out"
                 );
             }
             if scenario.drop_dead_machine() {

@@ -54,7 +54,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_network::{Dialer, Role};
 use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede_chaos_scenario::Clients;
+use stampede_chaos_scenario::{Clients, Surge};
 use stampede_chaos_util::task_group::TaskGroup;
 
 use balancer::BalancerClient;
@@ -108,6 +108,12 @@ pub struct Call {
     pub purpose: Purpose,
     pub request: Request,
     pub way: Transport,
+}
+
+impl Call {
+    fn is_surge_order(&self) -> bool {
+        matches!(self.request, Request::PlaceOrder { .. }) && Surge::BUYERS.contains(&self.session)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

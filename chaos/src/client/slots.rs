@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use stampede_chaos_history::Request;
+use stampede_chaos_scenario::limits::CONNECTION_CALLS_MAX;
 use tokio::sync::Semaphore;
 
 use super::unary::{clerk_requests, operator_requests, refund_requests};
@@ -18,6 +19,8 @@ pub(crate) struct ConnectionSlots {
     webhook: Arc<Semaphore>,
     rest_portal: Arc<Semaphore>,
     rest_clerk: Arc<Semaphore>,
+    /// A surge's orders. The limit is above a node's, so that the node sheds them and not the tool.
+    surge: Arc<Semaphore>,
 }
 
 impl ConnectionSlots {
@@ -33,6 +36,7 @@ impl ConnectionSlots {
             webhook: slots(limits::WEBHOOKS_IN_FLIGHT_MAX),
             rest_portal,
             rest_clerk,
+            surge: slots(CONNECTION_CALLS_MAX),
         }
     }
 
@@ -46,6 +50,7 @@ impl ConnectionSlots {
             (Transport::Rest { .. }, _) => &self.rest_portal,
             (_, Request::RecordPayment { .. }) => &self.gateways,
             (_, operator_requests!() | clerk_requests!() | refund_requests!()) => &self.operators,
+            _ if call.is_surge_order() => &self.surge,
             _ => &self.public,
         }
     }

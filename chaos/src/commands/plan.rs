@@ -5,7 +5,7 @@ use std::fmt::Write;
 use stampede_chaos_checks::verdict::outside_promise;
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::PlannedFault;
-use stampede_chaos_scenario::{BackEnd, Disaster, FaultEffect, Scenario};
+use stampede_chaos_scenario::{BackEnd, Disaster, FaultEffect, Scenario, Span};
 use stampede_chaos_util::words::how_often;
 
 use crate::doctor;
@@ -61,6 +61,15 @@ pub fn plan_on_live_cluster(
 }
 
 fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
+    if let Some(surge) = scenario.surge() {
+        writeln!(
+            text,
+            "           a surge adds up to {} for {}, from {} into the fault phase",
+            surge.orders,
+            Span::from(surge.length()),
+            surge.at
+        )?;
+    }
     if let Some(refunds) = scenario.refunds {
         writeln!(text, "           the nodes pay at least {} refunds", refunds.at_least)?;
     }
@@ -316,7 +325,7 @@ fn write_undo(text: &mut String, scenario: &Scenario, is_local: bool) -> std::fm
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_scenario::{FaultKind, Span};
+    use stampede_chaos_scenario::FaultKind;
 
     use super::*;
 

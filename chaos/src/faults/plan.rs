@@ -75,13 +75,16 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     kinds.shuffle(&mut rng);
     let (beside, alone): (Vec<_>, Vec<_>) = kinds.into_iter().partition(|faults| faults.beside);
 
-    let phase_ms = scenario.phases.faults.ms();
+    // Random faults follow a surge, so that no slow restart delays a fault that is set for its
+    // peak.
+    let from_ms = scenario.surge().map_or(0, |surge| surge.drained_by().ms());
+    let phase_ms = scenario.phases.faults.ms().saturating_sub(from_ms);
     let slot_ms = phase_ms / u64::try_from(alone.len()).unwrap_or(u64::MAX).max(1);
     let mut drawn: Vec<DrawnFault> = Vec::new();
     for (slot, faults) in (0_u64..).zip(alone) {
         // A fault fires in the first half of its slot, so that even the last fault has time to heal
         // within the phase.
-        let at_ms = slot * slot_ms + rng.random_range(0..=slot_ms / 2);
+        let at_ms = from_ms + slot * slot_ms + rng.random_range(0..=slot_ms / 2);
         drawn.push(DrawnFault::draw(faults, at_ms, &mut rng));
     }
     let mut hosts: Vec<PlannedFault> = drawn.iter().map(|one| one.fault).collect();
@@ -264,6 +267,20 @@ mod tests {
     fn plan_is_determined_by_seed() {
         assert_eq!(plan(&rush(), 7), plan(&rush(), 7));
         assert_ne!(plan(&rush(), 7), plan(&rush(), 8));
+    }
+
+    #[test]
+    fn default_drill_kills_a_leader_at_the_peak_and_then_lets_the_queue_drain() {
+        let scenario = rush();
+        let surge = scenario.surge().unwrap();
+        let peak = surge.at.get() + surge.ramp.get()..surge.at.get() + surge.length();
+
+        for seed in 0..50 {
+            let faults = plan(&scenario, seed).faults;
+            assert_eq!(faults[0].kind, FaultKind::KillLeader);
+            assert!(peak.contains(&faults[0].at()), "seed {seed}");
+            assert!(faults[1].at_ms >= surge.drained_by().ms(), "seed {seed}");
+        }
     }
 
     #[test]

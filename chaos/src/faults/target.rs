@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use stampede_chaos_cluster::Cluster;
 use stampede_chaos_history::{NodeRole, wire};
 use stampede_chaos_proto::admin::{GetStatusResponse, NodeRole as WireRole};
@@ -37,8 +38,17 @@ pub(crate) fn nodes(targets: &[Target]) -> Vec<u16> {
 /// are all empty if the wait times out.
 pub(crate) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<Target>> {
     let until = Deadline::after(limits::TARGET_WAIT_MAX);
+    // Leadership is stable before the first fault, so a late status is still true. That fault can
+    // therefore hit an overloaded cluster on time.
+    let is_first = faults.iter().any(|fault| fault.number == 1);
+
     loop {
-        if let Some(statuses) = all_statuses(cluster).await {
+        let statuses = if is_first {
+            all_statuses_patiently(cluster).await
+        } else {
+            all_statuses(cluster).await
+        };
+        if let Some(statuses) = statuses {
             let targets: Vec<Vec<Target>> =
                 faults.iter().map(|fault| choose_in(cluster, fault, &statuses)).collect();
             if targets.iter().all(|targets| !targets.is_empty()) {
@@ -81,6 +91,14 @@ pub(crate) fn choose_in(
 pub(crate) async fn all_statuses(cluster: &Cluster) -> Option<Vec<(u16, GetStatusResponse)>> {
     let statuses = cluster.statuses().await;
     (statuses.len() == cluster.nodes().len()).then_some(statuses)
+}
+
+async fn all_statuses_patiently(cluster: &Cluster) -> Option<Vec<(u16, GetStatusResponse)>> {
+    let polls = cluster
+        .nodes()
+        .iter()
+        .map(|node| async { Some((node.id(), node.status_patiently().await?)) });
+    join_all(polls).await.into_iter().collect()
 }
 
 /// The leader with the highest term, if any.

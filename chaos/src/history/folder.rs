@@ -242,8 +242,8 @@ pub struct RunFacts {
     /// make these checks conclusive. Empty unless the run has portals.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub required_portals: BTreeMap<String, u64>,
-    /// The plan that the seed produced. It is kept for readers and for shrinking, and is not
-    /// checked.
+    /// The plan that the seed produced. It is kept for readers and for shrinking. The checker
+    /// reads the settings of a surge from it.
     #[serde(default)]
     pub plan: serde_json::Value,
 }

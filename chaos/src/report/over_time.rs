@@ -35,7 +35,29 @@ struct Plot {
     curves: &'static [Curve],
 }
 
-const PLOTS: [Plot; 5] = [
+const PLOTS: [Plot; 6] = [
+    Plot {
+        title: "Sales",
+        unit: "orders/s",
+        scale: Scale::Linear,
+        curves: &[
+            Curve {
+                name: "offered",
+                colour: "second",
+                value: |slice, width_ms| rate(slice.orders_offered, width_ms),
+            },
+            Curve {
+                name: "sold",
+                colour: "good",
+                value: |slice, width_ms| rate(slice.orders_sold, width_ms),
+            },
+            Curve {
+                name: "shed",
+                colour: "third",
+                value: |slice, width_ms| rate(slice.orders_shed, width_ms),
+            },
+        ],
+    },
     Plot {
         title: "Throughput",
         unit: "writes/s",

@@ -54,6 +54,7 @@ fn body(
     let overview = html! {
         (summary::tiles(verdict))
         (summary::hypothesis(evidence))
+        (summary::surge(verdict))
     };
     html! {
         (banner::banner(verdict))

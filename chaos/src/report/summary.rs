@@ -101,6 +101,16 @@ pub(crate) fn hypothesis(evidence: &Evidence) -> Markup {
     }
 }
 
+/// The results of the surge, if the run had one.
+pub(crate) fn surge(verdict: &Verdict) -> Markup {
+    let surge = verdict.stats.as_ref().and_then(|stats| stats.surge.as_ref());
+    html! {
+        @if let Some(surge) = surge {
+            dl class="facts" { @for (label, line) in surge.lines() { dt { (label) } dd { (line) } } }
+        }
+    }
+}
+
 /// The section with each objective's bound and worst value.
 pub(crate) fn bounds(verdict: &Verdict) -> Markup {
     html! {

@@ -311,6 +311,7 @@ fn initial_facts(
             "traffic": scenario.traffic_length().as_millis().to_string() + " ms",
             "faults": planned.faults,
             "when": planned.when,
+            "surge": scenario.surge(),
             "balancer": balancer::settings(scenario, cluster),
         }),
     }

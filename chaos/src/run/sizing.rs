@@ -38,6 +38,7 @@ pub(crate) async fn size_load(
     progress.say(&format!("load: {sizing}"));
     facts.sizing = Some(sizing);
     facts.plan["buyers"] = json!(sized.buyers());
+    facts.plan["surge"] = json!(sized.surge());
     facts.provoked = provoked(&sized);
     Ok(sized)
 }

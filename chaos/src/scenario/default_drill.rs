@@ -17,7 +17,10 @@ impl Scenario {
         if self.name != NAME {
             return false;
         }
-        self.drop_features()
+
+        // An external cluster may have customers, whose orders a surge would get shed.
+        let had_surge = self.calls.as_mut().and_then(|calls| calls.surge.take()).is_some();
+        self.drop_features() || had_surge
     }
 
     /// Fits the load balancer's drill to nodes that the tool did not start. Returns whether it
@@ -77,6 +80,7 @@ mod tests {
         assert_eq!(features(&Scenario::with_tls(&text).unwrap().0), [true; 4]);
         assert!(scenario.drop_local_features());
         assert_eq!(features(&scenario), [true, false, false, false]);
+        assert_eq!(scenario.surge(), None);
     }
 
     #[test]

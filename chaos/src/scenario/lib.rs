@@ -62,6 +62,7 @@ pub(crate) use traffic::calls::Calls;
 pub use traffic::calls::{Balancer, BalancerProgram, Purchases};
 pub use traffic::merge;
 pub use traffic::portals::{Flood, Portals, Webhooks};
+pub use traffic::surge::Surge;
 pub use traffic::{Bulk, Clients, Policy, Series, Shares, Traffic};
 pub use units::{Rate, Share, Size, Span};
 pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
@@ -366,6 +367,9 @@ impl Scenario {
             let mean = u64::from(per_s) * u64::from(share.ppm()) / u64::from(Share::WHOLE);
             paced.traffic.orders =
                 Rate::new(u32::try_from(mean).unwrap_or(per_s).max(1)).min(self.traffic.orders);
+        }
+        if let Some(surge) = paced.calls.as_mut().and_then(|calls| calls.surge.as_mut()) {
+            surge.scale_to(per_s);
         }
         paced
     }

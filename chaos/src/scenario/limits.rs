@@ -16,6 +16,8 @@ pub const WALL_TIME_MAX: Duration = Duration::from_secs(4 * 60 * 60);
 pub const ORDERS_PER_S_MAX: u32 = 100_000;
 /// Size of a surge, as a multiple of the cluster's capacity.
 pub const SURGE_FACTOR_MAX: u32 = 10;
+/// Length of a surge's ramp, and of its peak. At any rate, its buyers then fit `Surge::BUYERS`.
+pub(crate) const SURGE_PART_MAX: Duration = Duration::from_secs(2 * 60);
 /// Length of the capacity probe.
 pub const CAPACITY_PROBE_LENGTH: Duration = Duration::from_secs(10);
 /// Initial part of the probe that is not counted, while connections and caches warm up.

@@ -30,6 +30,16 @@ pub(crate) async fn buy(
         // makes no stray payment either.
         return Ok(());
     };
+    after_order(workload, &plan, intended_ns).await
+}
+
+/// The rest of a session whose first call has placed the order.
+pub(crate) async fn after_order(
+    workload: &Arc<Workload>,
+    plan: &Buyer,
+    intended_ns: u64,
+) -> Result<(), HistoryClosed> {
+    let mut visit = BuyerSession { workload, calls: 1, plan, has_left: false };
     workload.gauges.order_placed(workload.client.recorder().now_ns().saturating_sub(intended_ns));
     if plan.repeats_order {
         visit.write(Purpose::Duplicate, plan.place(), None).await?;
@@ -54,12 +64,12 @@ pub(crate) async fn buy(
     // The incident's futures are boxed, because they are large and few buyers have one.
     let incident = plan.incident.as_deref().filter(|_| !visit.has_left);
     if let Some(incident) = incident {
-        Box::pin(incidents::before_payment(workload, &plan, incident)).await?;
+        Box::pin(incidents::before_payment(workload, plan, incident)).await?;
     }
     let issued = visit.pay().await?;
     visit.after_issue(issued).await?;
     let Some(incident) = incident else { return Ok(()) };
-    Box::pin(incidents::after_use(workload, &plan, incident)).await
+    Box::pin(incidents::after_use(workload, plan, incident)).await
 }
 
 async fn sleep_ms(ms: u64) {

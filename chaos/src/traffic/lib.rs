@@ -32,6 +32,7 @@ pub mod restore;
 pub mod retry;
 pub mod settle;
 mod statement;
+mod surge;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -124,6 +125,13 @@ impl Workload {
         self.records.as_ref().is_some_and(|records| !records.is_before_disaster())
     }
 
+    /// Starts a buyer's session, or counts the buyer as shed by the tool.
+    fn admit_buyer(&self, session: impl Future<Output = ()> + Send + 'static) {
+        if !self.buyers.admit(session) {
+            self.gauges.shed.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
     pub(crate) fn note_closed(&self, result: Result<(), HistoryClosed>) {
         if result.is_err() {
             self.history_closed.store(true, Ordering::Relaxed);
@@ -155,7 +163,7 @@ pub fn run_arrivals<'a>(
     seed: u64,
     epoch_ms: u64,
 ) -> BoxFuture<'a, ()> {
-    Box::pin(async move {
+    let ordinary = async move {
         let buyers = scenario.buyers();
         let length = scenario.traffic_length();
         let length_ms = u64::try_from(length.as_millis()).expect("bounded by the scenario's check");
@@ -187,6 +195,10 @@ pub fn run_arrivals<'a>(
             }
         }
         overtime::run_arrivals(workload, &scenario, seed, epoch_ms + length_ms).await;
+    };
+
+    Box::pin(async move {
+        tokio::join!(ordinary, surge::run_arrivals(workload, scenario, seed, epoch_ms));
     })
 }
 
@@ -200,16 +212,13 @@ fn spawn_buyer(
 ) {
     let its_workload = Arc::clone(workload);
     let scenario = Arc::clone(scenario);
-    let is_admitted = workload.buyers.admit(async move {
+    workload.admit_buyer(async move {
         let plan =
             its_workload.with_current_series(plan::buyer(&scenario, seed, number, intended_ms));
         let intended_ns = its_workload.client.recorder().clock().ns_of(intended);
         let bought = buyer::buy(&its_workload, plan, intended_ns).await;
         its_workload.note_closed(bought);
     });
-    if !is_admitted {
-        workload.gauges.shed.fetch_add(1, Ordering::Relaxed);
-    }
 }
 
 #[cfg(test)]

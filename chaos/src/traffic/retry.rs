@@ -152,7 +152,7 @@ impl Workload {
             .expect("no run lasts for so many attempts, and one with a disaster has no incidents"))
     }
 
-    async fn retry_until(
+    pub(crate) async fn retry_until(
         &self,
         retryable: RetryableCall,
         nodes: Vec<u16>,

@@ -129,13 +129,13 @@ fn plots_share_one_time_range_and_have_both_resolutions() {
         _ => None,
     });
     let whole = format!("viewBox=\"0 0 {} 1000\"", end_ms.next_back().unwrap());
-    // Five plots, a lane for the one kind of fault, three for the nodes.
-    assert_eq!(page.matches("<svg ").count(), 9);
-    assert_eq!(page.matches(&whole).count(), 9, "without a script each shows the whole run");
+    // Six plots, a lane for the one kind of fault, three for the nodes.
+    assert_eq!(page.matches("<svg ").count(), 10);
+    assert_eq!(page.matches(&whole).count(), 10, "without a script each shows the whole run");
     for detail in
         ["<g class=\"coarse\" data-slice-ms=\"200\">", "<g class=\"fine\" data-slice-ms=\"50\">"]
     {
-        assert_eq!(page.matches(detail).count(), 5, "{detail}");
+        assert_eq!(page.matches(detail).count(), 6, "{detail}");
     }
     assert_eq!(page.matches("class=\"effective\"").count(), 2, "two kills");
 }

@@ -136,7 +136,10 @@ fn purchases_are_measured_during_each_grey_failure() {
 /// The buyers and calls of a built-in scenario, with light traffic in which nothing is rare.
 fn with_calls_of(name: &str) -> ScenarioBuilder {
     let built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
-    let mut scenario = base().with(&format!("[calls]\n{}", built_in["calls"].as_table().unwrap()));
+    let mut calls = built_in["calls"].as_table().unwrap().clone();
+    calls.remove("surge");
+
+    let mut scenario = base().with(&format!("[calls]\n{calls}"));
     for (key, share) in built_in["traffic"]["shares"].as_table().unwrap() {
         let percent: f64 = share.as_str().unwrap().trim_end_matches('%').parse().unwrap();
         scenario = scenario.with(&format!(

@@ -13,5 +13,6 @@ pub mod resource_growth;
 pub mod run_stats;
 pub(super) mod shedding;
 pub mod steady_state;
+pub mod surge;
 pub mod timeline;
 pub(super) mod write_stalls;

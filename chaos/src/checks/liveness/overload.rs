@@ -24,6 +24,7 @@ use stampede_chaos_util::stats::{MS, tenths};
 
 use super::harness_lag::{lag_excuse, share_on_time};
 use super::shedding::payments_are_admitted;
+use super::surge::check_drain;
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
@@ -49,13 +50,14 @@ pub struct Goodput {
 pub fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::Overload);
     payments_are_admitted(evidence, offers_overload(evidence), &mut finding);
+    check_drain(evidence, &mut finding);
     if let Some(share) = evidence.facts.bounds.goodput_share {
         check_goodput(evidence, share, &mut finding);
     }
     finding
 }
 
-/// Whether the scenario has a surge, or a portal that floods the cluster.
+/// Whether the scenario bounds its goodput, or has a portal that floods the cluster.
 pub(crate) fn offers_overload(evidence: &Evidence) -> bool {
     let facts = &evidence.facts;
     facts.bounds.goodput_share.is_some() || facts.required_portals.contains_key(FLOOD_MULTIPLE)

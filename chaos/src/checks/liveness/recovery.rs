@@ -21,7 +21,7 @@ use super::harness_lag::lag_excuse;
 use super::timeline::{
     Acknowledged, Window, arrivals_end, arrivals_start, due_ns, windows, without_majority,
 };
-use super::{low_disks, write_stalls};
+use super::{low_disks, surge, write_stalls};
 use crate::evidence::{CallSummary, Known};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
@@ -51,17 +51,20 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
             continue;
         };
         // A bound is checked only if it expires before the next fault and the end of the arrivals.
-        let leaves =
-            |bound_ms: u64| next_ns.saturating_sub(healthy_ns) >= bound_ms.saturating_mul(MS);
-        if leaves(bounds.first_success_ms) {
+        let leaves = |from_ns: u64, bound_ms: u64| {
+            next_ns.saturating_sub(from_ns) >= bound_ms.saturating_mul(MS)
+        };
+        if leaves(healthy_ns, bounds.first_success_ms) {
             recovering.push(
                 healthy_ns..first_success(evidence, writes, window, healthy_ns, &mut finding),
             );
         }
-        if leaves(bounds.p99_recovery_ms)
+
+        let calm_ns = surge::calm_from(evidence, healthy_ns);
+        if leaves(calm_ns, bounds.p99_recovery_ms)
             && let Some(quick_ns) = quick_ns
             && let Some(recovery) =
-                latency_recovery(evidence, writes, window.fired_ns, healthy_ns, quick_ns)
+                latency_recovery(evidence, writes, window.fired_ns, calm_ns, quick_ns)
         {
             latencies += 1;
             let bound_ms = bounds.p99_recovery_ms;
@@ -73,7 +76,7 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
                 record_miss(
                     evidence,
                     window.fault,
-                    window.fired_ns..due_ns(healthy_ns, bound_ms),
+                    window.fired_ns..due_ns(calm_ns, bound_ms),
                     &why,
                     &mut finding,
                 );
@@ -162,7 +165,7 @@ pub(crate) fn normal_latency_ns(evidence: &Evidence, writes: &[Acknowledged]) ->
         .map(|baseline_ns| latency_limit_ns(baseline_ns, &evidence.facts.bounds))
 }
 
-/// The 99th percentile from the warm-up to the first fault.
+/// The 99th percentile from the warm-up to the first fault or the surge.
 fn baseline(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
     let first_fault = evidence
         .faults
@@ -171,9 +174,10 @@ fn baseline(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
         .map(|event| event.at_ns)
         .min()?;
     let from_ns = arrivals_start(evidence);
+    let until_ns = surge::baseline_end(evidence, first_fault);
     p99(writes
         .iter()
-        .filter(|write| write.invoked_ns >= from_ns && write.returned_ns < first_fault)
+        .filter(|write| write.invoked_ns >= from_ns && write.returned_ns < until_ns)
         .map(Acknowledged::latency_ns)
         .collect())
 }

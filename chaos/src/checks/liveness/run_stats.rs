@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use stampede_chaos_history::{FaultEvent, FaultStage, Phase, ProcessStep};
 use stampede_chaos_util::stats::{duration, ms, timestamp};
 
+use super::surge::SurgeResults;
 use super::timeline::{Acknowledged, arrivals_end};
 use crate::Evidence;
 
@@ -21,6 +22,9 @@ pub struct RunStats {
     pub longest_pause: Option<WritePause>,
     /// `None` if no node was restarted and became ready.
     pub slowest_restart: Option<Restart>,
+    /// Present if the scenario has `[calls.surge]`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub surge: Option<SurgeResults>,
 }
 
 /// A time in which no write was acknowledged.
@@ -57,6 +61,7 @@ impl RunStats {
             orders_in_traffic,
             longest_pause: start_ns.and_then(|start_ns| longest_pause(evidence, writes, start_ns)),
             slowest_restart: start_ns.and_then(|start_ns| slowest_restart(evidence, start_ns)),
+            surge: SurgeResults::measure(evidence),
         }
     }
 

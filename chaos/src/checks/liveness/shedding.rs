@@ -18,6 +18,7 @@
 
 use stampede_chaos_util::stats::MS;
 
+use super::surge::SurgeTimes;
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::{Evidence, Finding};
 
@@ -48,11 +49,13 @@ pub(crate) fn payments_are_admitted(evidence: &Evidence, is_overload: bool, find
         |call: &&CallSummary| call.known == Known::Shed || is_overload && timed_out(call);
     if calls().any(|call| is_rejected(&call)) {
         let orders = AdmittedOrders::from_summaries(&evidence.moments);
+        let surge = SurgeTimes::from_evidence(evidence).map_or(0..0, |surge| surge.whole);
         for call in calls().filter(is_rejected) {
             if has_portals && timed_out(call) {
                 check_slow_payment(call, &orders, finding);
             } else {
-                check_rejected_call(call, &orders, is_overload, finding);
+                let is_in_surge = surge.contains(&call.intended_ns);
+                check_rejected_call(call, &orders, is_overload || is_in_surge, finding);
             }
         }
     }

@@ -13,7 +13,7 @@ use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::stats::MS;
 
 use super::timeline::{Acknowledged, arrivals_end, arrivals_start};
-use super::{harness_lag, recovery};
+use super::{harness_lag, recovery, surge};
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
@@ -50,7 +50,8 @@ pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> F
         return finding;
     }
     let last_ns = at(FaultStage::Healed).map(|event| event.at_ns).max().unwrap_or(first_ns);
-    let from_ns = last_ns.saturating_add(whole_again_ms.saturating_mul(MS));
+    let from_ns =
+        surge::calm_from(evidence, last_ns).saturating_add(whole_again_ms.saturating_mul(MS));
     // Leave out the last `quick_ns` of the arrivals, because the tool may not have waited for those
     // responses.
     let until_ns = arrivals_end(evidence).saturating_sub(quick_ns);
@@ -58,7 +59,7 @@ pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> F
         let served = |came| Served::from_evidence(evidence, asked, came, quick_ns);
         compare(
             evidence,
-            &served(arrivals_start(evidence)..first_ns),
+            &served(arrivals_start(evidence)..surge::baseline_end(evidence, first_ns)),
             (served(from_ns..until_ns), from_ns..until_ns),
             what,
             &mut finding,

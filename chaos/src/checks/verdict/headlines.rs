@@ -6,7 +6,7 @@ use super::Verdict;
 use crate::measurement::Measurement;
 
 impl Verdict {
-    /// The orders, the longest pause, the slowest restart and each objective, as labelled lines.
+    /// The headline statistics and each objective, as labelled lines.
     #[must_use]
     pub fn headlines(&self) -> Vec<(&'static str, String)> {
         let rate = format!("{} orders/s over {} s of traffic", self.orders_per_s, self.traffic_s);
@@ -17,6 +17,9 @@ impl Verdict {
         let issued = stats.orders_in_traffic;
         let mut lines =
             vec![("orders", format!("{issued} issued, {rate}; {total} in the whole run"))];
+        if let Some(surge) = &stats.surge {
+            lines.extend(surge.lines());
+        }
         if let Some(pause) = &stats.longest_pause {
             let length = pause.length_text();
             let when = pause.circumstances();

@@ -43,6 +43,8 @@ fn identity(call: &Call) -> Option<(u8, u64)> {
         Request::RecordPayment { order, .. } => {
             return Some((0, u64::from_le_bytes(*order.last_chunk()?)));
         }
+        // A surge would fill the small pool of REST connections, and wait in the tool.
+        Request::PlaceOrder { .. } if call.is_surge_order() => return None,
         Request::PlaceOrder { .. } => 1,
         Request::CancelOrder { .. } => 2,
         Request::VoidOrder { .. } => 3,

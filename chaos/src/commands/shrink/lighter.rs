@@ -45,6 +45,7 @@ pub(super) fn shorter(scenario: &Scenario) -> Option<Scenario> {
         .map(|when| when.fires_within(scenario.phases.faults).get() + when.length().get());
     let needed = timed
         .chain(conditional)
+        .chain(scenario.surge().map(|surge| surge.drained_by().get()))
         .max()
         .map_or(PHASE_MIN, |end| end + scenario.bounds.first_success.get());
     let half = scenario.phases.faults.get() / 2;

@@ -65,8 +65,12 @@ mod tests {
     #[test]
     fn only_measured_times_have_gauges() {
         let pause = WritePause { at_ms: 1.0, took_ms: 3_250.0, resumed: true, faults: Vec::new() };
-        let stats =
-            RunStats { orders_in_traffic: 1, longest_pause: Some(pause), slowest_restart: None };
+        let stats = RunStats {
+            orders_in_traffic: 1,
+            longest_pause: Some(pause),
+            slowest_restart: None,
+            surge: None,
+        };
         let page = timing_gauges(&stats);
         let samples: Vec<&str> = page.lines().filter(|line| !line.starts_with('#')).collect();
         assert_eq!(samples, ["stampede_drill_result_longest_pause_seconds 3.25"]);

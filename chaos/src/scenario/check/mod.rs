@@ -5,6 +5,7 @@ mod documents;
 mod parameters;
 mod portals;
 mod refunds;
+mod surge;
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -43,6 +44,7 @@ pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
     documents::check_calls(scenario)?;
     portals::check(scenario)?;
     refunds::check(scenario)?;
+    surge::check(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);
     ensure!(
         share > 0.0 && share <= 1.0,

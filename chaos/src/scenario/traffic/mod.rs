@@ -2,6 +2,7 @@
 
 pub(super) mod calls;
 pub(super) mod portals;
+pub(super) mod surge;
 
 use std::ops::Not;
 
