@@ -91,12 +91,40 @@ async fn age_in(target: &Target) -> Result<Duration, Failure> {
     Ok(Duration::from_millis(now_ms.saturating_sub(written_at_ms)))
 }
 
+/// The object that an attempt wrote. The node's role may change during the attempt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Written {
+    Heartbeat,
+    /// A follower's test.
+    Probe,
+    /// The target is not this cluster's.
+    Nothing,
+}
+
+/// The memory of a failure as the leader. Only a heartbeat or time ends it.
+#[derive(Default)]
+struct Doubt {
+    until: Option<Instant>,
+}
+
+impl Doubt {
+    fn raise(&mut self, now: Instant) {
+        self.until = Some(now + HEARTBEAT_FAILURE_MEMORY);
+    }
+
+    /// Records a write, and returns whether it shows that this node could write heartbeats.
+    fn record(&mut self, written: Written, now: Instant) -> bool {
+        self.until.take_if(|until| written == Written::Heartbeat || now > *until);
+        written != Written::Nothing && self.until.is_none()
+    }
+}
+
 impl Task {
     pub(super) async fn send_heartbeats(&self) {
         let Some(location) = &self.settings.location else { return };
         let interval = self.settings.poll_interval;
         let mut was_failing = false;
-        let mut doubted_until = None;
+        let mut doubt = Doubt::default();
         loop {
             if self.node.is_halted() || self.stats.is_held() {
                 sleep(LEASE_IDLE_TICK).await;
@@ -106,13 +134,12 @@ impl Task {
             let leads = self.node.leader_term().is_some();
             let began = Instant::now();
             let sent = in_time(location, self.send_heartbeat(location)).await;
-            if leads {
-                doubted_until = sent.is_err().then(|| began + HEARTBEAT_FAILURE_MEMORY);
+            if leads && sent.is_err() {
+                doubt.raise(began);
             }
 
             let succeeded = match sent {
-                Ok(true) if doubted_until.is_none_or(|until| began > until) => Some(true),
-                Ok(_) => None,
+                Ok(written) => doubt.record(written, began).then_some(true),
                 Err(_) => Some(false),
             };
             self.node.fitness().record_target_write(succeeded, began.elapsed());
@@ -131,7 +158,10 @@ impl Task {
             }
             was_failing = leads && sent.is_err();
 
-            let pause = if sent == Ok(true) { interval } else { interval.min(LEASE_RETRY_DELAY) };
+            let pause = match sent {
+                Ok(Written::Heartbeat | Written::Probe) => interval,
+                Ok(Written::Nothing) | Err(_) => interval.min(LEASE_RETRY_DELAY),
+            };
             let next = began + pause;
             // A new leader writes its first heartbeat at once.
             while Instant::now() < next && self.node.leader_term().is_some() == leads {
@@ -140,9 +170,8 @@ impl Task {
         }
     }
 
-    /// Writes one heartbeat, or on a follower tests that it could. Returns false without writing if
-    /// the target is not this cluster's.
-    async fn send_heartbeat(&self, location: &Location) -> Result<bool, Failure> {
+    /// Writes one heartbeat, or on a follower tests that it could.
+    async fn send_heartbeat(&self, location: &Location) -> Result<Written, Failure> {
         let log = self.read_own_target(location).await?;
         let identity = self.source.identity();
         // The target counts as this cluster's if this cluster holds its lease. The owner file
@@ -153,11 +182,11 @@ impl Task {
             None => catalog::read_owner(&log.target).await?.map(|owner| owner.cluster_id),
         };
         if holder.as_ref() != Some(&identity.cluster_id) {
-            return Ok(false);
+            return Ok(Written::Nothing);
         }
         if self.node.leader_term().is_none() {
             log.rewrite_probe().await?;
-            return Ok(true);
+            return Ok(Written::Probe);
         }
 
         let heartbeat = Heartbeat {
@@ -169,7 +198,7 @@ impl Task {
         };
         let encoded = serde_json::to_vec_pretty(&heartbeat).expect("a string and integers");
         log.target.put(HEARTBEAT, encoded).await?;
-        Ok(true)
+        Ok(Written::Heartbeat)
     }
 }
 
@@ -207,6 +236,25 @@ mod tests {
         fn note(&self, _text: &str) {
             self.write();
         }
+    }
+
+    #[test]
+    fn only_a_heartbeat_or_time_ends_the_doubt_after_a_failure() {
+        let now = Instant::now();
+        let mut doubt = Doubt::default();
+        assert!(doubt.record(Written::Probe, now));
+        assert!(!doubt.record(Written::Nothing, now));
+
+        // A leader that steps down during its next attempt writes only the probe.
+        doubt.raise(now);
+        for written in [Written::Probe, Written::Nothing, Written::Probe] {
+            assert!(!doubt.record(written, now));
+        }
+        assert!(doubt.record(Written::Heartbeat, now));
+        assert!(doubt.record(Written::Probe, now));
+
+        doubt.raise(now);
+        assert!(doubt.record(Written::Probe, now + 2 * HEARTBEAT_FAILURE_MEMORY));
     }
 
     #[tokio::test]

@@ -1,6 +1,9 @@
 //! The leader's lease: its renewal, an outage of the target, and changes of the target.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+
+use serde_json::Value;
 
 use super::{
     FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says,
@@ -176,6 +179,21 @@ fn leases_wait_for_the_feature_level() {
     assert_eq!(ceiling(&volume, 0), 100_500);
 }
 
+/// Returns the leader and its successor, for each term that ended because of the target.
+fn hand_overs(cluster: &Cluster) -> BTreeMap<u64, (u64, u64)> {
+    let mut by_term = BTreeMap::new();
+    for node in cluster.nodes() {
+        for line in cluster.log(node).lines() {
+            let entry: Value = serde_json::from_str(line).unwrap_or_default();
+            if entry["event"] == "unfit_hand_over" && entry["cause"] == "backup_target" {
+                let [term, to] = ["term", "to"].map(|key| entry[key].as_u64().unwrap());
+                by_term.insert(term, (node, to));
+            }
+        }
+    }
+    by_term
+}
+
 #[test]
 fn fault_that_only_leaders_meet_does_not_rotate_the_leadership() {
     let volume = Volume::new();
@@ -194,7 +212,13 @@ fn fault_that_only_leaders_meet_does_not_rotate_the_leadership() {
     });
 
     std::thread::sleep(std::time::Duration::from_secs(2));
-    let logs: String = cluster.nodes().into_iter().map(|node| cluster.log(node)).collect();
-    assert!(logs.matches(r#""cause":"backup_target""#).count() <= 2);
+    // A busy machine can cause an election, and so one more hand-over.
+    let mut stepped_down = BTreeSet::new();
+    for (term, (from, to)) in hand_overs(&cluster) {
+        assert!(!stepped_down.contains(&to), "node {to} got the lead back after term {term}");
+        stepped_down.insert(from);
+    }
+    assert!(!stepped_down.is_empty());
+
     pay(&cluster, &placed(&cluster, "CPN", 100));
 }
