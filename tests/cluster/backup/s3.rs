@@ -1,7 +1,7 @@
 //! Backups in S3, against SeaweedFS on loopback (`make seaweedfs`).
 
 use std::fs::{self, File};
-use std::io::{Read as _, Write as _};
+use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Output, Stdio};
 
@@ -112,15 +112,16 @@ impl Server {
         self.ports[3][0]
     }
 
+    pub(super) fn connect(&self) -> TcpStream {
+        TcpStream::connect(("127.0.0.1", self.port())).unwrap()
+    }
+
     /// Changes a bucket through the file interface, which needs no signature.
     pub(super) fn at_filer(&self, method: &str, path: &str) -> bool {
-        let Ok(mut stream) = TcpStream::connect(("127.0.0.1", self.ports[2][0])) else {
-            return false;
-        };
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-        write!(stream, "{method} /buckets/{path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n").unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).is_ok() && response.starts_with("HTTP/1.0 20")
+        let request = format!("{method} /buckets/{path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
+        TcpStream::connect(("127.0.0.1", self.ports[2][0]))
+            .and_then(|stream| exchange(stream, &request))
+            .is_ok_and(|(status, _)| status < 300)
     }
 
     pub(super) fn variables(&self, secret: &str) -> [(&'static str, String); 4] {
@@ -150,6 +151,29 @@ impl Server {
         assert_refused(&output, 0, &[]);
         serde_json::from_slice(&output.stdout).unwrap()
     }
+}
+
+/// Sends an HTTP/1.0 request, and returns the status and the body of the response.
+///
+/// SeaweedFS sometimes leaves the connection open after its response, so this does not wait for the
+/// end of the stream.
+pub(super) fn exchange(mut stream: TcpStream, request: &str) -> io::Result<(u16, String)> {
+    stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
+    stream.write_all(request.as_bytes())?;
+
+    let mut reader = BufReader::new(stream);
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        if reader.read_line(&mut head)? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    let status = head.split(' ').nth(1).unwrap().parse().unwrap();
+    let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: "));
+
+    let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
+    reader.read_exact(&mut body)?;
+    Ok((status, String::from_utf8(body).unwrap()))
 }
 
 /// Places enough orders for a table that is sent in several parts. Random ids do not compress.

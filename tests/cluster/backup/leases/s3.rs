@@ -11,8 +11,8 @@ use serde_json::Value;
 
 use super::{LEASES, pay, placed, until_status_says};
 use crate::backup::restored::NewCluster;
-use crate::backup::s3::{SECRET, Server};
-use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::backup::s3::{SECRET, Server, exchange};
+use crate::harness::{Cluster, until};
 use crate::support::proxy::Proxy;
 
 type Variables = Vec<(&'static str, String)>;
@@ -98,17 +98,8 @@ fn request_record(s3: &Server, method: &str, number: u64, body: &str) -> Option<
     let path = format!("/backups/leased/leases/{number:020}.json");
     let length = body.len();
     let request = format!("{method} {path} HTTP/1.0\r\nContent-Length: {length}\r\n\r\n{body}");
-    let mut response = String::new();
-    // SeaweedFS can leave a read unanswered that comes just as its object is written.
-    until("SeaweedFS responds", || {
-        let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(15))).unwrap();
-        stream.write_all(request.as_bytes()).unwrap();
-        response.clear();
-        stream.read_to_string(&mut response).is_ok()
-    });
-    let (head, body) = response.split_once("\r\n\r\n").unwrap();
-    head.starts_with("HTTP/1.0 20").then(|| body.to_owned())
+    let (status, body) = exchange(s3.connect(), &request).unwrap();
+    (status < 300).then_some(body)
 }
 
 fn newest_record(s3: &Server) -> Value {
@@ -233,37 +224,29 @@ fn one_of_several_conditional_writes_at_once_succeeds() {
     const WRITERS: usize = 3;
     let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
     let create = |key: usize, content: usize, barrier: &Barrier| {
-        let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        let stream = s3.connect();
         let request = format!(
             "PUT /backups/{key} HTTP/1.0\r\nIf-None-Match: *\r\nContent-Length: 1\r\n\r\n{content}"
         );
         barrier.wait();
-        stream.write_all(request.as_bytes()).unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).unwrap();
-        response.split(' ').nth(1).unwrap().to_owned()
+        exchange(stream, &request).unwrap().0
     };
-    until("the bucket takes writes", || create(0, 0, &Barrier::new(1)) == "200");
+    until("the bucket takes writes", || create(0, 0, &Barrier::new(1)) == 200);
     for key in 1..=25 {
         let barrier = &Barrier::new(WRITERS);
         let create = &create;
-        let codes: Vec<String> = thread::scope(|scope| {
+        let codes: Vec<u16> = thread::scope(|scope| {
             let writers: Vec<_> = (0..WRITERS)
                 .map(|writer| scope.spawn(move || create(key, writer, barrier)))
                 .collect();
             writers.into_iter().map(|writer| writer.join().unwrap()).collect()
         });
         // Under load, a writer that loses may get 500 in place of 412.
-        let winners: Vec<_> = (0..WRITERS).filter(|writer| codes[*writer] == "200").collect();
-        let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
-        let mut stored = String::new();
-        write!(stream, "GET /backups/{key} HTTP/1.0\r\n\r\n").unwrap();
-        stream.read_to_string(&mut stored).unwrap();
-        assert!(
-            winners.len() == 1 && stored.ends_with(&format!("\r\n\r\n{}", winners[0])),
-            "{codes:?} {stored}"
-        );
+        let winners: Vec<_> = (0..WRITERS).filter(|writer| codes[*writer] == 200).collect();
+        assert_eq!(winners.len(), 1, "{codes:?}");
+
+        let stored = exchange(s3.connect(), &format!("GET /backups/{key} HTTP/1.0\r\n\r\n"));
+        assert_eq!(stored.unwrap(), (200, winners[0].to_string()), "{codes:?}");
     }
 }
 
