@@ -75,6 +75,9 @@ struct Ratio {
     per_second: f64,
     against_per_second: f64,
     ratio: f64,
+    /// Released keys of the JSON, which are always null.
+    target: (),
+    met: (),
 }
 
 impl Ratio {
@@ -82,7 +85,15 @@ impl Ratio {
         let per_second = ours.median.per_second;
         let against_per_second = other.median.per_second;
         let ratio = per_second / against_per_second;
-        Self { name: name.into(), against: against.into(), per_second, against_per_second, ratio }
+        Self {
+            name: name.into(),
+            against: against.into(),
+            per_second,
+            against_per_second,
+            ratio,
+            target: (),
+            met: (),
+        }
     }
 }
 
@@ -173,7 +184,7 @@ impl Report {
                  together\n"
             );
         }
-        for Ratio { name, against, per_second, against_per_second, ratio } in &self.ratios {
+        for Ratio { name, against, per_second, against_per_second, ratio, .. } in &self.ratios {
             println!(
                 "{name:24} {per_second:>7.0}/s, {against:12} {against_per_second:>7.0}/s: ratio \
                  {ratio:.2}"
