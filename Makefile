@@ -274,6 +274,8 @@ simulated-bugs: setup ## Check that the simulation detects every planted bug in 
 	done
 	@{ STAMPEDE_PLANTED_BUG=29 $(CARGO) test --profile dev $(ALL),planted-bugs --test storage \
 	  snapshot_with_a_faulty_index || true; } | grep 'repaired \.\.\. FAILED' && echo "as it must with planted bug 29"
+	@{ STAMPEDE_PLANTED_BUG=57 $(CARGO) test --profile dev --locked --package stampede-storage --features planted-bugs --lib \
+	  after_the_scan_are_found || true; } | grep 'the key filter lacks a stored key' && echo "as it must with planted bug 57"
 
 .PHONY: planted
 planted: setup

@@ -7,7 +7,7 @@
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = ReadBackBug::IgnoreSealReceipts as u8;
+pub const LAST: u8 = FilterBug::FlushOmitsPayments as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -229,6 +229,21 @@ pub enum ReadBackBug {
 }
 
 impl ReadBackBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug in the ledger's key filter. The numbers continue [`ReadBackBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum FilterBug {
+    /// Does not add flushed payments to the filter, which then reports them as absent.
+    FlushOmitsPayments = 57,
+}
+
+impl FilterBug {
     #[inline]
     pub fn is_active(self) -> bool {
         is(self as u8)

@@ -164,6 +164,24 @@ pub const REFUNDS_COUNT_PAGE_SIZE: usize = 1_000;
 /// Digests kept of the most recently applied entries, at 40 bytes each.
 pub const RECENT_DIGESTS_MAX: usize = 4_096;
 
+// Key filter (`ledger::key_filter`)
+
+/// Bits that each key sets. Each costs a miss of the CPU's cache. With the default memory, ten
+/// million keys give under 1 % false positives.
+pub(crate) const KEY_FILTER_HASHES: u32 = 3;
+/// With fewer bits, half of all absent keys would pass the filter, so the scan gives up.
+pub(crate) const KEY_FILTER_BITS_PER_KEY_MIN: usize = 2;
+/// Drill builds read one in this many excluded keys from the database, to check the filter.
+pub(crate) const KEY_FILTER_KEYS_PER_SAMPLE: u64 = 32;
+/// A ledger with at most this many keys is scanned as soon as it opens, in about a tenth of a
+/// second of CPU time.
+pub(crate) const KEY_SCAN_AT_ONCE_KEYS_MAX: u64 = 500_000;
+/// Delay of the scan of a larger ledger, so that it does not compete with the replay of the log.
+pub(crate) const KEY_SCAN_START_DELAY: Duration = Duration::from_secs(60);
+/// Keys in one step of the scan, and the pause between steps. That takes about a fifth of a core.
+pub(crate) const KEY_SCAN_STEP_KEYS: usize = 5_000;
+pub(crate) const KEY_SCAN_STEP_INTERVAL: Duration = Duration::from_millis(10);
+
 // Both stores
 
 /// The default of `node.storage_memory`. Each of the ledger's write buffers then has 96 MiB. That

@@ -230,6 +230,17 @@ impl WriteBuffer {
         read(&self.writes.read(), &sorted)
     }
 
+    /// Visits the keys of a table with look-ups that are not deleted, in no particular order.
+    pub(super) fn for_each_live_key(&self, table: u8, mut visit: impl FnMut(&[u8])) {
+        assert!(keys::has_look_ups(table), "table {table} is read only by range");
+        let writes = self.writes.read();
+        for (_, number) in &writes.newest[usize::from(table)] {
+            if writes.value(*number).is_some() {
+                visit(writes.key(*number));
+            }
+        }
+    }
+
     /// Visits the net change of each key in a table, in key order. Writes block meanwhile.
     pub(super) fn for_each_change<E>(
         &self,

@@ -32,6 +32,7 @@ mod history;
 mod idle_lease;
 mod index_scrub;
 mod indexes;
+mod key_filter;
 mod list;
 #[cfg(feature = "planted-bugs")]
 mod planted_losses;

@@ -152,7 +152,7 @@ fn load(generation: &Arc<Generation>) -> Result<Loaded, StorageError> {
     let meta = view::stored_meta(generation)?;
     indexes::rebuild::complete(generation, &meta)?;
     backfill::complete(generation, &meta)?;
-    let store = WriteBehind::new(generation);
+    let store = WriteBehind::new(generation)?;
     let books = BookKeeper::load(&store)?;
     let watermarks = Watermarks::default();
     let refunds_due = RefundsDue::count(&Records::real(&store.pinned()), &watermarks)?;

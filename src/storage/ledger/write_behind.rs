@@ -20,6 +20,7 @@ use super::flush::merge::merge_small_files;
 use super::generation::Generation;
 use super::indexes::expiries::Expiries;
 use super::indexes::{cross_check, rebuild};
+use super::key_filter::{KeyFilter, KeyScan};
 use super::source::{Layers, ReadSource, Records, would_block};
 use crate::codec::encode_meta;
 use crate::files::io;
@@ -47,6 +48,8 @@ pub(super) struct WriteBehind {
     spare: Option<Arc<WriteBuffer>>,
     buffer_created_at: Instant,
     empty: RefCell<EmptyRanges>,
+    filter: Arc<KeyFilter>,
+    _key_scan: KeyScan,
     /// The values that the current apply has read from the database. They stay valid, because the
     /// writer's view of the database does not change during an apply.
     cache: RefCell<Cache>,
@@ -75,8 +78,11 @@ pub(super) fn spawn<T: Send + 'static>(
 }
 
 impl WriteBehind {
-    pub(super) fn new(generation: &Arc<Generation>) -> Self {
-        Self {
+    pub(super) fn new(generation: &Arc<Generation>) -> Result<Self, StorageError> {
+        let filter = Arc::new(KeyFilter::new(generation.memory.key_filter_bytes()));
+        Ok(Self {
+            _key_scan: KeyScan::start(Arc::clone(&filter), Arc::clone(generation))?,
+            filter,
             layers: Layers::new(new_buffer(generation), generation),
             superseded: Vec::new(),
             spare: None,
@@ -88,7 +94,7 @@ impl WriteBehind {
             expiries: RefCell::default(),
             flushing: None,
             merging: None,
-        }
+        })
     }
 
     pub(super) fn generation(&self) -> &Arc<Generation> {
@@ -136,8 +142,17 @@ impl WriteBehind {
         self.buffers().iter().any(|buffer| buffer.find(key, |_| ()).is_some())
     }
 
+    /// Returns whether the database is known not to have `key`, so that it need not be read.
+    fn is_known_absent(&self, key: &[u8]) -> bool {
+        if self.filter.excludes(key) {
+            let can_sample = !matches!(self.tier.get(), Tier::Buffers);
+            return !(can_sample && self.filter.is_sampled(key));
+        }
+        self.empty.borrow_mut().contains(key)
+    }
+
     pub(super) fn needs_database(&self, key: &[u8]) -> bool {
-        !self.empty.borrow_mut().contains(key)
+        !self.is_known_absent(key)
             && !self.is_buffered(key)
             && !self.cache.borrow().contains_key(key)
     }
@@ -152,8 +167,9 @@ impl WriteBehind {
         let values = self.layers.find_all_flushed(keys)?;
         cache.reserve(keys.len());
         for (key, value) in keys.drain(..).zip(values) {
-            if value.is_none() {
-                empty.note_absent(&self.layers, &key)?;
+            match value {
+                Some(_) => self.filter.check_found(&key)?,
+                None => empty.note_absent(&self.layers, &key)?,
             }
             cache.insert(key, value);
         }
@@ -204,7 +220,9 @@ impl WriteBehind {
             .insert(0, spare.map_or_else(|| new_buffer(&generation), BufferView::live));
         self.buffer_created_at = Instant::now();
         let level = meta.cluster.level;
+        let filter = Arc::clone(&self.filter);
         self.flushing = Some(spawn("ledger-flush", move || {
+            filter.add_flushed(&full);
             let flushed =
                 flush(&generation, &full).and_then(|()| generation.note_stored_level(level));
             then(&generation, flushed)
@@ -300,25 +318,29 @@ impl ReadSource for WriteBehind {
         key: &[u8],
         read: impl FnOnce(&[u8]) -> T,
     ) -> Result<Option<T>, StorageError> {
-        let mut empty = self.empty.borrow_mut();
         let mut cache = self.cache.borrow_mut();
         if let Some(cached) = cache.get(key) {
             return Ok(cached.as_deref().map(read));
         }
-        if empty.contains(key) {
+        if self.is_known_absent(key) {
             return Ok(None);
         }
+
         let value = match self.tier.get() {
             Tier::Buffers => return Err(would_block()),
             Tier::BlockCache => self.layers.find_cached(key, <[u8]>::to_vec)?,
             Tier::Disk => {
                 let value = self.layers.find_flushed(key, <[u8]>::to_vec)?;
                 if value.is_none() {
-                    empty.note_absent(&self.layers, key)?;
+                    self.empty.borrow_mut().note_absent(&self.layers, key)?;
                 }
                 value
             }
         };
+        if value.is_some() {
+            self.filter.check_found(key)?;
+        }
+
         let found = value.as_deref().map(read);
         // Cache the value, because a changed record is read again to update the digest and the
         // indexes.
@@ -362,7 +384,7 @@ mod tests {
     fn block_cache_gives_no_older_value_and_is_not_read_during_a_flush() {
         let dir = tempfile::tempdir().unwrap();
         let db = Arc::new(Generation::open_current(dir.path(), MemoryBudget::default()).unwrap());
-        let mut store = WriteBehind::new(&db);
+        let mut store = WriteBehind::new(&db).unwrap();
         let meta = LedgerMeta::default();
         for version in 0..2 {
             store.buffer().put(&KEY, &[version]);

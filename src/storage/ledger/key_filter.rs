@@ -1,0 +1,237 @@
+//! Bloom filter over the random keys that the database holds.
+//!
+//! Every sale asks for payment ids and accounts that are usually new. RocksDB has a filter for each
+//! file, so such a look-up gets slower as the ledger grows. This filter answers it with one probe.
+//!
+//! A false "absent" would accept a payment twice. So the filter belongs to one writer, and gives no
+//! answer until a scan has added the keys that were stored before it. Each flush adds its keys
+//! before the writer stops reading them from the buffer. Keys are never removed, and the filter is
+//! never stored: a start, an install and a rebuild each begin a new one.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::thread::JoinHandle;
+
+use fastbloom::AtomicBloomFilter;
+use hashbrown::DefaultHashBuilder;
+use rocksdb::DB;
+use stampede_base::planted::FilterBug;
+
+use super::buffer::WriteBuffer;
+use super::generation::Generation;
+use super::source::Records;
+use super::write_behind::spawn;
+use crate::files::rocks;
+use crate::keys::Table;
+use crate::{StorageError, StoreStats, limits};
+
+const TABLES: [Table; 4] = [Table::Payments, Table::Aliases, Table::Quotas, Table::AccountRows];
+
+/// Whether this build compares a sample of the filter's answers with the database.
+const IS_CHECKED: bool = cfg!(any(test, feature = "drill-controls"));
+
+pub(super) struct KeyFilter {
+    keys: AtomicBloomFilter<DefaultHashBuilder>,
+    is_complete: AtomicBool,
+}
+
+impl KeyFilter {
+    pub(super) fn new(bytes: usize) -> Self {
+        let keys = AtomicBloomFilter::with_num_bits(8 * bytes.max(1))
+            .hasher(DefaultHashBuilder::default())
+            .hashes(limits::KEY_FILTER_HASHES);
+        Self { keys, is_complete: AtomicBool::new(false) }
+    }
+
+    /// Returns true only if the database does not have `key`.
+    pub(super) fn excludes(&self, key: &[u8]) -> bool {
+        TABLES.iter().any(|table| *table as u8 == key[0])
+            && self.is_complete.load(Ordering::Acquire)
+            && !self.keys.contains(key)
+    }
+
+    /// Returns whether the caller should read `key` even if it is excluded, to check the filter.
+    pub(super) fn is_sampled(&self, key: &[u8]) -> bool {
+        IS_CHECKED && self.keys.source_hash(key).is_multiple_of(limits::KEY_FILTER_KEYS_PER_SAMPLE)
+    }
+
+    /// Fails if the filter excludes a key that was found in the database.
+    pub(super) fn check_found(&self, key: &[u8]) -> Result<(), StorageError> {
+        if IS_CHECKED && self.excludes(key) {
+            let table = key[0];
+            let cause = format!("the key filter lacks a stored key of table {table:02x}");
+            return Err(StorageError::Unusable(cause));
+        }
+        Ok(())
+    }
+
+    /// Adds the keys that a flush of `buffer` stores.
+    pub(super) fn add_flushed(&self, buffer: &WriteBuffer) {
+        for table in TABLES {
+            if FilterBug::FlushOmitsPayments.is_active() && table == Table::Payments {
+                continue;
+            }
+            buffer.for_each_live_key(table as u8, |key| {
+                self.keys.insert(key);
+            });
+        }
+    }
+
+    /// Adds the keys of `db`, and then puts the filter to use. Gives up if `cancel` is closed, or
+    /// if there are too many keys for the filter to be of use.
+    fn add_stored(&self, db: &DB, cancel: &Receiver<()>) -> Result<(), StorageError> {
+        let is_cancelled_in = |pause| cancel.recv_timeout(pause) != Err(RecvTimeoutError::Timeout);
+
+        let is_large = StoreStats::read(db)?.keys > limits::KEY_SCAN_AT_ONCE_KEYS_MAX;
+        if is_large && is_cancelled_in(limits::KEY_SCAN_START_DELAY) {
+            return Ok(());
+        }
+
+        let keys_max = self.keys.num_bits() / limits::KEY_FILTER_BITS_PER_KEY_MIN;
+        let mut added = 0_usize;
+        for table in TABLES {
+            let mut cursor = Records::real(db).scan(table.start(), table.end());
+            cursor.seek_to_first();
+            while let Some(key) = cursor.key() {
+                self.keys.insert(key);
+                cursor.next();
+
+                added += 1;
+                if added.is_multiple_of(limits::KEY_SCAN_STEP_KEYS)
+                    && (added > keys_max || is_cancelled_in(limits::KEY_SCAN_STEP_INTERVAL))
+                {
+                    return Ok(());
+                }
+            }
+            cursor.status().map_err(rocks("read the ledger"))?;
+        }
+
+        self.is_complete.store(true, Ordering::Release);
+        Ok(())
+    }
+}
+
+/// The thread that adds the stored keys to a filter. Dropping this handle ends the thread, which
+/// would otherwise keep the database open.
+pub(super) struct KeyScan(Option<(Sender<()>, JoinHandle<()>)>);
+
+impl KeyScan {
+    pub(super) fn start(filter: Arc<KeyFilter>, db: Arc<Generation>) -> Result<Self, StorageError> {
+        let (cancel, cancelled) = channel();
+        let thread = spawn("ledger-keys", move || {
+            // Look-ups then go on reading the database, and report any damage that they meet.
+            if let Err(error) = filter.add_stored(&db, &cancelled) {
+                tracing::warn!(event = "key_scan_failed", %error, "the key filter stays off, so sales need more CPU");
+            }
+        })?;
+        Ok(Self(Some((cancel, thread))))
+    }
+}
+
+impl Drop for KeyScan {
+    fn drop(&mut self) {
+        if let Some((cancel, thread)) = self.0.take() {
+            drop(cancel);
+            let _reported_by_its_thread = thread.join();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::Range;
+    use std::path::Path;
+    use std::time::Duration;
+
+    use super::*;
+    use crate::keys::Key;
+    use crate::ledger::flush::flush;
+    use crate::ledger::source::ReadSource;
+    use crate::ledger::write_behind::{Tier, WriteBehind};
+    use crate::{LedgerMeta, MemoryBudget};
+
+    fn open(dir: &Path) -> Arc<Generation> {
+        Arc::new(Generation::open_current(dir, MemoryBudget::default()).unwrap())
+    }
+
+    fn keys(numbers: Range<u16>) -> impl Iterator<Item = [u8; 3]> {
+        numbers
+            .map(u16::to_le_bytes)
+            .flat_map(|[low, high]| TABLES.map(|table| [table as u8, low, high]))
+    }
+
+    fn write(store: &mut WriteBehind, numbers: Range<u16>) {
+        keys(numbers).for_each(|key| store.buffer().put(&key, b"record"));
+        store.start_flush(&LedgerMeta::default(), |_, flushed| flushed).unwrap();
+        store.finish_flush().unwrap();
+    }
+
+    fn write_past_the_filter(db: &Generation, numbers: Range<u16>) {
+        let buffer = WriteBuffer::default();
+        keys(numbers).for_each(|key| buffer.put(&key, b"record"));
+        flush(db, &buffer).unwrap();
+    }
+
+    /// Waits until the store can tell, without the database, that a key is absent.
+    fn wait_for_scan(store: &WriteBehind) {
+        store.tier.set(Tier::Buffers);
+        let has_answered = (0..6_000).any(|_| {
+            std::thread::sleep(Duration::from_millis(10));
+            store.find(&[Table::Payments as u8, 0], |_| ()) == Ok(None)
+        });
+        assert!(has_answered);
+        store.tier.set(Tier::Disk);
+    }
+
+    #[test]
+    fn keys_stored_before_during_and_after_the_scan_are_found() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = open(dir.path());
+        write_past_the_filter(&db, 0..10_000);
+
+        let mut store = WriteBehind::new(&db).unwrap();
+        write(&mut store, 10_000..12_000);
+        wait_for_scan(&store);
+        write(&mut store, 12_000..14_000);
+
+        let count =
+            |numbers| keys(numbers).filter_map(|key| store.find(&key, |_| ()).unwrap()).count();
+        assert_eq!(count(0..14_000), 14_000 * TABLES.len());
+        assert_eq!(count(14_000..16_000), 0);
+    }
+
+    #[test]
+    fn sample_reveals_keys_that_the_filter_lacks() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = open(dir.path());
+        let mut store = WriteBehind::new(&db).unwrap();
+        wait_for_scan(&store);
+        write_past_the_filter(&db, 0..1_000);
+        write(&mut store, 1_000..1_001);
+
+        let single = keys(0..1_000).find_map(|key| store.find(&key, |_| ()).err());
+        let wanted = keys(0..1_000).filter(|key| store.needs_database(key));
+        let prefetched =
+            store.read_into_cache(&mut wanted.map(|key| Key::from_slice(&key)).collect());
+
+        for error in [single, prefetched.err()] {
+            assert!(error.unwrap().to_string().contains("the key filter lacks a stored key"));
+        }
+    }
+
+    #[test]
+    fn scan_that_ends_early_leaves_the_filter_off() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = open(dir.path());
+        write_past_the_filter(&db, 0..10_000);
+        let (_cancel, never_cancelled) = channel();
+        let (_, cancelled) = channel();
+
+        for (bytes, cancel) in [(1 << 20, cancelled), (1 << 13, never_cancelled)] {
+            let filter = KeyFilter::new(bytes);
+            filter.add_stored(&db, &cancel).unwrap();
+            assert!(!keys(0..20_000).any(|key| filter.excludes(&key)));
+        }
+    }
+}
