@@ -106,6 +106,12 @@ pub const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// damaged, `stampede recover` misses at most this period. The interval is not shorter because each
 /// flush adds several files, however little it writes.
 pub const LEDGER_FLUSH_INTERVAL_MAX: Duration = Duration::from_secs(120);
+/// A buffer is flushed before it is full only if it has this many log entries and bytes, which take
+/// some tenths of a second to replay. Batches fill a buffer with far fewer entries.
+pub(crate) const EARLY_FLUSH_ENTRIES_MIN: usize = 2_000;
+pub(crate) const EARLY_FLUSH_BYTES_MIN: u64 = 4 * 1024 * 1024;
+/// It must also have the ledger's size divided by this, which bounds the write amplification.
+pub(crate) const EARLY_FLUSH_LEDGER_DIVISOR: u64 = 16;
 /// How often a flush checks whether a write stall has ended.
 pub const LEDGER_STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The longest delay of one flush while RocksDB throttles writes. Clients may be waiting behind it.

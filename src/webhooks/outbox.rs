@@ -216,6 +216,10 @@ impl<E: Deliverable> Outbox<E> {
     }
 
     fn next_retry(&mut self, now: u64) -> Option<(FeedPosition, Option<E>)> {
+        if self.failures.is_empty() && self.overflow.is_empty() {
+            return None;
+        }
+
         let retrying =
             self.in_flight.iter().filter(|position| !self.pending.contains_key(position)).count();
         let is_probing = self.is_down() && !self.pending.is_empty();

@@ -106,6 +106,10 @@ impl<E> Overflow<E> {
         self.0.values().map(|entry| entry.range.clone()).collect()
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Adds a failed event to the range of its type. Returns whether the range is new.
     pub(super) fn add(
         &mut self,

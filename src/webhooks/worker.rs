@@ -133,25 +133,25 @@ impl Worker {
             }
             let wants_page = is_behind && self.outbox.room() >= limits::DELIVERIES_PENDING_MAX / 2;
             tokio::select! {
-                            () = std::future::ready(()), if wants_page => is_behind = self.fill().await,
-                            _ = polls.tick() => {
-                                is_behind = self.fill().await;
-                                self.fill_overflow().await;
-            self.find_probe().await;
-                                // Restart the interval, so that slow reads of old events leave time
-                                // for deliveries.
-                                polls.reset();
-                            }
-                            _ = records.tick() => if !self.record().await {
-                                return;
-                            },
-                            Some(ended) = attempts.join_next() => match ended {
-                                Ok((position, attempt)) => self.finish(position, attempt),
-                                // The attempt panicked, which is already logged. This worker ends,
-                                // and its replacement sends the event again.
-                                Err(_) => return,
-                            },
-                        }
+                () = std::future::ready(()), if wants_page => is_behind = self.fill().await,
+                _ = polls.tick() => {
+                    is_behind = self.fill().await;
+                    self.fill_overflow().await;
+                    self.find_probe().await;
+                    // Restart the interval, so that slow reads of old events leave time for
+                    // deliveries.
+                    polls.reset();
+                }
+                _ = records.tick() => if !self.record().await {
+                    return;
+                },
+                Some(ended) = attempts.join_next() => match ended {
+                    Ok((position, attempt)) => self.finish(position, attempt),
+                    // The attempt panicked, which is already logged. This worker ends, and its
+                    // replacement sends the event again.
+                    Err(_) => return,
+                },
+            }
         }
     }
 

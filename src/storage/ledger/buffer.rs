@@ -171,6 +171,10 @@ impl WriteBuffer {
         writes.bytes.len() + writes.list.len() * WRITE_OVERHEAD_BYTES
     }
 
+    pub(super) fn count_writes(&self, table: u8) -> usize {
+        self.writes.read().by_table[usize::from(table)].len()
+    }
+
     pub(super) fn put(&self, key: &[u8], value: &[u8]) {
         self.write(Kind::Put, key, value);
     }
@@ -323,12 +327,17 @@ impl BufferView {
         let tables = usize::from(range.start[0])..end_table;
         tables.filter(|table| *table < TABLE_COUNT).find_map(|table| {
             self.buffer.with_sorted(table, |writes, sorted| {
-                let found = within(writes, sorted, &range);
-                let first_visible = found.iter().position(|number| *number < self.visible)?;
-                let found = &found[first_visible..];
+                // A cursor calls this for every key, so it makes only one full binary search.
+                let start = sorted.partition_point(|number| writes.key(*number) < range.start);
+                let mut in_range =
+                    sorted[start..].iter().take_while(|number| writes.key(**number) < range.end);
+                let first_visible = in_range.position(|number| *number < self.visible)?;
+
+                let found = &sorted[start + first_visible..];
                 let key = writes.key(found[0]);
-                let versions = found
-                    .partition_point(|number| *number < self.visible && writes.key(*number) == key);
+                let versions = count_leading(found, |number| {
+                    *number < self.visible && writes.key(*number) == key
+                });
                 Some(writes.item(found[versions - 1]))
             })
         })
@@ -344,6 +353,15 @@ impl BufferView {
                 .map(|number| writes.item(*number))
         })
     }
+}
+
+/// Like `partition_point`, but by exponential search, which is faster if the result is small.
+fn count_leading(numbers: &[u32], is_leading: impl Fn(&u32) -> bool) -> usize {
+    let mut end = 1;
+    while numbers.get(end).is_some_and(&is_leading) {
+        end *= 2;
+    }
+    numbers[..end.min(numbers.len())].partition_point(is_leading)
 }
 
 fn within<'a>(writes: &Writes, sorted: &'a [u32], range: &Range<&[u8]>) -> &'a [u32] {

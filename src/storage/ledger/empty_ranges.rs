@@ -34,6 +34,11 @@ impl EmptyRanges {
         true
     }
 
+    /// Returns whether the key's table can cache another range without evicting one.
+    pub(super) fn has_room_for(&self, key: &[u8]) -> bool {
+        self.0[usize::from(key[0])].ranges.len() < limits::EMPTY_RANGES_MAX
+    }
+
     /// Counts a look-up that did not find `key` in `db`. For some of these misses, it finds and
     /// caches the empty range around the key.
     pub(super) fn note_absent(

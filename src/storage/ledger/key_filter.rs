@@ -197,8 +197,8 @@ mod tests {
 
         let count =
             |numbers| keys(numbers).filter_map(|key| store.find(&key, |_| ()).unwrap()).count();
-        assert_eq!(count(0..14_000), 14_000 * TABLES.len());
         assert_eq!(count(14_000..16_000), 0);
+        assert_eq!(count(0..14_000), 14_000 * TABLES.len());
     }
 
     #[test]
@@ -209,6 +209,9 @@ mod tests {
         wait_for_scan(&store);
         write_past_the_filter(&db, 0..1_000);
         write(&mut store, 1_000..1_001);
+        // The first misses after a flush bypass the filter.
+        assert!(keys(2_000..2_100).all(|key| store.find(&key, |_| ()) == Ok(None)));
+        assert!(keys(0..1_000).any(|key| !store.needs_database(&key)));
 
         let single = keys(0..1_000).find_map(|key| store.find(&key, |_| ()).err());
         let wanted = keys(0..1_000).filter(|key| store.needs_database(key));

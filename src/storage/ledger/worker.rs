@@ -224,7 +224,7 @@ impl Worker {
         self.store.update_idle_lease()?;
         self.start_requested_scrub()?;
         self.replace_lost_snapshot()?;
-        if self.store.is_overdue() {
+        if self.store.is_overdue() || self.store.is_worth_flushing()? {
             self.store.start_flush(&self.meta, |_, flushed| flushed)
         } else {
             Ok(())

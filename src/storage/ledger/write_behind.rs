@@ -25,7 +25,7 @@ use super::source::{Layers, ReadSource, Records, would_block};
 use crate::codec::encode_meta;
 use crate::files::io;
 use crate::keys::Key;
-use crate::{LedgerMeta, RocksView, StorageError, keys, limits};
+use crate::{LedgerMeta, RocksView, StorageError, StoreStats, keys, limits};
 
 /// The database's value for each key that was read, or `None` if the key is absent.
 type Cache = HashMap<Key, Option<Vec<u8>>>;
@@ -115,6 +115,21 @@ impl WriteBehind {
             && self.buffer_created_at.elapsed() >= limits::LEDGER_FLUSH_INTERVAL_MAX
     }
 
+    /// Returns whether a flush would shorten the replay after a crash at little cost. Many small
+    /// entries are slow to replay, and the compaction that follows a flush grows with the ledger.
+    pub(super) fn is_worth_flushing(&self) -> Result<bool, StorageError> {
+        let bytes = self.buffer().size_bytes() as u64;
+        let entries = self.buffer().count_writes(keys::Table::Audit as u8);
+        let is_slow_to_replay =
+            entries >= limits::EARLY_FLUSH_ENTRIES_MIN && bytes >= limits::EARLY_FLUSH_BYTES_MIN;
+        if !is_slow_to_replay || self.is_flushing() {
+            return Ok(false);
+        }
+
+        let stored_bytes = StoreStats::read(self.generation())?.tables_bytes;
+        Ok(bytes >= stored_bytes / limits::EARLY_FLUSH_LEDGER_DIVISOR)
+    }
+
     /// Counts the unpaid orders by expiry. Call it before an apply that may expire orders. Only the
     /// first call reads anything.
     pub(super) fn count_expiries(&self) -> Result<(), StorageError> {
@@ -144,11 +159,18 @@ impl WriteBehind {
 
     /// Returns whether the database is known not to have `key`, so that it need not be read.
     fn is_known_absent(&self, key: &[u8]) -> bool {
-        if self.filter.excludes(key) {
-            let can_sample = !matches!(self.tier.get(), Tier::Buffers);
-            return !(can_sample && self.filter.is_sampled(key));
+        let mut empty = self.empty.borrow_mut();
+        if empty.contains(key) {
+            return true;
         }
-        self.empty.borrow_mut().contains(key)
+
+        // An empty range is cheaper than the filter, but only a read of the database finds one.
+        let skips_filter = match self.tier.get() {
+            Tier::Buffers => false,
+            Tier::BlockCache => self.filter.is_sampled(key),
+            Tier::Disk => self.filter.is_sampled(key) || empty.has_room_for(key),
+        };
+        !skips_filter && self.filter.excludes(key)
     }
 
     pub(super) fn needs_database(&self, key: &[u8]) -> bool {
@@ -378,6 +400,31 @@ mod tests {
             std::thread::sleep(limits::LEDGER_STALL_POLL_INTERVAL);
         }
         panic!("the database never became idle");
+    }
+
+    #[test]
+    fn buffer_is_flushed_early_only_if_it_has_many_entries_and_the_ledger_is_small() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = Arc::new(Generation::open_current(dir.path(), MemoryBudget::default()).unwrap());
+        let mut store = WriteBehind::new(&db).unwrap();
+        let mut indexes = 0..;
+        let many = limits::EARLY_FLUSH_ENTRIES_MIN;
+
+        for (case, entries, mib, expected) in [
+            ("few bytes", many, 1, false),
+            ("small ledger", many, 4, true),
+            ("few entries", 80, 80, false),
+            ("large ledger", many, 4, false),
+        ] {
+            let record = vec![0; (mib << 20) / entries];
+            for index in indexes.by_ref().take(entries) {
+                store.buffer().put(&keys::audit(index), &record);
+            }
+            assert_eq!(store.is_worth_flushing(), Ok(expected), "{case}");
+
+            store.start_flush(&LedgerMeta::default(), |_, flushed| flushed).unwrap();
+            store.finish_flush().unwrap();
+        }
     }
 
     #[test]
