@@ -220,8 +220,8 @@ pub(crate) const BACKLOG_WAIT_MAX: Duration = Duration::from_secs(10);
 /// sick voter slows batches for at most a fifth of the time.
 pub(crate) const BACKLOG_WAIT_REFILL_DIVISOR: u32 = 4;
 /// Commands that a node's slowed lanes still send in each [`FITNESS_INTERVAL`]. They are far fewer
-/// than a node applies, but a full batch waits for only half a second.
-pub(crate) const SLOWED_BATCH_COMMANDS: isize = 200;
+/// than a node applies, but a full batch waits for only a quarter of a second.
+pub(crate) const SLOWED_BATCH_COMMANDS: isize = 400;
 pub(crate) const SLOWED_ORDER_COMMANDS: isize = 400;
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.

@@ -244,7 +244,7 @@ fn stalled_follower_slows_batches_for_a_while_and_nothing_else() {
         assert_eq!(throttle(), Throttle::Batches);
 
         time_of_batch().await;
-        assert!(time_of_batch().await > ms(300));
+        assert!(time_of_batch().await > ms(150));
         assert!(is_served(&workload, leader, ms(100)).await);
 
         sleep(10 * A_WHILE).await;
