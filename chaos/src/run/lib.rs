@@ -158,6 +158,7 @@ pub fn run_watching(
     let (writer, recorder) = HistoryWriter::create(&folder.history(), RunClock::start())
         .context("creating history.bin")?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(worker_threads(&options.scenario))
         .enable_all()
         .build()
         .context("starting the tool's runtime")?;
@@ -216,6 +217,11 @@ pub fn run_watching(
         ended => ended,
     };
     Ok((folder, RunEnd::with_leftovers(ended, healed.left)?))
+}
+
+fn worker_threads(scenario: &Scenario) -> usize {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    if scenario.surge().is_some() { cores.max(limits::SURGE_THREADS_MIN) } else { cores }
 }
 
 /// Each REST call in flight has its own connection, so the usual limit of 1,024 open files is too

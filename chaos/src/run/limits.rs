@@ -63,3 +63,7 @@ pub(crate) const WRITE_IDLE_MIN: Duration = Duration::from_secs(10);
 
 /// Pause between two readiness probes of a node. It is small compared with a grace of some seconds.
 pub(crate) const READINESS_PAUSE: Duration = Duration::from_millis(500);
+
+/// Threads that send a surge. The kernel shares the cores among threads, and local nodes have about
+/// this many busy ones. With fewer, the surge would queue in the tool, and never reach the nodes.
+pub(crate) const SURGE_THREADS_MIN: usize = 8;
