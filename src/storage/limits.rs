@@ -109,7 +109,7 @@ pub const LEDGER_FLUSH_INTERVAL_MAX: Duration = Duration::from_secs(120);
 /// A buffer is flushed before it is full only if it has this many log entries and bytes, which take
 /// some tenths of a second to replay. Batches fill a buffer with far fewer entries.
 pub(crate) const EARLY_FLUSH_ENTRIES_MIN: usize = 2_000;
-pub(crate) const EARLY_FLUSH_BYTES_MIN: u64 = 4 * 1024 * 1024;
+pub(crate) const EARLY_FLUSH_BYTES_MIN: usize = 4 * 1024 * 1024;
 /// It must also have the ledger's size divided by this, which bounds the write amplification.
 pub(crate) const EARLY_FLUSH_LEDGER_DIVISOR: u64 = 16;
 /// How often a flush checks whether a write stall has ended.
@@ -124,7 +124,7 @@ pub const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
 /// because each stays open and is part of every snapshot.
 pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
 /// Replaces `LEDGER_UNMERGED_FILES_MAX` when the load is low, that is, after the flush of a buffer
-/// that was not full.
+/// that was neither full nor large enough for an early flush.
 pub const LEDGER_QUIET_UNMERGED_FILES_MAX: usize = 32;
 /// Number of adjacent small files that are worth merging even if the merged file is still small.
 pub const LEDGER_MERGE_FILES_MIN: usize = 8;

@@ -125,10 +125,12 @@ fn body(event: &v1::Event) -> String {
     // RFC 3339 cannot express a time after the year 9999.
     let time =
         UNIX_EPOCH + Duration::from_millis(event.time_ms.unsigned_abs().min(253_402_300_799_999));
-    let timestamp = humantime::format_rfc3339_millis(time);
-    let data = events::to_json_text(event);
-    let kind = json!(event.r#type);
-    format!(r#"{{"data":{data},"timestamp":"{timestamp}","type":{kind}}}"#)
+    let timestamp = humantime::format_rfc3339_millis(time).to_string();
+
+    // The keys are sorted, so every release sends the same bytes for an event.
+    let mut body = json!({ "type": event.r#type, "timestamp": timestamp });
+    body["data"] = events::to_json(event);
+    serde_json::to_string(&body).expect("a JSON value can be written")
 }
 
 /// Reads `Retry-After`, which is a number of seconds or a date.

@@ -14,6 +14,7 @@ use super::pacer::Pacer;
 use super::priority_queue::{PriorityQueue, StreamOrder, StreamSlot};
 use super::request::{Request, RequestBatch};
 use super::target::Target;
+use crate::admission::PriorityClass;
 use crate::api::RetryReason;
 use crate::fitness::Throttle;
 use crate::types::TypeConfig;
@@ -141,8 +142,12 @@ impl<RT: AsyncRuntime> Batcher<RT> {
             if !is_local {
                 eligible = eligible.only(request.lane());
             }
-            self.pacer.charge(request.lane(), request.count);
-            self.pacer.restrict(&mut eligible);
+            // A peer has paced its own clients. A stream's payment may wait in a slowed lane, but
+            // does not count towards its rate.
+            if !request.from_peer && request.class >= PriorityClass::NewOrder {
+                self.pacer.charge(request.lane(), request.count);
+                self.pacer.restrict(&mut eligible);
+            }
 
             batch.commands += request.count;
             batch.requests.push(request);

@@ -33,6 +33,58 @@ impl RocksView {
     /// # Errors
     /// Its record is unreadable or missing.
     pub fn ledger_time_at(&self, index: u64) -> Result<LedgerTime, StorageError> {
+        let record = Records::real(self.state())
+            .range(keys::audit(index), keys::successor(&keys::audit(index)));
+        let found = record.read_last(|_, value| decode_audit_record(value))?;
+        let Some(decoded) = found else { return Err(missing(index)) };
+        Ok(decoded?.ledger_time)
+    }
+
+    /// Returns the first log index whose ledger time is at least `time`. If there is none, returns
+    /// the index after the last applied entry. A binary search works because ledger time never goes
+    /// back.
+    pub fn audit_index_at(&self, time: LedgerTime) -> Result<u64, StorageError> {
+        let Some(applied) = self.index() else { return Ok(0) };
+        if self.ledger_time_at(applied)? < time {
+            return Ok(applied + 1);
+        }
+        let mut low = 0;
+        let mut high = applied;
+        while low < high {
+            let middle = low.midpoint(high);
+            if self.ledger_time_at(middle)? < time {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        Ok(low)
+    }
+
+    /// Returns the records at or before index `from`, newest first.
+    pub fn audit_records_back_from(
+        &self,
+        from: u64,
+    ) -> impl Iterator<Item = Result<AuditRecord, StorageError>> {
+        let mut cursor = Records::real(self.state()).scan(Table::Audit.start(), Table::Audit.end());
+        let end = self.index().map_or(0, |applied| applied.min(from) + 1);
+        (0..end).rev().map(move |index| {
+            cursor.seek_before(&keys::audit(index + 1));
+            cursor.status().map_err(rocks("read the audit record"))?;
+            let (_, value) = cursor
+                .item()
+                .filter(|(key, _)| *key == keys::audit(index))
+                .ok_or_else(|| missing(index))?;
+            decode_audit_record(value)
+        })
+    }
+
+    /// Returns one record, or `None` if its entry is not applied yet.
+    pub fn audit_record(&self, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+        if self.index() < Some(index) {
+            return Ok(None);
+        }
+
         // Readers of the event feed ask for every new record, and a RocksDB iterator is costly.
         let start = keys::audit(index);
         let end = keys::successor(&start);

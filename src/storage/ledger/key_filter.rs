@@ -78,8 +78,8 @@ impl KeyFilter {
         }
     }
 
-    /// Adds the keys of `db`, and then puts the filter to use. Gives up if `cancel` is closed, or
-    /// if there are too many keys for the filter to be of use.
+    /// Adds the keys of `db`, and then puts the filter to use. Gives up if `cancel` is closed, and
+    /// fails if there are too many keys for the filter to be of use.
     fn add_stored(&self, db: &DB, cancel: &Receiver<()>) -> Result<(), StorageError> {
         let is_cancelled_in = |pause| cancel.recv_timeout(pause) != Err(RecvTimeoutError::Timeout);
 
@@ -98,8 +98,12 @@ impl KeyFilter {
                 cursor.next();
 
                 added += 1;
+                if added > keys_max {
+                    let cause = "the key filter is too small: raise node.storage_memory";
+                    return Err(StorageError::Unusable(cause.to_owned()));
+                }
                 if added.is_multiple_of(limits::KEY_SCAN_STEP_KEYS)
-                    && (added > keys_max || is_cancelled_in(limits::KEY_SCAN_STEP_INTERVAL))
+                    && is_cancelled_in(limits::KEY_SCAN_STEP_INTERVAL)
                 {
                     return Ok(());
                 }
@@ -231,9 +235,11 @@ mod tests {
         let (_cancel, never_cancelled) = channel();
         let (_, cancelled) = channel();
 
-        for (bytes, cancel) in [(1 << 20, cancelled), (1 << 13, never_cancelled)] {
+        for (bytes, cancel, fails) in
+            [(1 << 20, cancelled, false), (1 << 13, never_cancelled, true)]
+        {
             let filter = KeyFilter::new(bytes);
-            filter.add_stored(&db, &cancel).unwrap();
+            assert_eq!(filter.add_stored(&db, &cancel).is_err(), fails);
             assert!(!keys(0..20_000).any(|key| filter.excludes(&key)));
         }
     }

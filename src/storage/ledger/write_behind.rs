@@ -67,6 +67,12 @@ fn new_buffer(generation: &Generation) -> BufferView {
     BufferView::live(WriteBuffer::with_capacity(generation.memory.ledger_buffer_bytes()))
 }
 
+fn is_slow_to_replay(buffer: &WriteBuffer) -> bool {
+    let entries = buffer.count_writes(keys::Table::Audit as u8);
+    entries >= limits::EARLY_FLUSH_ENTRIES_MIN
+        && buffer.size_bytes() >= limits::EARLY_FLUSH_BYTES_MIN
+}
+
 pub(super) fn spawn<T: Send + 'static>(
     name: &str,
     work: impl FnOnce() -> T + Send + 'static,
@@ -118,16 +124,12 @@ impl WriteBehind {
     /// Returns whether a flush would shorten the replay after a crash at little cost. Many small
     /// entries are slow to replay, and the compaction that follows a flush grows with the ledger.
     pub(super) fn is_worth_flushing(&self) -> Result<bool, StorageError> {
-        let bytes = self.buffer().size_bytes() as u64;
-        let entries = self.buffer().count_writes(keys::Table::Audit as u8);
-        let is_slow_to_replay =
-            entries >= limits::EARLY_FLUSH_ENTRIES_MIN && bytes >= limits::EARLY_FLUSH_BYTES_MIN;
-        if !is_slow_to_replay || self.is_flushing() {
+        if !is_slow_to_replay(self.buffer()) || self.is_flushing() {
             return Ok(false);
         }
 
         let stored_bytes = StoreStats::read(self.generation())?.tables_bytes;
-        Ok(bytes >= stored_bytes / limits::EARLY_FLUSH_LEDGER_DIVISOR)
+        Ok(self.buffer().size_bytes() as u64 >= stored_bytes / limits::EARLY_FLUSH_LEDGER_DIVISOR)
     }
 
     /// Counts the unpaid orders by expiry. Call it before an apply that may expire orders. Only the
@@ -288,12 +290,12 @@ impl WriteBehind {
         self.superseded.push(std::mem::replace(&mut self.layers, next));
         self.empty.take();
         self.drop_cache();
-        // A full buffer means that the node is under load, so allow more small files before merging
-        // them.
-        let is_busy = self
-            .spare
-            .as_ref()
-            .is_some_and(|flushed| flushed.size_bytes() >= generation.memory.ledger_buffer_bytes());
+        // A buffer that was flushed for its size means that the node is under load, so allow more
+        // small files before merging them.
+        let is_busy = self.spare.as_ref().is_some_and(|flushed| {
+            let is_full = flushed.size_bytes() >= generation.memory.ledger_buffer_bytes();
+            is_full || is_slow_to_replay(flushed)
+        });
         let files_max = if is_busy {
             limits::LEDGER_UNMERGED_FILES_MAX
         } else {

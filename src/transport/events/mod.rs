@@ -162,20 +162,13 @@ impl Cache {
     }
 }
 
-static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
-    let pool = DescriptorPool::decode(proto::CLIENT_DESCRIPTORS)
-        .expect("the build wrote these descriptors");
-    pool.get_message_by_name("stampede.v1.Event").expect("the client port has events")
-});
-
-/// Like [`to_json`], but writes the text without building a tree first.
-pub fn to_json_text(event: &v1::Event) -> String {
-    serde_json::to_string(&Json(&EVENT, &event.encode_to_vec()))
-        .expect("an event has no map and no enum")
-}
-
 /// Returns an event as JSON, in the format of the REST API.
 pub fn to_json(event: &v1::Event) -> Value {
+    static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
+        let pool = DescriptorPool::decode(proto::CLIENT_DESCRIPTORS)
+            .expect("the build wrote these descriptors");
+        pool.get_message_by_name("stampede.v1.Event").expect("the client port has events")
+    });
     serde_json::to_value(Json(&EVENT, &event.encode_to_vec()))
         .expect("an event has no map and no enum")
 }

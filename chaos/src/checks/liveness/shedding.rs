@@ -54,8 +54,14 @@ pub(crate) fn payments_are_admitted(evidence: &Evidence, is_overload: bool, find
             if has_portals && timed_out(call) {
                 check_slow_payment(call, &orders, finding);
             } else {
-                let is_in_surge = surge.contains(&call.intended_ns);
-                check_rejected_call(call, &orders, is_overload || is_in_surge, finding);
+                check_rejected_call(call, &orders, is_overload, finding);
+            }
+
+            // A kill in a surge can leave a busy machine without capacity even for payments.
+            let is_shed_payment = call.known == Known::Shed && call.asked == RequestKind::Payment;
+            if is_shed_payment && surge.contains(&call.intended_ns) {
+                let why = format!("node {} shed a payment in the surge", call.node);
+                finding.missed(&[call.op.into()], why);
             }
         }
     }

@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn shed_payment_is_unsafe_but_a_slow_drain_only_misses_an_objective() {
+    fn shed_payment_or_slow_drain_misses_an_objective() {
         let check = |payment, retry_ended_ms| {
             let finding = overload_is_shed_in_order(&run(payment, retry_ended_ms));
             (finding.safety_violations(), finding.objectives.violations)
@@ -229,7 +229,7 @@ mod tests {
 
         assert_eq!(check(Known::Issued, 6_000), (0, 0));
         assert_eq!(check(Known::Issued, 6_001), (0, 1));
-        assert_eq!(check(Known::Shed, 6_000), (1, 0));
+        assert_eq!(check(Known::Shed, 6_000), (0, 1));
         assert_eq!(check(Known::NotInTime, 6_000), (0, 0));
     }
 

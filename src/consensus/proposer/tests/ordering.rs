@@ -325,7 +325,9 @@ fn slowed_orders_wait_for_tokens_while_payments_pass_and_no_lower_lane_overtakes
         let mut harness = Harness::with(8, true, Some(ME), []);
         harness.proposer.pace(Throttle::BatchesAndOrders);
         let two_grants = 2 * limits::SLOWED_ORDER_COMMANDS.unsigned_abs();
-        let mut waiting = vec![harness.submit_all(vec![place_order(); two_grants], LONG, true)];
+        let mut mixed = vec![place_order(); two_grants];
+        mixed[0] = CONFIRMATION;
+        let mut waiting = vec![harness.submit_all(mixed, LONG, false)];
         assert_eq!(harness.next_batch_len().await, two_grants);
 
         harness.proposer.pace(Throttle::BatchesAndOrders);
@@ -337,6 +339,29 @@ fn slowed_orders_wait_for_tokens_while_payments_pass_and_no_lower_lane_overtakes
 
         harness.proposer.pace(Throttle::BatchesAndOrders);
         assert_eq!(harness.next_commands().await, [place_order(), cancel_order(), cancel_order()]);
+        assert_pending(waiting);
+    });
+}
+
+#[test]
+fn forwarded_orders_and_streamed_payments_use_no_tokens() {
+    simulate(async {
+        let mut harness = Harness::with(8, true, Some(ME), []);
+        harness.proposer.pace(Throttle::BatchesAndOrders);
+        let grant = limits::SLOWED_ORDER_COMMANDS.unsigned_abs();
+        let mut waiting = vec![harness.submit_all(vec![place_order(); grant], LONG, true)];
+        assert_eq!(harness.next_batch_len().await, grant);
+
+        let mut all_but_two = vec![place_order(); grant - 2];
+        all_but_two[0] = CONFIRMATION;
+        waiting.push(harness.submit_all(all_but_two, LONG, false));
+        assert_eq!(harness.next_batch_len().await, grant - 2);
+
+        let stream = StreamOrder::default();
+        for command in [place_order(), CONFIRMATION, place_order()] {
+            waiting.push(harness.submit_on(&stream, command.clone()).await);
+            assert_eq!(harness.next_commands().await, [command]);
+        }
         assert_pending(waiting);
     });
 }
