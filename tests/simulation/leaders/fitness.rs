@@ -243,8 +243,12 @@ fn stalled_follower_slows_batches_for_a_while_and_nothing_else() {
         sleep(A_WHILE).await;
         assert_eq!(throttle(), Throttle::Batches);
 
-        time_of_batch().await;
-        assert!(time_of_batch().await > ms(150));
+        // The first batch passes at once, and the other four use the tokens of a second.
+        let begun = elapsed();
+        for _ in 0..5 {
+            time_of_batch().await;
+        }
+        assert!(elapsed() - begun > ms(800));
         assert!(is_served(&workload, leader, ms(100)).await);
 
         sleep(10 * A_WHILE).await;
