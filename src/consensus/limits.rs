@@ -219,10 +219,13 @@ pub(crate) const BACKLOG_WAIT_MAX: Duration = Duration::from_secs(10);
 /// A voter that keeps up earns that time back this many times more slowly. So in the long run, a
 /// sick voter slows batches for at most a fifth of the time.
 pub(crate) const BACKLOG_WAIT_REFILL_DIVISOR: u32 = 4;
-/// Commands that a node's slowed lanes still send in each [`FITNESS_INTERVAL`]. They are far fewer
+/// Commands that a node's slowed lanes still send in each [`FITNESS_INTERVAL`]. They are fewer
 /// than a node applies, but a full batch waits for only a quarter of a second.
 pub(crate) const SLOWED_BATCH_COMMANDS: isize = 400;
 pub(crate) const SLOWED_ORDER_COMMANDS: isize = 400;
+/// The same for batches while a majority is far behind. With a large ledger and little CPU, a node
+/// applies hardly more than `SLOWED_BATCH_COMMANDS`, and would not catch up.
+pub(crate) const SLOWEST_BATCH_COMMANDS: isize = 100;
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
 

@@ -13,8 +13,14 @@ pub(crate) struct Pacer([Option<isize>; PriorityClass::ALL.len()]);
 impl Pacer {
     /// Grants the commands of one `FITNESS_INTERVAL`.
     pub(crate) fn refill(&mut self, throttle: Throttle) {
+        let batch_grant = if throttle == Throttle::BatchesAndOrders {
+            limits::SLOWEST_BATCH_COMMANDS
+        } else {
+            limits::SLOWED_BATCH_COMMANDS
+        };
+
         for (lane, slowed_from, grant) in [
-            (PriorityClass::Batch, Throttle::Batches, limits::SLOWED_BATCH_COMMANDS),
+            (PriorityClass::Batch, Throttle::Batches, batch_grant),
             (PriorityClass::NewOrder, Throttle::BatchesAndOrders, limits::SLOWED_ORDER_COMMANDS),
         ] {
             let tokens = &mut self.0[lane as usize];
@@ -36,5 +42,22 @@ impl Pacer {
         if let Some(lane) = spent {
             eligible.lanes[lane..].fill(false);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn batches_are_slowed_further_once_orders_are_slowed() {
+        let granted = |throttle| {
+            let mut pacer = Pacer::default();
+            pacer.refill(throttle);
+            pacer.0[PriorityClass::Batch as usize]
+        };
+
+        let levels = [Throttle::Off, Throttle::Batches, Throttle::BatchesAndOrders];
+        assert_eq!(levels.map(granted), [None, Some(400), Some(100)]);
     }
 }
