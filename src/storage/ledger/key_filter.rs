@@ -206,6 +206,21 @@ mod tests {
     }
 
     #[test]
+    fn key_that_an_inline_apply_found_absent_is_not_read_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = WriteBehind::new(&open(dir.path())).unwrap();
+        wait_for_scan(&store);
+        let key = [Table::AccountRows as u8, 1];
+        assert!(store.needs_database(&key));
+
+        store.tier.set(Tier::Buffers);
+        assert_eq!(store.find(&key, |_| ()), Ok(None));
+
+        store.tier.set(Tier::Disk);
+        assert!(!store.needs_database(&key));
+    }
+
+    #[test]
     fn sample_reveals_keys_that_the_filter_lacks() {
         let dir = tempfile::tempdir().unwrap();
         let db = open(dir.path());

@@ -347,6 +347,10 @@ impl ReadSource for WriteBehind {
             return Ok(cached.as_deref().map(read));
         }
         if self.is_known_absent(key) {
+            // An inline apply reads the key again as it writes, and must not reach the disk then.
+            if !matches!(self.tier.get(), Tier::Disk) {
+                cache.insert(Key::from_slice(key), None);
+            }
             return Ok(None);
         }
 
