@@ -92,6 +92,7 @@ PYTHON_INSTALLED := $(PYTHON_TOOLS)/installed
 PYTHON_SOURCES := tests/mutants/judge.py
 PYTHON_SOURCES += examples/purchase.py
 PYTHON_SOURCES += benches/support/documents.py
+PYTHON_SOURCES += $(wildcard tests/installer/*.py)
 # The generated client of the example, for the type checker.
 PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 
@@ -115,6 +116,7 @@ SEEDS ?= 200
 FIRST_SEED ?=
 FOR ?= 2h
 DEMO_ARGS ?=
+INSTALLER_ARGS ?=
 BENCH ?=
 MUTANTS ?= chaos/src/checks/**
 MUTANT_ARGS ?=
@@ -156,6 +158,14 @@ explore: build drill-tools ## Run random combinations of features and faults wit
 upgrade-drill: $(RELEASED) build ## Upgrade three nodes under load from a release, which it builds from the git history (FROM=0.1.0 ROCKSDB=static)
 	@# Release 0.1.0 does not record the folder of a shared RocksDB.
 	LD_LIBRARY_PATH="$$(cat $(ROCKSDB_CHOICE))" $(BIN)/stampede-chaos run rolling-upgrade --previous-binary $(RELEASED) --fail-on $(FAIL_ON) $(DRILL_ARGS)
+
+.PHONY: installer-test
+installer-test: $(RELEASED) build seaweedfs ## Test the installer under load, against systemd and sshd in containers; needs root (INSTALLER_ARGS="--scenario recovery --keep")
+	@.ci/need docker docker.io moby-engine
+	@.ci/need debootstrap debootstrap debootstrap
+	@.ci/need ssh-keygen openssh-client openssh
+	@.ci/need python3 python3 python3
+	tests/installer/run.py --program $(BIN)/stampede --previous $(RELEASED) --weed $(SEAWEEDFS)/bin/weed --cache $(CACHE) $(INSTALLER_ARGS)
 
 simulation: setup ## Run the deterministic simulation in an optimised build, with more seeds than `make test` (SEEDS=200 FIRST_SEED=0)
 	SIMULATION_FIRST_SEED=$(or $(FIRST_SEED),0) SIMULATION_SEEDS=$(SEEDS) $(CARGO) test $(ALL) --profile dev --test simulation
@@ -205,7 +215,7 @@ cargo: setup ## Run any cargo command with the cached RocksDB (ARGS="tree --dupl
 verify: setup $(CARGO_DENY) $(PYTHON_INSTALLED) verify-pages docs ## Check formatting, lints, docs and licences, without changing any file
 	cargo fmt --all --check
 	@.ci/need shellcheck shellcheck ShellCheck shellcheck
-	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh cluster-config/systemd/*.sh tests/cluster/security/*.sh
+	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh cluster-config/systemd/*.sh tests/cluster/security/*.sh tests/installer/*.sh
 	@.ci/prebuilt-tool actionlint $(ACTIONLINT_VERSION) $(ACTIONLINT) actionlint --version
 	$(ACTIONLINT)/bin/actionlint .github/workflows/*.yml
 	$(PYTHON_TOOLS)/bin/ruff check --no-cache $(PYTHON_SOURCES) tests/cluster/integrating tests/documents
@@ -421,9 +431,10 @@ libclang:
 	echo "A C++ compiler and libclang are needed to build RocksDB. As root: $$wanted" >&2; exit 1
 
 # A test whose tool is missing is skipped, and fails where CI=true, so these targets only warn.
-# Debian's prometheus package also starts a server where systemd runs; nothing here needs that one.
+# Debian's packages also start servers where systemd runs; nothing here needs those.
 prometheus:
 	@.ci/need promtool prometheus golang-github-prometheus prometheus || true
+	@.ci/need amtool prometheus-alertmanager golang-github-prometheus-alertmanager || true
 
 chromium:
 	@command -v chromium-browser >/dev/null || .ci/need chromium chromium chromium || true

@@ -29,7 +29,7 @@ jobs:
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
           && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make upgrade-drill",
           "make upgrade-drill FROM=0.3.0 DRILL_ARGS=--seed=958107",
-          "make install-check", "make msrv", "make advisories"]') }}
+          "make installer-test", "make install-check", "make msrv", "make advisories"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.
       RUSTUP_TOOLCHAIN: "1.95.0"
