@@ -1,7 +1,10 @@
 # Alerting rules. They depend on the recording rules in rules.yml.
 #
-# Severity: `critical` pages, `warning` opens a ticket, `none` is the watchdog. Every alert has a
+# Severity: `critical` pages, `warning` opens a ticket, `none` is for no person. Every alert has a
 # runbook, and tests under tests/ that show when it fires and when it does not.
+#
+# An alert that says that buyers cannot buy must page within two minutes (tests/outages.yml). Its
+# `keep_firing_for` makes it outlast the alerts that it inhibits in alertmanager.yml.
 groups:
 
   - name: stampede-alerts-watchdog
@@ -19,6 +22,43 @@ groups:
 
   - name: stampede-alerts-availability
     rules:
+      - alert: StampedeNoNodeReady
+        # A cluster whose targets have vanished counts as down for an hour. A cluster that has not
+        # been formed yet is exempt.
+        expr: |
+          0 * last_over_time(cluster:stampede_targets:count[1h])
+          unless on (cluster, job) (up{job="stampede"} == 1 unless on (cluster, job, instance) stampede_healthcheck == 0)
+          unless max_over_time(cluster:stampede_raft_voters:max[1d]) == 0
+        for: 30s
+        keep_firing_for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No node of {{ $labels.cluster }} is ready'
+          description: 'Buyers cannot buy: {{ $value }} nodes are up and pass /readyz. Run `stampede health` for the cause.'
+          runbook_url: runbooks/StampedeNoNodeReady.md
+      - alert: StampedePurchasesFailing
+        expr: cluster:stampede_purchases_stopped:irate
+        for: 45s
+        keep_firing_for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Purchases in {{ $labels.cluster }} are failing'
+          description: 'Buyers cannot buy: {{ $value }} orders or payments succeed per second. They fail, or no longer reach the nodes.'
+          runbook_url: runbooks/StampedePurchasesFailing.md
+      - alert: StampedeRecentOutage
+        # The burn-rate alerts look back 30 minutes, and would page after an outage has ended.
+        expr: |
+          max by (cluster) (max_over_time(
+            ALERTS{alertstate="firing",alertname=~"Stampede(NoNodeReady|PurchasesFailing|NewOrdersRefused|LeaseExhausted)"}[35m]
+          ))
+        labels:
+          severity: none
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} had an outage in the last 35 minutes'
+          description: 'This alert (value {{ $value }}) only inhibits the alerts that would report the same outage again.'
+          runbook_url: runbooks/StampedeRecentOutage.md
       - alert: StampedeMembersDown
         expr: up{job="stampede"} == 0
         for: 5m
@@ -29,9 +69,11 @@ groups:
           description: 'Prometheus has failed to scrape {{ $labels.instance }} for 5 minutes (up is {{ $value }}).'
           runbook_url: runbooks/StampedeMembersDown.md
       - alert: StampedeInsufficientMembers
+        # A leader proves that there is a quorum, even if a new member is not scraped yet.
         expr: |
           cluster:stampede_up:sum
           < 1 + floor((cluster:stampede_raft_voters:max or max_over_time(cluster:stampede_raft_voters:max[1d])) / 2)
+          unless cluster:stampede_raft_has_leader:max == 1
         for: 1m
         labels:
           severity: critical
@@ -70,7 +112,11 @@ groups:
           description: 'Other nodes have a leader, but {{ $labels.instance }} is not in contact with it (value {{ $value }}) and cannot serve requests.'
           runbook_url: runbooks/StampedeNodeWithoutLeader.md
       - alert: StampedeZeroFaultTolerance
-        expr: cluster:stampede_raft_failure_tolerance:min == 0 and cluster:stampede_raft_voters:max > 2
+        # In a rolling restart, every scrape may find some node down. So the five minutes begin
+        # again whenever a node returns from a clean stop.
+        expr: |
+          cluster:stampede_raft_failure_tolerance:min == 0 and cluster:stampede_raft_voters:max > 2
+          unless on (cluster, job) (abs(time() - process_start_time_seconds) < 60 and stampede_unclean_start == 0)
         for: 5m
         labels:
           severity: critical
@@ -89,7 +135,11 @@ groups:
       - alert: StampedeFrequentLeaderChanges
         # A rolling restart causes at most one leadership transfer per voter. Allow one more for the
         # first leader that a node sees after it starts, and one because `increase` extrapolates.
-        expr: cluster:stampede_raft_leader_changes:increase15m > cluster:stampede_raft_voters:max + 2
+        # Each clean restart excuses another change, so that rolling restarts can follow each other.
+        expr: |
+          cluster:stampede_raft_leader_changes:increase15m > cluster:stampede_raft_voters:max + 2
+          unless cluster:stampede_raft_leader_changes:increase15m <= cluster:stampede_raft_voters:max + 2
+            + sum by (cluster, job) (changes(process_start_time_seconds{job="stampede"}[15m]) and max_over_time(stampede_unclean_start[15m]) == 0)
         for: 5m
         labels:
           severity: warning
@@ -126,7 +176,11 @@ groups:
           description: 'Node {{ $labels.instance }} keeps reporting the cause {{ $labels.cause }} (value {{ $value }}). Other nodes take over its work if they can.'
           runbook_url: runbooks/StampedeNodeUnfit.md
       - alert: StampedeNodeRestarting
-        expr: changes(process_start_time_seconds{job="stampede"}[30m]) > 3
+        # Four unclean starts have three changes between them. Every start counts on a node that is
+        # too old to report how it stopped.
+        expr: |
+          changes(process_start_time_seconds{job="stampede"}[30m]) > 3
+          and changes((process_start_time_seconds{job="stampede"} unless stampede_unclean_start == 0)[30m:15s]) >= 3
         labels:
           severity: warning
         annotations:
@@ -301,7 +355,8 @@ groups:
           runbook_url: runbooks/StampedeDiskBelowFloor.md
       - alert: StampedeNewOrdersRefused
         expr: max by (cluster, job) (stampede_admission_new_orders_refused) == 1
-        for: 1m
+        for: 30s
+        keep_firing_for: 1m
         labels:
           severity: critical
         annotations:
@@ -439,13 +494,37 @@ groups:
         expr: |
           max by (cluster, job, series) (stampede_stock_free_serials) > 0
           and max by (cluster, job, series) (stampede_lease_free_serials) == 0
-        for: 2m
+        for: 30s
+        keep_firing_for: 1m
         labels:
           severity: critical
         annotations:
           summary: 'Series {{ $labels.series }} of {{ $labels.cluster }} has used up its serial lease'
           description: 'The series has {{ $value }} free stamps, but takes no order until its lease is renewed.'
           runbook_url: runbooks/StampedeLeaseExhausted.md
+      - alert: StampedeNoBackups
+        # The Helm chart records the last series if a CronJob takes the backups.
+        expr: |
+          max by (cluster) (stampede_backup_interval_seconds) == 0
+          unless max by (cluster) (stampede_rehearsal) > 0
+          unless on (cluster) cluster:stampede_backup_job:present
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Cluster {{ $labels.cluster }} takes no backups'
+          description: '{{ $value }} nodes have a backup.target. If their disks are lost, so is the ledger.'
+          runbook_url: runbooks/StampedeNoBackups.md
+      - alert: StampedeBackupUnverified
+        # The daily verification starts up to an hour late, and gets five hours to finish.
+        expr: time() - max by (cluster) (stampede_backup_unverified_timestamp_seconds > 0) > 30 * 3600
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The backups of cluster {{ $labels.cluster }} are not being verified'
+          description: 'No backup of the last {{ $value | humanizeDuration }} has passed verification. The daily run fails, or does not start.'
+          runbook_url: runbooks/StampedeBackupUnverified.md
       - alert: StampedeBackupOld
         # Only the leader reports the timestamp, so the query takes the maximum. The timestamp is 0
         # while a restore would fail.
@@ -881,8 +960,18 @@ groups:
           description: 'At the sales rate of the last 6 hours, series {{ $labels.series }} sells out in {{ $value | printf "%.1f" }} days.'
           runbook_url: runbooks/StampedeStockExhaustionSoon.md
       - alert: StampedeOrdersRefusedForStock
-        expr: sum by (cluster, job) (increase(stampede_stock_exhausted_refusals_total[5m])) > 0
-        for: 5m
+        # Fires if every series is sold out, or if a refusal follows an earlier one. A single order
+        # that asks for too much pages nobody.
+        expr: |
+          sum by (cluster, job) (increase(stampede_stock_exhausted_refusals_total[5m]))
+          and (
+            max by (cluster, job) (cluster:stampede_stock_free_serials:max) == 0
+            or (
+              sum by (cluster, job) (irate(stampede_stock_exhausted_refusals_total[2m])) > 0
+              and sum by (cluster, job) (increase(stampede_stock_exhausted_refusals_total[5m] offset 30s)) > 0
+            )
+          )
+        keep_firing_for: 5m
         labels:
           severity: critical
         annotations:

@@ -51,6 +51,34 @@ groups:
         expr: max by (cluster, job, peer) (stampede_raft_replication_lag_entries unless on (cluster, job, instance) stampede_raft_is_leader == 0)
       - record: cluster:stampede_raft_leader_changes:increase15m
         expr: max by (cluster, job) (increase(stampede_raft_leader_changes_seen_total[15m]))
+      # Rates between the last two scrapes, because a longer window would delay a page. A node that
+      # is down would keep its last rate.
+      - record: cluster:stampede_purchase_calls:irate
+        expr: |
+          sum by (cluster, job, grpc_method, grpc_code) (
+            irate(grpc_server_handled_total{grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment"}[2m])
+            and on (cluster, job, instance) up == 1
+          )
+      # Exists while no call of a method succeeds, although calls fail, or although orders were
+      # steady for half an hour. Orders that stop reveal a fault in front of the nodes.
+      - record: cluster:stampede_purchases_stopped:irate
+        expr: |
+          max by (cluster, job) (
+            cluster:stampede_purchase_calls:irate{grpc_code="OK"} == 0
+            and ignoring (grpc_code) (
+              cluster:stampede_purchase_calls:irate{grpc_code=~"Unavailable|DeadlineExceeded|Internal|Unknown|DataLoss"} > 0
+              or cluster:stampede_steady_orders:bool == 1
+            )
+          )
+      # 1 if 95 % of the last half hour had an order every two seconds. The value is kept while no
+      # order succeeds, so that a long outage does not come to look like a quiet night.
+      - record: cluster:stampede_steady_orders:bool
+        expr: |
+          (cluster:stampede_steady_orders:bool and cluster:stampede_purchase_calls:irate == 0)
+          or (
+            quantile_over_time(0.05, cluster:stampede_purchase_calls:irate{grpc_method="PlaceOrder",grpc_code="OK"}[30m]) >= bool 0.5
+            and cluster:stampede_purchase_calls:irate offset 30m
+          )
 
   - name: stampede-nodes
     rules:

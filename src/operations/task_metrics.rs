@@ -3,6 +3,7 @@
 //! They are created with the node, so their series exist even if a task never starts.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use stampede_backup::leases::LeaseStats;
 use stampede_base::metrics::Registry;
@@ -15,6 +16,7 @@ pub(crate) struct TaskMetrics {
     pub(crate) refunds: Arc<RefundMetrics>,
     pub(crate) leases: Arc<LeaseStats>,
     pub(crate) deliveries: Arc<DeliveryMetrics>,
+    pub(crate) is_unclean_start: AtomicBool,
 }
 
 impl Default for TaskMetrics {
@@ -27,6 +29,7 @@ impl Default for TaskMetrics {
             refunds: refunds.into(),
             leases: leases.into(),
             deliveries: Arc::default(),
+            is_unclean_start: AtomicBool::default(),
         }
     }
 }

@@ -10,6 +10,7 @@
 //! ADDRESSES   member addresses that were set offline, until the log has them
 //! INTEGRITY   the node's latest starts, its repairs, and any fork
 //! MARK        a lower bound of what the log holds
+//! RUNNING     present from a node's start until its clean stop; only a metric depends on it
 //! log/        RocksDB: the Raft log
 //! ledger/     one RocksDB per generation; CURRENT names the one in use
 //! snapshots/  <index>-<term>/

@@ -25,7 +25,8 @@ const FOR: &str = "5s";
 
 /// Alerts about a lost node or a diverged ledger. Other alerts may fire because of the test
 /// machine.
-const WATCHED: [&str; 10] = [
+const WATCHED: [&str; 11] = [
+    "StampedeNoNodeReady",
     "StampedeMembersDown",
     "StampedeInsufficientMembers",
     "StampedeNoLeader",
@@ -260,17 +261,36 @@ impl Prometheus {
     }
 }
 
-/// Returns the rules with every `for:` shortened.
+/// Returns the rules with every `for` and `keep_firing_for` shortened.
 fn with_short_durations(rules: &str) -> String {
-    let line = |line: &str| {
-        let is_for = line.trim_start().starts_with("for: ");
-        if is_for {
-            format!("{}for: {FOR}\n", &line[..line.len() - line.trim_start().len()])
-        } else {
-            format!("{line}\n")
+    let line = |line: &str| match line.split_once(": ") {
+        Some((key, _)) if ["for", "keep_firing_for"].contains(&key.trim_start()) => {
+            format!("{key}: {FOR}\n")
         }
+        _ => format!("{line}\n"),
     };
+    // The grace period after a clean start, in seconds.
+    let rules =
+        rules.replace("process_start_time_seconds) < 60", "process_start_time_seconds) < 1");
     rules.lines().map(line).collect()
+}
+
+#[test]
+fn only_a_start_after_a_crash_is_unclean() {
+    let mut cluster = Cluster::new(1);
+    let start = |cluster: &mut Cluster| {
+        cluster.start(1);
+        cluster.until_started(1);
+        cluster.metric(1, "stampede_unclean_start")
+    };
+    assert_eq!(start(&mut cluster), Some(0));
+
+    cluster.kill(1);
+    assert_eq!(start(&mut cluster), Some(1));
+
+    cluster.send_sigterm(1);
+    assert!(cluster.wait(1).success());
+    assert_eq!(start(&mut cluster), Some(0));
 }
 
 #[test]
@@ -325,9 +345,14 @@ fn alerts_and_overview_follow_killed_and_restarted_nodes() {
     );
     until("two are down: no majority, no leader", || {
         let firing = prometheus.firing();
-        ["StampedeMembersDown", "StampedeInsufficientMembers", "StampedeNoLeader"]
-            .iter()
-            .all(|name| firing.contains(*name))
+        [
+            "StampedeMembersDown",
+            "StampedeInsufficientMembers",
+            "StampedeNoLeader",
+            "StampedeNoNodeReady",
+        ]
+        .iter()
+        .all(|name| firing.contains(*name))
     });
 
     cluster.kill(cluster.nodes().into_iter().find(|node| ![first, second].contains(node)).unwrap());

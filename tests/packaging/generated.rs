@@ -74,6 +74,17 @@ fn promtool_accepts_the_rules() {
 }
 
 #[test]
+fn amtool_accepts_the_alertmanager_configuration() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, generated(&["alertmanager"])).unwrap();
+    let Some(checked) = output_of("amtool", &["check-config", file.path().to_str().unwrap()])
+    else {
+        return;
+    };
+    assert!(checked.status.success(), "{}", said(&checked));
+}
+
+#[test]
 fn dashboards_are_listed_printed_and_written() {
     let names = generated(&["dashboards"]);
     assert_eq!(names.lines().count(), 7, "{names}");

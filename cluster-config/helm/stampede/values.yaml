@@ -171,6 +171,13 @@ monitoring:
     labels: {}
     # Base URL of a copy of cluster-config/monitoring/runbooks/.
     runbooksUrl: ""
+  # An AlertmanagerConfig that routes those alerts, and pages once for each cause. `labels` are
+  # those that your Alertmanager selects.
+  alertmanager:
+    enabled: false
+    labels: {}
+    # The fields of each receiver, such as pagerdutyConfigs or webhookConfigs.
+    receivers: {page: {}, ticket: {}, watchdog: {}}
   # One ConfigMap for each dashboard, labelled for Grafana's sidecar.
   dashboards:
     enabled: false

@@ -101,3 +101,38 @@ tests:
               runbook_url: 'runbooks/StampedeBackupTargetProblem.md'
               summary: 'The backup target of cluster c has a problem'
       - {eval_time: 32m, alertname: StampedeBackupTargetProblem, exp_alerts: []}
+  - name: 'Only a real cluster with neither a target nor a job has no backups'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_backup_interval_seconds{cluster="c",job="stampede",instance="1"}', values: '0x60'}
+      - {series: 'stampede_backup_interval_seconds{cluster="target",job="stampede",instance="1"}', values: '600x60'}
+      - {series: 'stampede_backup_interval_seconds{cluster="job",job="stampede",instance="1"}', values: '0x60'}
+      - {series: 'cluster:stampede_backup_job:present{cluster="job"}', values: '1x60'}
+      - {series: 'stampede_backup_interval_seconds{cluster="rehearsal",job="stampede",instance="1"}', values: '0x60'}
+      - {series: 'stampede_rehearsal{cluster="rehearsal",job="stampede",instance="1"}', values: '1x60'}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: StampedeNoBackups, exp_alerts: []}
+      - eval_time: 1h
+        alertname: StampedeNoBackups
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c'}
+            exp_annotations:
+              description: '0 nodes have a backup.target. If their disks are lost, so is the ledger.'
+              runbook_url: 'runbooks/StampedeNoBackups.md'
+              summary: 'Cluster c takes no backups'
+  - name: 'The daily verification is missed, and then run by hand'
+    interval: 4m
+    input_series:
+      - {series: 'stampede_backup_unverified_timestamp_seconds{cluster="c",job="stampede",instance="1"}', values: '240x480 0x9'}
+      - {series: 'stampede_backup_unverified_timestamp_seconds{cluster="c",job="stampede",instance="2"}', values: '0x490'}
+    alert_rule_test:
+      - {eval_time: 30h, alertname: StampedeBackupUnverified, exp_alerts: []}
+      - eval_time: 31h4m
+        alertname: StampedeBackupUnverified
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c'}
+            exp_annotations:
+              description: 'No backup of the last 1d 7h 0m 0s has passed verification. The daily run fails, or does not start.'
+              runbook_url: 'runbooks/StampedeBackupUnverified.md'
+              summary: 'The backups of cluster c are not being verified'
+      - {eval_time: 32h5m, alertname: StampedeBackupUnverified, exp_alerts: []}

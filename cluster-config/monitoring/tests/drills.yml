@@ -110,7 +110,8 @@ tests:
         eval_time: 17m
         exp_samples:
           - {labels: '{alertname="StampedeNoLeader"}', value: 1}
-  - name: 'Calls that keep failing during a drill page in five minutes'
+          - {labels: '{alertname="StampedePurchasesFailing"}', value: 1}
+  - name: 'Calls that keep failing during a drill fire the burn-rate alerts in five minutes'
     interval: 1m
     input_series:
       - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_type="unary",grpc_service="stampede.v1.IssuanceService",grpc_method="RecordPayment",grpc_code="OK"}', values: '0+60x15 900x34'}

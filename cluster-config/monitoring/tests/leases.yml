@@ -77,7 +77,7 @@ tests:
               description: 'The lease cannot be renewed, and orders stop in about 1h 0m 0s.'
               runbook_url: 'runbooks/StampedeLeaseRunningOut.md'
               summary: 'Lease of series CPN of c is running out'
-      - {eval_time: 51m, alertname: StampedeLeaseExhausted, exp_alerts: []}
+      - {eval_time: 50m, alertname: StampedeLeaseExhausted, exp_alerts: []}
       - eval_time: 52m
         alertname: StampedeLeaseExhausted
         exp_alerts:

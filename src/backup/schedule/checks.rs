@@ -21,6 +21,7 @@ use super::super::history::{Known, node_failure};
 use super::super::location::Location;
 use super::super::manifest::Backup;
 use super::super::target::{PENDING, Target};
+use super::super::verified;
 use super::{Task, Tasks};
 use crate::limits::{
     BACKUP_CLOCK_TOLERANCE, BACKUP_FOLDER_LAG_MAX, BACKUP_POLL_INTERVAL, BACKUP_PRUNE_LEASE,
@@ -115,6 +116,7 @@ impl Tasks<'_> {
             let leads = self.leads();
             if std::mem::replace(&mut led, leads) != leads {
                 self.set_backup_time(None);
+                self.settings.problems.unverified_since_ms.store(0, Relaxed);
                 self.survey.take();
                 self.is_check_due.set(true);
                 lag = None;
@@ -196,6 +198,7 @@ impl Tasks<'_> {
         let known =
             Known::with_backups(&survey.target, &survey.owner.cluster_id, &survey.backups).await?;
         known.check_ledger(&survey.target, self.source).await?;
+        self.report_unverified(&survey).await;
         let gaps = self.gaps(&survey, &known.segments, archived.or(known.archived_index));
         let newest = survey.backups.last().map(|newest| newest.manifest.state.log_index);
         let foreign = known
@@ -230,6 +233,15 @@ impl Tasks<'_> {
             .collect();
         self.survey.replace(Some(Rc::new(survey)));
         Ok(Finding { problem, backup_at_ms, gaps })
+    }
+
+    /// Publishes how long backups have waited for a verification. Records that cannot be listed
+    /// count as missing, because a failed check would stop the backups.
+    async fn report_unverified(&self, survey: &Survey) {
+        let verified = verified::ids(&survey.target).await.unwrap_or_default();
+        let waiting = survey.backups.iter().rev().take_while(|it| !verified.contains(&it.id));
+        let since_ms = waiting.map(|backup| backup.manifest.taken_at_ms).min();
+        self.settings.problems.unverified_since_ms.store(since_ms.unwrap_or(0), Relaxed);
     }
 
     /// Returns the ranges of records up to `end` that the archive lacks. The ranges after the

@@ -21,6 +21,12 @@ pub fn publish(stats: &BackupStats, problems: &TargetProblems) {
         seconds(&stats.backup_at_ms),
     );
     publish::gauge(
+        "stampede_backup_unverified_timestamp_seconds",
+        "Leader only: Unix time of the first backup after the newest one that passed `backup \
+         verify`; 0 if there is none",
+        seconds(&problems.unverified_since_ms),
+    );
+    publish::gauge(
         "stampede_backup_archive_interval_seconds",
         "Time between writes to the audit archive (backup.archive_interval); 0 if archiving is off",
         stats.archive_interval.as_secs_f64(),

@@ -82,6 +82,9 @@ pub struct TargetProblems {
     by_task: Mutex<BTreeMap<Task, Failure>>,
     /// When a check last found that a restore would work, in Unix milliseconds.
     pub verified_at_ms: AtomicU64,
+    /// When the first backup after the newest verified one was taken, in Unix milliseconds. It is 0
+    /// if there is none, or if this node does not lead.
+    unverified_since_ms: AtomicU64,
 }
 
 impl TargetProblems {

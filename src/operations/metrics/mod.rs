@@ -16,6 +16,7 @@ mod storage;
 pub(crate) mod waits;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
 use stampede_backup::schedule::BackupStats;
@@ -227,6 +228,11 @@ impl<O: Observed> Metrics<O> {
             "stampede_log_lines_dropped_total",
             "Log lines lost because standard error was not read or could not be written",
             super::telemetry::dropped_lines(),
+        );
+        publish::gauge(
+            "stampede_unclean_start",
+            "1 if this node's previous run ended in a crash, a kill or a fatal error",
+            self.lifecycle.tasks.is_unclean_start.load(Relaxed),
         );
         self.runtimes.publish();
         process::publish(self.started_at_ms);

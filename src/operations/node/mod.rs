@@ -26,6 +26,7 @@ mod readiness;
 mod refunds;
 pub mod reload;
 mod repair;
+mod run_marker;
 mod scrub;
 mod settings;
 pub mod stop;
@@ -34,6 +35,7 @@ mod threads;
 mod waiting;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -148,6 +150,7 @@ pub async fn run_once(
         opened = Ports::open(loaded, log, &running, secrets, features, clients) => opened,
         // Replaying the log can take a long time, so a stop request interrupts it.
         _reason = requests.next(), if running.node.is_replaying() => {
+            run_marker::remove(running.data.path());
             let within = config.node.shutdown_timeout;
             return tokio::time::timeout(within, running.node.shutdown()).await.map_err(|_| not_stopped(within).into());
         }
@@ -167,7 +170,10 @@ pub async fn run_once(
         Ok(()) => running.repairer.check_in_place().await,
         failed => failed,
     };
-    let Err(failure) = served else { return Ok(()) };
+    let Err(failure) = served else {
+        run_marker::remove(running.data.path());
+        return Ok(());
+    };
     let repairer = running.repairer.clone();
     let error = running.first_storage_error();
     let was_stopping = running.lifecycle.is_stopping();
@@ -335,6 +341,7 @@ async fn start(
     if config.node.id != 0 {
         tokio::spawn(named.watch_for_foreign_disk(identity.clone()));
     }
+    let is_clean_start = run_marker::create(data.path());
     let budget = log_budget(config);
     let settings = settings(config, node_id);
     let node = stampede_server::production::start_node(
@@ -350,7 +357,8 @@ async fn start(
         Err(error) => return Err(repairer.after_start_error(&error).await),
     };
     leases::hold(config, &node);
-    let lifecycle = Arc::default();
+    let lifecycle = Arc::<Lifecycle>::default();
+    lifecycle.tasks.is_unclean_start.store(!is_clean_start, Relaxed);
     let storage_error = watch::Sender::new(None);
     let answer_within = config.raft.election_timeout_max.max(MEMBER_CONTACT_TIMEOUT);
     let running = RunningNode {

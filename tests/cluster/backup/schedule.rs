@@ -68,6 +68,21 @@ fn archive_continues_across_a_change_of_leader() {
 }
 
 #[test]
+fn leader_reports_backups_that_await_verification() {
+    let target = Folder::new();
+    let cluster = scheduled_with(1, target.arg(), &["backup.check_interval=1s"]);
+    let waiting_since = || cluster.metric_as(1, "stampede_backup_unverified_timestamp_seconds");
+    until("the first backup awaits verification", || waiting_since() > Some(0.0));
+
+    target.json(&cluster, "verify", &[]);
+    until("no backup awaits verification", || waiting_since() == Some(0.0));
+
+    sell(&cluster);
+    target.json(&cluster, "create", &[]);
+    until("the next backup awaits verification", || waiting_since() > Some(0.0));
+}
+
+#[test]
 fn damaged_archive_is_refused_and_old_segments_are_pruned() {
     let target = Folder::new();
     let their_target = Folder::new();

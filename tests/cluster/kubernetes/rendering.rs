@@ -307,6 +307,38 @@ fn packaged_chart_has_the_rules_and_dashboards_of_the_program() {
 }
 
 #[test]
+fn alertmanager_config_applies_to_every_alert_of_the_chart() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let objects = render(
+        "monitoring.alertmanager.enabled=true,\
+         monitoring.alertmanager.receivers.page.webhookConfigs[0].url=https://pager.example",
+    );
+    let spec = &find(&objects, "AlertmanagerConfig", "ledger")["spec"];
+    assert_eq!(spec["receivers"][0]["webhookConfigs"][0]["url"], "https://pager.example");
+
+    let shipped = &objects_in(&run(Command::new(STAMPEDE).args(["generate", "alertmanager"])))[0];
+    let as_text = |matchers: &Value| -> Vec<String> {
+        let text = |matcher: &Value| {
+            ["name", "matchType", "value"].map(|key| matcher[key].as_str().unwrap()).join(" ")
+        };
+        matchers.as_array().unwrap().iter().map(text).collect()
+    };
+    for (index, rule) in shipped["inhibit_rules"].as_array().unwrap().iter().enumerate() {
+        let rendered = &spec["inhibitRules"][index];
+        assert_eq!(as_text(&rendered["sourceMatch"]), strings(&rule["source_matchers"]));
+        assert_eq!(as_text(&rendered["targetMatch"]), strings(&rule["target_matchers"]));
+        assert_eq!(rendered["equal"], rule["equal"]);
+    }
+
+    let groups = objects.iter().filter_map(|object| object["spec"]["groups"].as_array()).flatten();
+    for rule in groups.flat_map(|group| group["rules"].as_array().unwrap()) {
+        assert!(rule["alert"].is_null() || rule["labels"]["namespace"] == "shop", "{rule}");
+    }
+}
+
+#[test]
 fn drill_alerts_fire_for_a_failed_and_an_overdue_drill() {
     if !has(&["helm", "promtool"]) {
         return;

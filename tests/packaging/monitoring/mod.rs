@@ -5,6 +5,7 @@
 //!
 //! Needs promtool, from Debian's `prometheus` package (`make prometheus`).
 
+mod alertmanager;
 mod files;
 mod pruning;
 mod queries;
@@ -26,6 +27,10 @@ const PROMETHEUS_SERIES: [&str; 2] = ["up", "ALERTS"];
 const DRILL_SERIES: [&str; 2] = ["stampede_drill_active", "stampede_drill_faults_total"];
 /// The watchdog tests the alerting pipeline. It always fires and has no value to report.
 const WATCHDOG: &str = "StampedeWatchdog";
+/// This alert only inhibits others.
+const RECENT_OUTAGE: &str = "StampedeRecentOutage";
+/// The Helm chart records this series for a cluster that has a backup job.
+const CHART_SERIES: &str = "cluster:stampede_backup_job:present";
 
 fn alerts() -> Vec<Rule> {
     let alerts = rules("alerts.yml");
@@ -113,7 +118,7 @@ fn every_alert_has_a_severity_summary_description_and_runbook_url() {
     let mut problems = Vec::new();
     for alert in alerts() {
         let severity = alert.field("severity");
-        let is_known = if alert.name == WATCHDOG {
+        let is_known = if alert.name == WATCHDOG || alert.name == RECENT_OUTAGE {
             severity == "none"
         } else {
             ["critical", "warning"].contains(&severity)
@@ -253,7 +258,8 @@ fn every_queried_series_is_recorded_or_documented() {
     for (location, query) in all_queries() {
         for series in queries::series(&query) {
             let is_other = PROMETHEUS_SERIES.contains(&series.as_str())
-                || DRILL_SERIES.contains(&series.as_str());
+                || DRILL_SERIES.contains(&series.as_str())
+                || series == CHART_SERIES;
             if !is_other && !recorded.contains(&series) && metric_of(&documented, &series).is_none()
             {
                 problems
@@ -273,6 +279,7 @@ fn test_input_series_are_documented() {
             let name = text[at + key.len()..].split('{').next().unwrap();
             let is_known = PROMETHEUS_SERIES.contains(&name)
                 || DRILL_SERIES.contains(&name)
+                || name == CHART_SERIES
                 || metric_of(&documented, name).is_some();
             assert!(is_known, "{}: {name} is not in metrics.md", path.display());
         }

@@ -1,10 +1,13 @@
 //! Helpers that run the program and the external tools that check its output.
 
+#[path = "../../support/ports.rs"]
+mod ports;
 #[path = "../../support/skip.rs"]
 mod skip;
 
 use std::process::{Command, Output};
 
+pub(crate) use ports::free_port;
 pub(crate) use skip::skip;
 
 pub fn stampede(args: &[&str]) -> Output {

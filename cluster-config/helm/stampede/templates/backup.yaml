@@ -94,6 +94,10 @@ spec:
   groups:
     - name: stampede-backup-job-{{ $cluster }}
       rules:
+        # Keeps StampedeNoBackups quiet if only the job, and no node, takes backups.
+        - record: cluster:stampede_backup_job:present
+          expr: vector(1)
+          labels: {cluster: {{ quote $cluster }}}
         - alert: StampedeBackupJobFailed
           # Kubernetes keeps the last failed job, which counts until a later one succeeds.
           expr: |
@@ -103,7 +107,10 @@ spec:
               and on (job_name) kube_job_owner{ {{- $namespace }}, owner_kind="CronJob", owner_name={{ quote $name }}}
             ) > (max(kube_cronjob_status_last_successful_time{{ $cronJob }}) or vector(0))
           for: 5m
-          labels: {severity: warning, cluster: {{ quote $cluster }}}
+          labels:
+            severity: warning
+            cluster: {{ quote $cluster }}
+            {{ include "stampede.routingLabel" . }}
           annotations:
             summary: The latest backup job of cluster {{ $cluster }} failed
             description: Read the logs of the newest failed job of CronJob {{ .Release.Namespace }}/{{ $name }}.
@@ -111,7 +118,10 @@ spec:
           # A running job delays the next one by at most its deadline. A suspended CronJob has no next time.
           expr: absent(kube_cronjob_next_schedule_time{{ $cronJob }} > time() - {{ int $backup.deadlineSeconds }})
           for: 1h
-          labels: {severity: warning, cluster: {{ quote $cluster }}}
+          labels:
+            severity: warning
+            cluster: {{ quote $cluster }}
+            {{ include "stampede.routingLabel" . }}
           annotations:
             summary: No backup job of cluster {{ $cluster }} is scheduled
             description: >-

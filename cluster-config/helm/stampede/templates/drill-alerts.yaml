@@ -20,6 +20,7 @@ spec:
             and on (cluster, scenario) topk(1, stampede_drill_result_timestamp_seconds{{ $ours }})
           labels:
             severity: warning
+            {{ include "stampede.routingLabel" . }}
           annotations:
             summary: The latest drill of cluster {{ $cluster }} failed
             description: >-
@@ -29,6 +30,7 @@ spec:
           expr: time() - max by (cluster) (stampede_drill_result_timestamp_seconds{{ $ours }}) > {{ $hours }} * 3600
           labels:
             severity: warning
+            {{ include "stampede.routingLabel" . }}
           annotations:
             summary: The drill of cluster {{ $cluster }} is overdue
             description: >-
@@ -39,6 +41,7 @@ spec:
           for: {{ $hours }}h
           labels:
             severity: warning
+            {{ include "stampede.routingLabel" . }}
           annotations:
             summary: The drill of cluster {{ $cluster }} is overdue
             description: >-

@@ -64,6 +64,9 @@ spec:
 {{- if .enabled }}
 {{- $rules := include "stampede.linkedFile" (list $ "monitoring/rules.yml") }}
 {{- $alerts := include "stampede.linkedFile" (list $ "monitoring/alerts.yml") }}
+{{- with include "stampede.routingLabel" $ }}
+{{- $alerts = replace " labels:\n" (printf " labels:\n%s\n" (indent 10 .)) $alerts }}
+{{- end }}
 {{- with .runbooksUrl }}
 {{- $alerts = replace "runbook_url: runbooks/" (printf "runbook_url: %s/" (trimSuffix "/" .)) $alerts }}
 {{- end }}
