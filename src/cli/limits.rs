@@ -51,6 +51,10 @@ pub(crate) const GENERATED_CERTIFICATE_LIFETIME: Duration = Duration::from_secs(
 /// Validity of a CA from `generate`: ten years, because replacing it involves every client.
 pub(crate) const GENERATED_CA_LIFETIME: Duration =
     GENERATED_CERTIFICATE_LIFETIME.saturating_mul(10);
+/// Longest notice that the caller's certificate expires. A month outlasts a holiday.
+pub(crate) const CERTIFICATE_WARNING_MAX: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// Shortest such notice, which leaves time to run the renewal command.
+pub(crate) const CERTIFICATE_WARNING_MIN: Duration = Duration::from_secs(5 * 60);
 /// Size of a file of saved notifications, which is checked as a whole before any is sent.
 pub const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
 /// Rows of a payout file or a statement that are sent at once.

@@ -508,7 +508,7 @@ impl Cluster {
     pub(crate) fn leader(&self) -> Option<u64> {
         self.statuses()
             .into_iter()
-            .find(|status| status["role"] == "leader")
+            .find(|status| status["role"] == "leader" || status["role"] == "no_quorum")
             .and_then(|status| status["node"].as_u64())
     }
 

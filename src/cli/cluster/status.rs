@@ -1,10 +1,11 @@
 //! `status` and `health`: node status and overall cluster health, once or repeatedly.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
-use serde_json::json;
+use serde_json::{Value, json};
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_operations::health::assessment::{
@@ -20,6 +21,7 @@ use tokio::time::{Instant, sleep};
 use tonic::transport::Channel;
 use tonic::{Request, Response};
 
+use crate::connection::credentials::without_scheme;
 use crate::connection::resolve::recognize;
 use crate::connection::{Call, Servers, fail_if_denied};
 use crate::ledger::recovery;
@@ -51,11 +53,13 @@ struct ClusterPoll {
     statuses: Vec<GetStatusResponse>,
     /// Errors of the nodes that did not respond.
     errors: Vec<(String, Failure)>,
+    /// The members that have none of the addresses.
+    unasked: BTreeSet<u64>,
 }
 
 impl ClusterPoll {
     /// Prints why nodes did not respond, and the problems and repairs that the others report.
-    fn print_problems(&self) {
+    fn print_problems(&self, global: &Global) {
         for (address, failure) in &self.errors {
             note!("{address}: {}", failure.message);
         }
@@ -63,6 +67,9 @@ impl ClusterPoll {
             note!("warning: {}; {}", problem.description, problem.next_step);
         }
         if let Some(warning) = backup_warning(&self.statuses) {
+            note!("warning: {warning}");
+        }
+        if let Some(warning) = global.credentials.expiry_warning() {
             note!("warning: {warning}");
         }
         let newest = self.statuses.iter().max_by_key(|status| status.applied_index);
@@ -76,7 +83,8 @@ impl ClusterPoll {
     }
 
     fn assessment(&self) -> Result<(), Failure> {
-        let assessed = || assess(&self.statuses, self.statuses.len() + self.errors.len());
+        let asked = self.statuses.len() + self.errors.len();
+        let assessed = || assess(&self.statuses, asked, &self.unasked);
         if self.statuses.iter().any(waiting::has_stores) {
             return assessed();
         }
@@ -98,7 +106,7 @@ pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Fai
     let Some(every) = args.watch else {
         let poll = poll_nodes(global, global.timeout).await;
         output::print_records(global.output, &COLUMNS, poll.rows.clone());
-        poll.print_problems();
+        poll.print_problems(global);
         return prefix_health_word(poll.assessment());
     };
     loop {
@@ -107,7 +115,7 @@ pub(crate) async fn status(global: &Global, args: &StatusArgs) -> Result<(), Fai
         if output::print_refresh(global.output, &COLUMNS, poll.rows.clone()).is_err() {
             return Ok(());
         }
-        poll.print_problems();
+        poll.print_problems(global);
         if let Err(failure) = prefix_health_word(poll.assessment()) {
             note!("{}", failure.message);
         }
@@ -133,7 +141,7 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
         // unreachable.
         if is_good || !waits || Instant::now() + 2 * HEALTH_POLL_INTERVAL >= deadline {
             output::print_record(global.output, health_record(&poll, &assessment));
-            poll.print_problems();
+            poll.print_problems(global);
             return match assessment {
                 Err(failure) if !is_good && waits => Err(Failure::new(
                     Code::TimedOut,
@@ -182,34 +190,45 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
         let _optional =
             global.known_clusters.remember(&status.serial_key_checks, &status.cluster_id);
     }
+
+    let mut responding = Vec::new();
+    let mut silent = Vec::new();
+    for (address, status) in &responses {
+        match status {
+            Ok(_) => responding.push(without_scheme(address)),
+            Err(_) => silent.push(as_configured(without_scheme(address), &statuses).await),
+        }
+    }
+    let unasked = diagnosis::unasked_members(&statuses, &responding, &silent);
+
     // Only the leader knows how far the others lag.
-    let leader = statuses.iter().find(|status| status.role() == NodeRole::Leader);
-    let silent = responses.len() - statuses.len();
+    let leader =
+        statuses.iter().find(|status| status.role() == NodeRole::Leader && status.hears_leader);
+    let mut silent_nodes =
+        silent.iter().map(|address| diagnosis::silent_node(&statuses, address, silent.len()));
     let mut rows = Vec::new();
     let mut errors = Vec::new();
-    for (address, status) in responses {
+    for (address, status) in &responses {
         match status {
-            Ok(status) if !waiting::has_stores(&status) => {
+            Ok(status) if !waiting::has_stores(status) => {
                 rows.push(waiting_row(address, status.node_id));
             }
-            Ok(status) => rows.push(describe(address, &status, leader)),
+            Ok(status) => rows.push(describe(address, status, leader)),
             Err(failure) => {
-                let configured = statuses
-                    .iter()
-                    .flat_map(|status| &status.admin_addresses)
-                    .map(|known| known.address.as_str());
-                let as_configured =
-                    recognize(address, configured).await.first().copied().unwrap_or(address);
-                rows.push(failed_row(
-                    address,
-                    diagnosis::silent_node(&statuses, as_configured, silent),
-                    failure.code,
-                ));
-                errors.push((address.clone(), failure));
+                let node_id = silent_nodes.next().flatten().filter(|id| !unasked.contains(id));
+                rows.push(failed_row(address, node_id, failure.code));
+                errors.push(((*address).clone(), failure.clone()));
             }
         }
     }
-    ClusterPoll { rows, statuses, errors }
+    ClusterPoll { rows, statuses, errors, unasked }
+}
+
+/// Returns an admin address as the nodes' configuration spells it, or else as it was typed.
+async fn as_configured<'a>(address: &'a str, statuses: &'a [GetStatusResponse]) -> &'a str {
+    let known = statuses.iter().flat_map(|status| &status.admin_addresses);
+    let configured = known.map(|known| known.address.as_str());
+    recognize(address, configured).await.first().copied().unwrap_or(address)
 }
 
 const COLUMNS: [&str; 17] = [
@@ -246,7 +265,7 @@ fn describe(
     vec![
         ("admin", json!(address)),
         ("node", json!(status.node_id)),
-        ("role", short_name(status.role().as_str_name(), "NODE_ROLE_")),
+        ("role", role(status)),
         ("term", json!(status.term)),
         ("leader", json!(status.hears_leader.then_some(status.leader_id))),
         ("last", json!(status.last_log_index)),
@@ -269,6 +288,15 @@ fn describe(
         ),
         ("repair", json!(repair_state(status))),
     ]
+}
+
+/// Returns the role to show. Raft lets a leader keep its role without a quorum, although it can
+/// commit nothing.
+pub(crate) fn role(status: &GetStatusResponse) -> Value {
+    if status.role() == NodeRole::Leader && !status.hears_leader {
+        return json!("no_quorum");
+    }
+    short_name(status.role().as_str_name(), "NODE_ROLE_")
 }
 
 fn repair_state(status: &GetStatusResponse) -> &str {
@@ -399,6 +427,14 @@ mod tests {
             hears_leader,
             members,
             ..GetStatusResponse::default()
+        }
+    }
+
+    #[test]
+    fn leader_without_a_quorum_is_not_shown_as_a_leader() {
+        for (has_quorum, shown) in [(true, "leader"), (false, "no_quorum")] {
+            let status = GetStatusResponse { role: NodeRole::Leader.into(), ..node(has_quorum) };
+            assert!(describe("a:1", &status, None).contains(&("role", json!(shown))));
         }
     }
 

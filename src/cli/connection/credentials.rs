@@ -5,6 +5,7 @@ use std::path::Path;
 use hyper_util::client::legacy::connect::HttpConnector;
 use reqwest::{Certificate, Method, RequestBuilder, Url, redirect};
 use rustls::pki_types::CertificateDer;
+use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_input as input;
 use stampede_operations::tls_dir;
@@ -20,6 +21,7 @@ use tokio::time::{Instant, timeout_at};
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
 
+use super::expiry::Expiry;
 use crate::limits::CLI_CONNECT_TIMEOUT;
 
 const LOCAL_SOCKET: &str = "unix:";
@@ -33,12 +35,14 @@ pub(crate) struct Credentials {
     authorities: Option<Vec<CertificateDer<'static>>>,
     key: Option<SecretKey>,
     certificate: Option<security::Certificate>,
+    expiry: Option<Expiry>,
     /// The error from reading the credential files. It is reported only when a call needs them.
     unusable: Option<Failure>,
 }
 
 impl Credentials {
     pub(crate) fn read(tls_dir: Option<&Path>, api_key_file: Option<&Path>) -> Self {
+        let expiry = tls_dir.and_then(Expiry::read);
         let read = || {
             Ok::<_, String>(Self {
                 dialer: tls_dir.map(read_dialer).transpose()?.unwrap_or_default(),
@@ -48,14 +52,20 @@ impl Credentials {
                 key: api_key_file.map(read_key).transpose()?,
                 certificate: tls_dir
                     .and_then(|folder| tls_dir::key_pair(folder).ok()?.certificate().ok()),
+                expiry: expiry.clone(),
                 unusable: None,
             })
         };
         match read() {
             Ok(credentials) => credentials,
             Err(problem) => {
-                let next =
-                    "check --tls-dir and --api-key-file, or the context in `stampede context list`";
+                let next = match &expiry {
+                    Some(expiry) if expiry.has_passed(clock::unix_ms() / 1_000) => &expiry.renewal,
+                    _ => {
+                        "check --tls-dir and --api-key-file, or the context in `stampede context \
+                         list`"
+                    }
+                };
                 Self {
                     unusable: Some(Failure::new(Code::Denied, problem, next)),
                     ..Self::default()
@@ -68,6 +78,11 @@ impl Credentials {
     /// Fails if the credential files could not be read or are invalid.
     pub(crate) fn dialer(&self) -> Result<&Dialer, Failure> {
         self.unusable.clone().map_or(Ok(&self.dialer), Err)
+    }
+
+    /// Returns a warning if the client certificate expires soon.
+    pub(crate) fn expiry_warning(&self) -> Option<String> {
+        self.expiry.as_ref()?.warning(clock::unix_ms() / 1_000)
     }
 
     pub(crate) fn key_id(&self) -> Option<KeyId> {

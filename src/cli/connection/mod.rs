@@ -8,6 +8,7 @@ pub(super) mod addresses;
 mod advice;
 mod clients;
 pub(super) mod credentials;
+mod expiry;
 pub(super) mod known_clusters;
 pub(super) mod resolve;
 pub(super) mod sealer;

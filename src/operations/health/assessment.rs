@@ -12,12 +12,21 @@ use super::{backups, diagnosis, fitness, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 
 /// Determines the exit code of `status` from the worst condition that the responses show. `answers`
-/// must not be empty.
-pub fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
-    backups::add_to(assess_members(answers, asked), answers)
+/// must not be empty. `asked` counts the addresses, and `unasked` has the members that are known to
+/// have none of them.
+pub fn assess(
+    answers: &[GetStatusResponse],
+    asked: usize,
+    unasked: &BTreeSet<u64>,
+) -> Result<(), Failure> {
+    backups::add_to(assess_members(answers, asked, unasked), answers)
 }
 
-fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
+fn assess_members(
+    answers: &[GetStatusResponse],
+    asked: usize,
+    unasked: &BTreeSet<u64>,
+) -> Result<(), Failure> {
     repairs::check_history(answers)?;
     // After `init`, a member stays uninitialised until a leader has reached it. So if the other
     // nodes report a problem with that member, give that problem as the cause.
@@ -30,12 +39,14 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
             "",
             Some(cause),
         );
+        let next = add_quorum_advice(next, answers);
         return Err(Failure::new(Code::Unhealthy, message, next));
     }
     if answers.iter().all(is_uninitialized) {
         return Err(not_initialized(answers));
     }
     if let Some((message, next)) = cluster_problem(answers) {
+        let next = add_quorum_advice(next, answers);
         return Err(Failure::new(Code::Unhealthy, message, next));
     }
     let voters = voters(answers);
@@ -59,19 +70,20 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
     reasons.sort_by_key(|(_, next)| next == repairs::WAIT);
     // Count silent addresses only up to the number of absent voters. Any further silent address
     // belongs to a learner or a removed node.
-    let absent: Vec<u64> = voters
+    let absent: BTreeSet<u64> = voters
         .iter()
         .copied()
         .filter(|voter| answers.iter().all(|status| status.node_id != *voter))
         .collect();
-    let silent = absent.len().min(asked - answers.len());
+    let maybe_asked = &absent - unasked;
+    let silent = maybe_asked.len().min(asked - answers.len());
     let voters = voters.len();
     let lost = reasons.len() + silent;
     let unasked = absent.len() - silent;
     if silent > 0 {
-        let ids: Vec<String> = absent.iter().map(|id| format!("node {id}")).collect();
-        let ids = ids.join(if unasked == 0 { ", " } else { " or " });
-        let cause = absent.iter().find_map(|voter| diagnosis::cause_at(answers, *voter));
+        let ids: Vec<String> = maybe_asked.iter().map(|id| format!("node {id}")).collect();
+        let ids = ids.join(if silent == ids.len() { ", " } else { " or " });
+        let cause = maybe_asked.iter().find_map(|voter| diagnosis::cause_at(answers, *voter));
         let next = cause.map_or(
             "check that those nodes run; the lines above say why they did not respond",
             |cause| &cause.next_step,
@@ -99,11 +111,13 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
         (0, 0, _) => return Ok(()),
         (0, _, _) => (
             format!(
-                "{unasked} of {voters} members {} not queried, so the cluster's fault tolerance \
-                 is unknown",
-                if unasked == 1 { "was" } else { "were" }
+                "{unasked} of {voters} members {} not queried ({}), so the cluster's fault \
+                 tolerance is unknown",
+                if unasked == 1 { "was" } else { "were" },
+                repairs::nodes(&absent)
             ),
-            "pass the admin addresses of all members to --admin",
+            "pass the admin addresses of all members to --admin, or put them in the context; \
+             `stampede member list` shows the members",
         ),
         (_, _, 0) => (format!("{why}; one more failure stops the cluster"), bring_back),
         _ => (format!("{why}; at most {to_spare} more may be lost"), bring_back),
@@ -160,7 +174,25 @@ fn no_leader(answers: &[GetStatusResponse], voters: &BTreeSet<u64>, asked: usize
     let next = "check that a majority of voters are running and can reach each other";
     let (message, next) =
         explained(symptom.to_owned(), next, diagnosis::cause_of_no_leader(answers, voters));
-    Failure::new(Code::Unhealthy, message, next)
+    Failure::new(Code::Unhealthy, message, add_quorum_advice(next, answers))
+}
+
+/// Extends `next` if there is no leader, and too few voters have responded to elect one. A recovery
+/// comes last, because it can lose writes.
+fn add_quorum_advice(next: String, answers: &[GetStatusResponse]) -> String {
+    let voters = voters(answers);
+    let with_data = answers.iter().filter(|status| !is_uninitialized(status));
+    let present: BTreeSet<u64> = with_data.map(|status| status.node_id).collect();
+    let has_majority = voters.intersection(&present).count() > voters.len() / 2;
+    if voters.is_empty() || has_majority || answers.iter().any(|status| status.hears_leader) {
+        return next;
+    }
+
+    format!(
+        "{next}; bringing a majority of the voters back on their own disks loses nothing; only if \
+         a majority's disks are lost for good, recover from a survivor: {}",
+        repairs::LOST_MAJORITY_STEPS
+    )
 }
 
 /// Whether the node belongs to no cluster yet. A node that is rebuilding its stores reports the
@@ -369,6 +401,10 @@ mod tests {
 
     use super::*;
 
+    fn assess(answers: &[GetStatusResponse], asked: usize) -> Result<(), Failure> {
+        super::assess(answers, asked, &BTreeSet::new())
+    }
+
     fn node(hears_leader: bool) -> GetStatusResponse {
         let members =
             (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect();
@@ -454,6 +490,28 @@ mod tests {
         );
         let failure = prefix_health_word(assess(&numbered(&[node(true)]), 3)).unwrap_err();
         assert_eq!(failure.message, "unhealthy: no response from 2 of 3 voters (node 2, node 3)");
+    }
+
+    #[test]
+    fn member_that_was_not_asked_is_not_called_silent() {
+        let message = |responding| {
+            let answers = numbered(&vec![node(true); responding]);
+            super::assess(&answers, 3, &[3].into()).unwrap_err().message
+        };
+        assert!(message(2).starts_with("1 of 3 members was not queried (node 3)"));
+        assert!(message(1).starts_with("no response from 1 of 3 voters (node 2);"));
+    }
+
+    #[test]
+    fn recovery_is_advised_last_and_only_without_a_majority() {
+        let next = |answers: &[_]| assess(&numbered(answers), 3).unwrap_err().next;
+        let wiped = GetStatusResponse { role: NodeRole::Uninitialized.into(), ..node(false) };
+        for advice in [next(&[node(false)]), next(&[node(false), wiped.clone(), wiped])] {
+            let (first, last) = advice.split_once("lost for good").unwrap();
+            assert!(first.contains("back on their own disks"), "{advice}");
+            assert!(last.contains("--survivor HOST"), "{advice}");
+        }
+        assert!(!next(&[node(false), node(false)]).contains("recover"));
     }
 
     #[test]

@@ -108,6 +108,52 @@ pub fn silent_node(answers: &[GetStatusResponse], address: &str, silent: usize) 
         .filter(|node_id| is_only_one && is_absent(*node_id))
 }
 
+/// Returns the members that did not respond because none of the admin addresses is theirs, as
+/// after a replacement. In doubt, a member counts as asked, and so as lost.
+pub fn unasked_members(
+    answers: &[GetStatusResponse],
+    responding: &[&str],
+    silent: &[&str],
+) -> BTreeSet<u64> {
+    let members = members(answers);
+    let is_on_host = |member: &Member, address: &str| {
+        endpoint::is_same_host(&member.peer_address, address)
+            || endpoint::is_same_host(&member.client_address, address)
+    };
+    let members_on_host =
+        |address: &str| members.iter().filter(|member| is_on_host(member, address)).count();
+    // Hosts prove nothing if the nodes share one, or if the caller reaches them through a tunnel.
+    let hosts_identify_nodes = responding.iter().all(|address| members_on_host(address) == 1);
+
+    let may_listen_at = |member: &Member, address: &str| {
+        let configured = answers.iter().flat_map(|status| &status.admin_addresses);
+        let owners: Vec<u64> = configured
+            .filter(|known| endpoint::is_same(&known.address, address))
+            .map(|known| known.node_id)
+            .collect();
+        if owners.contains(&member.node_id) {
+            return true;
+        }
+        if hosts_identify_nodes {
+            return is_on_host(member, address);
+        }
+        // A member that is down may have taken over the address of the node that it replaced.
+        owners.is_empty() || !is_heard_by_leader(answers, member.node_id)
+    };
+
+    members
+        .iter()
+        .filter(|member| !responds(answers, member.node_id))
+        .filter(|member| !silent.iter().any(|address| may_listen_at(member, address)))
+        .map(|member| member.node_id)
+        .collect()
+}
+
+fn is_heard_by_leader(answers: &[GetStatusResponse], node: u64) -> bool {
+    let mut reported = answers.iter().flat_map(|status| &status.members);
+    reported.any(|member| member.node_id == node && member.heard)
+}
+
 #[cfg(test)]
 mod tests {
     use stampede_proto::admin::AdminAddress;
@@ -142,6 +188,21 @@ mod tests {
         assert_eq!(cause(&[node(1, &[("refused", 3)]), node(2, &[("dns", 1)])]).unwrap(), "dns");
         assert_eq!(cause(&[node(1, &[(TIMING, 2), ("refused", 3)])]).unwrap(), "refused");
         assert_eq!(cause(&[node(1, &[("serial_key", 2)]), node(2, &[])]), None);
+    }
+
+    #[test]
+    fn member_is_unasked_if_no_silent_address_can_be_its_own() {
+        let mut answers = [node(1, &[]), node(2, &[])];
+        let by_host = ["host-1:7703", "host-2:7703"];
+        assert_eq!(unasked_members(&answers, &by_host, &["replaced:7703"]), [3].into());
+        assert_eq!(unasked_members(&answers, &by_host, &["host-3:7703"]), [].into());
+
+        let tunnels = ["a:1", "a:2"];
+        answers[0].admin_addresses = vec![AdminAddress { node_id: 9, address: "a:9".to_owned() }];
+        assert_eq!(unasked_members(&answers, &tunnels, &["a:9"]), [].into());
+        answers[0].members[2].heard = true;
+        assert_eq!(unasked_members(&answers, &tunnels, &["a:9"]), [3].into());
+        assert_eq!(unasked_members(&answers, &tunnels, &["a:3"]), [].into());
     }
 
     #[test]

@@ -20,6 +20,9 @@ const IF_GIVEN_UP: &str =
     "a member that was given up cannot rejoin: see \"Giving up a member\" in the manual";
 const COMPARE: &str =
     "keep every node's data, and list the orders of each history with `stampede recover compare`";
+pub(super) const LOST_MAJORITY_STEPS: &str = "with the installer, run `stampede generate cluster prod --restore` and then `sh \
+     prod/install.sh --restore OLD_TARGET --survivor HOST`; first read \
+     docs/operate/disaster-recovery.md#recover-from-a-lost-majority";
 pub(super) const HISTORY_LOST: &str =
     "history is lost: no remaining node has all writes that may have been acknowledged";
 
@@ -159,9 +162,10 @@ fn steps_without_loss(answers: &[GetStatusResponse], down: &BTreeSet<u64>) -> Ve
 /// Returns the advice for the case that the `blocking` members never return with their data.
 fn last_resort(blocking: &BTreeSet<u64>, can_give_up: bool) -> String {
     if !can_give_up {
-        return "only if no majority of the voters can return with their data, keep every node's \
-                files and use `stampede recover`"
-            .to_owned();
+        return format!(
+            "only if no majority of the voters can return with their data, keep every node's \
+             files and use `stampede recover`: {LOST_MAJORITY_STEPS}"
+        );
     }
     let ids: Vec<String> = blocking.iter().map(ToString::to_string).collect();
     format!(
@@ -246,7 +250,7 @@ mod tests {
     }
 
     fn assessed_failure(answers: &[Status], asked: usize) -> Failure {
-        prefix_health_word(assess(answers, asked)).unwrap_err()
+        prefix_health_word(assess(answers, asked, &BTreeSet::new())).unwrap_err()
     }
 
     #[test]

@@ -62,6 +62,8 @@ fn wrong_certificates_are_refused_by_name() {
     };
     until("the node refuses the expired certificate", expired);
     assert_refused(&run_as(&cluster, &ca.folder("admin-brief"), &PLACE), 4, "tls.crt expired");
+    let health = run_as(&cluster, &ca.folder("admin-brief"), &["health"]);
+    assert_refused(&health, 4, "stampede cert create-client admin brief --overwrite");
     assert_eq!(last_index(&cluster), before);
     assert!(denied(&cluster, "handshake") >= 4 && denied(&cluster, "tls_required") == 2);
 }

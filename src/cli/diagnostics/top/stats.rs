@@ -6,7 +6,7 @@ use stampede_base::metrics::quantile;
 use stampede_input::metrics_page::MetricsPage;
 use stampede_proto::admin::{GetStatusResponse, Member, NodeRole};
 
-use crate::output::short_name;
+use crate::cluster::status::role;
 
 /// Labels that select unary client calls.
 const UNARY_CLIENT_CALLS: [&str; 2] =
@@ -89,10 +89,7 @@ fn node(before: &Sample, now: &Sample, leader: Option<&GetStatusResponse>) -> No
     let size = page.sum("stampede_storage_disk_size_bytes");
     NodeStats {
         name: status.node_id.to_string(),
-        role: short_name(status.role().as_str_name(), "NODE_ROLE_")
-            .as_str()
-            .unwrap_or_default()
-            .to_owned(),
+        role: role(status).as_str().unwrap_or_default().to_owned(),
         term: Some(status.term),
         applied: Some(status.applied_index),
         lag: known.and_then(Member::known_lag),
