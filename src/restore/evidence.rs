@@ -10,7 +10,7 @@ use stampede_domain::payment::Undone;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::restore::Discarded;
-use stampede_domain::{Command, Outcome, PaymentName, Rupiah, SettlementReference};
+use stampede_domain::{Command, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference};
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
 use stampede_storage::cluster::ClusterOutcome;
 use stampede_storage::{ClusterCommand, LogPosition, StorageError};
@@ -33,6 +33,10 @@ impl<'a> RecordSource<'a> {
     /// Describes a backup target, which holds only committed records.
     pub(super) const fn backup_target(cluster_id: &'a str) -> Self {
         Self { cluster_id, committed_index: u64::MAX }
+    }
+
+    const fn is_backup_target(self) -> bool {
+        self.committed_index == u64::MAX
     }
 }
 
@@ -87,6 +91,10 @@ pub(super) struct Evidence {
     /// Whether a stamp was sold or used after the last `RecordRestore` in the evidence.
     pub(super) has_issued_since_restore: bool,
     pub(super) entries: u64,
+    /// The commands that recorded a payment or used a stamp, or that put either back.
+    pub(super) sales: u64,
+    /// The time of the old cluster's newest record that was read from a target.
+    pub(super) last_archived_at: LedgerTime,
     /// The highest log index that the old cluster is known to have reached.
     pub(super) last_index: u64,
     /// The old cluster's earliest committed entry that is not kept.
@@ -174,6 +182,9 @@ impl Evidence {
         let executed = || record.body.commands().iter().filter(|audited| is_executed(audited));
         if is_own {
             self.last_index = self.last_index.max(record.position.index);
+            if source.is_backup_target() {
+                self.last_archived_at = self.last_archived_at.max(record.ledger_time);
+            }
             executed().for_each(|audited| self.note_leases(audited.command.action()));
             if is_committed
                 && self.continuation.as_mut().is_some_and(|kept| kept.take(record, bytes, hash))
@@ -235,6 +246,11 @@ impl Evidence {
         };
         self.issued.note(command, outcome);
         self.has_issued_since_restore |= has_issued && command.in_ledger().0.is_none();
+
+        let is_payment = matches!(outcome, Outcome::PaymentRecorded(_));
+        let is_sale = has_issued || is_payment || redeems_receipt(command);
+        self.sales += u64::from(is_sale && command.in_ledger().0.is_none());
+
         match command.action() {
             Command::RecordRestore { .. } => {
                 self.has_issued_since_restore = false;
@@ -412,6 +428,21 @@ impl Evidence {
 
 pub(super) fn is_executed(audited: &AuditedCommand) -> bool {
     !audited.reply.replayed && !matches!(audited.reply.outcome, Outcome::Refused(_))
+}
+
+fn redeems_receipt(command: &Command) -> bool {
+    let Command::Recovery(command) = command.action() else { return false };
+    match **command {
+        RecoveryCommand::RestoreSale(_)
+        | RecoveryCommand::RestoreStamping(_)
+        | RecoveryCommand::RestoreSeal(_) => true,
+        RecoveryCommand::Begin(_)
+        | RecoveryCommand::Resume
+        | RecoveryCommand::Finish
+        | RecoveryCommand::RecordLostPayout { .. }
+        | RecoveryCommand::ReapplyPayment { .. }
+        | RecoveryCommand::SetLeases(_) => false,
+    }
 }
 
 const fn is_revocation(command: &ClusterCommand) -> bool {

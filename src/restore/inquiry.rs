@@ -1,7 +1,7 @@
 //! Search for all the evidence that a restore can reach: the backup targets, their lease logs, the
 //! earlier restores that the logs record, and the old cluster's members.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -42,6 +42,8 @@ pub(super) struct Inquiry<'a> {
     archives: Vec<(Location, Option<u64>)>,
     /// The earlier restores whose archives were read in full.
     archived_restores: BTreeSet<String>,
+    /// The targets with sales that are not kept, by the id of their cluster.
+    targets_with_sales: BTreeMap<String, Location>,
 }
 
 impl<'a> Inquiry<'a> {
@@ -58,6 +60,7 @@ impl<'a> Inquiry<'a> {
             visited: Vec::new(),
             archives: Vec::new(),
             archived_restores: BTreeSet::new(),
+            targets_with_sales: BTreeMap::new(),
         }
     }
 
@@ -130,7 +133,14 @@ impl<'a> Inquiry<'a> {
         let cluster_id = &history.owner.cluster_id;
         let has_archive = self.watch(target).await?;
         let before = self.evidence.discarded.payments;
-        let problems = history.read(&mut self.evidence).await?;
+        let sales_before = self.evidence.sales;
+        let read = history.read(&mut self.evidence).await;
+        // Sales that were seen count even if the rest of the target cannot be read.
+        if self.evidence.sales > sales_before {
+            self.targets_with_sales.insert(cluster_id.clone(), target.location().clone());
+        }
+
+        let problems = read?;
         if has_archive && problems.is_empty() {
             self.archived_restores.insert(cluster_id.clone());
         }
@@ -328,7 +338,12 @@ impl<'a> Inquiry<'a> {
                 "the lease log in {source}, which lists earlier restores, was not read"
             ));
         }
+        let target_with_later_sales = earlier
+            .iter()
+            .rev()
+            .find_map(|restore| self.targets_with_sales.get(&restore.cluster_id).cloned());
         Leases {
+            target_with_later_sales,
             ceilings: ceilings(chain),
             doubt,
             knows_all_series: chain.knows_all_series(),

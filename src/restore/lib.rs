@@ -48,7 +48,7 @@ use self::old_members::MemberProbe;
 pub type Floors = BTreeMap<SeriesCode, u64>;
 
 /// A callback that asks the operator to accept the loss. An error cancels the restore.
-pub type Confirmation = fn(&Loss) -> Result<(), Failure>;
+pub type Confirmation = Box<dyn Fn(&Loss) -> Result<(), Failure>>;
 
 /// The operator's choices, which both commands share.
 #[derive(Default)]

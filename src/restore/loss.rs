@@ -1,14 +1,15 @@
 //! Decision of a restore: the gap of each series, and the terms on which the new cluster starts.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stampede_backup::leases::{Doubt, RestoreRecord};
+use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};
 use stampede_base::planted::RestoreBug;
 use stampede_domain::recovery::RecoveryTerms;
 use stampede_domain::restore::{self, Discarded, FloorError, SeriesGap};
 use stampede_domain::series::SeriesTerms;
-use stampede_domain::{Command, KeyCheck, Outcome, Series, SeriesCode, serial_keys};
+use stampede_domain::{Command, KeyCheck, LedgerTime, Outcome, Series, SeriesCode, serial_keys};
 use stampede_storage::ClusterCommand;
 use stampede_storage::access::AccessChange;
 use stampede_storage::offline::Committed;
@@ -29,6 +30,7 @@ pub(super) struct Leases {
     /// The ids of the earlier restores whose sales are unknown: no lease bounds the sales, and no
     /// archive lists them.
     pub(super) unknown_restores: Vec<String>,
+    pub(super) target_with_later_sales: Option<Location>,
 }
 
 impl Leases {
@@ -41,6 +43,7 @@ impl Leases {
             knows_all_series: false,
             earlier: Vec::new(),
             unknown_restores: Vec::new(),
+            target_with_later_sales: None,
         }
     }
 
@@ -72,6 +75,10 @@ pub struct Loss {
     pub earlier_restores: Vec<String>,
     /// The earlier restores whose sales are unknown. Their clusters may have sold any series.
     pub unknown_restores: Vec<String>,
+    /// The newest target of an earlier restore that has sales which this restore does not keep.
+    pub target_with_later_sales: Option<Location>,
+    /// The time of the old cluster's newest write that is kept, or that a target holds.
+    pub last_write_at: LedgerTime,
     /// The revocations in the discarded records. The restore repeats them.
     pub revocations: Vec<ClusterCommand>,
     /// The lists of discarded writes. A plan leaves this, `recorded_in` and `started_from` empty.
@@ -81,6 +88,8 @@ pub struct Loss {
     pub started_from: Option<String>,
     /// The series for which the operator gave a floor.
     floored: BTreeSet<SeriesCode>,
+    /// The number after the last of each series.
+    series_ends: BTreeMap<SeriesCode, u64>,
     /// The serial keys of the kept and the discarded records.
     pub(super) keys: Vec<KeyCheck>,
     /// The commands that make the gaps, and that repeat the discarded rotations.
@@ -134,6 +143,9 @@ impl Loss {
                 .map(|restore| restore.cluster_id)
                 .collect(),
             unknown_restores: leases.unknown_restores,
+            target_with_later_sales: leases.target_with_later_sales,
+            last_write_at: evidence.last_archived_at.max(kept.totals.ledger_time),
+            series_ends: full_gaps.iter().map(|full| (full.series, full.gap.end)).collect(),
             doubt: leases.doubt,
             revocations,
             files: DiscardedFiles::default(),
@@ -145,6 +157,11 @@ impl Loss {
             kept,
             gaps,
         })
+    }
+
+    /// Returns the stamps that a series can still issue after its gap, which is one of `gaps`.
+    pub fn stamps_left(&self, gap: &SeriesGap) -> u64 {
+        self.series_ends[&gap.series] - gap.gap.end
     }
 
     /// Returns what decided the end of a gap. The value `sealed` means that the series is retired.

@@ -181,7 +181,7 @@ impl<'a> Rebuild<'a> {
     pub(super) async fn finish(self, mut inquiry: Inquiry<'_>) -> Result<Restored, Failure> {
         let (mut loss, chain) = self.decide(&mut inquiry).await?;
         if !loss.terms.is_rehearsal
-            && let Some(confirm) = inquiry.options.confirmation
+            && let Some(confirm) = &inquiry.options.confirmation
         {
             confirm(&loss)?;
         }

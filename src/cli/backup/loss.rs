@@ -14,7 +14,11 @@ use stampede_operations::config::Config;
 use stampede_restore::{Floors, Loss, Options, Restored};
 
 use super::IdentityArg;
+use super::cost::{self, Consent};
 use crate::output::{self, Format, Record, note};
+
+/// The installer sets this variable to 1. It starts the nodes, and prints its own next steps.
+const INSTALLER_VARIABLE: &str = "STAMPEDE_INSTALLER";
 
 /// The flags that `backup restore`, `recover apply` and `recover plan` share.
 #[derive(Debug, Args)]
@@ -48,6 +52,9 @@ pub(super) struct StartArgs {
     /// [default: discarded.jsonl in the new data directory]
     #[arg(long = "discarded", value_name = "FILE")]
     discarded_file: Option<PathBuf>,
+    /// Give up the sales in the target of an earlier restore. To keep them, restore that target
+    #[arg(long)]
+    discard_later_sales: bool,
 }
 
 fn parse_cluster_id(text: &str) -> Result<String, &'static str> {
@@ -88,6 +95,10 @@ impl EvidenceArgs {
 }
 
 impl StartArgs {
+    pub(super) const fn consent(&self, is_confirmed: bool) -> Consent {
+        Consent { is_confirmed, discards_later_sales: self.discard_later_sales }
+    }
+
     pub(super) fn add_to(&self, options: Options) -> Options {
         Options {
             holds_traffic: self.hold,
@@ -133,40 +144,15 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
         record.push(("gaps", output::array(gaps)));
         output::print_record(format, record);
     }
-    output::note_lines(&format!(
-        "Every write after log index {kept} ({}) is lost, even if it was acknowledged.\nThe \
-         numbers from first_number up to end_number may be in buyers' hands, and are never issued.",
-        output::date(time).unwrap_or_default()
-    ));
     note!(
-        "Credentials that were revoked after that index work again, unless a surviving record \
-         shows the revocation. Before clients connect, compare `stampede key list` with your own \
-         records, and repeat what is missing."
+        "The numbers from first_number up to end_number may be in buyers' hands, and are never \
+         issued."
     );
-    if let Some(doubt) = &loss.doubt {
-        note!("{}", describe_doubt(loss, doubt));
-    }
-    for id in &loss.unknown_restores {
-        note!(
-            "The earlier restore {id} may have sold any series. If it never ran, repeat this with \
-             --unused-restore {id}."
-        );
-    }
-    if loss.terms.needs_new_key {
-        note!(
-            "A new series needs a newly generated serial key first, so that none of its codes can \
-             exist already."
-        );
-    }
-}
-
-/// Explains why the serial leases are not used, and says so if that retires a series.
-pub(super) fn describe_doubt(loss: &Loss, doubt: &str) -> String {
-    if loss.gaps.iter().all(|gap| loss.basis(gap) == "floor") {
-        format!("Serial leases are not used, because {doubt}.")
-    } else {
-        format!("A series without a --floor is retired, because {doubt}.")
-    }
+    note!(
+        "Credentials that were revoked after log index {kept} work again, unless a surviving \
+         record shows the revocation. Before clients connect, compare `stampede key list` with \
+         your own records, and repeat what is missing."
+    );
 }
 
 fn describe_gap(loss: &Loss, gap: &SeriesGap) -> Vec<(&'static str, Value)> {
@@ -200,6 +186,10 @@ pub(super) fn print_restored(
         ("payouts_file", path(&loss.files.payouts)),
     ]);
     print_loss(format, record, loss);
+    // A real restore has shown its cost before it asked.
+    if loss.terms.is_rehearsal {
+        cost::show(loss);
+    }
     if let Some(file) = &loss.files.records {
         note!(
             "The known writes that are not kept are in {}. Copy it, and any file below, to a safe \
@@ -221,6 +211,12 @@ pub(super) fn print_restored(
         );
     }
     warn_of_owner(config);
+    if std::env::var_os(INSTALLER_VARIABLE).is_none_or(|value| value != "1") {
+        print_next_steps(loss, config);
+    }
+}
+
+fn print_next_steps(loss: &Loss, config: &Config) {
     let first = if loss.terms.is_rehearsal {
         "Keep portals and gateways away from this rehearsal, which can never sell or stamp."
     } else {

@@ -1,6 +1,7 @@
 //! The `backup` commands, and `recover`, which restores from data directories.
 
 mod compare;
+mod cost;
 mod create;
 mod inspect;
 mod leases;
@@ -66,7 +67,8 @@ pub(super) enum BackupCommand {
     /// retired unless it has a serial lease or a --floor. The output shows a retired series as
     /// `sealed`. The command writes a restore record to the target, which halts the old
     /// cluster: to practise, add --rehearsal. The command refuses while an old node responds or
-    /// writes to the target. If it is interrupted, run it again.
+    /// writes to the target. It shows the cost first, and asks at a terminal. If it is
+    /// interrupted, run it again.
     #[command(after_help = examples!("stampede backup restore /var/backups/stampede --config node.toml"))]
     Restore(restore::RestoreArgs),
     /// End the serial leases in a target that is gone, or was replaced by a copy

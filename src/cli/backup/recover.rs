@@ -11,9 +11,9 @@ use stampede_restore::NewNode;
 use stampede_restore::survivors::{Directories, Survivor, Survivors};
 use stampede_storage::offline::LogCondition;
 
-use super::Steps;
 use super::compare::{self, CompareArgs};
 use super::loss::{self, EvidenceArgs, StartArgs};
+use super::{Steps, cost};
 use crate::help::examples;
 use crate::ledger::recovery;
 use crate::output::{self, Format, Record, note};
@@ -35,7 +35,8 @@ pub(crate) enum RecoverCommand {
     /// Run it for one node, with that node's configuration; its data directory must be empty, so
     /// move the old one aside. Then start all members, and run `stampede init` on that node. Every
     /// series is retired unless it has a serial lease or a --floor. The output shows a retired
-    /// series as `sealed`. If the command is interrupted, run it again.
+    /// series as `sealed`. The command shows the cost first, and asks at a terminal. If it is
+    /// interrupted, run it again.
     Apply(ApplyArgs),
     #[command(flatten)]
     AfterRestore(recovery::AfterRestoreCommand),
@@ -66,7 +67,7 @@ pub(crate) struct ApplyArgs {
     config: ConfigArgs,
     #[command(flatten)]
     start: StartArgs,
-    /// Accept the loss that `recover plan` shows, confirming with the old cluster's name
+    /// Accept the cost without a question, by the old cluster's name; needed without a terminal
     #[arg(long, value_name = "CLUSTER_NAME")]
     confirm: Option<String>,
 }
@@ -85,6 +86,7 @@ async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
     let survivors = open(args).await?;
     let planned = survivors.plan_with(&args.targets, &options, &Steps::default()).await?;
     loss::print_loss(format, describe(format, &survivors), &planned);
+    cost::show(&planned);
     let name = &survivors.best().node.identity.cluster_name;
     note!(
         "To accept this, run `stampede recover apply` with the same flags, --config and --confirm \
@@ -95,23 +97,42 @@ async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
 
 async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
     let config = configuration::load(&args.config)?.config;
-    let options = args.start.add_to(args.source.evidence.options()?);
+    let mut options = args.start.add_to(args.source.evidence.options()?);
     let node = NewNode::of(&config)?;
     let survivors = open(&args.source).await?;
     let name = &survivors.best().node.identity.cluster_name;
-    if args.confirm.as_ref() != Some(name) {
+    show_sources(&survivors);
+
+    let is_confirmed = args.confirm.as_ref() == Some(name);
+    let can_ask = args.confirm.is_none() && output::is_interactive();
+    if !is_confirmed && !can_ask {
+        let planned =
+            survivors.plan_with(&args.source.targets, &options, &Steps::default()).await?;
+        cost::show(&planned);
         let message =
             format!("recovering cluster {name} can lose acknowledged writes: nothing was changed");
-        return Err(Failure::new(
-            Code::RefusedForSafety,
-            message,
-            format!("read `stampede recover plan`, then add --confirm {name}"),
-        ));
+        let next = format!("to accept the cost above, pass --confirm {name}");
+        return Err(Failure::new(Code::RefusedForSafety, message, next));
     }
+
+    let consent = args.start.consent(is_confirmed);
+    options.confirmation = Some(Box::new(move |loss| cost::accept(loss, consent)));
     let restored =
         survivors.recover_with(&node, &args.source.targets, &options, &Steps::default()).await?;
     loss::print_restored(format, describe(format, &survivors), &restored, &config);
     Ok(())
+}
+
+fn show_sources(survivors: &Survivors) {
+    for Survivor { dir, node } in survivors.all() {
+        let id = node.identity.node_id;
+        let index = node.committed.position().index;
+        note!("{} holds node {id}, committed through log index {index}.", dir.display());
+    }
+
+    let best = survivors.best();
+    let name = &best.node.identity.cluster_name;
+    note!("The recovery of cluster {name} starts from {}.", best.dir.display());
 }
 
 async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {

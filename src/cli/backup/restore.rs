@@ -6,6 +6,7 @@ use clap::Args;
 use serde_json::json;
 use stampede_backup::catalog;
 use stampede_backup::leases::Heartbeat;
+use stampede_backup::location::Location;
 use stampede_backup::target::Target;
 use stampede_base::clock;
 use stampede_base::exit::Failure;
@@ -16,7 +17,7 @@ use stampede_restore::from_backup::{self, BackupOptions, RestorePoint, Source};
 use stampede_restore::{Loss, NewNode};
 
 use super::loss::{self, EvidenceArgs, StartArgs};
-use super::{Steps, TargetArg, confirm, inspect};
+use super::{Steps, TargetArg, cost, inspect};
 use crate::output::{self, note};
 use crate::{ConfigArgs, Global, configuration};
 
@@ -71,14 +72,19 @@ fn parse_time(text: &str) -> Result<LedgerTime, String> {
 pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failure> {
     let config = configuration::load(&args.config)?.config;
     let mut options = args.start.add_to(args.evidence.options()?);
-    if !args.yes {
-        options.confirmation = Some(confirm_loss);
-    }
     let node = NewNode::of(&config)?;
     let target = Target::open(&args.at.target)?.with_identities(options.identities.clone());
     let backup = catalog::find(&target, args.id.as_deref()).await?;
     inspect::check_cluster(&backup, args.cluster_id.as_deref())?;
-    let last_heard_at_ms = report_heartbeat(&target).await?;
+
+    let heartbeat_at_ms = Heartbeat::read(&target).await?.map(|it| it.written_at_ms);
+    let consent = args.start.consent(args.yes);
+    let location = args.at.target.clone();
+    options.confirmation = Some(Box::new(move |loss| {
+        report_last_heard(&location, last_heard_at_ms(heartbeat_at_ms, loss));
+        cost::accept(loss, consent)
+    }));
+
     let point = args
         .until
         .map(RestorePoint::Time)
@@ -92,45 +98,27 @@ pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failu
     let record = vec![
         ("backup", json!(backup.id)),
         ("started_from", json!(restored.loss.started_from)),
-        ("last_heard_at_ms", json!(last_heard_at_ms)),
+        ("last_heard_at_ms", json!(last_heard_at_ms(heartbeat_at_ms, &restored.loss))),
     ];
     loss::print_restored(global.output, record, &restored, &config);
     Ok(())
 }
 
-/// Says when the target last heard from its cluster, and returns that time.
-async fn report_heartbeat(target: &Target) -> Result<Option<u64>, Failure> {
-    let Some(Heartbeat { cluster_id, written_at_ms, .. }) = Heartbeat::read(target).await? else {
-        note!("{target} has no heartbeat, so it cannot show whether its cluster is running.");
-        return Ok(None);
-    };
-    let date = output::date(written_at_ms).unwrap_or_default();
-    let age_s = clock::unix_ms().saturating_sub(written_at_ms) / 1_000;
-    let age = output::duration(age_s * 1_000);
-    note!("{target} last heard from cluster {cluster_id} at {date}, {age} ago.");
-    Ok(Some(written_at_ms))
+/// Returns the time of the last heartbeat, or of a later write in the target. Writes alone do not
+/// show when a cluster stopped, because it may have been idle.
+fn last_heard_at_ms(heartbeat_at_ms: Option<u64>, loss: &Loss) -> Option<u64> {
+    heartbeat_at_ms.map(|at_ms| at_ms.max(loss.last_write_at.0))
 }
 
-fn confirm_loss(loss: &Loss) -> Result<(), Failure> {
-    if let Some(successor) = loss.earlier_restores.last() {
-        confirm(&format!(
-            "This target is outdated: it was already restored, as cluster {successor}. Restoring it \
-             again discards every sale of that cluster. If that has sold, answer no, and restore \
-             its target."
-        ))?;
-    }
-    let cluster_id = &loss.old_cluster_id;
-    let date = output::date(loss.kept.totals.ledger_time.0).unwrap_or_default();
-    let serials = match &loss.doubt {
-        Some(doubt) => loss::describe_doubt(loss, doubt),
-        None => "If the cluster ran on after the target last heard from it, its leases may be \
-                 outdated: answer no, and add --distrust-leases."
-            .to_owned(),
+fn report_last_heard(target: &Location, at_ms: Option<u64>) {
+    let Some(at_ms) = at_ms else {
+        note!("{target} has no heartbeat, so it cannot show whether its cluster is running.");
+        return;
     };
-    confirm(&format!(
-        "This halts cluster {cluster_id} for good, and gives up its writes after {date}; to \
-         practise, use --rehearsal. {serials}"
-    ))
+    let date = output::date(at_ms).unwrap_or_default();
+    let age_s = clock::unix_ms().saturating_sub(at_ms) / 1_000;
+    let age = output::duration(age_s * 1_000);
+    note!("{target} last heard from its cluster at {date}, {age} ago.");
 }
 
 #[cfg(test)]

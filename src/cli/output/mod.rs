@@ -93,7 +93,7 @@ pub(super) fn print_refresh(
     write(&text)
 }
 
-fn table(columns: &[&str], records: &[Record]) -> String {
+pub(super) fn table(columns: &[&str], records: &[Record]) -> String {
     let mut table = rows(records);
     table.set_header(columns.iter().map(|name| header(name)).collect::<Vec<_>>());
     table.trim_fmt()

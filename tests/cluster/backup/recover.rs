@@ -54,7 +54,7 @@ fn survivor_that_lags_becomes_a_cluster_that_sells_no_serial_again() {
 
     let mut new = NewCluster::of(3);
     let apply = ["recover", "apply", "--from", &behind, "--floor", "CPN=50"];
-    assert_refused(&new.run(&apply), 5, &["--confirm test"]);
+    assert_refused(&new.run(&apply), 5, &["is lost", "stamps_left", "--confirm test"]);
     new.cluster.write_key("08");
     assert_refused(
         &new.run(&[&apply[..], &["--confirm", "test"]].concat()),

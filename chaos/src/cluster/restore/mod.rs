@@ -81,6 +81,8 @@ pub struct RestoreTerms {
     pub hold: bool,
     /// The cluster id of an earlier restore that was never started.
     pub unused_restore: Option<String>,
+    /// An earlier restore has sold, and its sales are given up on purpose.
+    pub discards_later_sales: bool,
 }
 
 impl RestoreTerms {
@@ -342,6 +344,14 @@ impl Cluster {
                 [&["recover", "apply", "--confirm", &self.name], &from[..]].concat()
             }
         };
+        if terms.discards_later_sales {
+            // Release 0.4.0 neither knows nor needs this flag.
+            let flag = "--discard-later-sales";
+            let help = node.operate(&["backup", "restore", "--help"]).await?;
+            if String::from_utf8_lossy(&help).contains(flag) {
+                arguments.push(flag);
+            }
+        }
         let terms: Vec<String> = terms.arguments().collect();
         arguments.extend(terms.iter().map(String::as_str));
         arguments.extend(["--config", text(&node.local()?.files.config)?]);

@@ -29,7 +29,7 @@ use stampede_chaos_cluster::{
     AdminApi, Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through,
 };
 use stampede_chaos_collect::{LogTail, audit};
-use stampede_chaos_history::restore::RecoveryFacts;
+use stampede_chaos_history::restore::{Complication, RecoveryFacts};
 use stampede_chaos_history::{
     FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder,
 };
@@ -198,6 +198,7 @@ impl Rehearsal<'_> {
             floors: self.floors(),
             hold: self.disaster.hold,
             unused_restore: notes.unused_restore.take(),
+            discards_later_sales: self.disaster.complication == Some(Complication::EarlierRestore),
         };
         Ok((self.cluster.restore(self.first_node(), source, &terms).await?, terms.floors))
     }

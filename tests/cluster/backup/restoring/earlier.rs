@@ -114,7 +114,13 @@ fn repeated_runbook_does_not_sell_the_series_of_the_first_restore_again() {
         5,
         &["not an unused restore"],
     );
-    let restored = second.json(&restore(&folder, &["--floor", "CPN=52"]));
+    let records = folder.names("leases");
+    let advice = format!("restore {} instead", its_target.arg());
+    assert_refused(&second.run(&restore(&folder, &["--yes"])), 5, &["2 payments", &advice]);
+    assert_eq!(folder.names("leases"), records);
+    assert!(!second.data_dir().exists());
+
+    let restored = second.json(&restore(&folder, &["--floor", "CPN=52", "--discard-later-sales"]));
     assert_eq!([&gap(&restored, "CPB")["sealed"], &restored["needs_new_key"]], [true, false]);
     assert_eq!(restored["discarded_payments"], 2);
     let second = started(second);

@@ -70,7 +70,7 @@ fn second_restore_continues_above_the_first_and_knows_its_series() {
         &[first_id.as_str().unwrap(), "still running"],
     );
     first.kill(1);
-    let restored = second.json(&restore(&folder, &[]));
+    let restored = second.json(&restore(&folder, &["--discard-later-sales"]));
     assert_eq!(
         (&restored["earlier_restores"], &restored["needs_new_key"]),
         (&json!([first_id]), &json!(false))
@@ -93,7 +93,7 @@ fn trial_restore_is_refused_beside_an_idle_cluster_that_it_cannot_reach() {
 
     let new = NewCluster::of(1);
     let output = run_cut_off(&new, &restore(&folder, &[]));
-    assert_refused(&output, 5, &["last heard from", "has just written", "--rehearsal"]);
+    assert_refused(&output, 5, &["has just written", "--rehearsal"]);
     assert!(!new.data_dir().exists());
     assert!(folder.names("leases").is_empty());
     sold(&old, "CPN");
@@ -102,6 +102,23 @@ fn trial_restore_is_refused_beside_an_idle_cluster_that_it_cannot_reach() {
     let last: Value = serde_json::from_slice(&fs::read(&heartbeat).unwrap()).unwrap();
     fs::File::open(&heartbeat).unwrap().set_modified(UNIX_EPOCH).unwrap();
     assert_eq!(new.json(&restore(&folder, &[]))["last_heard_at_ms"], last["written_at_ms"]);
+}
+
+#[test]
+fn archived_write_counts_as_heard_even_if_it_is_not_kept() {
+    let (mut old, folder) = archiving(&[]);
+    let heartbeat = folder.path("heartbeat.json");
+    until("there is a heartbeat", || heartbeat.exists());
+    let before_the_sale = fs::read(&heartbeat).unwrap();
+    sold(&old, "CPN");
+    until_archived(&old, &folder);
+    old.kill(1);
+    fs::write(&heartbeat, before_the_sale).unwrap();
+
+    let whole = NewCluster::of(1).json(&restore(&folder, &["--rehearsal"]));
+    let part = NewCluster::of(1).json(&restore(&folder, &["--rehearsal", "--no-archive"]));
+    assert_eq!(whole["last_heard_at_ms"], whole["kept_through_at_ms"]);
+    assert_eq!(part["last_heard_at_ms"], whole["kept_through_at_ms"]);
 }
 
 #[test]

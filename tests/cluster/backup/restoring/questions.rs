@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::iter;
 use std::process::{Command, Stdio};
 
-use super::super::restored::NewCluster;
+use super::super::restored::{NewCluster, sold};
 use super::super::{Folder, one_node, sell};
 use super::{restore, successor};
 
@@ -53,7 +53,7 @@ fn abandoning_pruning_and_restoring_ask_first() {
     assert!(answer(&command, "\n", 5).contains("is retired"));
     assert!(!new.data_dir().exists());
     assert_eq!(folder.names("leases"), ["probe"]);
-    answer(&command, "y\n", 0);
+    assert!(answer(&command, "y\n", 0).contains("Next, as"));
 }
 
 #[test]
@@ -68,7 +68,33 @@ fn target_that_was_restored_before_asks_first_and_names_the_later_one() {
 
     let second = NewCluster::of(1);
     let screen = answer(&second.command(&restore(&folder, &[])), "\n", 5);
-    assert!(screen.contains("This target is outdated"), "{screen}");
+    assert!(screen.contains("This history is outdated"), "{screen}");
     assert!(screen.contains(&format!("instead: {}", later_target.arg())), "{screen}");
     assert_eq!(folder.names("leases"), records);
+}
+
+#[test]
+fn recovery_shows_its_cost_and_asks() {
+    let mut old = one_node();
+    for series in ["AAA", "BBB"] {
+        old.json(None, &["series", "open", series, "--capacity", "100"]);
+    }
+    sold(&old, "AAA");
+    old.kill(1);
+    let dir = old.data_dir(1).display().to_string();
+    let new = NewCluster::of(1);
+    let mut command = new.command(&["recover", "apply", "--from", &dir, "--floor", "AAA=30"]);
+
+    let screen = answer(&command, "\n", 5);
+    let (cost, _) = screen.split_once("Continue?").unwrap();
+    let cost = cost.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in [dir.as_str(), "is lost", "AAA 28 70 sells", "BBB 100 0 retired"] {
+        assert!(cost.contains(part), "{screen}");
+    }
+    assert!(!new.data_dir().exists());
+
+    let screen = answer(command.env("STAMPEDE_INSTALLER", "1"), "y\n", 0);
+    assert!(new.data_dir().exists());
+    assert!(!screen.contains("Next, as"), "{screen}");
+    assert!(!screen.contains("unknown variable STAMPEDE_INSTALLER"), "{screen}");
 }

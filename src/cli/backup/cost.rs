@@ -1,0 +1,117 @@
+//! Cost of a restore, which the operator sees and accepts before anything is given up.
+
+use serde_json::json;
+use stampede_base::exit::{Code, Failure};
+use stampede_domain::restore::SeriesGap;
+use stampede_restore::Loss;
+
+use super::confirm;
+use crate::output::{self, Record, counted, note};
+
+const COLUMNS: [&str; 4] = ["series", "stamps_skipped", "stamps_left", "afterwards"];
+
+/// The consent that the operator has given with flags.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Consent {
+    pub(super) is_confirmed: bool,
+    pub(super) discards_later_sales: bool,
+}
+
+/// Shows the cost, and asks a person at a terminal unless a flag has confirmed it.
+pub(super) fn accept(loss: &Loss, consent: Consent) -> Result<(), Failure> {
+    show(loss);
+
+    // `--yes` and `--confirm` do not cover this, because a script passes them before it can know.
+    if let Some(target) = &loss.target_with_later_sales
+        && !consent.discards_later_sales
+    {
+        let message = format!(
+            "this history is outdated: it was already restored, and {target} has later sales"
+        );
+        let next = format!(
+            "nothing was changed; restore {target} instead, which keeps them; only to give them \
+             up, add --discard-later-sales"
+        );
+        return Err(Failure::new(Code::RefusedForSafety, message, next));
+    }
+
+    if consent.is_confirmed {
+        return Ok(());
+    }
+    let cluster_id = &loss.old_cluster_id;
+    confirm(&format!(
+        "This halts cluster {cluster_id} for good, at the cost above; to practise, use --rehearsal."
+    ))
+}
+
+/// Prints the cost on standard error.
+pub(super) fn show(loss: &Loss) {
+    show_lost_writes(loss);
+    if !loss.gaps.is_empty() {
+        show_stock(loss);
+    }
+    show_earlier_restores(loss);
+
+    match &loss.doubt {
+        Some(doubt) if loss.gaps.iter().all(|gap| loss.basis(gap) == "floor") => {
+            note!("Serial leases are not used, because {doubt}.");
+        }
+        Some(doubt) => note!("A series without a --floor is retired, because {doubt}."),
+        None => note!(
+            "The serial leases cover every sale, even if the cluster ran on without its target. \
+             Add --distrust-leases, which retires the series, only if `backup abandon-leases` was \
+             run for the target, or if a snapshot or a mirror has taken the target's place."
+        ),
+    }
+}
+
+fn show_lost_writes(loss: &Loss) {
+    let index = loss.kept.position().index;
+    let date = output::date(loss.kept.totals.ledger_time.0).unwrap_or_default();
+    note!("Every write after log index {index} ({date}) is lost, even if it was acknowledged.");
+
+    let records = counted(loss.discarded_entries, "log record");
+    let payments = counted(loss.discarded_payments, "payment");
+    note!("The known loss is {records} with {payments}. Other writes may have left no record.");
+}
+
+fn show_stock(loss: &Loss) {
+    let rows: Vec<_> = loss.gaps.iter().map(|gap| describe_series(loss, gap)).collect();
+    output::note_lines(&format!("\n{}\n", output::table(&COLUMNS, &rows)));
+}
+
+fn describe_series(loss: &Loss, gap: &SeriesGap) -> Record {
+    let skipped = gap.gap.end - gap.gap.first;
+    let afterwards = match (gap.is_sealed, skipped) {
+        (false, _) => "sells",
+        (true, 0) => "still empty",
+        (true, _) => "retired",
+    };
+    vec![
+        ("series", json!(gap.series.as_str())),
+        ("stamps_skipped", json!(skipped)),
+        ("stamps_left", json!(loss.stamps_left(gap))),
+        ("afterwards", json!(afterwards)),
+    ]
+}
+
+fn show_earlier_restores(loss: &Loss) {
+    if let Some(successor) = loss.earlier_restores.last() {
+        note!(
+            "This history is outdated: it was already restored, as cluster {successor}. Restoring \
+             it again discards every sale of that cluster."
+        );
+    }
+    for id in &loss.unknown_restores {
+        note!(
+            "The earlier restore {id} may have sold any series. If it never ran, repeat this with \
+             --unused-restore {id}."
+        );
+    }
+    if loss.terms.needs_new_key {
+        note!(
+            "A new series needs a newly generated serial key first, so that none of its codes can \
+             exist already."
+        );
+    }
+}
