@@ -88,6 +88,12 @@ impl Global {
         Servers { addresses: vec![address.to_owned()], ..self.admins() }
     }
 
+    /// Returns the options for calls to these admin ports.
+    pub(super) fn aimed_at(&self, admin: Vec<String>, credentials: Credentials) -> Self {
+        let timeout = self.given_timeout.unwrap_or(CLI_TIMEOUT);
+        Self { admin, credentials, timeout, ..self.clone() }
+    }
+
     /// Fills in from the selected context the options that no flag or environment variable has set.
     pub(super) fn in_context(self) -> Result<Self, Failure> {
         let selected = context::selected(self.context.as_deref())?;

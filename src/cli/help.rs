@@ -11,7 +11,10 @@ use super::Cli;
 /// The top-level commands by heading. By itself, clap lists all commands under one heading.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Getting started", &["demo", "node", "sealer", "init", "config", "generate", "version"]),
-    ("Cluster", &["status", "health", "leader", "drain", "undrain", "member", "upgrade"]),
+    (
+        "Cluster",
+        &["install", "status", "health", "leader", "drain", "undrain", "member", "upgrade"],
+    ),
     ("Sales", &["series", "order", "stamp", "settings", "portal", "events"]),
     ("Finance", &["payment", "refund", "reconcile", "books", "report", "webhook", "audit"]),
     ("Backup and recovery", &["backup", "recover", "repair"]),
@@ -24,7 +27,8 @@ const CONNECTION: &[&str] = &["server", "admin", "context", "tls_dir", "api_key_
 
 /// Ids of global options, and the commands on which they have no effect. A command stands for its
 /// subcommands too.
-const UNUSED_OPTIONS: [(&[&str], &[&str]); 13] = [
+const UNUSED_OPTIONS: [(&[&str], &[&str]); 14] = [
+    (&["server", "admin", "context", "output"], &["install"]),
     (&["admin", "context", "timeout", "output"], &["sealer"]),
     (CONNECTION, &["node", "demo", "config", "generate", "version", "repair", "audit verify"]),
     (CONNECTION, &["cert create-ca", "cert create-node", "cert signing", "cert inspect"]),

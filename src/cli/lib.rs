@@ -18,6 +18,7 @@ mod diagnostics;
 mod generate;
 mod global;
 mod help;
+mod install;
 mod ledger;
 pub mod limits;
 mod node;
@@ -75,6 +76,16 @@ enum Command {
     Sealer(sealer::SealerArgs),
     /// Run a temporary three-node cluster on this machine until Ctrl-C
     Demo(demo::DemoArgs),
+    /// Make the machines match a cluster's folder, one at a time, while the cluster keeps selling
+    ///
+    /// It shows what differs, and refuses a folder that is out of date. It validates, drains and
+    /// restarts each node, and puts the previous files back if the node does not serve. The
+    /// folder's install.sh runs this command.
+    #[command(after_help = examples!(
+        "stampede install --dir prod --dry-run",
+        "stampede install --dir prod --program /usr/local/bin/stampede",
+    ))]
+    Install(install::InstallArgs),
     /// Form a cluster from the configured members; run it once, against one node
     ///
     /// A cluster that has lost its disks must be restored first, with `stampede backup restore`: an
@@ -200,10 +211,14 @@ impl Command {
     /// a command that needs no running node.
     const fn uses_context(&self) -> bool {
         use Command::{
-            Cert, Config, Context, Demo, Generate, Node, Recover, Repair, Sealer, Version,
+            Cert, Config, Context, Demo, Generate, Install, Node, Recover, Repair, Sealer, Version,
         };
         if let Recover(command) = self {
             return matches!(command, backup::recover::RecoverCommand::AfterRestore(_));
+        }
+        // The installer takes the addresses and the credentials from its folder.
+        if let Install(_) = self {
+            return false;
         }
         let is_service = matches!(self, Node(_) | Sealer(_) | Demo(_));
         !is_service
@@ -237,6 +252,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Node(args) => node::run(&args),
         Command::Sealer(args) => sealer::run(&global, &args),
         Command::Demo(args) => block_on(demo::run(&args)),
+        Command::Install(args) => block_on(install::run(&global, &args)),
         Command::Init(args) => block_on(cluster::init::run(&global, args)),
         Command::Status(args) => block_on(status::status(&global, &args)),
         Command::Health(args) => block_on(status::health(&global, &args)),

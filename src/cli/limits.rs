@@ -68,3 +68,7 @@ pub(crate) const RECEIPTS_FILE_BYTES_MAX: u64 = 256 << 20;
 pub(crate) const BALANCER_ATTEMPT_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 /// How long a load balancer waits for a response after the attempt's deadline.
 pub(crate) const BALANCER_RESPONSE_MARGIN: Duration = Duration::from_millis(500);
+/// Time for a load balancer to notice that a server has become ready or unready: four checks.
+pub(crate) const BALANCER_NOTICE_TIME: Duration = Duration::from_secs(3);
+/// Validity of the installer's join tokens. It covers the copying of the program to all machines.
+pub(crate) const INSTALL_TOKEN_LIFETIME: Duration = Duration::from_secs(6 * 60 * 60);

@@ -25,6 +25,14 @@ pub(crate) struct NodeArg {
 }
 
 pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
+    let leader = until_drained(global, node).await?;
+    let record = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
+    output::print_record(global.output, record);
+    Ok(())
+}
+
+/// Drains the node, and returns the leader once the node is safe to stop.
+pub(crate) async fn until_drained(global: &Global, node: u64) -> Result<u64, Failure> {
     let deadline = Instant::now() + global.timeout;
     let (address, all) = find_node(global, node).await?;
     check_quorum_without(node, &all)?;
@@ -39,10 +47,7 @@ pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
             .find(|status| status.node_id == node && status.draining)
             .map_or(0, |status| status.leader_id);
         if ![0, node].contains(&leader) && check_quorum_without(node, &all).is_ok() {
-            let record =
-                vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
-            output::print_record(global.output, record);
-            return Ok(());
+            return Ok(leader);
         }
         if Instant::now() >= deadline {
             let message = format!(
@@ -60,10 +65,14 @@ pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
 }
 
 pub(crate) async fn undrain(global: &Global, node: u64) -> Result<(), Failure> {
-    let (address, _) = find_node(global, node).await?;
-    set_drained(global, address, false, format!("stampede undrain {node}")).await?;
+    end_drain(global, node).await?;
     output::print_record(global.output, vec![("node", json!(node)), ("drained", json!(false))]);
     Ok(())
+}
+
+pub(crate) async fn end_drain(global: &Global, node: u64) -> Result<(), Failure> {
+    let (address, _) = find_node(global, node).await?;
+    set_drained(global, address, false, format!("stampede undrain {node}")).await
 }
 
 /// Returns the node's admin address, and the status of every node that responds.

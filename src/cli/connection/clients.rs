@@ -31,6 +31,7 @@ clients!(
     admin::refund_service_client::RefundServiceClient<Channel>,
     admin::repair_service_client::RepairServiceClient<Channel>,
     admin::support_service_client::SupportServiceClient<Channel>,
+    tonic_health::pb::health_client::HealthClient<Channel>,
     v1::document_service_client::DocumentServiceClient<Channel>,
     v1::event_service_client::EventServiceClient<Channel>,
     v1::issuance_service_client::IssuanceServiceClient<Channel>,

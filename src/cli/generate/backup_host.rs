@@ -1,7 +1,7 @@
 //! The folder that installs the backup host, which verifies and prunes the backups.
 //!
 //! Both tasks decrypt, so this machine keeps the backups' private key. It gets neither a serial key
-//! nor a certificate. `cluster-config/systemd/install-backup-host.sh` reads the folder.
+//! nor a certificate.
 
 use std::path::Path;
 
@@ -10,42 +10,37 @@ use stampede_input as input;
 use stampede_operations::config::Config;
 use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
-use super::folder::{CREDENTIALS, IDENTITY, read};
+use super::folder::{IDENTITY, read};
 use super::installer::Installer;
-use super::private_folder;
+use super::{backups, private_folder};
 
-const FOLDER: &str = "backup-host";
+pub(crate) const FOLDER: &str = "backup-host";
 const INSTALLER: Installer = Installer {
-    script: carried!("systemd/install-backup-host.sh"),
     service_files: &["stampede-verify.service", "stampede-verify.timer", "stampede.sysusers.conf"],
 };
 
 /// Returns the backup host of the cluster's folder `dir`, if it has one.
-pub(super) fn saved(dir: &Path) -> Option<String> {
+pub(crate) fn saved(dir: &Path) -> Option<String> {
     let text = input::read_file(&dir.join(FOLDER).join("host")).ok()?;
     Some(text.trim().to_owned())
 }
 
-pub(super) fn write(
-    dir: &Path,
-    host: &str,
-    config: &Config,
-    program: &Path,
-) -> Result<(), Failure> {
+pub(crate) fn write(dir: &Path, host: &str, config: &Config) -> Result<(), Failure> {
     let folder = dir.join(FOLDER);
     private_folder(&folder)?;
     let write = |name: &str, text: &str| write_file(&folder.join(name), text, PRIVATE, true);
-    for name in [CREDENTIALS, IDENTITY] {
-        let secret = dir.join(name);
-        if secret.exists() {
-            write(&format!("etc/{name}"), &read(&secret)?)?;
-        }
+    for (name, text) in backups::credential_files(dir, "/etc/stampede-verify")? {
+        write(&format!("etc/{name}"), &text)?;
     }
+    if dir.join(IDENTITY).exists() {
+        write(&format!("etc/{IDENTITY}"), &read(&dir.join(IDENTITY))?)?;
+    }
+
     let mut variables = format!("TARGET='{}'\n", config.backup.target);
     if !config.backup.recipients.is_empty() {
         variables.push_str(&format!("IDENTITY=--identity=/etc/stampede-verify/{IDENTITY}\n"));
     }
     write("etc/verify.env", &variables)?;
     write("cluster", &format!("{}\n", config.cluster.name))?;
-    INSTALLER.write(&folder, host, &config.backup.target, program)
+    INSTALLER.write(&folder, host, &config.backup.target, dir)
 }

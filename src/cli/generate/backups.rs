@@ -10,9 +10,14 @@ use stampede_input as input;
 use stampede_operations::config::Backup;
 use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
-use super::folder::{CREDENTIALS, IDENTITY, read};
+use super::folder::{CREDENTIALS, IDENTITY, read, variable, with_variable};
 use super::machine::parse_machine;
-use super::{is_plain_path, settings};
+use super::{is_plain_path, settings, shell_word};
+use crate::output::note;
+
+/// The variable that names the CAs of the S3 server, and the name of that file in the folder.
+const CA_VARIABLE: &str = "SSL_CERT_FILE";
+const CA_FILE: &str = "backup-ca.crt";
 
 #[derive(Debug, Args)]
 pub(super) struct BackupArgs {
@@ -51,6 +56,7 @@ impl BackupArgs {
                 let message = format!("cannot use --backup-credentials: {problem}");
                 Failure::new(Code::Usage, message, "docs/operate/backup.md lists the variables")
             })?;
+            let variables = copy_authorities(variables, file, dir)?;
             write_file(&dir.join(CREDENTIALS), &variables, PRIVATE, true)?;
         }
         let path = dir.join(IDENTITY);
@@ -65,6 +71,41 @@ impl BackupArgs {
     }
 }
 
+/// Copies the file of CAs that `variables` name into `dir`, and returns variables that name the copy.
+fn copy_authorities(variables: String, source: &Path, dir: &Path) -> Result<String, Failure> {
+    let Some(named) = variable(&variables, CA_VARIABLE).map(Path::new) else {
+        return Ok(variables);
+    };
+    if named.is_absolute() && !named.exists() {
+        note!("warning: {} is not on this machine, so each other one needs it", named.display());
+        return Ok(variables);
+    }
+
+    let file = if named.exists() { named.to_owned() } else { source.with_file_name(named) };
+    write_file(&dir.join(CA_FILE), &read(&file)?, PRIVATE, true)?;
+
+    // A rehearsal loads the variables beside the cluster's folder, wherever that has been copied to.
+    let copy = Path::new(dir.file_name().unwrap_or_default()).join(CA_FILE);
+    Ok(with_variable(&variables, CA_VARIABLE, Some(&shell_word(&copy.to_string_lossy()))))
+}
+
+/// Returns the names and contents of the files for S3, as a machine needs them in its folder `etc`.
+pub(super) fn credential_files(dir: &Path, etc: &str) -> Result<Vec<(String, String)>, Failure> {
+    if !dir.join(CREDENTIALS).exists() {
+        return Ok(Vec::new());
+    }
+    let mut variables = read(&dir.join(CREDENTIALS))?;
+    let mut files = Vec::new();
+
+    let named = variable(&variables, CA_VARIABLE).map(Path::new);
+    if let Some(name) = named.filter(|path| path.is_relative()).and_then(Path::file_name) {
+        files.push((CA_FILE.to_owned(), read(&dir.join(name))?));
+        variables = with_variable(&variables, CA_VARIABLE, Some(&format!("{etc}/{CA_FILE}")));
+    }
+    files.push((CREDENTIALS.to_owned(), variables));
+    Ok(files)
+}
+
 /// Rewrites assignments so that systemd and a shell read them alike. Errors never quote a value,
 /// because the values are secrets.
 fn environment_file(text: &str) -> Result<String, &'static str> {
@@ -74,7 +115,7 @@ fn environment_file(text: &str) -> Result<String, &'static str> {
         let (name, value) = assignment.split_once('=').ok_or("a line is not NAME=VALUE")?;
         let name = name.trim().to_ascii_uppercase();
         let value = input::unquote(value);
-        let is_known = name.starts_with("AWS_") || name == "SSL_CERT_FILE";
+        let is_known = name.starts_with("AWS_") || name == CA_VARIABLE;
         if !is_known || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
             return Err("it may set only AWS_* variables and SSL_CERT_FILE");
         }
@@ -129,6 +170,22 @@ fn public_key(identity: &Path) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn private_ca_reaches_the_folder_and_the_machines() {
+        let home = tempfile::tempdir().unwrap();
+        let dir = home.path().join("prod");
+        std::fs::write(home.path().join("ours.pem"), "the CA\n").unwrap();
+
+        let given = "SSL_CERT_FILE='ours.pem'\n".to_owned();
+        let saved = copy_authorities(given, &home.path().join("s3.env"), &dir).unwrap();
+        assert_eq!(saved, "SSL_CERT_FILE=prod/backup-ca.crt\n");
+
+        std::fs::write(dir.join(CREDENTIALS), saved).unwrap();
+        let files = credential_files(&dir, "/etc/stampede").unwrap();
+        assert_eq!(files[0], (CA_FILE.to_owned(), "the CA\n".to_owned()));
+        assert_eq!(files[1].1, "SSL_CERT_FILE=/etc/stampede/backup-ca.crt\n");
+    }
 
     #[test]
     fn credentials_are_read_as_typed_or_refused() {

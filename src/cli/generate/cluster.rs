@@ -12,7 +12,6 @@ use stampede_base::exit::{Code, Failure};
 use stampede_consensus::limits::MEMBERS_MAX;
 use stampede_domain::{Caller, Credential, Role};
 use stampede_input as input;
-use stampede_input::endpoint;
 use stampede_operations::config::{Config, https_url};
 use stampede_operations::tls_dir::authority::Authority;
 use stampede_operations::tls_dir::files::{PRIVATE, write_file};
@@ -23,6 +22,7 @@ use stampede_transport::security::{Certificate, Holder};
 use super::backups::{self, BackupArgs};
 use super::balancer::Balancer;
 use super::folder::{SHARED, load, read};
+use super::hosts::{self, Hosts};
 use super::machine::{self, CERTS, MACHINES, Machines, SharedArgs, at_port, parse_machine};
 use super::{backup_host, installer, private_folder, restore, settings, shell_word};
 use crate::cluster::quotas::SAMPLE;
@@ -40,10 +40,10 @@ pub(crate) struct ClusterArgs {
     #[arg(value_parser = parse_name)]
     name: String,
     /// DNS names or IP addresses at which the machines reach each other, and clients reach them
-    #[arg(long, required_unless_present = "restore", value_name = "HOST", value_delimiter = ',', value_parser = parse_machine)]
+    #[arg(long, value_name = "HOST", value_delimiter = ',', value_parser = parse_machine)]
     hosts: Vec<String>,
     /// Address that publishes /verify/; every QR code leads there, and cannot be changed later
-    #[arg(long, required_unless_present = "restore", value_name = "URL", value_parser = parse_url)]
+    #[arg(long, value_name = "URL", value_parser = parse_url)]
     public_url: Option<String>,
     /// Name in the admin's certificate, and so in the audit trail
     #[arg(long, value_name = "NAME", default_value = "ops", value_parser = parse_name)]
@@ -55,6 +55,9 @@ pub(crate) struct ClusterArgs {
     /// the certificates, and take new machines from --hosts
     #[arg(long)]
     restore: bool,
+    /// With --restore: a machine whose node's data survives; may be repeated
+    #[arg(long, requires = "restore", value_name = "HOST", value_delimiter = ',', value_parser = parse_machine)]
+    survivor: Vec<String>,
     #[command(flatten)]
     backups: BackupArgs,
     #[command(flatten)]
@@ -83,43 +86,59 @@ pub(super) fn run(args: &ClusterArgs) -> Result<(), Failure> {
         }
     }
     let saved = load(dir.join(SHARED))?;
-    check_agreement(&dir, &saved, args)?;
+    let hosts = choose_hosts(&dir, &saved, args)?;
     let authority = Authority::open(&certs)?;
     let mut balancer = Balancer::open(&dir, Some(&saved))?;
     let target = choose_target(&dir, &saved, args)?;
-    configure(&dir, &saved, &target, args)?;
+    configure(&dir, &saved, &target, &hosts.nodes, args)?;
 
-    let hosts =
-        if args.hosts.is_empty() { machine::member_hosts(&saved) } else { args.hosts.clone() };
-    let backup_host = args.backups.backup_host.clone().or_else(|| backup_host::saved(&dir));
-    let machines = Machines::open(&dir, program, &args.shared.also)?;
-    for host in &hosts {
-        if args.restore {
-            machines.reset(host)?;
-        }
-        machines.write(host, None)?;
+    // Only the cluster knows which machines of a folder without a list are still members.
+    if args.restore || hosts::is_saved(&dir) || !known_clusters::was_initialized(&dir) {
+        hosts.save(&dir)?;
     }
-    if let Some(host) = &backup_host {
-        machines.write_backup_host(host)?;
-    }
-    machines.write_cluster_files()?;
-    select_context(&authority, &certs, &hosts, args)?;
+    write_machines(&dir, &program, &hosts, args)?;
+    select_context(&authority, &certs, &hosts.nodes, args)?;
 
     // No call may reach a machine of the lost cluster, should it come back.
     if args.restore {
-        balancer.set_nodes(&hosts);
+        balancer.set_nodes(&[]);
     }
     balancer.write(None)?;
 
-    warn_of_backups(&target, backup_host.as_ref(), &hosts);
+    warn_of_backups(&target, hosts.backup.as_ref(), &hosts.nodes);
     if args.restore {
-        return print_restore_steps(&dir, &target);
+        return print_restore_steps(&dir, &target, &args.survivor);
     }
     if !is_new {
         note!("if this cluster has sold and then lost its disks, add --restore instead");
     }
-    print_steps(&dir, &hosts, backup_host.as_ref());
+    print_steps(&dir);
     Ok(())
+}
+
+fn write_machines(
+    dir: &Path,
+    program: &Path,
+    hosts: &Hosts,
+    args: &ClusterArgs,
+) -> Result<(), Failure> {
+    installer::copy_program(program, dir)?;
+    let machines = Machines::open(dir, &args.shared.also)?;
+
+    for host in hosts.nodes.iter().filter(|host| machines.has_identity(host)) {
+        if args.restore {
+            machines.reset(host)?;
+        }
+        installer::set_own_program(&machines.folder(host), None)?;
+        machines.write(host, None)?;
+    }
+    if let Some(host) = &hosts.backup {
+        installer::set_own_program(&dir.join(backup_host::FOLDER), None)?;
+        machines.write_backup_host(host)?;
+    }
+
+    note!("wrote {}", dir.display());
+    machines.write_cluster_files(hosts)
 }
 
 /// Returns the backup target that the nodes will have, which is empty if they take no backups.
@@ -145,7 +164,13 @@ fn choose_target(dir: &Path, saved: &Config, args: &ClusterArgs) -> Result<Strin
 }
 
 /// Saves the backups' secrets, and writes a new target and a restore's machines to `shared.toml`.
-fn configure(dir: &Path, saved: &Config, target: &str, args: &ClusterArgs) -> Result<(), Failure> {
+fn configure(
+    dir: &Path,
+    saved: &Config,
+    target: &str,
+    nodes: &[String],
+    args: &ClusterArgs,
+) -> Result<(), Failure> {
     args.backups.save_secrets(dir)?;
     if args.restore || args.backups.backup_host.is_some() {
         backups::check_secrets(dir, target, &saved.backup)?;
@@ -160,11 +185,20 @@ fn configure(dir: &Path, saved: &Config, target: &str, args: &ClusterArgs) -> Re
     }
     if args.restore {
         restore::begin(dir, saved)?;
-        if !args.hosts.is_empty() {
-            let addresses = [saved.listen.client, saved.listen.peer, saved.listen.admin];
-            shared = with_members(&shared, &args.hosts, addresses.map(|address| address.port()));
+        if nodes != machine::member_hosts(saved) {
+            shared = with_members(&shared, nodes, member_ports(saved));
         }
     }
+    write_file(&dir.join(SHARED), &shared, PRIVATE, true)
+}
+
+fn member_ports(Config { listen, .. }: &Config) -> [u16; 3] {
+    [listen.client.port(), listen.peer.port(), listen.admin.port()]
+}
+
+/// Makes the listed nodes the founding members of a cluster that has not been formed.
+pub(crate) fn set_founders(dir: &Path, saved: &Config, nodes: &[String]) -> Result<(), Failure> {
+    let shared = with_members(&read(&dir.join(SHARED))?, nodes, member_ports(saved));
     write_file(&dir.join(SHARED), &shared, PRIVATE, true)
 }
 
@@ -198,33 +232,32 @@ fn warn_of_backups(target: &str, backup_host: Option<&String>, hosts: &[String])
     }
 }
 
-fn print_steps(dir: &Path, hosts: &[String], backup_host: Option<&String>) {
+fn print_steps(dir: &Path) {
     note!("after these commands, save {} away from the nodes: it holds all keys", dir.display());
-    let install = installer::command(dir);
-    if known_clusters::was_initialized(dir) {
-        // The nodes are updated one at a time. The cluster is degraded while only some of them have
-        // the new backup settings, so the wait must allow that.
-        for host in hosts {
-            print_line(&format!("{install} {host}\nstampede health --wait --allow-degraded"));
-        }
-        if let Some(host) = backup_host.filter(|host| !hosts.contains(host)) {
-            print_line(&format!("{install} {host}"));
-        }
-    } else {
-        print_line(&format!("{install}\nstampede init --wait {}", SAMPLE.flags()));
+    print_line(&installer::command(dir));
+    if !known_clusters::was_initialized(dir) {
+        print_line(&format!("stampede init --wait {}", SAMPLE.flags()));
     }
     print_line("stampede health --wait");
 }
 
-fn print_restore_steps(dir: &Path, new_target: &str) -> Result<(), Failure> {
+fn print_restore_steps(dir: &Path, new_target: &str, survivors: &[String]) -> Result<(), Failure> {
     note!("the restored cluster will back up to {new_target}");
     note!("after these commands, save {} again: no older copy names that target", dir.display());
-    let mut source = restore::old_target(dir)?;
-    if source.is_empty() {
+
+    let mut install = format!("{} --restore", installer::command(dir));
+    let source = restore::old_target(dir)?;
+    if !source.is_empty() {
+        install.extend([" ", &shell_word(&source)]);
+    } else if survivors.is_empty() {
         note!("the folder names no old target: write the place of your backups for TARGET");
-        source.push_str("TARGET");
+        install.push_str(" TARGET");
     }
-    print_line(&format!("{} --restore {}", installer::command(dir), shell_word(&source)));
+    for host in survivors {
+        install.extend([" --survivor ", host]);
+    }
+
+    print_line(&install);
     print_line("stampede init --wait");
     print_line("stampede health --wait --timeout 10m");
     print_line("stampede recover status");
@@ -275,6 +308,12 @@ fn check_authority(certs: &Path, name: &str) -> Result<(), Failure> {
 
 /// Creates the CA, the serial key and `shared.toml`. Secrets from an interrupted run are kept.
 fn create(dir: &Path, args: &ClusterArgs) -> Result<(), Failure> {
+    let Some(public_url) = args.public_url.as_deref().filter(|_| !args.hosts.is_empty()) else {
+        let message = "a new cluster needs --hosts and --public-url";
+        let next = "add them, or pass the folder of an existing cluster to --dir";
+        return Err(Failure::new(Code::Usage, message, next));
+    };
+
     private_folder(dir)?;
     if !dir.join(CERTS).join(AUTHORITIES).exists() {
         Authority::create(&dir.join(CERTS), &args.name, GENERATED_CA_LIFETIME)?;
@@ -290,12 +329,11 @@ fn create(dir: &Path, args: &ClusterArgs) -> Result<(), Failure> {
         })?;
         write_file(&dir.join(SERIAL_KEY), &format!("{}\n", hex::encode(key)), PRIVATE, false)?;
     }
-    write_file(&dir.join(SHARED), &shared_toml(args), PRIVATE, false)
+    write_file(&dir.join(SHARED), &shared_toml(args, public_url), PRIVATE, false)
 }
 
 /// Returns the sample `shared.toml` with this cluster's name, public URL and members.
-fn shared_toml(args: &ClusterArgs) -> String {
-    let public_url = args.public_url.as_deref().expect("only a restore needs no --public-url");
+fn shared_toml(args: &ClusterArgs, public_url: &str) -> String {
     let shared = settings::set(TEMPLATE, "cluster", "name", &settings::quoted(&args.name));
     let shared = settings::set(&shared, "serials", "public_url", &settings::quoted(public_url));
     with_members(&shared, &args.hosts, [7700, 7701, 7703])
@@ -315,26 +353,43 @@ fn with_members(shared: &str, hosts: &[String], ports: [u16; 3]) -> String {
     if has_ipv6 { shared.replace("\"0.0.0.0:", "\"[::]:") } else { shared }
 }
 
-/// Checks that the arguments agree with the existing `shared.toml`. The file is never regenerated,
-/// because the operator may have edited it.
-fn check_agreement(dir: &Path, config: &Config, args: &ClusterArgs) -> Result<(), Failure> {
-    let peers: Vec<_> = config.cluster.members.iter().map(|member| member.peer.as_str()).collect();
-    let is_listed =
-        |host: &String| peers.iter().any(|peer| endpoint::is_same(peer, &at_port(host, 7701)));
-    let has_same_members = peers.len() == args.hosts.len() && args.hosts.iter().all(is_listed);
-    let found = if config.cluster.name != args.name {
-        format!("the name {}", config.cluster.name)
-    } else if args.public_url.as_ref().is_some_and(|url| *url != config.serials.public_url) {
-        format!("the public URL {:?}", config.serials.public_url)
-    } else if !has_same_members && !args.restore {
-        format!("the members {}", peers.join(", "))
+/// Returns the cluster's machines, if the arguments agree with the existing files. Those are never
+/// regenerated, because the operator may have edited them.
+fn choose_hosts(dir: &Path, config: &Config, args: &ClusterArgs) -> Result<Hosts, Failure> {
+    let mut hosts = Hosts::read(dir, config)?;
+    hosts.backup = args.backups.backup_host.clone().or(hosts.backup);
+    let founders = machine::member_hosts(config);
+
+    let names_founders = hosts::are_same(&args.hosts, &founders);
+    let names_members = if hosts::is_saved(dir) {
+        hosts::are_same(&args.hosts, &hosts.nodes)
     } else {
-        return Ok(());
+        args.hosts.iter().all(|host| hosts.nodes.contains(host))
     };
-    Err(Failure::new(
-        Code::RefusedForSafety,
-        format!("{} already has {found}", dir.join(SHARED).display()),
-        "repeat those values, or edit that file; for a further machine, see `stampede generate \
-         machine --help`; if the cluster is lost, add --restore",
-    ))
+    let hosts_agree = args.hosts.is_empty() || args.restore || names_founders || names_members;
+
+    let refused = |found: String| {
+        let next = "repeat those values, or edit shared.toml and hosts.toml; if the cluster is \
+                    lost, add --restore";
+        let message = format!("{} already has {found}", dir.display());
+        Err(Failure::new(Code::RefusedForSafety, message, next))
+    };
+    if config.cluster.name != args.name {
+        return refused(format!("the name {}", config.cluster.name));
+    }
+    if args.public_url.as_ref().is_some_and(|url| *url != config.serials.public_url) {
+        return refused(format!("the public URL {:?}", config.serials.public_url));
+    }
+    if !hosts_agree {
+        return refused(format!("the members {}", hosts.nodes.join(", ")));
+    }
+
+    let is_unformed = !known_clusters::was_initialized(dir);
+    if (args.restore && !args.hosts.is_empty()) || (names_founders && is_unformed) {
+        hosts.nodes.clone_from(&args.hosts);
+    } else if args.restore && !hosts::is_saved(dir) {
+        hosts.nodes = founders;
+    }
+    hosts.check_survivors(&args.survivor)?;
+    Ok(hosts)
 }

@@ -1,34 +1,40 @@
-//! The installers: one in the folder of each machine, and the cluster's, which runs them over ssh.
+//! The files that every machine's folder has: its units, its installer and the program.
+//!
+//! The cluster's folder holds the program once, and the machines' folders link to it.
 
 use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use stampede_base::exit::{Code, Failure};
 use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
+use super::folder::{invalid_folder, subfolders};
+use super::machine::MACHINES;
 use super::{SYSTEMD, is_plain_path, shell_word};
-use crate::output::note;
 
 const SCRIPT: &str = "install.sh";
+pub(crate) const PROGRAM: &str = "stampede";
+/// Marks the folder of a machine that got another program from `generate machine --program`.
+const OWN_PROGRAM: &str = "own-program";
 const EXECUTABLE: u32 = 0o700;
 
 /// The installer of one kind of machine.
 pub(super) struct Installer {
-    pub(super) script: &'static str,
     /// The names of the files in [`SYSTEMD`] that this kind of machine needs.
     pub(super) service_files: &'static [&'static str],
 }
 
 impl Installer {
-    /// Completes the folder of `host`, whose service writes to `backup_target`.
+    /// Completes the folder of `host`, whose service writes to `backup_target`. `dir` is the
+    /// cluster's folder.
     pub(super) fn write(
         &self,
         folder: &Path,
         host: &str,
         backup_target: &str,
-        program: &Path,
+        dir: &Path,
     ) -> Result<(), Failure> {
         let write = |name: &str, text: &str| write_file(&folder.join(name), text, PRIVATE, true);
         for (name, text) in SYSTEMD.iter().filter(|(name, _)| self.service_files.contains(name)) {
@@ -42,33 +48,69 @@ impl Installer {
             write("backup-target.conf", &drop_in)?;
         }
         write("host", &format!("{host}\n"))?;
-        write("install-common.sh", carried!("systemd/install-common.sh"))?;
-        copy_program(program, folder)?;
-        write_file(&folder.join(SCRIPT), self.script, EXECUTABLE, true)?;
-        note!("wrote {}", folder.display());
-        Ok(())
+
+        if !folder.join(OWN_PROGRAM).exists() {
+            link_program(&dir.join(PROGRAM), folder)?;
+        }
+        write_script(folder)
     }
 }
 
-/// Writes the cluster's installer into its folder `dir`.
-pub(super) fn write_for_cluster(dir: &Path, members: &[String]) -> Result<(), Failure> {
-    write_file(&dir.join("members"), &format!("{}\n", members.join(" ")), PRIVATE, true)?;
-    write_file(&dir.join(SCRIPT), carried!("systemd/install-cluster.sh"), EXECUTABLE, true)
+pub(super) fn write_script(folder: &Path) -> Result<(), Failure> {
+    write_file(&folder.join(SCRIPT), carried!("systemd/install.sh"), EXECUTABLE, true)
 }
 
 /// Returns the command that runs the cluster's installer.
-pub(super) fn command(dir: &Path) -> String {
+pub(crate) fn command(dir: &Path) -> String {
     format!("sh {}", shell_word(&dir.join(SCRIPT).display().to_string()))
+}
+
+/// Gives the machine in `folder` a program of its own, or else makes it follow the cluster's.
+pub(crate) fn set_own_program(folder: &Path, program: Option<&Path>) -> Result<(), Failure> {
+    let mark = folder.join(OWN_PROGRAM);
+    match program {
+        Some(program) => {
+            write_file(&mark, "", PRIVATE, true)?;
+            copy_program(program, folder)
+        }
+        None if mark.exists() => {
+            fs::remove_file(&mark).map_err(|error| super::cannot_write(&mark, &error))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Gives a cluster's folder without a program the newest one among its machines' folders.
+pub(super) fn adopt_program(dir: &Path) -> Result<(), Failure> {
+    if dir.join(PROGRAM).exists() {
+        return Ok(());
+    }
+
+    let machines = dir.join(MACHINES);
+    let modified = |file: &PathBuf| file.metadata().and_then(|stat| stat.modified()).ok();
+    let copies = subfolders(&machines).into_iter().map(|host| machines.join(host).join(PROGRAM));
+    match copies.filter(|file| file.exists()).max_by_key(modified) {
+        Some(newest) => link_program(&newest, dir),
+        None => Err(invalid_folder(format!("{} is missing", dir.join(PROGRAM).display()))),
+    }
+}
+
+/// Makes a hard link, or a copy on a file system without those.
+fn link_program(program: &Path, folder: &Path) -> Result<(), Failure> {
+    let link = folder.join(PROGRAM);
+    let _ = fs::remove_file(&link);
+    let linked = program.canonicalize().and_then(|program| fs::hard_link(program, link));
+    linked.or_else(|_| copy_program(program, folder))
 }
 
 /// Copies the program into `folder`. The copy is renamed into place, because it may replace the
 /// running program, whose file cannot be overwritten.
-fn copy_program(program: &Path, folder: &Path) -> Result<(), Failure> {
+pub(crate) fn copy_program(program: &Path, folder: &Path) -> Result<(), Failure> {
     let copy = || -> io::Result<()> {
         let mut file = tempfile::NamedTempFile::new_in(folder)?;
         io::copy(&mut File::open(program)?, file.as_file_mut())?;
         fs::set_permissions(file.path(), Permissions::from_mode(EXECUTABLE))?;
-        file.persist(folder.join("stampede"))?;
+        file.persist(folder.join(PROGRAM))?;
         Ok(())
     };
     copy().map_err(|error| {

@@ -1,7 +1,6 @@
 //! `generate machine`: the folder that installs one node, made from the cluster's own folder.
 //!
 //! It never contains the CA's key or the backups' private key.
-//! `cluster-config/systemd/install.sh` reads it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,20 +17,22 @@ use stampede_transport::peers::token;
 use stampede_transport::security::Holder;
 
 use super::balancer::Balancer;
-use super::folder::{CREDENTIALS, SHARED, invalid_folder, load, read};
+use super::folder::{SHARED, invalid_folder, load, read, subfolders, variable};
+use super::history::{History, checksum};
+use super::hosts::{self, Hosts};
 use super::installer::{self, Installer};
-use super::{backup_host, cannot_write, private_folder, restore};
+use super::{backup_host, backups, cannot_write, private_folder, restore, sealer};
 use crate::limits::GENERATED_CERTIFICATE_LIFETIME;
-use crate::output::print_line;
+use crate::output::{note, print_line};
 use crate::security::cert::LOOPBACK;
 use crate::security::parse_host;
 
-pub(super) const CERTS: &str = "certs";
-pub(super) const MACHINES: &str = "machines";
+pub(crate) const CERTS: &str = "certs";
+pub(crate) const MACHINES: &str = "machines";
 /// Only the folder of a machine that joins has this file, with its token.
-const JOIN: &str = "join.env";
+pub(crate) const JOIN: &str = "join.env";
+pub(crate) const JOIN_VARIABLE: &str = "STAMPEDE_JOIN";
 const INSTALLER: Installer = Installer {
-    script: carried!("systemd/install.sh"),
     service_files: &[
         "stampede.service",
         "stampede.sysusers.conf",
@@ -57,17 +58,17 @@ pub(crate) struct MachineArgs {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct SharedArgs {
+pub(crate) struct SharedArgs {
     /// Further names in the certificate of each node, such as a load balancer's
     #[arg(long, value_name = "HOST", value_delimiter = ',', value_parser = parse_host)]
-    pub(super) also: Vec<String>,
+    pub(crate) also: Vec<String>,
     /// The stampede program to install, if the machines need another build [default: this one]
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
 }
 
 impl SharedArgs {
-    pub(super) fn program(&self) -> Result<PathBuf, Failure> {
+    pub(crate) fn program(&self) -> Result<PathBuf, Failure> {
         let unusable = |cause: &dyn std::fmt::Display| {
             Failure::new(
                 Code::Usage,
@@ -88,7 +89,7 @@ impl SharedArgs {
     }
 }
 
-pub(super) fn parse_machine(text: &str) -> Result<String, String> {
+pub(crate) fn parse_machine(text: &str) -> Result<String, String> {
     let host = parse_host(text)?;
     if host.starts_with('*') {
         Err("must name one machine, without a wildcard".to_owned())
@@ -97,24 +98,26 @@ pub(super) fn parse_machine(text: &str) -> Result<String, String> {
     }
 }
 
-pub(super) fn at_port(host: &str, port: u16) -> String {
+pub(crate) fn at_port(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
 /// Returns the hosts of the founding members.
-pub(super) fn member_hosts(config: &Config) -> Vec<String> {
-    let mut hosts = Vec::new();
-    for member in &config.cluster.members {
-        let host = member.peer.rsplit_once(':').map_or(member.peer.as_str(), |(host, _)| host);
-        hosts.push(host.trim_matches(['[', ']']).to_ascii_lowercase());
-    }
-    hosts
+pub(crate) fn member_hosts(config: &Config) -> Vec<String> {
+    config.cluster.members.iter().map(|member| host_of(&member.peer)).collect()
 }
 
-pub(super) fn run(args: &MachineArgs) -> Result<(), Failure> {
+pub(crate) fn host_of(address: &str) -> String {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    host.trim_matches(['[', ']']).to_ascii_lowercase()
+}
+
+pub(crate) fn run(args: &MachineArgs) -> Result<(), Failure> {
     restore::check_none_pending(&args.dir)?;
-    let machines = Machines::open(&args.dir, args.shared.program()?, &args.shared.also)?;
-    let mut balancer = Balancer::open(&args.dir, Some(&machines.config))?;
+    let program = args.shared.program()?;
+    let machines = Machines::open(&args.dir, &args.shared.also)?;
+    let mut hosts = Hosts::read(&args.dir, &machines.config)?;
+    let balancer = Balancer::open(&args.dir, Some(&machines.config))?;
     let join = args.join.as_deref().map(input::unquote);
     if let Some(text) = join {
         let refused = |problem| {
@@ -128,39 +131,58 @@ pub(super) fn run(args: &MachineArgs) -> Result<(), Failure> {
             )));
         }
     }
-    let is_backup_host = backup_host::saved(&args.dir).is_some_and(|host| host == args.host);
-    let has_node = join.is_some() || args.dir.join(MACHINES).join(&args.host).exists();
-    if has_node || !is_backup_host {
-        machines.write(&args.host, join)?;
-        balancer.add_node(&args.host);
+
+    let host = &args.host;
+    let is_new = join.is_some() && !hosts.nodes.contains(host);
+    if is_new {
+        hosts.nodes.push(host.clone());
     }
-    if is_backup_host {
-        machines.write_backup_host(&args.host)?;
+    let write_folders = || {
+        let mut folders = Vec::new();
+        if hosts.backup.as_ref() == Some(host) {
+            folders.push(machines.write_backup_host(host)?);
+        }
+        if hosts.sealers.contains(host) {
+            folders.push(sealer::write(&args.dir, host, &machines.config, &hosts.nodes)?);
+        }
+        if hosts.nodes.contains(host) || folders.is_empty() {
+            folders.push(machines.write(host, join)?);
+        }
+        Ok::<_, Failure>(folders)
+    };
+
+    // The program changes only once the host has been accepted.
+    for folder in write_folders()? {
+        installer::set_own_program(&folder, args.shared.program.as_deref())?;
+        note!("wrote {}", folder.display());
     }
-    machines.write_cluster_files()?;
+    if args.shared.program.is_none() {
+        installer::copy_program(&program, &args.dir)?;
+        write_folders()?;
+    }
+
+    if is_new && hosts::is_saved(&args.dir) {
+        hosts.save(&args.dir)?;
+    }
+    machines.write_cluster_files(&hosts)?;
     balancer.write(None)?;
     print_line(&format!("{} {}", installer::command(&args.dir), args.host));
     Ok(())
 }
 
 /// The parts that the folders of all machines share.
-pub(super) struct Machines<'a> {
-    config: Config,
-    dir: &'a Path,
-    program: PathBuf,
+pub(crate) struct Machines<'a> {
+    pub(crate) config: Config,
+    pub(crate) dir: &'a Path,
     also: &'a [String],
     /// Names and contents of the files for `/etc/stampede`.
     files: Vec<(String, String)>,
     /// The names of the serial key files among `files`, one on each line.
-    serial_keys: String,
+    pub(crate) serial_keys: String,
 }
 
 impl<'a> Machines<'a> {
-    pub(super) fn open(
-        dir: &'a Path,
-        program: PathBuf,
-        also: &'a [String],
-    ) -> Result<Self, Failure> {
+    pub(crate) fn open(dir: &'a Path, also: &'a [String]) -> Result<Self, Failure> {
         let config = load(dir.join(SHARED))?;
         let shared = read(&dir.join(SHARED))?;
         let mut files = Vec::new();
@@ -172,19 +194,42 @@ impl<'a> Machines<'a> {
             let text = read(&dir.join(&name))?;
             files.push((name, text));
         }
-        if dir.join(CREDENTIALS).exists() {
-            files.push((CREDENTIALS.to_owned(), read(&dir.join(CREDENTIALS))?));
+        if let Some(name) = own_webhook_certificate(dir, &config) {
+            for file in tls_dir::FILES.map(|file| format!("{name}/{file}")) {
+                if dir.join(&file).exists() {
+                    files.push((file.clone(), read(&dir.join(file))?));
+                }
+            }
         }
+        files.extend(backups::credential_files(dir, "/etc/stampede")?);
         files.push((SHARED.to_owned(), shared));
-        Ok(Self { config, dir, program, also, files, serial_keys })
+
+        installer::adopt_program(dir)?;
+        remember_configurations(dir)?;
+        Ok(Self { config, dir, also, files, serial_keys })
+    }
+
+    pub(crate) fn folder(&self, host: &str) -> PathBuf {
+        self.dir.join(MACHINES).join(host)
+    }
+
+    /// Returns the token with which `host` joins or has joined.
+    pub(crate) fn token(&self, host: &str) -> Option<String> {
+        let text = input::read_file(&self.folder(host).join(JOIN)).ok()?;
+        variable(&text, JOIN_VARIABLE).map(str::to_owned)
+    }
+
+    /// Whether `host` is a founding member, or has a token.
+    pub(crate) fn has_identity(&self, host: &str) -> bool {
+        self.token(host).is_some() || self.founding_node(host).is_ok()
     }
 
     /// Writes or refreshes the folder of `host`. If no `token` is given, the folder keeps any join
     /// token that it already has.
-    pub(super) fn write(&self, host: &str, token: Option<&str>) -> Result<(), Failure> {
-        let folder = self.dir.join(MACHINES).join(host);
+    pub(crate) fn write(&self, host: &str, token: Option<&str>) -> Result<PathBuf, Failure> {
+        let folder = self.folder(host);
         let saved = input::read_file(&folder.join(JOIN)).ok();
-        let given = token.map(|token| format!("STAMPEDE_JOIN={token}\n"));
+        let given = token.map(|token| format!("{JOIN_VARIABLE}={token}\n"));
         let is_new_member = given.is_some() && given != saved;
         let join = given.or(saved);
         let node = if join.is_some() { self.joining_node(host) } else { self.founding_node(host)? };
@@ -209,31 +254,32 @@ impl<'a> Machines<'a> {
             ),
         )?;
         write("serial-keys", &self.serial_keys)?;
-        INSTALLER.write(&folder, host, &self.config.backup.target, &self.program)
+        INSTALLER.write(&folder, host, &self.config.backup.target, self.dir)?;
+        Ok(folder)
     }
 
     /// Makes `host` a founding member of a restored cluster. It gets a new certificate, because the
     /// old one may have expired or be locked out.
-    pub(super) fn reset(&self, host: &str) -> Result<(), Failure> {
-        let token = self.dir.join(MACHINES).join(host).join(JOIN);
+    pub(crate) fn reset(&self, host: &str) -> Result<(), Failure> {
+        let token = self.folder(host).join(JOIN);
         if token.exists() {
             fs::remove_file(&token).map_err(|error| cannot_write(&token, &error))?;
         }
         self.certificate(host, true).map(drop)
     }
 
-    pub(super) fn write_backup_host(&self, host: &str) -> Result<(), Failure> {
-        backup_host::write(self.dir, host, &self.config, &self.program)
+    pub(crate) fn write_backup_host(&self, host: &str) -> Result<PathBuf, Failure> {
+        backup_host::write(self.dir, host, &self.config)?;
+        Ok(self.dir.join(backup_host::FOLDER))
     }
 
     /// Writes the cluster's installer, and the configuration for a rehearsal.
-    pub(super) fn write_cluster_files(&self) -> Result<(), Failure> {
-        let hosts = member_hosts(&self.config);
-        if let Some(first) = hosts.first() {
+    pub(crate) fn write_cluster_files(&self, hosts: &Hosts) -> Result<(), Failure> {
+        if let Some(first) = hosts.nodes.iter().find(|host| self.has_identity(host)) {
             let rehearsal = REHEARSAL.replace("HOST", first);
             write_file(&self.dir.join("rehearsal.toml"), &rehearsal, PRIVATE, true)?;
         }
-        installer::write_for_cluster(self.dir, &hosts)
+        installer::write_script(self.dir)
     }
 
     fn joining_node(&self, host: &str) -> String {
@@ -260,6 +306,19 @@ impl<'a> Machines<'a> {
         })
     }
 
+    /// Returns the names that all nodes' certificates share, such as a load balancer's.
+    fn common_names(&self) -> Vec<String> {
+        let hosts = subfolders(&self.dir.join(MACHINES));
+        let certificates = hosts
+            .iter()
+            .flat_map(|host| tls_dir::key_pair(&self.dir.join(CERTS).join(host))?.certificate());
+        let lists: Vec<_> = certificates.map(|certificate| certificate.hosts).collect();
+
+        let mut names = lists.first().cloned().unwrap_or_default();
+        names.retain(|name| !hosts.contains(name) && lists.iter().all(|list| list.contains(name)));
+        names
+    }
+
     /// Returns the folder of the host's certificate, and issues the certificate if there is none. A
     /// new member always gets a new key, because the cluster refuses the key of a removed member.
     fn certificate(&self, host: &str, is_new_member: bool) -> Result<PathBuf, Failure> {
@@ -282,6 +341,7 @@ impl<'a> Machines<'a> {
                     .map(str::to_owned)
                     .chain(self.also.iter().cloned()),
             );
+            hosts.extend(self.common_names());
             hosts.sort();
             hosts.dedup();
             Authority::open(&certs)?.issue(
@@ -308,7 +368,25 @@ impl<'a> Machines<'a> {
     }
 }
 
-fn unusable_certificate(problem: String) -> Failure {
+/// Records each `shared.toml` that a machine may have got from this folder, before it is replaced.
+fn remember_configurations(dir: &Path) -> Result<(), Failure> {
+    let machines = dir.join(MACHINES);
+    let hosts = subfolders(&machines);
+    let texts =
+        hosts.iter().flat_map(|host| fs::read(machines.join(host).join("etc").join(SHARED)));
+    let checksums: Vec<_> =
+        texts.map(checksum).chain([checksum(read(&dir.join(SHARED))?)]).collect();
+    History::update(dir, |history| history.revisions.extend(checksums))
+}
+
+/// Returns the name of `gateways.tls_dir`, if that is a folder in `dir`.
+fn own_webhook_certificate(dir: &Path, config: &Config) -> Option<String> {
+    let folder = config.gateways.tls_dir.as_ref()?;
+    let is_in_dir = folder.parent()?.canonicalize().ok()? == dir.canonicalize().ok()?;
+    Some(folder.file_name()?.to_str()?.to_owned()).filter(|_| is_in_dir)
+}
+
+pub(super) fn unusable_certificate(problem: String) -> Failure {
     Failure::new(
         Code::VerificationFailed,
         problem,

@@ -10,14 +10,18 @@ macro_rules! carried {
     };
 }
 
-mod backup_host;
+pub(crate) mod backup_host;
 mod backups;
-mod balancer;
-mod cluster;
-mod folder;
-mod installer;
-mod machine;
-mod restore;
+pub(crate) mod balancer;
+pub(crate) mod cluster;
+pub(crate) mod drill_file;
+pub(crate) mod folder;
+pub(crate) mod history;
+pub(crate) mod hosts;
+pub(crate) mod installer;
+pub(crate) mod machine;
+pub(crate) mod restore;
+pub(crate) mod sealer;
 mod settings;
 
 use std::fs::DirBuilder;
@@ -34,6 +38,7 @@ use super::output::{note, print};
 
 const RULES: &str = carried!("monitoring/rules.yml");
 const ALERTS: &str = carried!("monitoring/alerts.yml");
+const ALERTMANAGER: &str = carried!("monitoring/alertmanager.yml");
 /// Prefix of the runbook links in the alerts.
 const RUNBOOK_PATH: &str = "runbook_url: runbooks/";
 
@@ -82,6 +87,7 @@ const COMPOSE: &Files = &[
     ),
     ("monitoring/rules.yml", RULES),
     ("monitoring/alerts.yml", ALERTS),
+    ("monitoring/alertmanager.yml", ALERTMANAGER),
 ];
 
 #[derive(Debug, Subcommand)]
@@ -98,7 +104,7 @@ pub(super) enum GenerateCommand {
         "stampede generate cluster prod --restore",
     ))]
     Cluster(Box<cluster::ClusterArgs>),
-    /// Create the folder of a machine that joins a cluster, or refresh that of a member
+    /// Create or refresh the folder of one machine, to install it without ssh
     #[command(after_help = examples!(
         "stampede generate machine node4.example --dir prod --join TOKEN",
         "stampede generate machine node1.example --dir prod",
@@ -108,7 +114,7 @@ pub(super) enum GenerateCommand {
     ///
     /// The settings are in DIR/balancer.toml, which is created if it is missing.
     #[command(after_help = examples!(
-        "stampede generate balancer --dir prod --sealers sealer-1.example,sealer-2.example",
+        "stampede generate balancer --dir prod",
         "stampede generate balancer --hosts node1.example,node2.example,node3.example",
     ))]
     Balancer(balancer::BalancerArgs),
@@ -122,6 +128,8 @@ pub(super) enum GenerateCommand {
     Man(Folder),
     /// Print the Prometheus recording rules and alerts as one file
     PrometheusRules(PrometheusRulesArgs),
+    /// Print an Alertmanager configuration that routes the alerts and pages once for each cause
+    Alertmanager,
     /// List the Grafana dashboards or print one; with --dir, write all of them
     Dashboards(DashboardsArgs),
     /// Print a hardened systemd unit; with --dir, also write its user and folder definitions, a
@@ -173,6 +181,7 @@ pub(super) fn run(command: &GenerateCommand) -> Result<(), Failure> {
             note!("wrote the manual to {}", dir.display());
         }
         GenerateCommand::PrometheusRules(args) => print(&rules(args.runbooks.as_deref())),
+        GenerateCommand::Alertmanager => print(ALERTMANAGER),
         GenerateCommand::Dashboards(args) => dashboards(args)?,
         GenerateCommand::Systemd(Folder { dir: None }) => print(SYSTEMD[0].1),
         GenerateCommand::Systemd(Folder { dir: Some(dir) }) => write_all(dir, SYSTEMD)?,
@@ -263,19 +272,19 @@ fn private_folder(path: &Path) -> Result<(), Failure> {
 }
 
 /// Whether a shell and a systemd unit both take `path` as it is.
-fn is_plain_path(path: &str) -> bool {
+pub(crate) fn is_plain_path(path: &str) -> bool {
     path.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c))
 }
 
 /// Quotes a path or a target for a shell, if it needs that.
-fn shell_word(text: &str) -> String {
-    if is_plain_path(text.trim_start_matches("s3:")) {
+pub(crate) fn shell_word(text: &str) -> String {
+    if !text.is_empty() && is_plain_path(text.trim_start_matches("s3:")) {
         return text.to_owned();
     }
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-fn cannot_write(path: &Path, error: &std::io::Error) -> Failure {
+pub(crate) fn cannot_write(path: &Path, error: &std::io::Error) -> Failure {
     Failure::new(
         Code::Failed,
         format!("cannot write {}: {error}", path.display()),

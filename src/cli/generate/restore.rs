@@ -1,8 +1,7 @@
 //! `generate cluster --restore`: the changes that a lost cluster's folder needs for new machines.
 //!
-//! The old `shared.toml` is kept until `cluster-config/systemd/install-cluster.sh` has restored the
-//! backup. So a repeated command still knows the old target, and keeps the new target that the
-//! first run chose.
+//! The old `shared.toml` is kept until the installer has restored the cluster. So a repeated
+//! command still knows the old target, and keeps the new target that the first run chose.
 
 use std::path::Path;
 
@@ -17,11 +16,11 @@ use super::folder::{SHARED, load, read};
 use crate::connection::known_clusters;
 use crate::output;
 
-const BEFORE_RESTORE: &str = "shared.toml.before-restore";
+pub(crate) const BEFORE_RESTORE: &str = "shared.toml.before-restore";
 /// Separates a target's original name from the time of the restore.
 const RESTORED: &str = "-restored-";
 
-pub(super) fn check_none_pending(dir: &Path) -> Result<(), Failure> {
+pub(crate) fn check_none_pending(dir: &Path) -> Result<(), Failure> {
     if !dir.join(BEFORE_RESTORE).exists() {
         return Ok(());
     }

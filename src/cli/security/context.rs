@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_input as input;
+use stampede_operations::tls_dir;
 use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
 use super::{parse_host, parse_name};
@@ -253,6 +254,26 @@ pub(crate) fn set_hosts(name: &str, hosts: &[String]) -> Result<(), Failure> {
     let [server, admin, webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.at_default_port(hosts));
     let context = Context { server, admin, webhook, ..all.get(name)? };
     all.contexts.insert(name.to_owned(), context);
+    all.write()
+}
+
+/// Updates the addresses of the context `name`, if that is a context of the cluster with this CA.
+pub(crate) fn follow(name: &str, authorities: &Path, addresses: Context) -> Result<(), Failure> {
+    let mut all = Contexts::read()?;
+    let Some(saved) = all.contexts.get_mut(name) else { return Ok(()) };
+    let credentials = Credentials::read(saved.tls_dir.as_deref(), None);
+    let ours = tls_dir::certificates(authorities).unwrap_or_default();
+    if !ours.iter().any(|authority| credentials.trusts(authority)) {
+        return Ok(());
+    }
+
+    saved.server = addresses.server;
+    saved.admin = addresses.admin;
+    saved.webhook = addresses.webhook;
+    // The context may name sealers that the installer does not manage.
+    if !addresses.sealer.is_empty() {
+        saved.sealer = addresses.sealer;
+    }
     all.write()
 }
 

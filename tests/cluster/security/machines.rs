@@ -2,7 +2,8 @@
 //!
 //! The machines share a private network that has only loopback, and each has its own `/etc`,
 //! `/usr/bin` and `/var/lib`. `machines.sh` stands in for ssh and for systemd's service manager, so
-//! the unit's sandbox does not apply. `bucket.sh` serves S3 in that network.
+//! the unit's sandbox does not apply. `bucket.sh` serves S3 in that network. `tests/installer/`
+//! makes the routine changes under load, with the real programs.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -195,7 +196,8 @@ fn commands(page: &str, heading: &str) -> Vec<String> {
 
 /// Gives a command of the manual the time that a busy machine needs.
 fn unhurried(line: &str) -> String {
-    let takes_timeout = line.starts_with("stampede ") && !line.ends_with('&');
+    let is_ours = line.starts_with("stampede ") || line == "sh prod/install.sh";
+    let takes_timeout = is_ours && !line.ends_with('&');
     if takes_timeout && !line.contains("--timeout") {
         format!("{line} --timeout 90s")
     } else {
@@ -307,12 +309,14 @@ fn assert_installer_is_idempotent_and_careful(site: &Site) {
     let state =
         || on_one("cat /var/lib/pid /etc/stampede/*.key /etc/stampede/*.toml /etc/stampede/tls/*");
     let before = state();
+    site.text("cp prod/backup.env saved.env");
     for (mistake, cause) in
         [("s/secret-of/wrong/", "new credentials"), ("/SECRET/d", "would not start")]
     {
-        site.text(&format!("sed -i {mistake} prod/machines/{one}/etc/backup.env"));
+        site.text(&format!("sed -i {mistake} prod/backup.env"));
         assert_refused(&site.run("sh prod/install.sh node1.example"), 9, cause);
     }
+    site.text("mv saved.env prod/backup.env");
     assert!(!site.text(GENERATE).contains("stampede init"), "the cluster exists");
     assert_ok(&site.install(one, one, ""));
     assert_refused(
@@ -351,28 +355,28 @@ fn assert_installer_is_idempotent_and_careful(site: &Site) {
         5,
         "/etc/stampede/shared.toml was changed on this machine",
     );
-    assert_refused(&site.install(one, one, "--replace"), 1, "has not started");
+    assert_refused(&site.install(one, one, "--replace"), 1, "the previous files are back");
+    assert_eq!(on_one("tail -n 1 /etc/stampede/shared.toml"), "# mine");
+    on_one("sed -i /^#.mine/d /etc/stampede/shared.toml");
     on_one("sed -i /^STAMPEDE_LISTEN/d /etc/stampede/node.env");
+
+    site.text("cp -a prod older");
     site.text("echo token-of-the-test > prod/xendit.tokens");
     site.text(
         "printf '[gateways]\\nxendit_tokens_file = \"xendit.tokens\"\\n' >> prod/shared.toml",
     );
     site.follow("deploy.md", "Change a machine");
     assert_eq!(on_one("stat -c %a /etc/stampede/xendit.tokens"), "640");
+    assert_refused(&site.run("sh older/install.sh"), 5, "this folder is out of date");
     assert_eq!(site.json("order list")[0]["state"], "issued");
 }
 
 fn assert_fourth_machine_joins(site: &Site) {
-    let steps = commands("deploy.md", "Add or replace a machine");
-    assert_eq!(steps[0], "stampede member add");
-    let token = site.json("member add")["token"].as_str().unwrap().to_owned();
-    for step in
-        steps[1..].iter().map(|step| unhurried(&step.replace("TOKEN", &token).replace(" ID", " 4")))
-    {
-        if step.contains("promote") {
-            until("node 4 has caught up", || site.json("member list")[3]["lag"] == 0);
-        }
-        site.text(&step);
+    site.text(r#"sed -i 's/"node3.example"/&, "node4.example"/' prod/hosts.toml"#);
+    site.text(&unhurried("sh prod/install.sh"));
+    assert_eq!(site.text("sh prod/install.sh"), "nothing to change");
+    for derived in ["drill.toml", "balancer/haproxy.cfg", "prometheus/nodes.json"] {
+        site.text(&format!("grep node4.example prod/{derived}"));
     }
     assert_eq!(site.json("member list")[3]["role"], "voter");
     assert_eq!(site.json("health --wait")["voters"], 4);
@@ -405,6 +409,7 @@ fn generating_again_keeps_every_secret_and_refuses_what_does_not_fit() {
         (generate.replace("node2", "*"), "without a wildcard"),
         (generate.replace("bin/ssh", "bin"), "bin is not a file"),
         (generate.replace("prod", "none"), "stands for no context"),
+        ("stampede generate cluster prod".to_owned(), "needs --hosts and --public-url"),
     ] {
         assert_refused(&desk.run(&format!("set -f; {line}")), 2, cause);
     }
@@ -465,7 +470,7 @@ fn generating_again_keeps_every_secret_and_refuses_what_does_not_fit() {
 
 /// Leaves the files that release 0.3.0 generated, and sets up backups as its manual says.
 const AS_IN_0_3_0: &str = r#"
-    rm prod/install.sh prod/members prod/rehearsal.toml prod/machines/*/install-common.sh
+    rm prod/install.sh prod/hosts.toml prod/installed.toml prod/stampede prod/rehearsal.toml
     sed -i '/^\[backup/,$d' prod/shared.toml
     stampede backup keygen backup-identity.txt
     key=$(sed -n 's/# public key: //p' backup-identity.txt)

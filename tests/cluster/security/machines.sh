@@ -65,11 +65,13 @@ start() {
     done
 }
 
+while [[ $1 == -o* ]]; do shift; done
+
 case ${0##*/} in
 scp)
     destination=${*: -1}
     prepare "${destination%%:*}"
-    cp -Rlf "${@:2:$#-2}" "$machine/home/${destination#*:}"
+    cp -RLlf "${@:2:$#-2}" "$machine/home/${destination#*:}"
     ;;
 ssh)
     prepare "$2"
@@ -81,8 +83,9 @@ ssh)
     ;;
 sudo) exec "$@" ;;
 systemctl)
+    [[ ${*: -1} != *.timer ]] || exit 0
     case $1 in
-    daemon-reload | enable) ;;
+    daemon-reload | enable | is-enabled) ;;
     is-active) is_running ;;
     start) if [ "$2" = stampede ]; then start; else run_once "$2"; fi ;;
     stop | disable) stop ;;

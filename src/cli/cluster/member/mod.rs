@@ -5,7 +5,7 @@
 //! address is tried. The exception is `give-up`, which is for a cluster without a leader.
 
 mod give_up;
-mod plan;
+pub(crate) mod plan;
 mod replace;
 mod set_address;
 
@@ -99,7 +99,7 @@ pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), F
     }
 }
 
-async fn list(servers: &Servers) -> Result<ListMembersResponse, Failure> {
+pub(crate) async fn list(servers: &Servers) -> Result<ListMembersResponse, Failure> {
     let call = Call::read("listing the members");
     servers.send(&call, Client::list_members, &ListMembersRequest {}).await
 }
@@ -154,15 +154,17 @@ async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
     );
     output::note_lines(
         "start the new node with an empty data directory and no node.id in its configuration:\n  \
-         stampede node --config FILE --join TOKEN\nor, under systemd, install the folder from \
-         `stampede generate machine HOST --join TOKEN`\nwatch it catch up with `stampede member \
+         stampede node --config FILE --join TOKEN\nwatch it catch up with `stampede member \
          list`, then make it a voter with `stampede member promote ID`",
     );
     Ok(())
 }
 
 /// Generates the secret locally. Members receive only its hash, until the new node presents it.
-async fn create_token(servers: &Servers, valid_for: Duration) -> Result<(String, i64), Failure> {
+pub(crate) async fn create_token(
+    servers: &Servers,
+    valid_for: Duration,
+) -> Result<(String, i64), Failure> {
     let mut id = [0; 16];
     let mut secret = [0; token::SECRET_BYTES];
     for bytes in [&mut id[..], &mut secret[..]] {

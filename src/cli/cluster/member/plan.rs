@@ -15,16 +15,16 @@ use crate::output::{self, Record, note};
 pub(crate) struct Confirmation {
     /// Show the plan and the quorum before and after, without changing anything
     #[arg(long)]
-    pub(super) dry_run: bool,
+    pub(crate) dry_run: bool,
     /// Confirm with the cluster's name; a terminal prompts for it if omitted
     #[arg(long, value_name = "CLUSTER_NAME")]
-    pub(super) confirm: Option<String>,
+    pub(crate) confirm: Option<String>,
 }
 
 impl Confirmation {
     /// # Errors
     /// Fails if the name is wrong, or if none was given and there is no terminal to prompt on.
-    pub(super) fn require(&self, cluster_name: &str) -> Result<(), Failure> {
+    pub(crate) fn require(&self, cluster_name: &str) -> Result<(), Failure> {
         let Some(typed) =
             self.confirm.clone().or_else(|| output::prompt("type the cluster's name to continue:"))
         else {

@@ -1,6 +1,6 @@
 //! `generate balancer`: the configurations of HAProxy and nginx for a cluster.
 //!
-//! The folder's `balancer.toml` lists the servers, and [`plan`] completes it from `shared.toml`.
+//! The settings are in `balancer.toml`, and a cluster's `hosts.toml` and `shared.toml` complete them.
 //! The templates are in `cluster-config/balancer/`. Compose, the chart and the drills all run this
 //! command, so there is no other copy of them.
 
@@ -18,8 +18,9 @@ use toml::{Table, Value};
 
 use self::plan::Plan;
 use super::folder::{SHARED, load, read};
-use super::machine::{CERTS, member_hosts, parse_machine};
-use super::settings;
+use super::hosts::{self, Hosts};
+use super::machine::{CERTS, at_port, parse_machine};
+use super::{sealer, settings};
 use crate::output::note;
 
 const SETTINGS: &str = "balancer.toml";
@@ -46,7 +47,7 @@ pub(crate) struct BalancerArgs {
     out: Option<PathBuf>,
 }
 
-pub(super) fn run(args: &BalancerArgs) -> Result<(), Failure> {
+pub(crate) fn run(args: &BalancerArgs) -> Result<(), Failure> {
     let shared = args.dir.join(SHARED);
     let config = shared.exists().then(|| load(shared)).transpose()?;
 
@@ -61,7 +62,7 @@ pub(super) fn run(args: &BalancerArgs) -> Result<(), Failure> {
 }
 
 /// The balancer's settings in a folder.
-pub(super) struct Balancer<'a> {
+pub(crate) struct Balancer<'a> {
     dir: &'a Path,
     config: Option<&'a Config>,
     /// The text of `balancer.toml`, which has the right keys and types.
@@ -70,35 +71,56 @@ pub(super) struct Balancer<'a> {
 }
 
 impl<'a> Balancer<'a> {
-    /// Reads `balancer.toml`. Without that file, the balancer has the founding members.
-    pub(super) fn open(dir: &'a Path, config: Option<&'a Config>) -> Result<Self, Failure> {
+    /// Reads `balancer.toml`. The next `write` creates a missing file.
+    pub(crate) fn open(dir: &'a Path, config: Option<&'a Config>) -> Result<Self, Failure> {
         let file = dir.join(SETTINGS);
         let mut balancer = Self { dir, config, text: SAMPLE.to_owned(), is_changed: false };
 
         if file.exists() {
             balancer.text = read(&file)?;
             plan::check_syntax(&balancer.text).map_err(|problem| balancer.invalid(&problem))?;
-        } else if let Some(config) = config {
-            balancer.set_nodes(&member_hosts(config));
+        } else {
+            balancer.is_changed = true;
         }
         Ok(balancer)
     }
 
-    pub(super) fn set_nodes(&mut self, hosts: &[String]) {
+    pub(crate) fn set_nodes(&mut self, hosts: &[String]) {
         self.set("nodes", hosts.to_vec().into());
     }
 
-    /// Lists the node of `host`, unless it is listed already.
-    pub(super) fn add_node(&mut self, host: &str) {
-        if Plan::new(&self.text, self.config).is_ok_and(|plan| plan.has_node(host)) {
-            return;
-        }
+    /// Fills each empty list of servers from the cluster's hosts, and checks the result.
+    fn plan(&self) -> Result<Plan, Failure> {
+        let mut text = self.text.clone();
+        if let Some(config) = self.config {
+            let hosts = Hosts::read(self.dir, config)?;
+            let port = sealer::port(self.dir);
+            let sealers = hosts.sealers.iter().map(|host| at_port(host, port)).collect();
 
-        let sections: Table = self.text.parse().expect("the syntax was checked");
-        let listed = sections.get("servers").and_then(|servers| servers.get("nodes")?.as_array());
-        let mut nodes = listed.cloned().unwrap_or_default();
-        nodes.push(host.into());
-        self.set("nodes", nodes.into());
+            let sections: Table = text.parse().expect("the syntax was checked");
+            for (key, list) in [("nodes", hosts.nodes), ("sealers", sealers)] {
+                let own = sections.get("servers").and_then(|servers| servers.get(key)?.as_array());
+                if own.is_none_or(Vec::is_empty) {
+                    text = settings::set(&text, "servers", key, &Value::from(list).to_string());
+                } else if hosts::is_saved(self.dir) {
+                    note!("warning: servers.{key} in {SETTINGS} overrides {}", hosts::FILE);
+                }
+            }
+        }
+        Plan::new(&text, self.config).map_err(|problem| self.invalid(&problem))
+    }
+
+    /// Writes the folder's configurations if they are out of date, and returns true if they were.
+    pub(crate) fn refresh(&self) -> Result<bool, Failure> {
+        let plan = self.plan()?;
+        let saved = |name: &str| read(&self.dir.join(FOLDER).join(name)).ok();
+        let is_current = saved(AUTHORITIES) == read(&self.dir.join(CERTS).join(AUTHORITIES)).ok()
+            && TEMPLATES.iter().all(|(name, text)| saved(name) == Some(render(text, &plan)));
+
+        if !is_current {
+            self.write(None)?;
+        }
+        Ok(!is_current)
     }
 
     fn set(&mut self, key: &str, value: Value) {
@@ -107,8 +129,8 @@ impl<'a> Balancer<'a> {
     }
 
     /// Saves the settings, and writes both configurations and the cluster's CA to `out`.
-    pub(super) fn write(&self, out: Option<&Path>) -> Result<(), Failure> {
-        let plan = Plan::new(&self.text, self.config).map_err(|problem| self.invalid(&problem))?;
+    pub(crate) fn write(&self, out: Option<&Path>) -> Result<(), Failure> {
+        let plan = self.plan()?;
         if self.is_changed {
             write_file(&self.dir.join(SETTINGS), &self.text, PUBLIC, true)?;
         }

@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 use stampede_consensus::limits::CALL_DEADLINE_MAX;
 use stampede_gateways::limits::MIDTRANS_STATUS_TIMEOUT;
 use stampede_input as input;
-use stampede_input::endpoint;
 use stampede_operations::config::Config;
 use stampede_transport::balancer;
 
@@ -180,11 +179,6 @@ impl Plan {
             silence_ms: silence.as_millis(),
             midtrans_silence_ms: midtrans_silence.as_millis(),
         })
-    }
-
-    pub(super) fn has_node(&self, host: &str) -> bool {
-        let address = at_port(host, NODE_PORTS[0]);
-        self.clients.iter().any(|client| endpoint::is_same_host(client, &address))
     }
 }
 

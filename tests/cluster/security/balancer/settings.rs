@@ -21,13 +21,14 @@ fn folder_follows_the_cluster_and_keeps_the_operators_settings() {
     assert_eq!(is_in("b.example:7702"), [true; 2]);
     assert_eq!(fs::read(path("balancer/ca.crt")).unwrap(), fs::read(path("certs/ca.crt")).unwrap());
 
-    run("balancer --dir prod --hosts a.example --sealers s.example");
+    let hosts = "[hosts]\nnodes = ['a.example']\nsealers = ['s.example']\n";
+    fs::write(path("hosts.toml"), hosts).unwrap();
+    run("balancer --dir prod");
     assert_eq!(is_in("b.example"), [false; 2]);
 
     let shared = fs::read_to_string(path("shared.toml")).unwrap();
     fs::write(path("shared.toml"), shared.replace("= \"zone\"", "= \"region\"")).unwrap();
-    run("machine b.example --dir prod --program /bin/sh");
-    assert_eq!(is_in("b.example:7700"), [true; 2]);
+    run("machine a.example --dir prod --program /bin/sh");
     assert_eq!(is_in("Stampede-Attempt-Timeout-Ms 4000"), [true; 2]);
 
     run("cluster prod --restore --hosts d.example --backup-target /srv/new --program /bin/sh");

@@ -1,0 +1,274 @@
+#!/bin/sh
+# The steps that `stampede install` runs as root on a machine: `sh steps.sh STEP [ARGUMENT...]`.
+# They report, copy and restart. The program decides which step runs, and reads each line of the
+# form `NAME VALUE` that `inspect` and `validate` print.
+set -eu
+umask 077
+PATH=$PATH:/usr/sbin:/sbin
+cd "$(dirname "$0")"
+
+# The program puts its values in the place of the next line.
+unit='' user='' etc='' program='' data='' target='' work=''
+
+# The files that the change in progress has replaced. It exists until the change is kept or undone.
+previous=/var/lib/stampede-previous/$unit
+
+as_service_user() { setpriv --reuid "$user" --regid "$user" --init-groups "$@"; }
+
+# Sets the variables that the service will have. The files are not sourced, because systemd allows
+# values that a shell would split or expand.
+load_environment() {
+    for name in $(env | sed -nE 's/^((AWS|STAMPEDE)_[A-Z0-9_]*)=.*/\1/p'); do
+        unset "$name"
+    done
+
+    for name in backup.env node.env verify.env; do
+        file=etc/$name
+        [ -e "$file" ] || file=$etc/$name
+        [ -e "$file" ] || continue
+        assignments=$(sed -nE 's/\s+$//; s/^\s*([A-Za-z_]\w*)\s*=\s*/\1=/p' "$file")
+        while IFS= read -r assignment; do
+            value=${assignment#*=}
+            case $value in \"*\" | \'*\')
+                value=${value#?}
+                value=${value%?}
+                ;;
+            esac
+            [ -z "$assignment" ] || export "${assignment%%=*}=$value"
+        done <<END
+$assignments
+END
+    done
+
+    data=${STAMPEDE_NODE__DATA_DIR:-$data}
+    data=${data%/}
+    target=${STAMPEDE_BACKUP__TARGET:-$target}
+}
+
+# report NAME COMMAND...: prints the command's output, and its exit code.
+report() {
+    name=$1
+    shift
+    code=0
+    output=$("$@" 2>&1 </dev/null) || code=$?
+    [ -z "$output" ] || printf '%s\n' "$output" | sed "s|^|$name |"
+    echo "$name:code $code"
+}
+
+# inspect HOST FILE...: prints the state of the machine, and the text of these files in `$etc`.
+inspect() {
+    report user id -u
+    report systemd sh -c 'command -v systemctl && command -v systemd-sysusers && command -v systemd-tmpfiles'
+    report active systemctl is-active "$unit"
+    report enabled systemctl is-enabled "$unit"
+    report interrupted test -e "$previous" -o -e "$etc/restart-pending"
+    report drop_ins sh -c "grep -hsoE '^(Environment|ReadWritePaths=/)' /etc/systemd/system/$unit.service.d/*.conf"
+    for address in $(getent ahosts "$1" | cut -d ' ' -f 1 | sort -u); do
+        ! command -v ip >/dev/null || report route ip route get "$address"
+    done
+
+    if [ -n "$data" ]; then
+        echo "data_dir $data"
+        report data ls -1 "$data"
+        report identity sha256sum "$data/NODE"
+        report recovery ls -1 "$data.$work"
+        report status "$program" status --context none --admin "unix:$data/admin.sock" --timeout 3s -o yaml
+    fi
+
+    find -L "$program" "$etc" /etc/systemd/system/stampede* /etc/sysusers.d/stampede* /etc/tmpfiles.d/stampede* \
+        -type f -exec sha256sum {} + 2>/dev/null | sed 's/^/checksum /'
+    shift
+    for file in "$@"; do
+        [ ! -e "$etc/$file" ] || report "text:$file" cat "$etc/$file"
+    done
+}
+
+# Gives the service's user a temporary copy of the new program and configuration, in `$staged`.
+stage() {
+    systemd-sysusers "$PWD/$user.sysusers.conf" >&2
+    staged=$(mktemp -d "$etc.new.XXXXXX")
+    keys=$(mktemp -d /run/stampede-restore.XXXXXX)
+    trap 'rm -rf "$staged" "$keys"' EXIT
+    trap 'exit 130' HUP INT TERM
+
+    # Files that only the machine has keep their permissions.
+    [ ! -d "$etc" ] || cp -a "$etc/." "$staged"
+    find etc -type d | while read -r folder; do
+        install -d -m 750 -g "$user" "$staged${folder#etc}"
+    done
+    find etc -type f | while read -r file; do
+        install -m 640 -g "$user" "$file" "$staged${file#etc}"
+    done
+    if [ -e stampede ]; then install stampede "$staged"; else ln -s "$program" "$staged/stampede"; fi
+
+    # A node's user gets the backups' private key only in memory, and only for a restore.
+    if [ -e backup-identity.txt ]; then
+        cp backup-identity.txt "$keys"
+        chown -R "$user" "$keys"
+        ln -sf "$keys/backup-identity.txt" "$staged"
+    fi
+
+    case ${SSL_CERT_FILE-} in "$etc"/*) SSL_CERT_FILE=$staged${SSL_CERT_FILE#"$etc"} ;; esac
+    cd "$staged"
+}
+
+validate() {
+    stage
+    report runs as_service_user ./stampede --version
+    [ -z "$data" ] || report valid as_service_user ./stampede config validate --config shared.toml --config node.toml
+    echo "target $target"
+    case $target in
+    s3://*) report bucket as_service_user ./stampede backup list "$target" --context none --timeout 30s ;;
+    /*) report writable as_service_user test -w "$target" ;;
+    esac
+}
+
+# claim OLD NEW: records the folder's revision, unless another installer has been here meanwhile.
+claim() {
+    mkdir -p "$etc"
+    [ "$(cat "$etc/revision" 2>/dev/null)" = "$1" ] || exit 5
+    echo "$2" >"$etc/revision.new"
+    move_in "$etc/revision"
+
+    # An installer that was killed has left its copy of the secrets.
+    for copy in ../stampede-install."$unit".*; do
+        [ "${copy##*/}" = "${PWD##*/}" ] || rm -rf "$copy"
+    done
+}
+
+move_in() {
+    sync "$1.new"
+    mv -f "$1.new" "$1"
+}
+
+# Keeps a file for `undo`. After an interruption, the earliest version stays.
+save() {
+    ! grep -qxF "$1" "$previous/files" || return 0
+    [ ! -e "$1" ] || cp -a --parents "$1" "$previous"
+    sync -f "$previous"
+    echo "$1" >>"$previous/files"
+    sync "$previous/files"
+}
+
+# Installs each file that `changes` lists.
+place() {
+    mkdir -p "$previous"
+    touch "$previous/files"
+    find etc -type d | while read -r folder; do
+        install -d -m 750 -g "$user" "$etc${folder#etc}"
+    done
+
+    save "$etc/installed.sha256"
+    while read -r source destination mode group; do
+        save "$destination"
+        sha256sum <"$source" >>"$etc/installed.sha256"
+        install -D -m "$mode" -o root -g "$group" "$source" "$destination.new"
+        move_in "$destination"
+    done <changes
+
+    [ ! -e "$user.tmpfiles.conf" ] || systemd-tmpfiles --create "$PWD/$user.tmpfiles.conf"
+}
+
+undo() {
+    while read -r file; do
+        if [ -e "$previous$file" ]; then
+            cp -a "$previous$file" "$file.new"
+            move_in "$file"
+        else
+            rm -f "$file"
+        fi
+    done <"$previous/files"
+}
+
+keep() {
+    rm -f "$previous/files"
+    rm -rf "$previous" "$etc/restart-pending"
+}
+
+# start ACTION SECONDS: returns once the service has opened its ports.
+start() {
+    systemctl daemon-reload
+    systemctl enable --quiet "$unit"
+    timeout --foreground "$2" systemctl "$1" "$unit" 9>&-
+    systemctl is-active --quiet "$unit"
+}
+
+apply() {
+    place
+    start restart "$1"
+}
+
+retire() {
+    [ -e "/etc/systemd/system/${unit%.timer}.service" ] || return 0
+    systemctl disable --quiet --now "$unit"
+}
+
+log() { journalctl --unit "$unit" --lines 12 --output cat --no-pager; }
+
+for_data() { find "$data/" -mindepth 1 -maxdepth 1 ! -name lost+found -exec "$@" {} +; }
+
+# Moves away the files of a node that is in no cluster.
+clear_unused() {
+    aside=$(mktemp -d "$data.unused.XXXXXX")
+    for_data mv -t "$aside"
+    echo "moved the files of a node without a cluster to $aside"
+}
+
+# Packs a stopped survivor's data for the user who has logged in.
+pack() {
+    from=$data.$work/untouched
+    [ -d "$from" ] || from=$data
+    tar -cf survivor.tar -C "$from" --exclude lost+found --exclude admin.sock .
+    chown --reference . survivor.tar
+}
+
+# unpack HOST: makes the copy of a survivor's data that the recovery may write to.
+unpack() {
+    copy=$data.$work/copies/$1
+    rm -rf "$copy"
+    install -d -m 750 -g "$user" "$data.$work" "$data.$work/copies" "$copy"
+    tar -xf survivor.tar -C "$copy"
+    rm survivor.tar
+    chown -R "$user:$user" "$copy"
+}
+
+# Empties a stopped survivor's data directory, once a whole copy is on the disk.
+set_aside() {
+    aside=$data.$work
+    if [ ! -d "$aside/untouched" ]; then
+        rm -rf "$aside/partial"
+        install -d -m 750 -g "$user" "$aside"
+        cp -a "$data/." "$aside/partial"
+        sync -f "$aside"
+        mv "$aside/partial" "$aside/untouched"
+        sync "$aside"
+    fi
+    for_data rm -rf
+    touch "$aside/emptied"
+    sync "$aside"
+    echo "the old node's data is now in $aside/untouched"
+}
+
+# Runs the new program with the new configuration.
+run() {
+    stage
+    as_service_user env UNDER_STAMPEDE_INSTALLER=1 ./stampede "$@"
+}
+
+# restore DESCRIPTION ARGUMENT...: runs a restore, and records it so that a repeat skips it.
+restore() {
+    description=$1
+    shift
+    run "$@"
+    echo "$description $(sha256sum "$data/NODE")" >"$etc/last-restore"
+    rm -rf "$data.$work/copies"
+}
+
+# One step runs at a time. That of an installer that was killed may still be running.
+if [ "$(id -u)" = 0 ]; then
+    exec 9>/run/stampede-install.lock
+    flock 9
+fi
+
+load_environment
+"$@"

@@ -1,0 +1,304 @@
+//! One service on one machine: its inspection, and the validation and installation of new files.
+
+use std::fmt;
+use std::time::Duration;
+
+use stampede_base::exit::{Code, Failure};
+use stampede_operations::telemetry::escape;
+use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+
+use super::bundle::{Bundle, Service};
+use super::changes::{self, Changes, Rules, refuse};
+use super::remote::{Remote, Settings};
+use super::report::{Report, TEXTS};
+use crate::generate::cannot_write;
+use crate::generate::folder::variable;
+use crate::generate::installer::PROGRAM;
+use crate::output::{self, note, print_line};
+
+pub(super) struct Machine {
+    pub(super) host: String,
+    pub(super) service: Service,
+    pub(super) remote: Remote,
+    /// The state before this run's changes.
+    pub(super) report: Report,
+}
+
+impl fmt::Display for Machine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the {} of {}", self.service, self.host)
+    }
+}
+
+impl Machine {
+    pub(super) fn over_ssh(
+        host: &str,
+        service: Service,
+        settings: &Settings,
+    ) -> Result<Self, Failure> {
+        Self::inspect(Remote::open(Some(host), service, settings)?, host, service, settings)
+    }
+
+    pub(super) fn inspect(
+        remote: Remote,
+        host: &str,
+        service: Service,
+        settings: &Settings,
+    ) -> Result<Self, Failure> {
+        let mut arguments = vec!["inspect", host];
+        arguments.extend(TEXTS);
+        arguments.extend(settings.serial_keys.lines());
+        let report = remote.report(&arguments)?;
+
+        if report.output("user") != "0" {
+            let message = "only root can install a machine";
+            return Err(Failure::new(Code::Denied, message, "run the installer with sudo"));
+        }
+        if !report.passed("systemd") {
+            let message = format!("{host} lacks systemctl, systemd-sysusers or systemd-tmpfiles");
+            return Err(Failure::new(Code::Failed, message, "use a machine with systemd"));
+        }
+        Ok(Self { host: host.to_owned(), service, remote, report })
+    }
+
+    /// Adds the machine's name to an error.
+    pub(super) fn named(&self, failure: Failure) -> Failure {
+        Failure { message: format!("{}: {}", self.host, failure.message), ..failure }
+    }
+
+    pub(super) fn is_active(&self) -> bool {
+        self.report.passed("active")
+    }
+
+    /// Checks that the name under which the other nodes will call this one leads here.
+    pub(super) fn check_address(&self) -> Result<(), Failure> {
+        let routes = self.report.output("route");
+        if self.service != Service::Node || routes.lines().any(|line| line.starts_with("local")) {
+            return Ok(());
+        }
+        if routes.is_empty() {
+            note!("warning: cannot tell whether the machine is {}", self.host);
+            return Ok(());
+        }
+        refuse(
+            format!("the files are for {}, which is not an address of this machine", self.host),
+            "check where that name leads; behind NAT, pass --any-host",
+        )
+    }
+
+    /// Records the run's revision, unless another installer has run since the inspection.
+    pub(super) fn claim(&self, revision: &str) -> Result<(), Failure> {
+        let before = self.report.text("revision").unwrap_or_default();
+        match self.remote.step(&["claim", before, revision]) {
+            Err(failure) if failure.code == Code::RefusedForSafety => refuse(
+                format!("another installer is changing {}", self.host),
+                "let it finish, and then use its folder",
+            ),
+            result => result,
+        }
+    }
+}
+
+/// The work that makes one machine match its folder.
+pub(super) struct Update<'a> {
+    pub(super) machine: &'a Machine,
+    pub(super) bundle: Bundle,
+    changes: Changes,
+}
+
+impl<'a> Update<'a> {
+    pub(super) fn new(
+        machine: &'a Machine,
+        mut bundle: Bundle,
+        rules: Rules,
+    ) -> Result<Self, Failure> {
+        let changes = changes::compare(&mut bundle, &machine.report, rules);
+        Ok(Self { machine, bundle, changes: changes.map_err(|failure| machine.named(failure))? })
+    }
+
+    pub(super) fn needs_restart(&self) -> bool {
+        !self.changes.is_empty() || self.machine.report.passed("interrupted")
+    }
+
+    pub(super) fn is_needed(&self) -> bool {
+        self.needs_restart() || !self.machine.is_active() || !self.machine.report.passed("enabled")
+    }
+
+    /// Whether the service has no working files to go back to.
+    fn is_first(&self) -> bool {
+        let Machine { service, report, .. } = self.machine;
+        let unit = format!("/etc/systemd/system/{}.service", service.name());
+        report.checksum(&unit).is_none() || (*service == Service::Node && !report.has_node())
+    }
+
+    /// Prints what differs.
+    pub(super) fn show(&self) {
+        let machine = self.machine;
+        if !self.is_needed() {
+            return;
+        }
+        if self.is_first() {
+            return print_line(&format!("install {machine}"));
+        }
+        if !self.needs_restart() {
+            return print_line(&format!("enable and start {machine}"));
+        }
+
+        print_line(&format!("update and restart {machine}"));
+        if machine.report.passed("interrupted") {
+            print_line("  an earlier run was interrupted here");
+        }
+        for (name, place) in &self.changes {
+            print_line(&format!("  {}", place.path));
+            if name == "etc/shared.toml" {
+                for line in changes::changed_settings(&self.bundle, &machine.report) {
+                    print_line(&format!("    {}", escape(&line)));
+                }
+            }
+        }
+    }
+
+    /// Copies the files to the machine, and validates them there as the service's user.
+    pub(super) fn prepare(&self) -> Result<(), Failure> {
+        self.upload()?;
+        let result = self.machine.remote.report(&["validate"])?;
+        self.check(&result).map_err(|failure| self.machine.named(failure))
+    }
+
+    fn upload(&self) -> Result<(), Failure> {
+        let unwritable = |error| cannot_write(&std::env::temp_dir(), &error);
+        let copy = tempfile::tempdir().map_err(unwritable)?;
+        for (name, text) in &self.bundle.files {
+            write_file(&copy.path().join(name), text, PRIVATE, true)?;
+        }
+        let mut list = String::new();
+        for (name, place) in &self.changes {
+            list += &format!("{name} {} {:o} {}\n", place.path, place.mode, place.group);
+        }
+        write_file(&copy.path().join("changes"), &list, PRIVATE, true)?;
+
+        let entries = copy.path().read_dir().map_err(unwritable)?;
+        let files: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
+        self.machine.remote.upload(&files, "")?;
+        if self.changes.contains_key(PROGRAM) {
+            self.machine.remote.upload(std::slice::from_ref(&self.bundle.program), PROGRAM)?;
+        }
+        Ok(())
+    }
+
+    fn check(&self, result: &Report) -> Result<(), Failure> {
+        if !result.passed("runs") {
+            output::note_lines(result.output("runs"));
+            let next = "pass a build for that system to --program";
+            return Err(Failure::new(
+                Code::Failed,
+                "the program does not run on this machine",
+                next,
+            ));
+        }
+        if result.failed("valid") {
+            output::note_lines(result.output("valid"));
+            let message = "the node would not start with these files, so nothing was changed";
+            let next = "correct the cluster's folder, or the machine's /etc/stampede/node.env";
+            return Err(Failure::new(Code::Configuration, message, next));
+        }
+        for warning in result.output("valid").lines().filter(|line| line.starts_with("warning")) {
+            note!("{}: {warning}", self.machine.host);
+        }
+        self.check_backup_target(result)
+    }
+
+    /// An outage of the target must not prevent an update, so only new settings have to work.
+    fn check_backup_target(&self, result: &Report) -> Result<(), Failure> {
+        let target = result.output("target");
+        let is_new = |name: &str| self.changes.contains_key(name);
+        let has_drop_in = |key| self.machine.report.has_line("drop_ins", key);
+
+        // The service's sandbox admits only a folder that exists at its start.
+        if result.failed("writable")
+            && is_new("backup-target.conf")
+            && !has_drop_in("ReadWritePaths=/")
+        {
+            let message = format!("the user stampede cannot write to {target}");
+            let next = "create that folder on the shared volume, and give it to that user";
+            return Err(Failure::new(Code::Configuration, message, next));
+        }
+
+        let code = result.code("bucket");
+        if !result.failed("bucket") || code == Some(Code::NotFound.number()) {
+            return Ok(());
+        }
+        output::note_lines(result.output("bucket"));
+
+        // An operator's drop-in may set variables that the validation lacks.
+        let message = if code == Some(Code::Configuration.number()) && !has_drop_in("Environment") {
+            format!("the service would not start with these settings for {target}")
+        } else if is_new("etc/backup.env") || is_new("etc/backup-ca.crt") {
+            format!("this machine cannot read {target} with the new credentials")
+        } else {
+            note!("warning: {} cannot read {target}", self.machine.host);
+            return Ok(());
+        };
+        let next = "nothing was changed; correct backup.env in the cluster's folder";
+        Err(Failure::new(Code::Configuration, message, next))
+    }
+
+    /// Installs the prepared files, and starts the service. `serves` waits until the service works.
+    /// If it does not, the previous files are put back.
+    pub(super) async fn install(
+        &self,
+        wait: Duration,
+        serves: impl AsyncFn() -> bool,
+    ) -> Result<(), Failure> {
+        let machine = self.machine;
+        let seconds = wait.as_secs().max(1).to_string();
+        let started = if self.needs_restart() {
+            machine.remote.step(&["apply", &seconds])
+        } else {
+            machine.remote.step(&["start", "start", &seconds])
+        };
+
+        if started.is_ok() && serves().await {
+            machine.remote.step(&["keep"])?;
+            print_line(&self.success());
+            return Ok(());
+        }
+
+        let mut message = match started {
+            Ok(()) => {
+                format!("{machine} did not serve within {}", humantime::format_duration(wait))
+            }
+            Err(_) => format!("{machine} has not started"),
+        };
+        note!("{message}; its log ends with:");
+        let _shown = machine.remote.step(&["log"]);
+        if self.needs_restart() && !self.is_first() {
+            message.push_str(self.undo(&seconds, serves).await);
+        }
+
+        let next = "correct the cause and run the installer again; for a slow start, raise --wait";
+        Err(Failure::new(Code::Failed, message, next))
+    }
+
+    /// Puts the previous files back, and returns the outcome as the end of a sentence.
+    async fn undo(&self, seconds: &str, serves: impl AsyncFn() -> bool) -> &'static str {
+        let remote = &self.machine.remote;
+        if remote.step(&["undo"]).is_err() {
+            return ", and the previous files could not be put back";
+        }
+
+        let started = remote.step(&["start", "restart", seconds]);
+        if started.and_then(|()| remote.step(&["keep"])).is_ok() && serves().await {
+            ", so the previous files are back, and it runs with those"
+        } else {
+            "; the previous files are back, but it does not serve with those either"
+        }
+    }
+
+    fn success(&self) -> String {
+        match variable(self.bundle.text("etc/verify.env"), "TARGET") {
+            Some(target) => format!("{} verifies and prunes {target} every day", self.machine.host),
+            None => format!("{} is running", self.machine),
+        }
+    }
+}

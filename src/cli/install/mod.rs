@@ -1,0 +1,111 @@
+//! `install`: makes the machines match a cluster's folder, while the cluster keeps selling.
+//!
+//! A run inspects every machine and asks the cluster for its state ([`site`], [`cluster`]). It
+//! decides what must change ([`changes`], [`members`]) and when a node may restart ([`survey`]).
+//! It validates the new files on all machines, and then changes one at a time ([`rollout`]).
+//! On a machine, `cluster-config/systemd/steps.sh` only reports, copies and restarts.
+//!
+//! No run keeps a record of its progress. Each plans from what it finds, so an interrupted run can
+//! be repeated.
+
+mod bundle;
+mod changes;
+mod cluster;
+mod derived;
+mod local;
+mod machine;
+mod members;
+mod remote;
+mod report;
+mod restore;
+mod rollout;
+mod site;
+mod survey;
+
+use std::fs::{File, TryLockError};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use stampede_base::exit::{Code, Failure};
+
+use self::changes::{Rules, refuse};
+use crate::cluster::member::plan::Confirmation;
+use crate::generate::folder::invalid_folder;
+use crate::generate::machine::parse_machine;
+use crate::generate::restore::check_none_pending;
+use crate::{Global, values};
+
+#[derive(Debug, Args)]
+#[command(mut_arg("dry_run", |arg| arg.help("Show what differs, without changing a machine")))]
+pub(crate) struct InstallArgs {
+    /// Install only these machines, and leave the voters as they are [default: all in hosts.toml]
+    #[arg(value_name = "HOST", value_parser = parse_machine)]
+    hosts: Vec<String>,
+    /// Folder from `stampede generate cluster`; or, on a machine, the folder of that machine
+    #[arg(long, value_name = "DIR", default_value = ".")]
+    dir: PathBuf,
+    /// Put this stampede program into the folder, and install it
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+    /// How long a node may take to start, to catch up, or to serve
+    #[arg(long, default_value = "10m", value_parser = values::duration)]
+    wait: Duration,
+    /// Discard edits on the machines, and changes from a newer copy of the folder
+    #[arg(long)]
+    replace: bool,
+    /// Accept a machine that does not have its host's address, as behind NAT
+    #[arg(long)]
+    any_host: bool,
+    #[command(flatten)]
+    confirmation: Confirmation,
+    /// With a machine's folder: start an empty node of a cluster that is restored on another one
+    #[arg(long, conflicts_with = "restore")]
+    empty: bool,
+    /// Restore a lost cluster. This takes the rest of the line: the old backup target, `--survivor
+    /// HOST` for each machine whose data survives, and the options of the restore
+    #[arg(long, value_name = "TARGET", num_args = 1.., allow_hyphen_values = true, conflicts_with_all = ["hosts", "dry_run"])]
+    restore: Vec<String>,
+}
+
+impl InstallArgs {
+    fn rules(&self) -> Rules {
+        Rules { replace: self.replace, ..Rules::default() }
+    }
+}
+
+pub(crate) async fn run(global: &Global, args: &InstallArgs) -> Result<(), Failure> {
+    let name = args.dir.display();
+    let folder =
+        File::open(&args.dir).map_err(|error| invalid_folder(format!("{name}: {error}")))?;
+    // A file system without locks is left to the revisions on the machines.
+    if let Err(TryLockError::WouldBlock) = folder.try_lock() {
+        return refuse(format!("another installer is using {name}"), "wait until it has finished");
+    }
+
+    if args.dir.join("host").exists() {
+        return until_interrupted(local::run(args)).await;
+    }
+    if args.empty {
+        let message = "--empty applies only to the folder of one machine";
+        return Err(Failure::new(Code::Usage, message, "see docs/operate/lost-everything.md"));
+    }
+
+    if !args.restore.is_empty() {
+        restore::run(global, args).await?;
+    }
+    check_none_pending(&args.dir)?;
+    rollout::run(global, args).await
+}
+
+/// Turns Ctrl-C into an error, so that the copies of the secrets are removed from the machines.
+async fn until_interrupted(work: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+    tokio::select! {
+        biased;
+        Ok(()) = tokio::signal::ctrl_c() => {
+            let next = "run it again soon, because a node may be drained or half updated";
+            Err(Failure::new(Code::Failed, "the installer was interrupted", next))
+        }
+        result = work => result,
+    }
+}
