@@ -13,6 +13,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use parking_lot::Mutex;
 use stampede_chaos_host::limits::COMMAND_DEADLINE;
 use stampede_chaos_host::undo::{Journal, Undo, UndoCommand};
 use tokio::process::Command;
@@ -139,18 +140,41 @@ pub struct Commands {
     pause: Option<UndoableCommand>,
     /// The node was paused and has not been resumed.
     is_paused: AtomicBool,
+    /// When the last `kill` or `stop` began.
+    terminated_at: Mutex<Instant>,
 }
 
 impl Commands {
     pub(crate) fn new(runner: Runner, node: &ExternalNode) -> Self {
         let ExternalNode { kill, stop, pause, .. } = node.clone();
-        Self { runner, kill, stop, pause, is_paused: AtomicBool::new(false) }
+        let terminated_at = Mutex::new(Instant::now());
+        Self { runner, kill, stop, pause, is_paused: AtomicBool::new(false), terminated_at }
     }
 
+    /// Runs `start`, and watches the node meanwhile, because it may respond long before the command
+    /// returns.
     pub(crate) async fn start(&self, state: &ProcessState) -> anyhow::Result<()> {
         let (_, start) = self.kill.as_ref().context("the cluster file has no command for start")?;
-        self.runner.undo(start).await?;
-        state.record_start(0)
+        let mut command = std::pin::pin!(self.runner.undo(start));
+
+        tokio::select! {
+            result = &mut command => result.map(|()| state.expect_restart()),
+            () = self.wait_for_new_process(state) => {
+                state.expect_restart();
+                command.await
+            }
+        }
+    }
+
+    /// Waits for a response from a process that started after the last `kill` or `stop`.
+    async fn wait_for_new_process(&self, state: &ProcessState) {
+        let begun = *self.terminated_at.lock();
+        loop {
+            match fetch_status(state.admin()).await {
+                Some(status) if is_new_process(status.uptime_ms, begun) => return,
+                _ => sleep(POLL_INTERVAL).await,
+            }
+        }
     }
 
     pub(crate) async fn kill(&self, state: &ProcessState) -> anyhow::Result<bool> {
@@ -172,6 +196,7 @@ impl Commands {
             command.with_context(|| format!("the cluster file has no command for {name}"))?;
         state.expect_exit(true);
         let begun = Instant::now();
+        *self.terminated_at.lock() = begun;
         self.runner.run_with_undo(line, start).await?;
         if self.swap_paused(false)
             && let Some((_, resume)) = &self.pause
@@ -218,6 +243,20 @@ impl Node {
             None => self.stop(),
         }
     }
+
+    /// Waits until a supervisor, such as systemd, has brought back the node that the tool killed or
+    /// stopped. That never happens to a local node.
+    pub async fn wait_for_supervisor(&self) {
+        match self.commands() {
+            Some(commands) => commands.wait_for_new_process(self.state()).await,
+            None => std::future::pending().await,
+        }
+    }
+}
+
+/// Whether a process with this uptime started after `begun`.
+fn is_new_process(uptime_ms: u64, begun: Instant) -> bool {
+    u128::from(uptime_ms) < begun.elapsed().as_millis()
 }
 
 /// Waits until the node stops responding or a newer process responds, and records the exit. A
@@ -226,9 +265,8 @@ async fn wait_for_exit(state: ProcessState, begun: Instant) {
     let mut missed_polls = 0;
     while missed_polls < limits::MISSED_POLLS_UNTIL_DOWN {
         let status = fetch_status(state.admin()).await;
-        let is_new_process = |uptime_ms| u128::from(uptime_ms) < begun.elapsed().as_millis();
         match status {
-            Some(status) if is_new_process(status.uptime_ms) => break,
+            Some(status) if is_new_process(status.uptime_ms, begun) => break,
             Some(_) => missed_polls = 0,
             None => missed_polls += 1,
         }

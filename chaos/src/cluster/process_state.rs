@@ -12,6 +12,7 @@ use stampede_chaos_client::Renewing;
 use stampede_chaos_history::{HistoryClosed, ProcessEvent, ProcessStep, Record, Recorder};
 use stampede_chaos_scenario::limits::CLOCK_SLACK_MS;
 use stampede_chaos_util::slowdown::timeout;
+use stampede_chaos_util::stats::MS;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -62,6 +63,13 @@ pub(crate) enum Process {
     /// The process has exited and its id may already be reused, but the exit is still being
     /// recorded.
     Gone,
+}
+
+/// The source of a process's start time in the history.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum StartTime {
+    Recorded,
+    FromUptime,
 }
 
 /// A shared handle to a node's process state. Clones are cheap.
@@ -157,13 +165,24 @@ impl ProcessState {
     /// # Errors
     /// The history can no longer be written.
     pub(crate) fn record_start(&self, pid: u32) -> anyhow::Result<()> {
+        self.mark_starting(pid);
+        self.record(ProcessStep::Started { pid })?;
+        tokio::spawn(self.clone().wait_for_first_response(pid, StartTime::Recorded));
+        Ok(())
+    }
+
+    /// Notes that an external node is on its way back. The tool cannot see when its process starts,
+    /// so the start is recorded at the first response, and dated by the node's uptime.
+    pub(crate) fn expect_restart(&self) {
+        self.mark_starting(0);
+        tokio::spawn(self.clone().wait_for_first_response(0, StartTime::FromUptime));
+    }
+
+    fn mark_starting(&self, pid: u32) {
         self.expect_exit(false);
         self.set_first_response(None);
         self.shared.exited_unexpectedly.store(false, Ordering::SeqCst);
         self.shared.process.send_replace(Process::Up { pid, ready: false });
-        self.record(ProcessStep::Started { pid })?;
-        tokio::spawn(self.clone().wait_for_first_response(pid));
-        Ok(())
     }
 
     /// Whether a process with this uptime is newer than the one that the tool last started or
@@ -221,9 +240,9 @@ impl ProcessState {
     }
 
     /// Polls the process until it first responds, and then records it as ready.
-    async fn wait_for_first_response(self, pid: u32) {
+    async fn wait_for_first_response(self, pid: u32, start_time: StartTime) {
         while self.process() == (Process::Up { pid, ready: false }) {
-            if fetch_status(self.admin()).await.is_some() {
+            if let Some(status) = fetch_status(self.admin()).await {
                 let is_same_process = self.shared.process.send_if_modified(|process| {
                     let is_same_process = *process == Process::Up { pid, ready: false };
                     if is_same_process {
@@ -233,6 +252,10 @@ impl ProcessState {
                 });
                 if is_same_process {
                     self.set_first_response(Some(Instant::now()));
+                    if start_time == StartTime::FromUptime {
+                        let _closed =
+                            self.record_past(ProcessStep::Started { pid }, status.uptime_ms);
+                    }
                     let _closed = self.record(ProcessStep::Ready);
                 }
                 return;
@@ -242,9 +265,13 @@ impl ProcessState {
     }
 
     fn record(&self, step: ProcessStep) -> Result<(), HistoryClosed> {
+        self.record_past(step, 0)
+    }
+
+    fn record_past(&self, step: ProcessStep, ago_ms: u64) -> Result<(), HistoryClosed> {
         let Some(recorder) = &self.recorder else { return Ok(()) };
         recorder.record(Record::Process(ProcessEvent {
-            at_ns: recorder.now_ns(),
+            at_ns: recorder.now_ns().saturating_sub(ago_ms.saturating_mul(MS)),
             node: self.node,
             step,
         }))

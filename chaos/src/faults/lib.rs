@@ -288,25 +288,35 @@ impl Injection<'_> {
             problems
                 .extend(problem.map(|problem| format!("fault {}: {problem}", self.fault.number)));
         }
-        let lasts = sleep(self.fault.lasts());
+
+        let end = Instant::now() + self.fault.lasts();
         if self.lasts_until_purged == Some(self.fault.number)
             && self.cluster.nodes().iter().all(Node::is_local)
         {
             let last_index =
                 self.cluster.statuses().await.iter().map(|(_, status)| status.last_log_index).max();
-            lasts.await;
+            sleep_until(end).await;
             // If the logs are not purged in time, V20 reports the missing snapshot install.
             self.wait_purged(last_index.unwrap_or_default()).await;
-        } else {
-            lasts.await;
         }
-        for target in &hit {
-            self.cluster.node(target.node).start().await?;
-        }
-        for target in &hit {
-            self.wait_healed(*target).await?;
-        }
+        try_join_all(hit.iter().map(|target| self.restart_by(end, *target))).await?;
+
+        // An early return of the nodes must not bring the next fault forward.
+        sleep_until(end).await;
         Ok(took_effect)
+    }
+
+    /// Starts the node at `end`. If its supervisor brings it back sooner, the fault ends then.
+    async fn restart_by(&self, end: Instant, target: Target) -> anyhow::Result<()> {
+        let node = self.cluster.node(target.node);
+        tokio::select! {
+            () = sleep_until(end) => {}
+            () = node.wait_for_supervisor() => {}
+        }
+
+        // `start` runs in both cases, because it may have more to undo than the exit.
+        node.start().await?;
+        self.wait_healed(target).await
     }
 
     /// The duration of the pause counts from the signal. The pause lasts at least

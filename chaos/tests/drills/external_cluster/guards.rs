@@ -120,7 +120,7 @@ fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(l
     until("the watchdog is done", || watchdog_of(&run).is_none());
     assert!(!live.has_drained_node() && pending(&run).unwrap().is_empty());
     until("the lease expires", || {
-        std::thread::sleep(std::time::Duration::from_secs(1));
+        std::thread::sleep(Duration::from_secs(1));
         text(&heal(&[])) == "nothing is left behind\n"
     });
 }

@@ -7,10 +7,11 @@ mod live;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
+use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos_history::{HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
+use stampede_chaos_history::{FaultStage, HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
 use stampede_chaos_host::undo::{Undo, pending};
 
 use crate::support::ports::free_port;
@@ -295,6 +296,36 @@ fn external_cluster_is_drilled_and_keeps_running() {
         "a formed one gets a live drill"
     );
     assert!(found.runs());
+}
+
+#[test]
+fn restart_by_a_supervisor_is_reported_when_it_happened() {
+    let found = ExternalCluster::start();
+    std::fs::write(found.root.join("supervised"), "").unwrap();
+    let lasts = Duration::from_secs(10);
+    let scenario = without_faults("12s").required_fault("kill-leader", "100ms", "10s");
+
+    let output = found.run_scenario(&scenario.to_string(), "run").output().unwrap();
+
+    let run = found.root.join("run");
+    assert!(found.runs() && pending(&run).unwrap().is_empty(), "{}", text(&output));
+    let time_of = |stage| {
+        let at_ns = live::records(&run).find_map(|record| match record {
+            Record::Fault(event) if event.stage == stage => Some(event.at_ns),
+            _ => None,
+        });
+        Duration::from_nanos(at_ns.expect("the fault went through every stage"))
+    };
+    let injected = time_of(FaultStage::Injected);
+    assert!(
+        time_of(FaultStage::Healed) < injected + lasts,
+        "the fault ends with the node's return"
+    );
+
+    // The supervisor started the process a second before the `kill` command returned.
+    let restart = live::verdict_of(&run).stats.unwrap().slowest_restart.unwrap();
+    let started = Duration::from_secs_f64(restart.at_ms / 1_000.0);
+    assert!((time_of(FaultStage::Planned)..injected).contains(&started), "{restart:?}");
 }
 
 #[test]

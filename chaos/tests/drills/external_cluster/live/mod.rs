@@ -159,7 +159,7 @@ pub(super) fn scenario(length: &str, faults: &str) -> String {
     without_faults(length).with(faults).to_string()
 }
 
-fn records(run: &Path) -> impl Iterator<Item = Record> {
+pub(super) fn records(run: &Path) -> impl Iterator<Item = Record> {
     HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap)
 }
 
