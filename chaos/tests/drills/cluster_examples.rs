@@ -1,4 +1,4 @@
-//! The undo commands of the examples in `clusters/`, run with only stub programs on their path.
+//! The commands of the examples in `clusters/`, run with only stub programs on their path.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
@@ -75,4 +75,12 @@ fn undo_commands_are_idempotent_and_report_failure() {
             assert!(!root.join("on").exists(), "{line:?}");
         }
     }
+}
+
+/// Older systemd rejects `--kill-whom`, and newer systemd accepts both spellings.
+#[test]
+fn signals_use_the_option_that_older_systemd_knows() {
+    let signals = EXAMPLES[0].lines().filter(|line| line.contains("systemctl kill"));
+    let is_portable: Vec<bool> = signals.map(|line| line.contains("--kill-who=main")).collect();
+    assert_eq!(is_portable, [true; 3]);
 }

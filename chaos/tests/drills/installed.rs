@@ -88,6 +88,8 @@ fn assert_complete(prefix: &Path) {
     contains("man/man1/stampede-chaos-run.1", r"\-\-fail\-on");
     contains("doc/stampede/manual/docs/tutorial.html", "<h1>Tutorial</h1>");
     contains("doc/stampede/docs/tutorial.md", "# Tutorial");
+    contains("doc/stampede/chaos/clusters/ssh.toml", "[commands]");
+    contains("doc/stampede/chaos/scenarios/smoke.toml", "hypothesis");
     contains("doc/stampede/LICENSE-MIT", "Permission is hereby granted");
     contains("doc/stampede/LICENSE-APACHE", "Apache License");
     contains("doc/stampede/THIRD-PARTY-LICENSES", "/rocksdb/LICENSE.Apache ====");
