@@ -100,6 +100,10 @@ pub(crate) enum Command {
         /// target/debug/stampede).
         #[arg(long)]
         node_binary: Option<PathBuf>,
+        /// Plan a live drill of the cluster in this file, instead of a local run. No node is
+        /// contacted.
+        #[arg(long, conflicts_with = "node_binary")]
+        cluster: Option<PathBuf>,
         #[command(flatten)]
         validation: Validation,
     },

@@ -49,7 +49,10 @@ pub(crate) const PLAN_EXAMPLES: &str = "Examples:
   stampede-chaos plan my-pause.toml
 
   # Print when the faults of a built-in scenario fire with another seed
-  stampede-chaos plan swarm --seed 7";
+  stampede-chaos plan swarm --seed 7
+
+  # Print what a drill would do to a deployed cluster
+  stampede-chaos plan weekly --cluster prod/drill.toml";
 
 pub(crate) const SUITE_EXAMPLES: &str = "Examples:
   # Run the built-in scenarios once each

@@ -3,18 +3,21 @@
 use std::path::Path;
 
 use stampede_chaos_checks::verdict::Exit;
-use stampede_chaos_cluster::find_node_binary;
+use stampede_chaos_cluster::{ClusterFile, find_node_binary};
 use stampede_chaos_commands::{node_settings, plan};
 use stampede_chaos_faults::conflicts;
+use stampede_chaos_run::production::{Consent, NotStarted};
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_util::say_aside;
 
+use crate::run::fit_to_cluster;
 use crate::{print_output, usage};
 
 pub(crate) fn run(
     name: &str,
     seed: u64,
     node_binary: Option<&Path>,
+    cluster: Option<&Path>,
     is_lenient: bool,
 ) -> anyhow::Result<Exit> {
     let scenario = match Scenario::load(name) {
@@ -23,6 +26,8 @@ pub(crate) fn run(
     };
     let mut problems = conflicts::find(&scenario, seed);
     match find_node_binary(node_binary, &std::env::current_exe()?) {
+        // An external cluster ignores `[cluster.config]`.
+        _ if cluster.is_some() => {}
         Ok(node) => problems.extend(node_settings::problems(&scenario, &node)?),
         Err(error) if node_binary.is_some() => return Err(error),
         // Without `[cluster.config]` there is nothing to check, so a missing node program gets no
@@ -38,6 +43,33 @@ pub(crate) fn run(
     if !problems.is_empty() && !is_lenient {
         return Ok(Exit::Usage);
     }
-    print_output(&plan::plan(&scenario, seed))?;
-    Ok(Exit::Held)
+
+    let planned = match cluster {
+        Some(path) => live_plan(scenario, seed, path),
+        None => Ok(plan::plan(&scenario, seed)),
+    };
+    match planned {
+        Ok(text) => print_output(&text).map(|()| Exit::Held),
+        Err(NotStarted { exit, reason }) => {
+            say_aside!("error: {reason}");
+            Ok(exit)
+        }
+    }
+}
+
+/// Returns the plan of a live drill with the default guards. It lacks the cluster's name, which
+/// only the nodes know.
+fn live_plan(scenario: Scenario, seed: u64, path: &Path) -> Result<String, NotStarted> {
+    let file = ClusterFile::load(path).map_err(NotStarted::usage)?;
+    if file.serial_key.is_some() {
+        say_aside!(
+            "warning: the cluster file sets serial_key_file, so a run may treat this as a test \
+             cluster, with fewer guards and in its real ledger"
+        );
+    }
+
+    let mut scenario = fit_to_cluster(scenario, &file)?;
+    Consent::default().guard(&mut scenario);
+    let aborts: Vec<_> = scenario.alerts.abort.iter().cloned().collect();
+    Ok(plan::plan_on_live_cluster(&scenario, seed, "", &aborts) + "\n")
 }

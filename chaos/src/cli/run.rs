@@ -99,20 +99,7 @@ fn drill(
     }
     let nodes = match cluster_file(arguments, discovered.as_ref()).map_err(NotStarted::usage)? {
         Some(file) => {
-            scenario = file.resized(scenario);
-            if scenario.drop_local_features() {
-                say!(
-                    "note       the surge, automatic refunds, sealers and portals need local \
-                     nodes: left out"
-                );
-            }
-            if scenario.drop_dead_machine() {
-                say!("note       a dead machine needs local nodes: left out");
-            }
-            let unfit = |error| {
-                NotStarted::unfit(format!("this cluster cannot run the scenario: {error:#}"))
-            };
-            file.serves(&scenario).map_err(unfit)?;
+            scenario = fit_to_cluster(scenario, &file)?;
             Nodes::Found { file: Box::new(file), tool }
         }
         None => Nodes::Started(local_binaries(arguments, &mut scenario, &tool)?),
@@ -170,6 +157,28 @@ fn drill(
     say!("seed    {seed}");
     say!("again   {}", options.command);
     Ok(result.exit)
+}
+
+/// Fits the scenario to a cluster file, and says what it leaves out. It contacts no node.
+pub(crate) fn fit_to_cluster(
+    scenario: Scenario,
+    file: &ClusterFile,
+) -> Result<Scenario, NotStarted> {
+    let mut scenario = file.resized(scenario);
+    if scenario.drop_local_features() {
+        say!(
+            "note       the surge, automatic refunds, sealers and portals need local \
+             nodes: left out"
+        );
+    }
+    if scenario.drop_dead_machine() {
+        say!("note       a dead machine needs local nodes: left out");
+    }
+
+    let unfit =
+        |error| NotStarted::unfit(format!("this cluster cannot run the scenario: {error:#}"));
+    file.serves(&scenario).map_err(unfit)?;
+    Ok(scenario)
 }
 
 /// Decides whether the run may start on an external cluster, and fits the scenario to it.

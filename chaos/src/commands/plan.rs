@@ -18,7 +18,7 @@ pub enum Subject<'a> {
     Test {
         has_drill_ledgers: bool,
     },
-    /// An external cluster with customers, and its name.
+    /// An external cluster with customers, and its name, which is empty if it is unknown.
     Live(&'a str),
 }
 
@@ -207,6 +207,7 @@ fn write_cluster(text: &mut String, scenario: &Scenario, subject: Subject<'_>) -
     let kind = match subject {
         Subject::Local => "local processes".to_owned(),
         Subject::Test { .. } => "nodes of an external test cluster".to_owned(),
+        Subject::Live("") => "nodes of a live cluster".to_owned(),
         Subject::Live(name) => format!("nodes of the live cluster {name:?}"),
     };
     writeln!(

@@ -114,6 +114,26 @@ fn plan_is_deterministic_for_a_seed() {
 }
 
 #[test]
+fn plan_with_a_cluster_file_describes_a_live_drill() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let example = include_str!("../../clusters/ssh.toml")
+        .replace("tls_dir =", "# tls_dir =")
+        .replace("10.0.0.", "127.0.0.");
+    std::fs::write(file.path(), example).unwrap();
+    let plan = |scenario| tool(&["plan", scenario, "--cluster", file.path().to_str().unwrap()]);
+
+    let weekly = text(&plan("weekly").stdout);
+    for claim in ["3 nodes of a live cluster", "keep all their data", "no fault takes away"] {
+        assert!(weekly.contains(claim), "{weekly}");
+    }
+    assert!(!weekly.contains("remove"), "{weekly}");
+
+    let unsupported = plan("power-cut");
+    assert_eq!(unsupported.status.code(), Some(2));
+    assert!(text(&unsupported.stderr).contains("this cluster cannot run the scenario"));
+}
+
+#[test]
 fn node_that_does_not_start_is_a_tool_failure() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
