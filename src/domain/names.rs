@@ -311,10 +311,24 @@ impl Rupiah {
         Self(self.0.saturating_add(other.0))
     }
 
-    /// Subtracts `part`. The result is 0 if `part` is the larger.
+    /// Subtracts `other`, and stops at zero if `other` is the larger.
+    #[must_use]
+    pub const fn minus_or_zero(self, other: Self) -> Self {
+        Self(self.0.saturating_sub(other.0))
+    }
+
+    /// Subtracts `part`, which the caller knows to be at most `self`. Only a debug build checks
+    /// that. A release build stops at zero, because a panic would stop every replica.
+    #[must_use]
+    pub const fn minus_exact(self, part: Self) -> Self {
+        debug_assert!(part.0 <= self.0, "an exact subtraction does not go below zero");
+        self.minus_or_zero(part)
+    }
+
+    /// The earlier name of [`Self::minus_or_zero`]. New code uses that or [`Self::minus_exact`].
     #[must_use]
     pub const fn minus(self, part: Self) -> Self {
-        Self(self.0.saturating_sub(part.0))
+        self.minus_or_zero(part)
     }
 
     /// A share; a fraction of a rupiah is rounded up.
