@@ -42,6 +42,7 @@ END
 
     data=${STAMPEDE_NODE__DATA_DIR:-$data}
     data=${data%/}
+    aside=$data.$work
     target=${STAMPEDE_BACKUP__TARGET:-$target}
 }
 
@@ -61,7 +62,7 @@ inspect() {
     report systemd sh -c 'command -v systemctl && command -v systemd-sysusers && command -v systemd-tmpfiles'
     report active systemctl is-active "$unit"
     report enabled systemctl is-enabled "$unit"
-    report interrupted test -e "$previous" -o -e "$etc/restart-pending"
+    report interrupted test -e "$etc/restart-pending"
     report drop_ins sh -c "grep -hsoE '^(Environment|ReadWritePaths=/)' /etc/systemd/system/$unit.service.d/*.conf"
     for address in $(getent ahosts "$1" | cut -d ' ' -f 1 | sort -u); do
         ! command -v ip >/dev/null || report route ip route get "$address"
@@ -71,7 +72,7 @@ inspect() {
         echo "data_dir $data"
         report data ls -1 "$data"
         report identity sha256sum "$data/NODE"
-        report recovery ls -1 "$data.$work"
+        report recovery ls -1 "$aside"
         report status "$program" status --context none --admin "unix:$data/admin.sock" --timeout 3s -o yaml
     fi
 
@@ -143,21 +144,27 @@ move_in() {
 
 # Keeps a file for `undo`. After an interruption, the earliest version stays.
 save() {
+    [ -d "$previous" ] || return 0
     ! grep -qxF "$1" "$previous/files" || return 0
-    [ ! -e "$1" ] || cp -a --parents "$1" "$previous"
+    [ ! -e "$1" ] || (cd / && cp -a --parents "${1#/}" "$previous")
     sync -f "$previous"
     echo "$1" >>"$previous/files"
     sync "$previous/files"
 }
 
-# Installs each file that `changes` lists.
+# place first|update: installs each file that `changes` lists. Only an update can be undone.
 place() {
-    mkdir -p "$previous"
-    touch "$previous/files"
     find etc -type d | while read -r folder; do
         install -d -m 750 -g "$user" "$etc${folder#etc}"
     done
+    touch "$etc/restart-pending"
 
+    if [ "$1" = first ]; then
+        rm -rf "$previous"
+    else
+        mkdir -p "$previous"
+        touch "$previous/files"
+    fi
     save "$etc/installed.sha256"
     while read -r source destination mode group; do
         save "$destination"
@@ -194,8 +201,8 @@ start() {
 }
 
 apply() {
-    place
-    start restart "$1"
+    place "$1"
+    start restart "$2"
 }
 
 retire() {
@@ -209,14 +216,14 @@ for_data() { find "$data/" -mindepth 1 -maxdepth 1 ! -name lost+found -exec "$@"
 
 # Moves away the files of a node that is in no cluster.
 clear_unused() {
-    aside=$(mktemp -d "$data.unused.XXXXXX")
-    for_data mv -t "$aside"
-    echo "moved the files of a node without a cluster to $aside"
+    unused=$(mktemp -d "$data.unused.XXXXXX")
+    for_data mv -t "$unused"
+    echo "moved the files of a node without a cluster to $unused"
 }
 
 # Packs a stopped survivor's data for the user who has logged in.
 pack() {
-    from=$data.$work/untouched
+    from=$aside/old
     [ -d "$from" ] || from=$data
     tar -cf survivor.tar -C "$from" --exclude lost+found --exclude admin.sock .
     chown --reference . survivor.tar
@@ -224,44 +231,73 @@ pack() {
 
 # unpack HOST: makes the copy of a survivor's data that the recovery may write to.
 unpack() {
-    copy=$data.$work/copies/$1
+    copy=$aside/copies/$1
     rm -rf "$copy"
-    install -d -m 750 -g "$user" "$data.$work" "$data.$work/copies" "$copy"
+    install -d -m 750 -g "$user" "$aside" "$aside/copies" "$copy"
     tar -xf survivor.tar -C "$copy"
     rm survivor.tar
     chown -R "$user:$user" "$copy"
 }
 
-# Empties a stopped survivor's data directory, once a whole copy is on the disk.
-set_aside() {
-    aside=$data.$work
-    if [ ! -d "$aside/untouched" ]; then
-        rm -rf "$aside/partial"
-        install -d -m 750 -g "$user" "$aside"
-        cp -a "$data/." "$aside/partial"
-        sync -f "$aside"
-        mv "$aside/partial" "$aside/untouched"
-        sync "$aside"
-    fi
-    for_data rm -rf
-    touch "$aside/emptied"
-    sync "$aside"
-    echo "the old node's data is now in $aside/untouched"
-}
-
-# Runs the new program with the new configuration.
+# Runs a restore with the new program and configuration.
 run() {
     stage
-    as_service_user env UNDER_STAMPEDE_INSTALLER=1 ./stampede "$@"
+    as_service_user env STAMPEDE_INSTALLER=1 ./stampede "$@" --config shared.toml --config node.toml
 }
 
-# restore DESCRIPTION ARGUMENT...: runs a restore, and records it so that a repeat skips it.
+# Records the restore with this description, so that a repeat skips it.
+record_restore() { echo "$1 $(sha256sum "$data/NODE")" >"$etc/last-restore"; }
+
+# restore DESCRIPTION ARGUMENT...: restores a backup into the data directory.
 restore() {
     description=$1
     shift
-    run "$@"
-    echo "$description $(sha256sum "$data/NODE")" >"$etc/last-restore"
-    rm -rf "$data.$work/copies"
+    run backup restore "$@" --context none
+    record_restore "$description"
+}
+
+# recover DESCRIPTION ARGUMENT...: makes a new data directory beside the survivor's own.
+recover() {
+    description=$1
+    shift
+    install -d -m 700 -o "$user" -g "$user" "$aside/new"
+    run recover apply "$@" --set "node.data_dir=$aside/new"
+    touch "$aside/$description"
+    find "$aside/copies" -mindepth 2 ! -name RECOVERED -delete
+}
+
+# Prints the restore records that the recovery has written to the copy of this host's data.
+records() { report records cat "$aside/copies/$1/RECOVERED"; }
+
+# set_aside RECORDS: empties a stopped survivor's data directory, once a whole copy is on the disk.
+set_aside() {
+    if [ ! -d "$aside/old" ]; then
+        rm -rf "$aside/partial"
+        install -d -m 750 -g "$user" "$aside"
+        cp -a "$data/." "$aside/partial"
+        printf '%s\n' "$1" >"$aside/partial/RECOVERED"
+        chown "$user:$user" "$aside/partial/RECOVERED"
+        sync -f "$aside"
+        mv "$aside/partial" "$aside/old"
+        sync "$aside"
+    fi
+
+    for_data rm -rf
+    touch "$aside/emptied"
+    sync "$aside"
+    echo "the old node's data is now in $aside/old"
+}
+
+# adopt DESCRIPTION: moves the recovered data in. The files that the recovery has named stay too.
+adopt() {
+    for_data rm -rf
+    cp -a "$aside/new/." "$data"
+    sync -f "$data"
+
+    rm "$aside/$1"
+    sync "$aside"
+    record_restore "$1"
+    find "$aside/new" -mindepth 1 -maxdepth 1 ! -name 'discarded*' -exec rm -rf {} +
 }
 
 # One step runs at a time. That of an installer that was killed may still be running.

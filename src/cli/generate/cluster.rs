@@ -122,23 +122,29 @@ fn write_machines(
     hosts: &Hosts,
     args: &ClusterArgs,
 ) -> Result<(), Failure> {
-    installer::copy_program(program, dir)?;
+    // A repeat that only adds backups must not upgrade the cluster.
+    let sets_program = args.restore || !args.hosts.is_empty() || args.shared.program.is_some();
+    if sets_program {
+        installer::set_program(program, dir)?;
+        installer::set_own_program(&dir.join(backup_host::FOLDER), None)?;
+    }
     let machines = Machines::open(dir, &args.shared.also)?;
 
     for host in hosts.nodes.iter().filter(|host| machines.has_identity(host)) {
         if args.restore {
             machines.reset(host)?;
         }
-        installer::set_own_program(&machines.folder(host), None)?;
+        if sets_program {
+            installer::set_own_program(&machines.folder(host), None)?;
+        }
         machines.write(host, None)?;
     }
     if let Some(host) = &hosts.backup {
-        installer::set_own_program(&dir.join(backup_host::FOLDER), None)?;
         machines.write_backup_host(host)?;
     }
 
     note!("wrote {}", dir.display());
-    machines.write_cluster_files(hosts)
+    machines.write_rehearsal(hosts)
 }
 
 /// Returns the backup target that the nodes will have, which is empty if they take no backups.

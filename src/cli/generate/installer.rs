@@ -10,9 +10,10 @@ use std::path::{Path, PathBuf};
 use stampede_base::exit::{Code, Failure};
 use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
-use super::folder::{invalid_folder, subfolders};
+use super::folder::{CREDENTIALS, invalid_folder, subfolders};
 use super::machine::MACHINES;
 use super::{SYSTEMD, is_plain_path, shell_word};
+use crate::output::note;
 
 const SCRIPT: &str = "install.sh";
 pub(crate) const PROGRAM: &str = "stampede";
@@ -48,7 +49,12 @@ impl Installer {
             write("backup-target.conf", &drop_in)?;
         }
         write("host", &format!("{host}\n"))?;
+        if !dir.join(CREDENTIALS).exists() {
+            let _absent = fs::remove_file(folder.join("etc").join(CREDENTIALS));
+        }
 
+        // The cluster's script of an earlier release could not run this folder's.
+        write_script(dir)?;
         if !folder.join(OWN_PROGRAM).exists() {
             link_program(&dir.join(PROGRAM), folder)?;
         }
@@ -56,13 +62,22 @@ impl Installer {
     }
 }
 
-pub(super) fn write_script(folder: &Path) -> Result<(), Failure> {
+fn write_script(folder: &Path) -> Result<(), Failure> {
     write_file(&folder.join(SCRIPT), carried!("systemd/install.sh"), EXECUTABLE, true)
 }
 
 /// Returns the command that runs the cluster's installer.
 pub(crate) fn command(dir: &Path) -> String {
     format!("sh {}", shell_word(&dir.join(SCRIPT).display().to_string()))
+}
+
+/// Makes `program` that of the cluster's folder, and says so if that changes it.
+pub(super) fn set_program(program: &Path, dir: &Path) -> Result<(), Failure> {
+    let saved = fs::read(dir.join(PROGRAM)).ok();
+    if saved.is_some() && saved != fs::read(program).ok() {
+        note!("warning: the installer will now put {} on the machines", program.display());
+    }
+    copy_program(program, dir)
 }
 
 /// Gives the machine in `folder` a program of its own, or else makes it follow the cluster's.

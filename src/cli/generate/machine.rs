@@ -64,7 +64,7 @@ pub(crate) struct SharedArgs {
     pub(crate) also: Vec<String>,
     /// The stampede program to install, if the machines need another build [default: this one]
     #[arg(long, value_name = "FILE")]
-    program: Option<PathBuf>,
+    pub(super) program: Option<PathBuf>,
 }
 
 impl SharedArgs {
@@ -157,14 +157,14 @@ pub(crate) fn run(args: &MachineArgs) -> Result<(), Failure> {
         note!("wrote {}", folder.display());
     }
     if args.shared.program.is_none() {
-        installer::copy_program(&program, &args.dir)?;
+        installer::set_program(&program, &args.dir)?;
         write_folders()?;
     }
 
     if is_new && hosts::is_saved(&args.dir) {
         hosts.save(&args.dir)?;
     }
-    machines.write_cluster_files(&hosts)?;
+    machines.write_rehearsal(&hosts)?;
     balancer.write(None)?;
     print_line(&format!("{} {}", installer::command(&args.dir), args.host));
     Ok(())
@@ -273,13 +273,13 @@ impl<'a> Machines<'a> {
         Ok(self.dir.join(backup_host::FOLDER))
     }
 
-    /// Writes the cluster's installer, and the configuration for a rehearsal.
-    pub(crate) fn write_cluster_files(&self, hosts: &Hosts) -> Result<(), Failure> {
+    /// Writes the configuration for a rehearsal.
+    pub(crate) fn write_rehearsal(&self, hosts: &Hosts) -> Result<(), Failure> {
         if let Some(first) = hosts.nodes.iter().find(|host| self.has_identity(host)) {
             let rehearsal = REHEARSAL.replace("HOST", first);
             write_file(&self.dir.join("rehearsal.toml"), &rehearsal, PRIVATE, true)?;
         }
-        installer::write_script(self.dir)
+        Ok(())
     }
 
     fn joining_node(&self, host: &str) -> String {

@@ -35,8 +35,10 @@ pub(super) fn compare(
 ) -> Result<Changes, Failure> {
     let kept_keys = check_serial_keys(bundle, report)?;
     check_cluster(bundle, report)?;
+    check_credentials(bundle, report)?;
     if bundle.service == Service::Node {
         if !rules.is_restore {
+            check_data_dir(report)?;
             check_member(bundle, report)?;
         }
         merge_variables(bundle, report, rules);
@@ -138,6 +140,31 @@ fn check_cluster(bundle: &Bundle, report: &Report) -> Result<(), Failure> {
         ),
         _ => Ok(()),
     }
+}
+
+/// A service reads its `backup.env` although no setting names that file.
+fn check_credentials(bundle: &Bundle, report: &Report) -> Result<(), Failure> {
+    let path = format!("{}/backup.env", bundle.service.etc());
+    let was_installed = report.checksum(&path).is_some_and(|found| report.was_installed(found));
+    if !was_installed || bundle.files.contains_key("etc/backup.env") {
+        return Ok(());
+    }
+    refuse(
+        format!("the folder has no backup.env, but {path} is still in use"),
+        "put that file back into the folder, or delete it on the machine too",
+    )
+}
+
+/// A running node whose data is not where the new configuration says would restart without it.
+fn check_data_dir(report: &Report) -> Result<(), Failure> {
+    if report.has_node() || !report.passed("active") {
+        return Ok(());
+    }
+    refuse(
+        format!("its node runs, but {} does not hold its data", report.output("data_dir")),
+        "correct node.data_dir; or drain and stop this node, move its data there, and install only \
+         this host",
+    )
 }
 
 /// A founding member is known by its id, and one that joined by its token.
@@ -291,6 +318,12 @@ mod tests {
 
         history.revisions.insert("1".into());
         assert!(check_up_to_date(&with_revision, &history).is_ok());
+    }
+
+    #[test]
+    fn running_node_is_never_pointed_at_an_empty_directory() {
+        let refusal = outcome(bundle(&[]), &machine("active:code 0"), Rules::default());
+        assert!(refusal.contains("does not hold its data"), "{refusal}");
     }
 
     #[test]

@@ -9,8 +9,8 @@ use stampede_base::exit::Failure;
 use stampede_domain::Role;
 use stampede_operations::config::Config;
 use stampede_operations::node;
-use stampede_proto::admin::GetSerialKeysRequest;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::{GetSerialKeysRequest, GetStatusRequest};
 use tokio::time::{Instant, sleep};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
@@ -56,8 +56,35 @@ impl Cluster {
         let hosts: BTreeSet<_> = listed.iter().cloned().chain(others).collect();
 
         let cluster = at(&Vec::from_iter(hosts));
-        let survey = cluster.survey().await;
+        let survey = cluster.survey_until(|it| it.has_leader() || it.members().is_empty()).await;
         (cluster, survey)
+    }
+
+    /// Gives a brief disturbance, such as an election, time to pass. Returns the last survey.
+    pub(super) async fn survey_until(&self, is_settled: impl Fn(&Survey) -> bool) -> Survey {
+        let deadline = Instant::now() + self.global.timeout;
+        loop {
+            let survey = self.survey().await;
+            if is_settled(&survey) || Instant::now() >= deadline {
+                return survey;
+            }
+            sleep(HEALTH_POLL_INTERVAL).await;
+        }
+    }
+
+    /// Fails with the cause if no node responds.
+    pub(super) async fn check_contact(&self) -> Result<(), Failure> {
+        let call = Call::read("asking the running nodes for their state");
+        let servers = self.global.admins();
+        let response =
+            servers.send(&call, AdminServiceClient::get_status, &GetStatusRequest {}).await;
+        response.map(drop).map_err(|failure| {
+            let next = format!(
+                "{}; if the cluster is down anyway, stop its nodes with systemctl first",
+                failure.next
+            );
+            Failure { next, ..failure }
+        })
     }
 
     /// Stops calling a machine that has left the cluster.
@@ -103,17 +130,11 @@ impl Cluster {
         }
     }
 
-    /// Decides how a node may be restarted. A brief disturbance gets time to pass.
+    /// Decides how a node may be restarted.
     pub(super) async fn restart(&self, host: &str) -> Result<Restart, Failure> {
-        let deadline = Instant::now() + self.global.timeout;
-        loop {
-            let decision = self.survey().await.restart(host);
-            let may_pass = matches!(decision, Err(_) | Ok(Restart::Unready));
-            if !may_pass || Instant::now() >= deadline {
-                return decision;
-            }
-            sleep(HEALTH_POLL_INTERVAL).await;
-        }
+        let is_settled =
+            |survey: &Survey| survey.restart(host).is_ok_and(|how| how != Restart::Unready);
+        self.survey_until(is_settled).await.restart(host)
     }
 
     /// Drains a node, and gives load balancers time to notice. A failure ends the drain.

@@ -50,7 +50,7 @@ pub(super) async fn run(args: &InstallArgs) -> Result<(), Failure> {
 
     update.prepare()?;
     if has_source {
-        restore.install_first(&update, "")?;
+        restore.install_first(&update)?;
     } else if args.empty {
         restore.install_empty(&machine)?;
     } else if update.is_needed() {

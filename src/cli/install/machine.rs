@@ -235,12 +235,20 @@ impl<'a> Update<'a> {
             format!("the service would not start with these settings for {target}")
         } else if is_new("etc/backup.env") || is_new("etc/backup-ca.crt") {
             format!("this machine cannot read {target} with the new credentials")
+        } else if is_new("etc/verify.env") || self.changes_setting("backup.target") {
+            format!("this machine cannot read the new target {target}")
         } else {
             note!("warning: {} cannot read {target}", self.machine.host);
             return Ok(());
         };
-        let next = "nothing was changed; correct backup.env in the cluster's folder";
+        let next =
+            "nothing was changed; correct backup.env or backup.target in the cluster's folder";
         Err(Failure::new(Code::Configuration, message, next))
+    }
+
+    fn changes_setting(&self, key: &str) -> bool {
+        let lines = changes::changed_settings(&self.bundle, &self.machine.report);
+        lines.iter().any(|line| line.starts_with(&format!("+ {key} ")))
     }
 
     /// Installs the prepared files, and starts the service. `serves` waits until the service works.
@@ -253,7 +261,8 @@ impl<'a> Update<'a> {
         let machine = self.machine;
         let seconds = wait.as_secs().max(1).to_string();
         let started = if self.needs_restart() {
-            machine.remote.step(&["apply", &seconds])
+            let kind = if self.is_first() { "first" } else { "update" };
+            machine.remote.step(&["apply", kind, &seconds])
         } else {
             machine.remote.step(&["start", "start", &seconds])
         };

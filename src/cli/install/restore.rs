@@ -1,8 +1,8 @@
 //! `install --restore`: the machines of a new cluster, of which one gets the old cluster's ledger.
 //!
 //! The ledger comes from the backups, or from the data of surviving nodes. Every node's machine
-//! passes its checks before the restore writes its restore record to the old target. A survivor's
-//! data is copied and set aside, and never changed.
+//! passes its checks before the restore writes its restore record to the old target. A recovery
+//! works on copies, and the survivors' own data is set aside only once it has succeeded.
 
 use std::time::Duration;
 
@@ -15,7 +15,6 @@ use super::remote::Settings;
 use super::site::Site;
 use super::{InstallArgs, until_interrupted};
 use crate::Global;
-use crate::cluster::member::plan::Confirmation;
 use crate::generate::folder::{IDENTITY, SHARED, read};
 use crate::generate::history::checksum;
 use crate::generate::machine::{member_hosts, parse_machine};
@@ -23,18 +22,14 @@ use crate::generate::restore::BEFORE_RESTORE;
 use crate::generate::{cannot_write, hosts};
 use crate::output::{note, print_line};
 
-const CONFIGURATION: [&str; 4] = ["--config", "shared.toml", "--config", "node.toml"];
-
 /// The words after `--restore`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Source {
     target: Option<String>,
     pub(super) survivors: Vec<String>,
     confirm: Option<String>,
-    /// The options that `recover plan` takes too.
-    evidence: Vec<String>,
-    /// The options that only the restore itself takes.
-    start: Vec<String>,
+    /// The options for `backup restore` or `recover apply`.
+    options: Vec<String>,
 }
 
 impl Source {
@@ -62,8 +57,6 @@ impl Source {
                     }
                 }
                 "--confirm" => source.confirm = Some(value()?),
-                "--discarded" => source.start.extend([flag.to_owned(), value()?]),
-                "--hold" | "--discard-later-sales" => source.start.push(word),
                 "--rehearsal" | "--dry-run" => {
                     let message = "a rehearsal is not installed on the cluster's machines";
                     return Err(Failure::new(Code::Usage, message, "see docs/operate/rehearse.md"));
@@ -71,7 +64,7 @@ impl Source {
                 "--replace" | "--any-host" | "--wait" | "--program" => {
                     return Err(usage(format!("{flag} must come before --restore")));
                 }
-                _ => source.evidence.push(word),
+                _ => source.options.push(word),
             }
         }
 
@@ -130,30 +123,36 @@ impl Restore<'_> {
     /// The first machine gets the ledger.
     fn install_all(&self, site: &Site<'_>, updates: &[Update<'_>]) -> Result<(), Failure> {
         let (first, others) = updates.split_first().expect("a cluster has a node");
-        let is_done = self.is_done(first.machine);
-        let unrestored = if is_done { others } else { updates };
+        let is_recovered = first.machine.report.has_line("recovery", &self.description());
+        let has_ledger = is_recovered || self.is_done(first.machine);
+        let unrestored = if has_ledger { others } else { updates };
         unrestored.iter().try_for_each(|update| self.check_data(update.machine))?;
         updates.iter().try_for_each(Update::prepare)?;
 
-        let name = &site.folder.config.cluster.name;
-        if !is_done && !self.source.survivors.is_empty() {
-            let confirm = self.source.confirm.clone().or(site.args.confirmation.confirm.clone());
-            self.show_cost_and_ask(updates, &Confirmation { dry_run: false, confirm }, name)?;
+        let machines = updates.iter().map(|update| update.machine);
+        let survivors: Vec<_> =
+            machines.filter(|it| self.source.survivors.contains(&it.host)).collect();
+        survivors.iter().try_for_each(|machine| machine.remote.step(&["retire"]))?;
+        if !has_ledger && !survivors.is_empty() {
+            let confirm = self.source.confirm.as_ref().or(site.args.confirmation.confirm.as_ref());
+            self.recover(first, &survivors, confirm)?;
         }
 
         site.save_program(updates)?;
         site.claim()?;
-        self.install_first(first, name)?;
+        for machine in survivors.iter().filter(|machine| self.holds_old_data(machine)) {
+            // A later recovery from the same data must know which serials this one may sell.
+            let records = first.machine.remote.report(&["records", &machine.host])?;
+            machine.remote.step(&["set_aside", records.output("records")])?;
+        }
+        self.install_first(first)?;
         others.iter().try_for_each(|update| self.install_empty(update.machine))
     }
 
     /// Identifies this restore, so that a repeat recognises its result.
     fn description(&self) -> String {
-        let Source { target, survivors, evidence, start, .. } = self.source;
-        checksum(format!(
-            "{target:?} {survivors:?} {evidence:?} {start:?} {}",
-            self.settings.backup_target
-        ))
+        let Source { target, survivors, options, .. } = self.source;
+        checksum(format!("{target:?} {survivors:?} {options:?} {}", self.settings.backup_target))
     }
 
     pub(super) fn is_done(&self, Machine { report, .. }: &Machine) -> bool {
@@ -172,7 +171,7 @@ impl Restore<'_> {
     pub(super) fn check_data(&self, machine: &Machine) -> Result<(), Failure> {
         let Machine { host, report, .. } = machine;
         let data = report.output("data_dir");
-        let is_set_aside = report.has_line("recovery", "untouched");
+        let is_set_aside = report.has_line("recovery", "old");
 
         if self.holds_old_data(machine) {
             if report.has_node() || is_set_aside {
@@ -210,113 +209,84 @@ impl Restore<'_> {
         )
     }
 
-    /// Stops the survivors, and plans the recovery on copies of their data. They run again if the
-    /// operator declines.
-    fn show_cost_and_ask(
+    /// Recovers from copies of the stopped survivors' data. The recovery shows its cost, and asks.
+    /// If it is declined or refused, the survivors run again.
+    fn recover(
         &self,
-        updates: &[Update<'_>],
-        confirmation: &Confirmation,
-        cluster_name: &str,
+        first: &Update<'_>,
+        survivors: &[&Machine],
+        confirm: Option<&String>,
     ) -> Result<(), Failure> {
-        let machines = updates.iter().map(|update| update.machine);
-        let survivors: Vec<_> =
-            machines.filter(|it| self.source.survivors.contains(&it.host)).collect();
-
-        let planned = self.plan(&updates[0], &survivors);
-        let accepted = planned.and_then(|()| confirmation.require(cluster_name));
-        if accepted.is_err() {
-            for machine in survivors.iter().filter(|it| it.is_active() && self.holds_old_data(it)) {
-                note!("starting {machine} again");
-                self.start(machine)?;
-            }
-        }
-        accepted
-    }
-
-    fn plan(&self, first: &Update<'_>, survivors: &[&Machine]) -> Result<(), Failure> {
-        let remote = &first.machine.remote;
-        survivors.iter().try_for_each(|machine| machine.remote.step(&["retire"]))?;
+        let Machine { host, remote, report, .. } = first.machine;
+        let copies =
+            format!("{}.{}/copies", report.output("data_dir"), self.settings.recovery_suffix());
+        let mut arguments = Vec::new();
         for machine in survivors {
             machine.remote.step(&["pack"])?;
-            if machine.host != first.machine.host {
+            if machine.host != *host {
                 remote.fetch(&machine.remote, "survivor.tar", "survivor.tar")?;
             }
             remote.step(&["unpack", &machine.host])?;
+            arguments.push(format!("--from={copies}/{}", machine.host));
         }
+        arguments.extend(self.source.target.iter().map(|target| format!("--target={target}")));
+        arguments.extend(confirm.map(|name| format!("--confirm={name}")));
 
-        let sources = self.sources(first);
-        let mut command = vec!["run", "recover", "plan"];
-        command.extend(sources.iter().map(String::as_str));
-        remote.step(&command)
+        let recovered = self.run_step(first, "recover", &arguments);
+        if recovered.as_ref().is_err_and(|failure| failure.code == Code::RefusedForSafety) {
+            let were_running =
+                survivors.iter().filter(|it| it.is_active() && self.holds_old_data(it));
+            were_running.copied().try_for_each(|machine| self.start(machine))?;
+        }
+        recovered
     }
 
-    /// Returns the arguments that say what to restore.
-    fn sources(&self, first: &Update<'_>) -> Vec<String> {
-        let Source { target, survivors, evidence, .. } = self.source;
-        let data = first.machine.report.output("data_dir");
-        let copies = format!("{data}.{}/copies", self.settings.recovery_suffix());
-
-        let mut arguments: Vec<_> =
-            survivors.iter().map(|host| format!("--from={copies}/{host}")).collect();
-        let flag = if survivors.is_empty() { "" } else { "--target=" };
-        arguments.extend(target.iter().map(|target| format!("{flag}{target}")));
-        if first.bundle.files.contains_key(IDENTITY) {
-            arguments.push(format!("--identity={IDENTITY}"));
+    fn run_step(&self, update: &Update<'_>, step: &str, sources: &[String]) -> Result<(), Failure> {
+        let description = self.description();
+        let mut command = vec![step, &description];
+        command.extend(sources.iter().chain(&self.source.options).map(String::as_str));
+        if update.bundle.files.contains_key(IDENTITY) {
+            command.extend(["--identity", IDENTITY]);
         }
-        arguments.extend(evidence.iter().cloned());
-        arguments
+        update.machine.remote.step(&command)
     }
 
     /// Installs the machine that gets the ledger.
-    pub(super) fn install_first(
-        &self,
-        update: &Update<'_>,
-        cluster_name: &str,
-    ) -> Result<(), Failure> {
+    pub(super) fn install_first(&self, update: &Update<'_>) -> Result<(), Failure> {
         let machine = update.machine;
         if self.is_done(machine) {
             note!("an earlier run has restored the ledger");
-            machine.remote.step(&["place"])?;
-            return self.start(machine);
-        }
-
-        let description = self.description();
-        let sources = self.sources(update);
-        let mut command = vec!["restore", &description];
-        if self.source.survivors.is_empty() {
-            command.extend(["backup", "restore", "--context", "none"]);
+            machine.remote.step(&["place", "first"])?;
+        } else if self.source.survivors.is_empty() {
+            self.clear(machine)?;
+            self.run_step(update, "restore", self.source.target.as_slice())?;
         } else {
-            command.extend(["recover", "apply", "--confirm", cluster_name]);
+            machine.remote.step(&["place", "first"])?;
+            machine.remote.step(&["adopt", &self.description()])?;
         }
-        command.extend(CONFIGURATION);
-        command.extend(sources.iter().chain(&self.source.start).map(String::as_str));
-
-        self.empty_and_place(machine)?;
-        machine.remote.step(&command)?;
         self.start(machine)
     }
 
     /// Installs a machine that will copy the ledger from the first one.
     pub(super) fn install_empty(&self, machine: &Machine) -> Result<(), Failure> {
-        self.empty_and_place(machine)?;
+        self.clear(machine)?;
         self.start(machine)
     }
 
-    fn empty_and_place(&self, machine: &Machine) -> Result<(), Failure> {
+    /// Leaves the node stopped, with the new files and without data.
+    fn clear(&self, machine: &Machine) -> Result<(), Failure> {
         let Machine { remote, report, .. } = machine;
         remote.step(&["retire"])?;
-        if self.holds_old_data(machine) {
-            remote.step(&["set_aside"])?;
-        } else if report.has_node() || report.has_line("data", "JOINER") {
+        let has_files = report.has_node() || report.has_line("data", "JOINER");
+        if has_files && !self.holds_old_data(machine) {
             remote.step(&["clear_unused"])?;
         }
-        remote.step(&["place"])
+        remote.step(&["place", "first"])
     }
 
     fn start(&self, machine: &Machine) -> Result<(), Failure> {
-        // The files of the old cluster must never be put back.
-        machine.remote.step(&["keep"])?;
         machine.remote.step(&["start", "restart", &self.wait.as_secs().max(1).to_string()])?;
+        machine.remote.step(&["keep"])?;
         print_line(&format!("{machine} is running"));
         Ok(())
     }
@@ -337,8 +307,7 @@ mod tests {
         assert_eq!(source.target.as_deref(), Some("s3://b/x"));
         assert_eq!(source.survivors, ["a", "b"]);
         assert_eq!(source.confirm.as_deref(), Some("prod"));
-        assert_eq!(source.evidence, ["--floor", "C=2"]);
-        assert_eq!(source.start, ["--hold"]);
+        assert_eq!(source.options, ["--floor", "C=2", "--hold"]);
         assert_eq!(parse("--survivor a").unwrap().target, None);
 
         for line in

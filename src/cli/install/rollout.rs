@@ -21,14 +21,19 @@ pub(super) async fn run(global: &Global, args: &InstallArgs) -> Result<(), Failu
     let mut site = Site::open(args)?;
     let (cluster, survey) =
         Cluster::find(global, &args.dir, &site.folder.config, &site.hosts.nodes).await;
-    let mut listing = None;
     if survey.has_leader() {
         cluster.check_serial_keys(&site.folder.config).await?;
-        listing = Some(member::list(&cluster.global.admins()).await?);
     }
     site.learn(&survey)?;
     site.inspect()?;
     site.update_founders()?;
+
+    let mut listing = None;
+    if survey.has_leader() {
+        listing = Some(member::list(&cluster.global.admins()).await?);
+    } else if site.nodes().any(|node| node.is_active() && node.report.may_hold_a_ledger()) {
+        cluster.check_contact().await?;
+    }
 
     let mut rollout = Rollout::plan(&site, cluster, survey, listing)?;
     rollout.show();
@@ -138,11 +143,27 @@ impl<'a> Rollout<'a> {
             self.install_node(update).await?;
         }
 
-        let after = self.cluster.survey().await;
+        let after = self.cluster.survey_until(|survey| self.unready(survey).is_none()).await;
         self.check_members(&after)?;
         derived::write(site.dir(), &site.folder.config, &site.hosts, &after)?;
         self.install_others(&after).await?;
-        self.unlisted.iter().try_for_each(|(host, service)| self.retire(host, *service))
+        self.unlisted.iter().try_for_each(|(host, service)| self.retire(host, *service))?;
+
+        let Some(host) = self.unready(&after) else { return Ok(()) };
+        let message = format!("the node of {host} has the folder's files, but does not serve");
+        if site.args.hosts.is_empty() {
+            return Err(Failure::new(Code::Unhealthy, message, "see `stampede health --wait`"));
+        }
+        // The node may be waiting for one of the hosts that were not named.
+        note!("warning: {message}");
+        Ok(())
+    }
+
+    /// Returns a selected host whose node does not serve, although the cluster has been formed.
+    fn unready(&self, survey: &Survey) -> Option<&String> {
+        let is_formed = !survey.members().is_empty() || !self.before.members().is_empty();
+        let mut selected = self.site.hosts.nodes.iter().filter(|host| self.site.is_selected(host));
+        selected.find(|host| is_formed && !survey.serves(host))
     }
 
     async fn add_new_members(&mut self) -> Result<(), Failure> {
@@ -166,7 +187,7 @@ impl<'a> Rollout<'a> {
 
         let is_running = update.machine.is_active() || survey.node(host).is_some();
         let mut restart = Restart::Spare;
-        if update.needs_restart() && is_running && update.machine.report.has_node() {
+        if update.needs_restart() && is_running {
             restart = self.cluster.restart(host).await?;
         }
         match restart {
@@ -194,10 +215,6 @@ impl<'a> Rollout<'a> {
             return Ok(());
         }
         let listed = &self.site.hosts.nodes;
-        for host in listed.iter().filter(|host| !after.serves(host)) {
-            note!("warning: the node of {host} does not serve: see `stampede health`");
-        }
-
         let all_vote = after.members().iter().all(|member| member.voter);
         if all_vote && hosts::are_same(&after.member_hosts(), listed) {
             return Ok(());
@@ -231,12 +248,20 @@ impl<'a> Rollout<'a> {
         Ok(())
     }
 
-    /// Stops a service that is no longer listed. Its machine may be gone, which is no failure.
+    /// Stops a service that is no longer listed. Only the operator knows if its machine is gone.
     fn retire(&self, host: &str, service: Service) -> Result<(), Failure> {
+        let name = &self.site.folder.config.cluster.name;
         match Remote::open(Some(host), service, &self.site.settings) {
             Ok(remote) => {
                 remote.step(&["retire"])?;
                 print_line(&format!("the {service} of {host} is stopped"));
+            }
+            Err(failure) if self.site.args.confirmation.confirm.as_ref() != Some(name) => {
+                let message = format!("cannot stop the {service} of {host}: {}", failure.message);
+                let next = format!(
+                    "run the installer again; if that machine is gone, add --confirm {name}"
+                );
+                return Err(Failure::new(failure.code, message, next));
             }
             Err(_) => {
                 note!("warning: if {host} returns, disable the unit {} there", service.unit())

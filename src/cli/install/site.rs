@@ -167,7 +167,7 @@ impl<'a> Site<'a> {
         }
     }
 
-    /// Makes the program in `--program` the folder's, and refreshes the folder's installer.
+    /// Makes the program in `--program` the folder's, and refreshes the rehearsal's settings.
     pub(super) fn save_program(&self, updates: &[Update<'_>]) -> Result<(), Failure> {
         if let Some(program) = &self.args.program {
             installer::copy_program(program, self.dir())?;
@@ -176,7 +176,7 @@ impl<'a> Site<'a> {
                 self.write_folder(machine, None)?;
             }
         }
-        self.folder.write_cluster_files(&self.hosts)
+        self.folder.write_rehearsal(&self.hosts)
     }
 
     /// Starts a new revision, which makes every other copy of the folder out of date. The folder

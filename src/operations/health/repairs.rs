@@ -20,8 +20,8 @@ const IF_GIVEN_UP: &str =
     "a member that was given up cannot rejoin: see \"Giving up a member\" in the manual";
 const COMPARE: &str =
     "keep every node's data, and list the orders of each history with `stampede recover compare`";
-pub(super) const LOST_MAJORITY_STEPS: &str = "with the installer, run `stampede generate cluster prod --restore` and then `sh \
-     prod/install.sh --restore OLD_TARGET --survivor HOST`; first read \
+pub(super) const LOST_MAJORITY_STEPS: &str = "with the installer, run `stampede generate cluster prod --restore --hosts HOSTS \
+     --survivor HOST`, and the commands that it prints; first read \
      docs/operate/disaster-recovery.md#recover-from-a-lost-majority";
 pub(super) const HISTORY_LOST: &str =
     "history is lost: no remaining node has all writes that may have been acknowledged";
