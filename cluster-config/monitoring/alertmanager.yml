@@ -24,7 +24,7 @@ route:
     - matchers: ['severity = none']
       receiver: stampede-discard
     # Buyers cannot buy. Both delays count towards the two minutes in which a page must be sent.
-    - matchers: ['alertname =~ Stampede(NoNodeReady|PurchasesFailing|NewOrdersRefused|LeaseExhausted|OrdersRefusedForStock|ClusterHalted|HistoryForked|HistoryLost)']
+    - matchers: ['alertname =~ Stampede(NoNodeReady|PurchasesFailing|OrdersStopped|NewOrdersRefused|LeaseExhausted|OrdersRefusedForStock|ClusterHalted|HistoryForked|HistoryLost)']
       receiver: stampede-page
       group_wait: 10s
       group_interval: 10s
@@ -52,8 +52,11 @@ inhibit_rules:
   - source_matchers: ['alertname = StampedeNoNodeReady']
     target_matchers: ['alertname =~ Stampede(NoLeader|InsufficientMembers|ZeroFaultTolerance|MembersDown|MemberNotScraped|NodeNotReady|NodeWithoutStores|RepairWaitsForMember|RepairStuck|NewOrdersRefused|NoSealerReady|LeaseNotKept|LeaseRunningOut|BackupOld|AuditArchiveBehind)']
     equal: [cluster]
-  - source_matchers: ['alertname =~ Stampede(NoNodeReady|NewOrdersRefused|LeaseExhausted|OrdersRefusedForStock|ClusterHalted|HistoryForked|HistoryLost)']
-    target_matchers: ['alertname = StampedePurchasesFailing']
+  - source_matchers: ['alertname =~ Stampede(NoNodeReady|NewOrdersRefused|LeaseExhausted|ClusterHalted|HistoryForked|HistoryLost)']
+    target_matchers: ['alertname =~ Stampede(PurchasesFailing|OrdersStopped)']
+    equal: [cluster]
+  - source_matchers: ['alertname =~ Stampede(PurchasesFailing|OrdersRefusedForStock)']
+    target_matchers: ['alertname = StampedeOrdersStopped']
     equal: [cluster]
   - source_matchers: ['alertname = StampedeRecentOutage']
     target_matchers: ['alertname =~ Stampede(.+BurnFast|SheddingPayments|SheddingLoad|OutcomesUnknown|SealerErrors|PaymentsSilent)']

@@ -38,20 +38,31 @@ groups:
           description: 'Buyers cannot buy: {{ $value }} nodes are up and pass /readyz. Run `stampede health` for the cause.'
           runbook_url: runbooks/StampedeNoNodeReady.md
       - alert: StampedePurchasesFailing
-        expr: cluster:stampede_purchases_stopped:irate
+        expr: cluster:stampede_purchases_stopped:irate or cluster:stampede_payments_stopped:irate
         for: 45s
         keep_firing_for: 1m
         labels:
           severity: critical
         annotations:
           summary: 'Purchases in {{ $labels.cluster }} are failing'
-          description: 'Buyers cannot buy: {{ $value }} orders or payments succeed per second. They fail, or no longer reach the nodes.'
+          description: 'Buyers cannot buy: {{ $value }} orders or payments succeed per second. Calls fail, or payments no longer reach the ledger.'
           runbook_url: runbooks/StampedePurchasesFailing.md
+      - alert: StampedeOrdersStopped
+        # A sold-out series can cause this alert, and so inhibits it. It cannot cause the one above.
+        expr: max by (cluster, job) (cluster:stampede_purchase_calls:irate == 0 and cluster:stampede_steady_orders:bool == 1)
+        for: 45s
+        keep_firing_for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Orders in {{ $labels.cluster }} have stopped'
+          description: 'Buyers cannot buy: {{ $value }} orders succeed per second. They are refused, or no longer reach the nodes.'
+          runbook_url: runbooks/StampedeOrdersStopped.md
       - alert: StampedeRecentOutage
         # The burn-rate alerts look back 30 minutes, and would page after an outage has ended.
         expr: |
           max by (cluster) (max_over_time(
-            ALERTS{alertstate="firing",alertname=~"Stampede(NoNodeReady|PurchasesFailing|NewOrdersRefused|LeaseExhausted)"}[35m]
+            ALERTS{alertstate="firing",alertname=~"Stampede(NoNodeReady|PurchasesFailing|OrdersStopped|NewOrdersRefused|LeaseExhausted)"}[35m]
           ))
         labels:
           severity: none

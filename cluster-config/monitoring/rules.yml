@@ -59,16 +59,13 @@ groups:
             irate(grpc_server_handled_total{grpc_service="stampede.v1.IssuanceService",grpc_method=~"PlaceOrder|RecordPayment"}[2m])
             and on (cluster, job, instance) up == 1
           )
-      # Exists while no call of a method succeeds, although calls fail, or although orders were
-      # steady for half an hour. Orders that stop reveal a fault in front of the nodes.
+      # Exists while the calls of a method fail, and none succeeds.
       - record: cluster:stampede_purchases_stopped:irate
         expr: |
           max by (cluster, job) (
             cluster:stampede_purchase_calls:irate{grpc_code="OK"} == 0
-            and ignoring (grpc_code) (
-              cluster:stampede_purchase_calls:irate{grpc_code=~"Unavailable|DeadlineExceeded|Internal|Unknown|DataLoss"} > 0
-              or cluster:stampede_steady_orders:bool == 1
-            )
+            and ignoring (grpc_code)
+            cluster:stampede_purchase_calls:irate{grpc_code=~"Unavailable|DeadlineExceeded|Internal|Unknown|DataLoss"} > 0
           )
       # 1 if 95 % of the last half hour had an order every two seconds. The value is kept while no
       # order succeeds, so that a long outage does not come to look like a quiet night.
@@ -142,6 +139,22 @@ groups:
         expr: max by (cluster, job, portal) (stampede_portal_unpaid_stamps / (stampede_portal_unpaid_stamps_limit > 0))
       - record: cluster:stampede_payments:max
         expr: max by (cluster, job, outcome) (stampede_payments_total)
+      # The ledger counts payments from webhooks too, and keeps its total when the leader changes.
+      # If the total steps back, `irate` gives one high value, which the quantile below ignores.
+      - record: cluster:stampede_payments:irate
+        expr: sum without (outcome) (irate(cluster:stampede_payments:max[2m]))
+      # Exists from when steady payments stop although steady orders go on, until the next payment.
+      # Payments that stop after the orders did are no fault of their own.
+      - record: cluster:stampede_payments_stopped:irate
+        expr: |
+          cluster:stampede_payments:irate == 0
+          and (
+            cluster:stampede_payments_stopped:irate
+            or (
+              quantile_over_time(0.05, cluster:stampede_payments:irate[30m]) >= 0.5
+              and on (cluster, job) (cluster:stampede_purchase_calls:irate > 0 and cluster:stampede_steady_orders:bool == 1)
+            )
+          )
       - record: cluster:stampede_serials_issued:max
         expr: max by (cluster, job, series) (stampede_serials_issued_total)
       - record: cluster:stampede_documents_stamped:max

@@ -131,7 +131,11 @@ async fn newest_good(
             known.check_trail(target, &copy.ledger, backup)?;
             let contained =
                 contained_segments(target, &copy, backup, known, through, observer).await?;
-            copy.verify(mode.is_full_replay, !mode.is_dry_run).await.map(|_| contained)
+            let passed = copy.verify(mode.is_full_replay, !mode.is_dry_run).await?;
+            if !mode.is_dry_run {
+                passed.record(target, backup, observer).await;
+            }
+            Ok::<_, Failure>(contained)
         };
         match check.await {
             Ok(contained) => return Ok((backup.id.clone(), contained)),

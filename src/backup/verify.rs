@@ -72,6 +72,24 @@ pub struct Verified {
     pub started_from: Option<String>,
 }
 
+impl Verified {
+    /// Writes the backup's verification record, if it is needed and the target allows that.
+    pub async fn record(&self, target: &Target, backup: &Backup, observer: &dyn Observer) {
+        let started_from = self.started_from.as_deref();
+        if started_from == Some(backup.id.as_str()) {
+            return;
+        }
+
+        if let Err(failure) = verified::write_record(target, backup, started_from).await {
+            observer.note(&format!(
+                "warning: the verification record was not written, so a restore replays this \
+                 backup: {}",
+                failure.message
+            ));
+        }
+    }
+}
+
 /// A checked copy of a backup in a temporary folder.
 pub struct Fetched<'a> {
     // This field precedes `scratch`, so that the ledger closes before its folder is removed.
@@ -97,14 +115,14 @@ impl<'a> Fetched<'a> {
     }
 
     /// Replays the history and checks the invariants. Unless `is_full_replay` is set, the replay
-    /// starts at the newest verified backup of this history. With `is_recorded`, the backup's
-    /// verification record is written or removed, if the target allows that.
+    /// starts at the newest verified backup of this history. With `is_recorded`, a damaged backup
+    /// loses its verification record. The caller writes a new one with [`Verified::record`].
     pub async fn verify(
         self,
         is_full_replay: bool,
         is_recorded: bool,
     ) -> Result<Verified, Failure> {
-        let Self { target, backup, observer, .. } = self;
+        let Self { target, backup, .. } = self;
         let base = if is_full_replay { None } else { self.base().await? };
         let (started_from, result) = match base {
             Some(base) if base.manifest.state == backup.manifest.state => {
@@ -125,17 +143,6 @@ impl<'a> Fetched<'a> {
             verified::remove_record(target, &backup.id).await;
         }
         let (verifier, replayed) = result?;
-        if is_recorded
-            && started_from.as_ref() != Some(&backup.id)
-            && let Err(failure) =
-                verified::write_record(target, backup, started_from.as_deref()).await
-        {
-            observer.note(&format!(
-                "warning: the verification record was not written, so a restore replays this \
-                 backup: {}",
-                failure.message
-            ));
-        }
         Ok(Verified { verifier, replayed, started_from })
     }
 

@@ -178,11 +178,43 @@ tests:
         eval_time: 2m15s
         exp_samples:
           - {labels: '{alertname="StampedePurchasesFailing"}', value: 1}
-  - name: 'Steady orders stop arriving at 31m, for ten minutes'
+  - name: 'Steady orders stop at 31m for ten minutes, and their payments follow a minute behind'
     interval: 15s
     input_series:
       - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x200'}
-      - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+10x124 1241x39 1250+10x9'}
+      - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+10x124 1241x39 1250+10x19'}
+      - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="1",outcome="applied"}', values: '0+10x128 1281x41 1290+10x9'}
+    alert_rule_test:
+      - {eval_time: 31m, alertname: StampedeOrdersStopped, exp_alerts: []}
+      - eval_time: 32m15s
+        alertname: StampedeOrdersStopped
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Buyers cannot buy: 0 orders succeed per second. They are refused, or no longer reach the nodes.'
+              runbook_url: 'runbooks/StampedeOrdersStopped.md'
+              summary: 'Orders in c have stopped'
+      - eval_time: 41m
+        alertname: StampedeOrdersStopped
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Buyers cannot buy: 0 orders succeed per second. They are refused, or no longer reach the nodes.'
+              runbook_url: 'runbooks/StampedeOrdersStopped.md'
+              summary: 'Orders in c have stopped'
+      - {eval_time: 43m, alertname: StampedeOrdersStopped, exp_alerts: []}
+    promql_expr_test:
+      - expr: 'group by (alertname) (max_over_time(ALERTS{severity="critical",alertstate="firing"}[1h]))'
+        eval_time: 43m
+        exp_samples:
+          - {labels: '{alertname="StampedeOrdersStopped"}', value: 1}
+  - name: 'Orders go on, but steady payments stop at 31m for ten minutes, during which a node restarts'
+    interval: 15s
+    input_series:
+      - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x200'}
+      - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+10x200'}
+      - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="1",outcome="applied"}', values: '0+10x124 1241x39 1250+10x9'}
+      - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="2",outcome="applied"}', values: '0+10x124 1241 1241 stale 900 1241x35 1250+10x9'}
     alert_rule_test:
       - {eval_time: 31m, alertname: StampedePurchasesFailing, exp_alerts: []}
       - eval_time: 32m15s
@@ -190,7 +222,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Buyers cannot buy: 0 orders or payments succeed per second. They fail, or no longer reach the nodes.'
+              description: 'Buyers cannot buy: 0 orders or payments succeed per second. Calls fail, or payments no longer reach the ledger.'
               runbook_url: 'runbooks/StampedePurchasesFailing.md'
               summary: 'Purchases in c are failing'
       - eval_time: 41m
@@ -198,10 +230,31 @@ tests:
         exp_alerts:
           - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
             exp_annotations:
-              description: 'Buyers cannot buy: 0 orders or payments succeed per second. They fail, or no longer reach the nodes.'
+              description: 'Buyers cannot buy: 0 orders or payments succeed per second. Calls fail, or payments no longer reach the ledger.'
               runbook_url: 'runbooks/StampedePurchasesFailing.md'
               summary: 'Purchases in c are failing'
       - {eval_time: 43m, alertname: StampedePurchasesFailing, exp_alerts: []}
+  - name: 'The leader restarts and catches up, and steady payments pause for half a minute'
+    interval: 15s
+    input_series:
+      - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x200'}
+      - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+10x200'}
+      - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="1",outcome="applied"}', values: '0+10x123 1235 1235 1235 1235 1250+10x12'}
+      - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="2",outcome="applied"}', values: '0+10x124 stale _ 0 900 1260+10x11'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (max_over_time(ALERTS{severity="critical",alertstate="firing"}[1h]))'
+        eval_time: 34m
+        exp_samples: []
+  - name: 'Rare payments pause'
+    interval: 15s
+    input_series:
+      - {series: 'up{cluster="c",job="stampede",instance="1"}', values: '1x200'}
+      - {series: 'grpc_server_handled_total{cluster="c",job="stampede",instance="1",grpc_service="stampede.v1.IssuanceService",grpc_method="PlaceOrder",grpc_code="OK"}', values: '0+10x200'}
+      - {series: 'stampede_payments_total{cluster="c",job="stampede",instance="1",outcome="applied"}', values: '0+1x124 124x20'}
+    promql_expr_test:
+      - expr: 'group by (alertname) (max_over_time(ALERTS{severity="critical",alertstate="firing"}[1h]))'
+        eval_time: 34m
+        exp_samples: []
   - name: 'A burst of orders ends'
     interval: 15s
     input_series:

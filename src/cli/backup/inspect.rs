@@ -145,17 +145,20 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
             _ => failure,
         })?;
     }
-    let Verified { mut verifier, mut replayed, started_from } =
-        copy.verify(args.full_replay, true).await?;
+    let mut passed = copy.verify(args.full_replay, true).await?;
     if !args.no_archive {
-        replayed =
-            archive::follow(&target, &backup, &mut verifier, &steps).await?.unwrap_or(replayed);
+        let followed = archive::follow(&target, &backup, &mut passed.verifier, &steps).await?;
+        passed.replayed = followed.unwrap_or(passed.replayed);
     }
-    drop(steps);
-    let Replayed { meta, totals, keys, .. } = replayed;
-    let unpaid = totals.orders_awaiting_payment + totals.orders_cancelled + totals.orders_expired;
     // Check the keys again, because the archive may contain key rotations from after the backup.
-    check_keys(&args.key_file, &backup, keys.iter().map(hex::encode))?;
+    check_keys(&args.key_file, &backup, passed.replayed.keys.iter().map(hex::encode))?;
+
+    // The record comes last, because StampedeBackupUnverified takes it for a successful run.
+    passed.record(&target, &backup, &steps).await;
+    drop(steps);
+
+    let Verified { replayed: Replayed { meta, totals, .. }, started_from, .. } = passed;
+    let unpaid = totals.orders_awaiting_payment + totals.orders_cancelled + totals.orders_expired;
     let mut record = describe(&backup);
     record.extend([
         ("verified_through", json!(meta.applied.map(|applied| applied.index))),

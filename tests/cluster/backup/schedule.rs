@@ -100,6 +100,7 @@ fn damaged_archive_is_refused_and_old_segments_are_pruned() {
     let last = target.names("audit").pop().unwrap();
     let segment = target.path("audit").join(name);
     let intact = fs::read(&segment).unwrap();
+    let record = target.path(&format!("verified/{first}.json"));
     let assert_broken =
         |words: &[&str]| assert_refused(&target.run(&cluster, "verify", &[&first]), 12, words);
     for damage in [flip_a_bit, truncate] {
@@ -108,7 +109,9 @@ fn damaged_archive_is_refused_and_old_segments_are_pruned() {
     }
     fs::remove_file(&segment).unwrap();
     assert_broken(&["the audit archive lacks records"]);
+    assert!(!record.exists(), "a failed run must not clear StampedeBackupUnverified");
     target.json(&cluster, "verify", &[&first, "--no-archive"]);
+    assert!(record.exists());
     let theirs =
         fs::read(their_target.path("audit").join(&their_target.names("audit")[0])).unwrap();
     let foreign = target.path(&format!("audit/{}{}", &name[..42], blake3::hash(&theirs)));

@@ -2,7 +2,7 @@
 # `tickets` must be sent once, and none of `muted`. An incident's name is its label `cluster`.
 no-node-ready:
   pages: [NoNodeReady]
-  muted: [NodeNotReady, PurchasesFailing, NoSealerReady, RecentOutage]
+  muted: [NodeNotReady, PurchasesFailing, OrdersStopped, NoSealerReady, RecentOutage]
 lost-quorum:
   pages: [NoNodeReady]
   muted: [NoLeader, InsufficientMembers, MembersDown, ZeroFaultTolerance, PurchasesFailing,
@@ -13,14 +13,24 @@ halted:
   muted: [NoNodeReady, NoLeader, NodeNotReady, PurchasesFailing, LeaseExhausted]
 sold-out:
   pages: [OrdersRefusedForStock]
-  muted: [StockExhaustionSoon, StockLow, PurchasesFailing]
+  muted: [StockExhaustionSoon, StockLow, OrdersStopped]
 lease-ceiling:
   pages: [LeaseExhausted]
   muted: [LeaseRunningOut, PurchasesFailing, RecentOutage, AvailabilityBurnFast]
 full-disks:
   pages: [NewOrdersRefused]
-  muted: [DiskBelowFloor, DiskLow, DiskWillFill, PurchasesFailing]
+  muted: [DiskBelowFloor, DiskLow, DiskWillFill, PurchasesFailing, OrdersStopped]
 lost-balancer:
+  pages: [OrdersStopped]
+  muted: [RecentOutage, PaymentsSilent]
+failing-orders:
+  pages: [PurchasesFailing]
+  muted: [OrdersStopped, RecentOutage]
+wrong-gateway-token:
+  pages: [PurchasesFailing]
+  tickets: [PaymentSignatureFailures]
+  muted: [RecentOutage, PaymentsSilent]
+broken-webhook-port:
   pages: [PurchasesFailing]
   muted: [RecentOutage, PaymentsSilent]
 after-an-outage:
@@ -47,6 +57,9 @@ expiring-certificate:
 # Inhibition must not hide a second cause, or an alert of another cluster.
 outage-while-sold-out:
   pages: [OrdersRefusedForStock, NoNodeReady]
+failing-payments-while-sold-out:
+  pages: [OrdersRefusedForStock, PurchasesFailing]
+  muted: [OrdersStopped, RecentOutage]
 corruption-during-an-outage:
   pages: [NoNodeReady, TwoLeadersInOneTerm, InvariantViolated, PaidNotIssued, LedgerDiffers,
     LedgersDisagree, ReceiptConflict]
