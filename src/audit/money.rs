@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use stampede_domain::{
     Correction, CorrectionReason, OrderId, PaymentDetails, PaymentId, PaymentName, Place,
-    ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
+    ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference,
 };
 
 pub(super) fn payment(
@@ -62,7 +62,9 @@ pub(super) fn reversed(reversed: &ReversedPayment) -> Value {
 
 /// Returns the name of the outcome, and its fields.
 pub(super) fn corrected(correction: &Correction) -> (&'static str, Value) {
-    let name = if correction.undone == Undone::Settlement {
+    let name = if correction.is_paid_twice() {
+        "REFUND_PAID_TWICE"
+    } else if correction.reopens_refund() {
         "SETTLEMENT_CORRECTED"
     } else {
         "PAYMENT_CORRECTED"

@@ -111,13 +111,13 @@ impl Totals {
     /// Value of the stamps that are issued and not void.
     #[must_use]
     pub const fn issued_value(&self) -> Rupiah {
-        self.issued_ever.minus(self.voided_value)
+        self.issued_ever.minus_or_zero(self.voided_value)
     }
 
     /// The sum of the refunds that are due now.
     #[must_use]
     pub const fn refund_due(&self) -> Rupiah {
-        self.due_ever.minus(self.refunded)
+        self.due_ever.minus_or_zero(self.refunded)
     }
 
     /// Orders in any state.
@@ -177,10 +177,10 @@ impl Totals {
 
     /// Replaces what one payment contributes to the sums.
     pub(super) const fn count_balance(&mut self, before: Balance, after: Balance) {
-        self.reversed = self.reversed.minus(before.reversed).plus(after.reversed);
-        self.fees = self.fees.minus(before.fees).plus(after.fees);
-        self.held = self.held.minus(before.held).plus(after.held);
-        self.lost = self.lost.minus(before.lost).plus(after.lost);
+        self.reversed = self.reversed.minus_or_zero(before.reversed).plus(after.reversed);
+        self.fees = self.fees.minus_or_zero(before.fees).plus(after.fees);
+        self.held = self.held.minus_or_zero(before.held).plus(after.held);
+        self.lost = self.lost.minus_or_zero(before.lost).plus(after.lost);
     }
 
     /// Counts a payment that is new.
@@ -209,8 +209,8 @@ impl Totals {
     pub(super) fn count_revised_refund(&mut self, before: Option<&Refund>, after: &Refund) {
         let total_before = before.map_or(Rupiah::ZERO, Refund::total);
         let paid_before = before.map_or(Rupiah::ZERO, Refund::paid);
-        self.due_ever = self.due_ever.minus(total_before).plus(after.total());
-        self.refunded = self.refunded.minus(paid_before).plus(after.paid());
+        self.due_ever = self.due_ever.minus_or_zero(total_before).plus(after.total());
+        self.refunded = self.refunded.minus_or_zero(paid_before).plus(after.paid());
         let is_reopened =
             before.is_some_and(|before| before.settled.is_some()) && after.settled.is_none();
         self.refunds += u64::from(before.is_none() || is_reopened);

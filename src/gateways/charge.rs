@@ -388,7 +388,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             let reference = refund_reference(&payment.name, key);
             reference.is_none_or(|reference| payment.failure(&reference).is_none())
         });
-        let still_reversed = payment.reversed_at_gateway().minus(undone);
+        let still_reversed = payment.reversed_at_gateway().minus_or_zero(undone);
         if has_new_failure && still_reversed > sum(confirmed.returned.as_ref(), gross) {
             let why = "a refund has failed that may be recorded as a reversal";
             return Ok(response.needing_review(why));
@@ -437,7 +437,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         confirmed: Option<&Confirmed>,
         payment: &Payment,
     ) -> Result<(), WebhookResponse> {
-        let price = gross.minus(self.trusted_details(subject, confirmed).fee);
+        let price = gross.minus_or_zero(self.trusted_details(subject, confirmed).fee);
         if payment.order == subject.order && [gross, price].contains(&payment.amount) {
             return Ok(());
         }

@@ -1,11 +1,13 @@
 //! Submission of a notification's commands, and conversion of the ledger's replies into a response.
 
 use stampede_base::planted::Bug;
+use stampede_consensus::Consistency;
 use stampede_consensus::admission::PriorityClass;
 use stampede_domain as domain;
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome};
 use stampede_domain::{
-    Caller, Command, Credential, FeatureLevel, PaymentName, Refusal, Reply, Role,
+    Caller, Command, Credential, FeatureLevel, LedgerView as _, PaymentName, Refusal, Reply,
+    ReversedPayment, Role, Rupiah,
 };
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::ledger_node::LedgerNode;
@@ -141,12 +143,41 @@ impl<N: LedgerNode> WebhookServer<N> {
         let refused = replies.iter().find(|reply| is_refused(reply));
         let reply =
             refused.or_else(|| replies.iter().rfind(|reply| !reply.replayed)).or(replies.last());
-        reply.and_then(|reply| respond(reply, term)).unwrap_or_else(|| {
+        let response = reply.and_then(|reply| respond(reply, term)).unwrap_or_else(|| {
             WebhookResponse::new(
                 Outcome::Unavailable,
                 Some("the ledger's reply does not match the command".to_owned()),
             )
-        })
+        });
+
+        for reply in &replies {
+            if let domain::Outcome::PaymentReversed(reversed) = &reply.outcome
+                && self.is_assumed_duplicate(reversed, deadline).await
+            {
+                return response.needing_review("the refund may have been paid twice");
+            }
+        }
+        response
+    }
+
+    /// Whether the ledger took this reversal for a payout that was already settled. If the ledger
+    /// cannot be read, the answer is yes, because a needless review costs less than a hidden loss.
+    async fn is_assumed_duplicate(&self, reversed: &ReversedPayment, deadline: &Deadline) -> bool {
+        let reversal = &reversed.reversal;
+        if reversal.refund_part == Rupiah::ZERO || reversal.settles_refund {
+            return false;
+        }
+
+        let name = reversed.payment.clone();
+        let place = reversal.place;
+        let look_up = move |view: &N::View| {
+            let Some(payment) = view.payment(&name)? else { return Ok(false) };
+            let Some(refund) = view.refund(&name)? else { return Ok(false) };
+            let duplicates = refund.assumed_duplicates(&payment);
+            Ok(duplicates.iter().any(|duplicate| duplicate.settlement.place == place))
+        };
+        let read = self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await;
+        read.ok().is_none_or(|(_, is_assumed)| is_assumed)
     }
 }
 

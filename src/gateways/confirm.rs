@@ -201,7 +201,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         if self.find_payment(std::slice::from_ref(payment), deadline).await?.is_some() {
             return Ok(());
         }
-        let fee = amount.minus(price);
+        let fee = amount.minus_or_zero(price);
         if fee.as_idr() > SESSION_FEE_IDR_MAX + price.as_idr() * SESSION_FEE_PERCENT_MAX / 100 {
             let idr = fee.as_idr();
             return Err(unknown(format!(

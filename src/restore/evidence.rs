@@ -6,7 +6,6 @@
 use std::collections::{BTreeSet, HashSet};
 
 use stampede_base::exit::{Code, Failure};
-use stampede_domain::payment::Undone;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::restore::Discarded;
@@ -360,7 +359,7 @@ impl Evidence {
             },
             Command::CorrectEntry { .. } => {
                 if let Outcome::EntryCorrected(correction) = outcome
-                    && correction.undone == Undone::Settlement
+                    && correction.reopens_refund()
                 {
                     self.payouts.retain(|payout| payout.payment != correction.payment);
                 }

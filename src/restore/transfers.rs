@@ -4,9 +4,7 @@
 use std::collections::BTreeMap;
 
 use stampede_domain::refund::command::RefundOutcome;
-use stampede_domain::{
-    Command, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference, Undone,
-};
+use stampede_domain::{Command, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference};
 
 /// Each payment's transfers, oldest first.
 #[derive(Default)]
@@ -37,7 +35,7 @@ impl Transfers {
                     transfers.retain(|(_, reference)| *reference != failed.failure.reference);
                 }
             }
-            Outcome::EntryCorrected(correction) if correction.undone == Undone::Settlement => {
+            Outcome::EntryCorrected(correction) if correction.reopens_refund() => {
                 self.0.get_mut(&correction.payment).and_then(Vec::pop);
             }
             Outcome::SeriesOpened

@@ -292,3 +292,11 @@ fn level_0_keeps_its_rules() {
         assert_eq!(at_level_0(&command), Outcome::Refused(Refusal::LevelTooLow));
     }
 }
+
+#[test]
+#[cfg_attr(debug_assertions, should_panic(expected = "an exact subtraction"))]
+fn only_a_debug_build_rejects_an_exact_subtraction_below_zero() {
+    let [one, two] = [1, 2].map(Rupiah::from_idr);
+    assert_eq!(one.minus_or_zero(two), Rupiah::ZERO);
+    assert_eq!(one.minus_exact(two), Rupiah::ZERO);
+}

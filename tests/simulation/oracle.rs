@@ -185,6 +185,7 @@ impl Oracle {
                     found.extend(state.sighted(*order, *range));
                 }
                 if let Outcome::EntryCorrected(correction) = &reply.outcome
+                    && !correction.is_paid_twice()
                     && !state.attempts.contains_key(&Id::Corrected(correction.entry))
                 {
                     let freed = if correction.undone == Undone::Settlement {
@@ -579,6 +580,12 @@ fn has_seal(ledger: &MemoryLedger, sealed: &SealedFile, place: Place, outcome: &
     })
 }
 
+/// Whether the corrected reversal at `place` is kept, and no longer counts as the refund's payout.
+fn is_second_transfer(ledger: &MemoryLedger, payment: &PaymentName, place: Place) -> bool {
+    let Some(payment) = ledger.peek_payment(payment) else { return false };
+    payment.reversals.iter().any(|it| it.place == place && it.refund_part.as_idr() == 0)
+}
+
 /// Checks that the ledger holds an acknowledged command's result.
 fn is_kept(
     ledger: &MemoryLedger,
@@ -587,6 +594,9 @@ fn is_kept(
     outcome: &Outcome,
 ) -> Result<(), String> {
     let Ok(kept) = match command {
+        Command::ReversePayment { payment, .. } if ledger.peek_correction(place).is_some() => {
+            Ok(is_second_transfer(ledger, payment, place))
+        }
         _ if ledger.peek_correction(place).is_some() => Ok(true),
         Command::CorrectEntry { entry, .. } => {
             Ok(matches!(outcome, Outcome::EntryCorrected(reported) if ledger.peek_correction(*entry) == Some(reported) && reported.place == place))

@@ -42,7 +42,7 @@ mod webhook;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -168,8 +168,8 @@ pub struct Client {
     pub failed_calls: FailedCalls,
     pub rest_share: RestShare,
     pub receipts: Arc<Receipts>,
-    /// Whether every node has reported the feature level that introduced the refund service.
-    has_refund_service: AtomicBool,
+    /// The highest feature level that every node is known to have reached.
+    known_level: AtomicU32,
     /// Whether the tool has a second clerk's certificate, with which it sends approvals.
     pub has_second_clerk: bool,
     /// Whether the tool started the nodes. If so, it has a portal's role and uses the real ledger.
@@ -277,7 +277,7 @@ impl Client {
             failed_calls: FailedCalls::default(),
             rest_share: RestShare::default(),
             receipts,
-            has_refund_service: AtomicBool::new(false),
+            known_level: AtomicU32::new(0),
             has_second_clerk: addresses.iter().all(|address| address.door.has_second_clerk()),
             is_local,
             has_every_role: is_local && addresses.iter().all(|address| !address.door.has_tls()),

@@ -78,11 +78,16 @@ impl RefundClients {
 }
 
 impl Client {
-    /// Whether every node is at the feature level that the refund service needs. The nodes are
-    /// asked again until they all are, because an upgrade raises the level during a run. These
-    /// status calls are not in the history.
+    /// Whether every node is at the feature level that the refund service needs.
     pub async fn finds_refund_service(&self) -> bool {
-        if !self.has_refund_service.load(Ordering::Relaxed) {
+        self.finds_level(LEVEL).await
+    }
+
+    /// Whether every node has reached this feature level. The nodes are asked again until they all
+    /// have, because an upgrade raises the level during a run. These status calls are not in the
+    /// history.
+    pub async fn finds_level(&self, level: u32) -> bool {
+        if self.known_level.load(Ordering::Relaxed) < level {
             let has_level = async |node: &NodeClient| {
                 let mut client = node.unary.get().operators;
                 let status = tokio::time::timeout(
@@ -90,13 +95,15 @@ impl Client {
                     client.get_status(admin::GetStatusRequest {}),
                 )
                 .await;
-                matches!(status, Ok(Ok(status)) if status.get_ref().level >= LEVEL)
+                matches!(status, Ok(Ok(status)) if status.get_ref().level >= level)
             };
             let have_all =
                 join_all(self.nodes.iter().map(has_level)).await.into_iter().all(|has| has);
-            self.has_refund_service.fetch_or(have_all, Ordering::Relaxed);
+            if have_all {
+                self.known_level.fetch_max(level, Ordering::Relaxed);
+            }
         }
-        self.has_refund_service.load(Ordering::Relaxed)
+        self.known_level.load(Ordering::Relaxed) >= level
     }
 }
 

@@ -118,3 +118,12 @@ pub struct CorrectionSeen {
     pub place: Place,
     pub corrected_at_ms: i64,
 }
+
+impl CorrectionSeen {
+    /// Whether the entry is a reversal that paid a settled refund a second time. `loss_idr` is then
+    /// the amount that was paid twice.
+    #[must_use]
+    pub const fn is_paid_twice(&self) -> bool {
+        self.outcome.is_none() && self.loss_idr > 0
+    }
+}

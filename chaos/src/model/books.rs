@@ -112,6 +112,7 @@ fn kind_of(answer: &Answer) -> Option<MovementKind> {
             ReversalKind::Chargeback => MovementKind::Chargeback,
         },
         Answer::TransferFailed(_) => MovementKind::FailedTransfer,
+        Answer::Corrected(it) if it.is_paid_twice() => MovementKind::GatewayRefund,
         Answer::Corrected(_) => MovementKind::Correction,
         Answer::SerialsSkipped { .. } => MovementKind::SerialsSkipped,
         Answer::Recovered { steps, .. } => match steps.as_slice() {

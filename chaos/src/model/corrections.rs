@@ -1,4 +1,7 @@
-//! Model rules for undoing a wrong payment or a wrong settlement.
+//! Model rules for undoing a wrong payment or settlement, and for a refund that was paid twice.
+//!
+//! The last rule needs feature level 4. The log does not show the level, so the model always
+//! applies it. No drill corrects a reversal below that level.
 
 use stampede_chaos_history::{
     CorrectionSeen, OrderState, PaymentName, Place, Text, undone_reversals,
@@ -37,6 +40,30 @@ impl Ledger {
             .and_then(|refund| refund.settled.as_ref())
             .map(|(_, settled)| settled.place);
         let is_settlement = settled == Some(entry);
+        let mut correction = CorrectionSeen {
+            payment: name.clone(),
+            entry,
+            outcome: (!is_settlement).then_some(payment.outcome),
+            order: payment.order,
+            amount_idr: payment.amount_idr,
+            reason: reason.clone(),
+            stamps_voided: 0,
+            voids_order: false,
+            loss_idr: 0,
+            place,
+            corrected_at_ms: self.now_ms,
+        };
+        if let Some((index, twice_idr)) = self.assumed_duplicate(name, entry) {
+            let before = self.balance(name);
+            self.payments[name].reversals[index].effect.refund_part_idr -= twice_idr;
+            self.totals.reversed_idr += twice_idr;
+            self.rebalance(name, before);
+
+            correction.outcome = None;
+            correction.amount_idr = twice_idr;
+            correction.loss_idr = twice_idr;
+            return self.keep_correction(correction);
+        }
         if !is_settlement && payment.recorded != entry {
             return refused(place, "ENTRY_UNKNOWN", vec![]);
         }
@@ -59,27 +86,41 @@ impl Ledger {
         if let Some(reason) = first.filter(|_| !is_settlement) {
             return refused(place, reason, vec![]);
         }
-        let mut correction = CorrectionSeen {
-            payment: name.clone(),
-            entry,
-            outcome: (!is_settlement).then_some(payment.outcome),
-            order: payment.order,
-            amount_idr: payment.amount_idr,
-            reason: reason.clone(),
-            stamps_voided: 0,
-            voids_order: false,
-            loss_idr: 0,
-            place,
-            corrected_at_ms: self.now_ms,
-        };
         if is_settlement {
             correction.amount_idr = self.undo_settlement(place, name);
         } else {
             self.undo_payment(&mut correction);
         }
+        self.keep_correction(correction)
+    }
+
+    fn keep_correction(&mut self, correction: CorrectionSeen) -> Reply {
         self.totals.corrections += 1;
-        self.corrections.insert(entry, correction.clone());
-        executed(place, Answer::Corrected(Box::new(correction)))
+        self.corrections.insert(correction.entry, correction.clone());
+        executed(correction.place, Answer::Corrected(Box::new(correction)))
+    }
+
+    /// If the reversal at `entry` was taken for a settlement with another reference, returns its
+    /// index and the amount that the two share.
+    fn assumed_duplicate(&self, name: &PaymentName, entry: Place) -> Option<(usize, i64)> {
+        let refund = self.refunds.get(name)?;
+        let (_, settled) = refund.settled.as_ref()?;
+        let reversals = &self.payments[name].reversals;
+        let index = reversals.iter().position(|reversal| reversal.place == entry)?;
+        let reversal = &reversals[index];
+        let settlements = self.settlements(name);
+        let is_certain = settlements.iter().any(|part| part.reference == reversal.reference);
+        if entry <= settled.place || is_certain {
+            return None;
+        }
+
+        // The reversals between the settlement and this one have taken their share already.
+        let counted = reversals.iter().filter(|it| it.place <= settled.place || it.place >= entry);
+        let by_reversals_idr: i64 = counted.map(|it| it.effect.refund_part_idr).sum();
+        let by_hand_idr: i64 = settlements.iter().map(|part| part.amount_idr).sum();
+        let excess_idr = by_hand_idr + by_reversals_idr - refund.total_idr();
+        let shared_idr = excess_idr.min(reversal.effect.refund_part_idr);
+        (shared_idr > 0).then_some((index, shared_idr))
     }
 
     /// Makes the refund due again, and returns its amount. The refund moves to the end of the list,

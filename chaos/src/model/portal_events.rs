@@ -126,6 +126,9 @@ impl Ledger {
     }
 
     fn about_correction(&self, correction: Correction) -> Option<Event> {
+        if correction.paid_twice {
+            return None;
+        }
         if correction.outcome() == v1::PaymentOutcome::Unspecified {
             return self.about_payment(REFUND_DUE, correction.payment, correction.amount_idr);
         }

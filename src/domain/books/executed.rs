@@ -103,6 +103,7 @@ impl<'a> Executed<'a> {
                 ReversalKind::Chargeback => MovementKind::Chargeback,
             },
             Outcome::Refund(_) => MovementKind::FailedTransfer,
+            Outcome::EntryCorrected(it) if it.is_paid_twice() => MovementKind::GatewayRefund,
             Outcome::EntryCorrected(_) => MovementKind::Correction,
             Outcome::SerialsSkipped(_) => MovementKind::SerialsSkipped,
             Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => {

@@ -2,7 +2,7 @@
 
 use super::amounts::{Amounts, signed};
 use crate::names::{OrderId, PaymentName, Rupiah, SettlementReference};
-use crate::payment::{Correction, PaymentOutcome, Reversal, Undone};
+use crate::payment::{Correction, PaymentOutcome, Reversal};
 use crate::refund::failure::FailedTransfer;
 use crate::series::SerialRange;
 
@@ -37,7 +37,7 @@ impl Position {
     ) -> Self {
         let serials = outcome.serials();
         let stamps = serials.map_or(0, |serials| i64::from(serials.quantity.get()));
-        let price = signed(amount.minus(fee));
+        let price = signed(amount.minus_or_zero(fee));
         Self {
             name: name.clone(),
             order,
@@ -95,7 +95,10 @@ impl Position {
     }
 
     pub(super) fn correct(&mut self, correction: &Correction) {
-        if correction.undone == Undone::Settlement {
+        if correction.is_paid_twice() {
+            self.refunded_by_reversals -= signed(correction.amount);
+            self.withdrawn += signed(correction.amount);
+        } else if correction.reopens_refund() {
             self.pay(-signed(correction.amount));
             self.payouts.pop();
         } else {
@@ -107,26 +110,53 @@ impl Position {
 
     /// Undoes a failed transfer. The outcome says only how much fell due again, so this function
     /// works out which of the remaining transfers now pay the refund.
+    ///
+    /// The steps are those of the ledger's rule, in `commands/refund/undo_transfer.rs`.
     pub(super) fn fail_transfer(&mut self, failure: &FailedTransfer) {
-        let index = self.payouts.iter().position(|(reference, _)| *reference == failure.reference);
-        let mut gone = index.map_or(0, |index| self.payouts.remove(index).1);
-        if let Some(reversal) = &failure.reversal {
-            let refund_part = signed(reversal.refund_part);
-            self.refunded_by_reversals -= refund_part;
-            self.withdrawn -= signed(reversal.amount) - refund_part;
-            gone = gone.max(refund_part);
-        }
+        let total_before = self.refunded + self.due;
 
-        let by_payouts: i64 = self.payouts.iter().map(|(_, amount)| amount).sum();
-        let least = self.refunded_by_reversals;
-        let still_paid = (self.refunded - gone).clamp(least, least + by_payouts);
+        // 1. Take back what the transfer had paid of the refund.
+        let refund_part = self.remove_transfer(failure);
+        let still_paid = self.still_paid(refund_part);
         self.limit_payouts(still_paid);
 
+        // 2. Add the value of the void stamps to the refund.
+        let total = total_before + signed(failure.newly_owed);
         self.due += signed(failure.made_due);
-        self.refunded -= signed(failure.made_due) - signed(failure.newly_owed);
-        let paid_by_other_reversals = self.refunded - still_paid;
-        self.refunded_by_reversals += paid_by_other_reversals;
-        self.withdrawn -= paid_by_other_reversals;
+        self.refunded = total - self.due;
+
+        // 3. The other reversals pay the part that is neither due nor still paid.
+        let covered = self.refunded - still_paid;
+        self.refunded_by_reversals += covered;
+        self.withdrawn -= covered;
+    }
+
+    /// Removes the transfer's settlement and its reversal. Returns what it had paid of the refund.
+    fn remove_transfer(&mut self, failure: &FailedTransfer) -> i64 {
+        let mut settled = 0;
+        let index = self.payouts.iter().position(|(reference, _)| *reference == failure.reference);
+        if let Some(index) = index {
+            (_, settled) = self.payouts.remove(index);
+        }
+        let Some(reversal) = &failure.reversal else { return settled };
+
+        let refunded = signed(reversal.refund_part);
+        let withdrawn = signed(reversal.amount) - refunded;
+        self.refunded_by_reversals -= refunded;
+        self.withdrawn -= withdrawn;
+
+        // Both records describe the same money, so their amounts are not added.
+        refunded.max(settled)
+    }
+
+    /// Returns what is paid of the refund without a transfer that had paid `refund_part` of it. A
+    /// settlement and a reversal may record one payout, so their sum is only an upper bound.
+    fn still_paid(&self, refund_part: i64) -> i64 {
+        let by_hand: i64 = self.payouts.iter().map(|(_, amount)| amount).sum();
+        let remainder = self.refunded - refund_part;
+        let at_least = self.refunded_by_reversals;
+        let at_most = at_least + by_hand;
+        remainder.clamp(at_least, at_most)
     }
 
     /// Reduces the payouts, last first, until their sum is at most `limit`.

@@ -4,11 +4,15 @@
 //! payment can be recorded under the same id. Stamps that the wrong payment issued are voided, or
 //! are a loss if they are used. After a corrected settlement the refund is due again. The request
 //! names the entry by its position, so a late retry cannot undo a later entry for the same payment.
+//!
+//! From feature level 4, the entry may be a reversal that was wrongly assumed to report a settled
+//! payout. Both transfers then stay in the ledger, and the seller bears the second one.
 
 use super::paid_records::PaidRecords;
 use super::{Step, first_unequal};
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
+use crate::level::FeatureLevel;
 use crate::names::{PaymentName, Place, Rupiah};
 use crate::order::Revoked;
 use crate::payment::{Balance, Correction, CorrectionReason, Payment, Undone};
@@ -35,6 +39,10 @@ pub(super) fn decide<V: LedgerView>(
             return refused(Refusal::PaymentReversed);
         }
         undo_settlement(step, &mut records, refund, entry, reason)
+    } else if step.level >= FeatureLevel::FOUR
+        && let Some(amount) = assumed_duplicate_at(&records, entry)
+    {
+        count_second_transfer(step, &mut records, amount, entry, reason)
     } else {
         if let Err(refusal) = check_payment(&records, entry) {
             return refused(refusal);
@@ -67,6 +75,12 @@ fn refund_settled_at(records: &PaidRecords, entry: Place) -> Option<Refund> {
     let refund = records.refund.as_ref()?;
     let settled = refund.settled.as_ref()?;
     (settled.place == entry).then(|| refund.clone())
+}
+
+fn assumed_duplicate_at(records: &PaidRecords, entry: Place) -> Option<Rupiah> {
+    let duplicates = records.refund.as_ref()?.assumed_duplicates(&records.payment);
+    let duplicate = duplicates.iter().find(|duplicate| duplicate.settlement.place == entry)?;
+    Some(duplicate.amount)
 }
 
 /// Whether the payment has a reversal at or after `entry`. A reversal at `entry` counts, because a
@@ -121,7 +135,7 @@ fn undo_settlement(
     reason: &CorrectionReason,
 ) -> Correction {
     let payment = &records.payment;
-    let amount = refund.amount;
+    let amount = refund.settled_amount();
     let paid_before = refund.paid();
 
     // The refund joins the end of the list of refunds due, and keeps its age.
@@ -138,7 +152,7 @@ fn undo_settlement(
     }
 
     records.totals.refunds += 1;
-    records.totals.refunded = records.totals.refunded.minus(amount);
+    records.totals.refunded = records.totals.refunded.minus_or_zero(amount);
     records.changes.push(Change::Refund(refund));
     Correction {
         entry,
@@ -150,6 +164,39 @@ fn undo_settlement(
         stamps_voided: 0,
         voids_order: false,
         loss: Rupiah::ZERO,
+        place: step.place,
+        at: step.now,
+    }
+}
+
+/// Counts `amount` of the reversal at `entry` as money that was not owed. It comes out of the held
+/// money and the fee, and the rest is lost. The refund stays settled, and no stamp is voided.
+fn count_second_transfer(
+    step: Step,
+    records: &mut PaidRecords,
+    amount: Rupiah,
+    entry: Place,
+    reason: &CorrectionReason,
+) -> Correction {
+    assert!(amount > Rupiah::ZERO, "a second transfer moves money");
+    let before = records.balance();
+
+    let reversal = records.payment.reversals.iter_mut().find(|reversal| reversal.place == entry);
+    let reversal = reversal.expect("an assumed duplicate is one of the payment's reversals");
+    reversal.refund_part = reversal.refund_part.minus_exact(amount);
+
+    let after = records.balance();
+    records.store_payment(before, after);
+    Correction {
+        entry,
+        undone: Undone::Settlement,
+        payment: records.payment.name.clone(),
+        order: records.payment.order,
+        amount,
+        reason: reason.clone(),
+        stamps_voided: 0,
+        voids_order: false,
+        loss: amount,
         place: step.place,
         at: step.now,
     }
@@ -183,7 +230,7 @@ fn undo_payment<V: LedgerView>(
     if let Some(refund) = records.refund.take() {
         assert!(refund.settled.is_none(), "a refund that was paid out is not removed");
         totals.refunds -= 1;
-        totals.due_ever = totals.due_ever.minus(refund.amount);
+        totals.due_ever = totals.due_ever.minus_or_zero(refund.owed());
         records.changes.push(Change::RefundRemoved(refund.payment));
     }
 
@@ -191,7 +238,7 @@ fn undo_payment<V: LedgerView>(
     let payment = &records.payment;
     let after = Balance { lost: loss, ..Balance::default() };
     totals.count_balance(before, after);
-    totals.received = totals.received.minus(amount);
+    totals.received = totals.received.minus_or_zero(amount);
     records.changes.push(Change::PaymentRemoved(payment.name.clone()));
 
     Ok(Correction {

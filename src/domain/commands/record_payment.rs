@@ -60,7 +60,7 @@ pub(super) fn record_new<V: LedgerView>(
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(6);
-    let price = amount.minus(details.fee);
+    let price = amount.minus_or_zero(details.fee);
     let outcome = match classify(view, &totals.recovery, order, price, lost.is_some())? {
         PaymentDecision::AwaitLease => {
             return Ok(Decision::refused(step.place, Refusal::LeaseExhausted));
@@ -250,7 +250,7 @@ fn first_difference(
     fee: Rupiah,
 ) -> Option<&'static str> {
     let is_fee_unstated = recorded.fee.min(fee) == Rupiah::ZERO;
-    let is_same_price = recorded.amount.minus(recorded.fee) == amount.minus(fee);
+    let is_same_price = recorded.amount.minus_or_zero(recorded.fee) == amount.minus_or_zero(fee);
     first_unequal([
         ("order_id", recorded.order == order),
         ("amount_idr", recorded.amount == amount || (is_fee_unstated && is_same_price)),

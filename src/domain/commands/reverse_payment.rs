@@ -83,10 +83,10 @@ fn decide_transfer<V: LedgerView>(
 /// large or too many.
 fn checked_amount(payment: &Payment, transfer: Transfer<'_>) -> Result<Rupiah, Refusal> {
     let reversed = payment.reversed_at_gateway();
-    let left = payment.amount.minus(reversed);
+    let left = payment.amount.minus_or_zero(reversed);
     let amount = match transfer.stated {
         ReversedAmount::Part(amount) => amount,
-        ReversedAmount::Total(total) => total.minus(reversed),
+        ReversedAmount::Total(total) => total.minus_or_zero(reversed),
         ReversedAmount::Whole => left,
     };
     if amount == Rupiah::ZERO || amount > payment.amount {
@@ -132,7 +132,7 @@ fn reverse<V: LedgerView>(
     // 1. Pay the refund.
     let refund_part = amount.min(payable(records, transfer));
     let settles_refund = pay_refund(step, records, transfer.reference, refund_part);
-    let rest = amount.minus(refund_part);
+    let rest = amount.minus_exact(refund_part);
 
     // 2. Void the stamps that this and the earlier reversals have paid for. The refund counts too:
     //    if an order still has valid stamps, its refund can only be for stamps that an undone
@@ -144,7 +144,7 @@ fn reverse<V: LedgerView>(
     // 3. Charge what remains to the held money and the fee, and then to the loss.
     let refund = records.refund.as_ref();
     let after = Balance::with_withdrawn(&records.payment, withdrawn, valid, refund);
-    let loss = after.lost.minus(before.lost);
+    let loss = after.lost.minus_or_zero(before.lost);
 
     assert!(refund_part.plus(rest) == amount, "a reversal pays the refund or is withdrawn");
     assert!(records.refund_total() == refund_total, "a reversal makes nothing due");
@@ -172,11 +172,11 @@ fn reverse<V: LedgerView>(
 /// Returns the maximum amount that the transfer can count as paid refund.
 fn payable(records: &PaidRecords, transfer: Transfer<'_>) -> Rupiah {
     let Some(refund) = &records.refund else { return Rupiah::ZERO };
-    let Some(settled) = &refund.settled else { return refund.amount };
+    let Some(settled) = &refund.settled else { return refund.owed() };
     if !may_be_settlement(records, settled, transfer) {
         return Rupiah::ZERO;
     }
-    refund.total().minus(records.payment.refund_parts())
+    refund.total().minus_or_zero(records.payment.refund_parts())
 }
 
 /// Pays `part` of the refund if it is due. Returns whether that settles it.
@@ -190,7 +190,7 @@ fn pay_refund(
     if refund.settled.is_some() {
         return false;
     }
-    let settles = part == refund.amount;
+    let settles = part == refund.owed();
     if settles {
         refund.settle(step.settlement(reference));
         records.totals.count_settlement(refund);
@@ -227,7 +227,8 @@ fn may_be_settlement(records: &PaidRecords, settled: &Settlement, transfer: Tran
     if is_in_recovery(settled, &records.totals.recovery) {
         return true;
     }
-    // A clerk who refunds at the gateway may settle before the notification arrives.
+    // A clerk who refunds at the gateway may settle before the notification arrives. This is a
+    // guess, which `Refund::assumed_duplicates` shows and `CorrectEntry` undoes.
     !transfer.is_requested && !may_be_attempt(records, transfer.reference)
 }
 

@@ -81,7 +81,7 @@ fn repeated<V: LedgerView>(
     let payment = view.payment(paid_by)?;
     let failures = payment.iter().flat_map(|payment| &payment.failures);
     let owed_by_failures: Rupiah = failures.map(|failure| failure.newly_owed).sum();
-    let owed_by_void = total.minus(owed_by_failures);
+    let owed_by_void = total.minus_or_zero(owed_by_failures);
     Ok(Decision::replayed(original, Outcome::OrderVoided { refund: owed_by_void }))
 }
 
@@ -107,7 +107,7 @@ pub(super) fn void<V: LedgerView>(
     let is_by_buyer = reason == RefundReason::Void;
     let share = if is_by_buyer { policy.refund_of(order.amount) } else { payment.amount };
     let granted = earlier_total.plus(payment.withdrawn());
-    let amount = share.minus(granted);
+    let amount = share.minus_or_zero(granted);
     let refund = match &earlier {
         None => Refund::new(&payment, reason, amount, step.place, step.now),
         Some(earlier) => raised(step, &payment, earlier, reason, amount),

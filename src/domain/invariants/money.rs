@@ -30,7 +30,10 @@ pub(super) struct MoneySums {
 
 impl MoneySums {
     pub(super) fn add_correction(&mut self, correction: &Correction) {
-        self.lost += idr(correction.loss);
+        // A payment whose refund was paid twice stays in the ledger, and holds its own loss.
+        if !correction.is_paid_twice() {
+            self.lost += idr(correction.loss);
+        }
     }
 
     pub(super) fn add_payment(&mut self, payment: &Payment) {

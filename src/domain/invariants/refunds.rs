@@ -142,7 +142,7 @@ fn share_of_void(
     reason: RefundReason,
     void: Place,
 ) -> u128 {
-    let price = idr(payment.amount.minus(payment.fee));
+    let price = idr(payment.amount.minus_or_zero(payment.fee));
     let percent = u128::from(terms_at(policies, void).void_refund_percent().get());
     let hundredths = price * percent;
     if reason == RefundReason::Void { hundredths.div_ceil(100) } else { idr(payment.amount) }

@@ -35,10 +35,10 @@ impl Balance {
     ) -> Self {
         let refund_total = refund.map_or(Rupiah::ZERO, Refund::total);
         let given = stamps.plus(refund_total).plus(reversed);
-        let lost = given.minus(payment.amount);
-        let kept = payment.amount.minus(given);
+        let lost = given.minus_or_zero(payment.amount);
+        let kept = payment.amount.minus_or_zero(given);
         let fees = kept.min(payment.fee);
-        let held = kept.minus(fees);
+        let held = kept.minus_exact(fees);
 
         let sources = payment.amount.plus(lost);
         let uses = given.plus(fees).plus(held);

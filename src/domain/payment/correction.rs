@@ -20,10 +20,25 @@ pub struct Correction {
     pub stamps_voided: u32,
     /// It voided the order's stamps, none of which was used.
     pub voids_order: bool,
-    /// The value of the stamps that were already used.
+    /// The value of the stamps that were already used, or the amount that was paid twice.
     pub loss: Rupiah,
     pub place: Place,
     pub at: LedgerTime,
+}
+
+impl Correction {
+    /// Whether the correction says that a settlement and a reversal were two transfers. [`Undone`]
+    /// is released and cannot gain a variant, so this is recorded as a settlement with a loss.
+    #[must_use]
+    pub fn is_paid_twice(&self) -> bool {
+        self.undone == Undone::Settlement && self.loss > Rupiah::ZERO
+    }
+
+    /// Whether the correction removed a settlement, so that its amount is due again.
+    #[must_use]
+    pub fn reopens_refund(&self) -> bool {
+        self.undone == Undone::Settlement && !self.is_paid_twice()
+    }
 }
 
 /// The kind of the wrong entry.
@@ -31,6 +46,7 @@ pub struct Correction {
 pub enum Undone {
     /// A payment, with the outcome that it had.
     Payment(PaymentOutcome),
+    /// A settlement, or a reversal that was taken for one: see [`Correction::is_paid_twice`].
     Settlement,
 }
 

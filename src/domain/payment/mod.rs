@@ -93,7 +93,7 @@ impl Payment {
     /// The part of the reversals that was not owed as a refund.
     #[must_use]
     pub fn withdrawn(&self) -> Rupiah {
-        self.reversed().minus(self.refund_parts())
+        self.reversed().minus_or_zero(self.refund_parts())
     }
 
     /// The part of the reversals that paid the refund.

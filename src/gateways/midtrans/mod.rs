@@ -128,8 +128,10 @@ impl Status {
     /// The part of `gross` that Midtrans added to the merchant's amount.
     fn fee(&self, gross: Rupiah) -> Option<Rupiah> {
         let breakdown = self.metadata.as_ref()?.pointer("/extra_info/gross_amount_info")?;
-        let by_difference =
-            breakdown.get("original_amount").and_then(rupiah).map(|price| gross.minus(price));
+        let by_difference = breakdown
+            .get("original_amount")
+            .and_then(rupiah)
+            .map(|price| gross.minus_or_zero(price));
         by_difference
             .or_else(|| breakdown.get("customer_imposed_payment_fee").and_then(rupiah))
             .filter(|fee| *fee < gross)

@@ -158,14 +158,14 @@ impl<'a> Gone<'a> {
             reversals.iter().map(|reversal| &reversal.reference).chain(holds).cloned().collect();
 
         let shown = returned.map_or(Rupiah::ZERO, |returned| returned.sum(gross));
-        let missing = payment.reversed_at_gateway().minus(shown);
+        let missing = payment.reversed_at_gateway().minus_or_zero(shown);
         let mut unexplained =
-            reversals.iter().fold(missing, |left, reversal| left.minus(reversal.amount));
+            reversals.iter().fold(missing, |left, reversal| left.minus_or_zero(reversal.amount));
         for reversal in
             payment.reversals.iter().rev().filter(|reversal| is_named_by_total(reversal, payment))
         {
             if reversal.amount <= unexplained {
-                unexplained = unexplained.minus(reversal.amount);
+                unexplained = unexplained.minus_or_zero(reversal.amount);
                 failed.extend([gone_marker(&reversal.reference), reversal.reference.clone()]);
                 reversals.push(reversal);
             }

@@ -11,7 +11,7 @@
 use std::iter::once;
 
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::payment::{Correction, Payment, Undone};
+use stampede_domain::payment::{Correction, Payment};
 use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::refund::obstacle::Remedy;
@@ -213,7 +213,7 @@ fn reversed(ReversedPayment { payment, order, reversal }: &ReversedPayment) -> V
 
 fn corrected(correction: &Correction) -> Option<Fact> {
     let Correction { order, payment, .. } = correction;
-    if correction.undone == Undone::Settlement {
+    if correction.reopens_refund() {
         return Some(Fact::money(REFUND_DUE, *order, payment, correction.amount));
     }
     if correction.voids_order {
@@ -222,8 +222,8 @@ fn corrected(correction: &Correction) -> Option<Fact> {
     if correction.stamps_voided > 0 {
         return Some(Fact::partly_voided(*order, correction.stamps_voided));
     }
-    // No stamp was voided. If there is a loss, all stamps were already used and stay valid, so
-    // nothing changes for the portal. Otherwise the correction removed the payment's refund.
+    // No stamp was voided. If there is a loss, all stamps were already used or a refund was paid
+    // twice, so nothing changes for the portal. Otherwise the correction removed the refund.
     (correction.loss == Rupiah::ZERO).then(|| Fact::refund_updated(*order, payment))
 }
 

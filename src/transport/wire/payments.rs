@@ -73,6 +73,7 @@ pub fn correction(correction: &Correction) -> admin::Correction {
         loss_idr: idr(correction.loss),
         position: Some(position(correction.place)),
         corrected_at_ms: ms(correction.at.0),
+        paid_twice: correction.is_paid_twice(),
     }
 }
 

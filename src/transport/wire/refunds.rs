@@ -30,10 +30,6 @@ pub fn refund(refund: &Refund) -> v1::Refund {
         claimed_at_ms: ms(claim.at.0),
         amount_idr: idr(claim.amount),
     };
-    let part = |part: &PaidPart| v1::PaidPart {
-        settlement: Some(settlement(&part.settlement)),
-        amount_idr: idr(part.amount),
-    };
     v1::Refund {
         payment: Some(payment_name(&refund.payment)),
         order_id: refund.order.to_string(),
@@ -45,7 +41,7 @@ pub fn refund(refund: &Refund) -> v1::Refund {
         returned_idr: idr(refund.returned),
         attempt: refund.payout.attempt.as_ref().map(|it| attempt(&refund.payment, it)),
         claim: refund.payout.claim.as_ref().map(claim),
-        parts: refund.payout.parts.iter().map(part).collect(),
+        parts: refund.payout.parts.iter().map(paid_part).collect(),
         ..v1::Refund::default()
     }
 }
@@ -72,6 +68,7 @@ pub fn refund_with_status(
         explanation: status.obstacle.map_or("", Obstacle::explanation).to_owned(),
         method: payments::method(payment.method),
         refundable_until_ms: deadline.map_or(0, |deadline| ms(deadline.0)),
+        assumed_duplicates: record.assumed_duplicates(payment).iter().map(paid_part).collect(),
         ..refund(record)
     }
 }
@@ -112,6 +109,10 @@ pub const fn refund_payer(payer: Payer) -> v1::RefundPayer {
         Payer::Portal => v1::RefundPayer::Portal,
         Payer::Clerk => v1::RefundPayer::Clerk,
     }
+}
+
+fn paid_part(part: &PaidPart) -> v1::PaidPart {
+    v1::PaidPart { settlement: Some(settlement(&part.settlement)), amount_idr: idr(part.amount) }
 }
 
 fn settlement(settled: &Settlement) -> v1::Settlement {

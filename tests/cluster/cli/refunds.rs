@@ -254,3 +254,23 @@ fn turning_automatic_refunds_on_shows_their_sum_and_asks() {
     assert_says(&cluster, "refund list", 0, "refunds due: 5,");
     assert_eq!(ok(&cluster, "settings get")["policy_version"], 0, "the void policy is untouched");
 }
+
+#[test]
+fn clerk_sees_and_books_a_refund_that_was_paid_twice() {
+    let (cluster, _) = start(&["bank/a"]);
+    ok(&cluster, "refund settle bank/a --amount-idr 10000 --reference t-1");
+    let reverse = "payment reverse bank/a --kind refund --reference r-1 --yes";
+    assert_says(&cluster, reverse, 0, "assumes that the gateway's refund r-1");
+
+    let warning = String::from_utf8(run(&cluster, "payment get bank/a").stderr).unwrap();
+    let (_, advice) = warning.split_once("`stampede ").unwrap();
+    let (advice, _) = advice.split_once('`').unwrap();
+    assert_says(&cluster, advice, 5, "--yes");
+    assert_eq!(ok(&cluster, &format!("{advice} --yes"))["undone"], "assumed_duplicate");
+
+    let payment = ok(&cluster, "payment get bank/a");
+    let shown = fields(&payment, "refund_state lost_idr assumed_duplicates");
+    assert_eq!(shown, json!(["paid", 10_000, []]));
+    let booked = column(&cluster, "books today --records gateway_refund", "payment");
+    assert_eq!(booked, json!(["bank/a"]));
+}

@@ -1,4 +1,4 @@
-//! Rules of feature level 3: notes on open attempts, doubts, and temporary failures.
+//! Notes on open attempts, doubts, temporary failures, and refunds that may have been paid twice.
 
 use stampede_domain::refund::payout::{AttemptNote, AttemptNotes, Payout};
 
@@ -113,6 +113,7 @@ fn only_a_look_up_that_succeeds_ends_a_doubt() {
     let mut books = Books::automatic();
     books.does([defer(Obstacle::LookUpFailing), defer(Obstacle::StatusLagging)]);
     books.refuses(&defer(Obstacle::LookUpFailing), Refusal::AttemptStale);
+    books.refuses(&defer(Obstacle::LinkCallFailed), Refusal::AttemptStale);
     books.does([start(1)]);
     assert_eq!(books.status("p"), (RefundState::InFlight, Payer::Leader, None));
 }
@@ -145,5 +146,91 @@ fn level_two_has_neither_notes_nor_the_later_obstacles() {
     for command in commands {
         let outcome = run_at(&mut books, FeatureLevel::TWO, &command);
         assert_eq!(outcome, Outcome::Refused(Refusal::LevelTooLow), "{command:?}");
+    }
+}
+
+#[test]
+fn claim_hides_no_doubt() {
+    for &stored in Obstacle::ALL.iter().filter(|obstacle| obstacle.is_stored()) {
+        let mut books = Books::automatic();
+        books.does([defer(stored), claim("b")]);
+        let shown = if stored.is_doubt() { stored } else { Obstacle::Claimed };
+        assert_eq!(books.status("p"), (RefundState::InFlight, Payer::Clerk, Some(shown)));
+    }
+}
+
+/// Returns the log index and the amount of each assumed duplicate.
+fn assumed_duplicates(books: &Books) -> Vec<(u64, u64)> {
+    let refund = books.ledger.peek_refund(&payment_name("p")).unwrap();
+    let payment = books.ledger.peek_payment(&payment_name("p")).unwrap();
+    let duplicates = refund.assumed_duplicates(payment);
+    duplicates.iter().map(|it| (it.settlement.place.log_index, it.amount.as_idr())).collect()
+}
+
+/// A void's refund of Rp15,000 is settled as `t`. Entry 13 reverses that amount.
+fn settled_and_reversed(reversal: &str) -> Books {
+    let settlement = settle("p", 15_000, "t");
+    Books::of([pay("p", 1, 20_000), void(1), settlement, reverse("p", reversal, part(15_000))])
+}
+
+#[test]
+fn refund_that_was_paid_twice_is_shown_and_booked_from_level_four() {
+    let mut books = settled_and_reversed("r");
+    let refused = run_at(&mut books, FeatureLevel::THREE, &correct("p", 13));
+    assert_eq!(refused, Outcome::Refused(Refusal::EntryUnknown));
+    assert_eq!(assumed_duplicates(&books), [(13, 15_000)]);
+    assert_eq!(books.sums(), [0, 0, 5_000, 0, 15_000, 0, 0]);
+
+    books.does([correct("p", 13)]);
+    books.replays(&correct("p", 13));
+    books.replays(&reverse("p", "r", part(15_000)));
+    assert_eq!(assumed_duplicates(&books), []);
+    assert_eq!(books.sums(), [0, 0, 0, 0, 15_000, 15_000, 10_000]);
+}
+
+#[test]
+fn nothing_is_due_or_lost_once_either_of_two_transfers_comes_back() {
+    for transfer in ["t", "r"] {
+        let mut books = settled_and_reversed("r");
+        books.does([correct("p", 13), fail(transfer)]);
+        assert_eq!(books.sums(), [0, 0, 5_000, 0, 15_000, 0, 0], "{transfer}");
+        assert_eq!(assumed_duplicates(&books), [], "{transfer}");
+    }
+}
+
+#[test]
+fn nothing_is_assumed_about_a_chargeback_or_the_same_reference() {
+    for reversal in ["c", "t"] {
+        let mut books = settled_and_reversed(reversal);
+        assert_eq!(assumed_duplicates(&books), [], "{reversal}");
+        books.refuses(&correct("p", 13), Refusal::EntryUnknown);
+    }
+}
+
+#[test]
+fn each_partial_refund_after_the_settlement_is_booked_by_itself() {
+    let mut books = Books::of([
+        pay("p", 1, 15_000),
+        reverse("p", "r1", part(5_000)),
+        settle("p", 10_000, "t"),
+        reverse("p", "r2", part(4_000)),
+        reverse("p", "r3", part(6_000)),
+    ]);
+    assert_eq!(assumed_duplicates(&books), [(13, 4_000), (14, 6_000)]);
+    books.refuses(&correct("p", 11), Refusal::EntryUnknown);
+
+    books.does([correct("p", 13)]);
+    assert_eq!(assumed_duplicates(&books), [(14, 6_000)]);
+    assert_eq!(books.sums(), [0, 0, 0, 0, 15_000, 4_000, 4_000]);
+}
+
+#[test]
+fn level_three_stores_no_later_obstacle() {
+    let mut books = Books::automatic();
+    for &obstacle in Obstacle::ALL.iter().filter(|it| **it > Obstacle::DuplicateRequest) {
+        for command in [defer(obstacle), fail_attempt(1, obstacle, None), note(1, Some(obstacle))] {
+            let outcome = run_at(&mut books, FeatureLevel::THREE, &command);
+            assert_eq!(outcome, Outcome::Refused(Refusal::LevelTooLow), "{command:?}");
+        }
     }
 }

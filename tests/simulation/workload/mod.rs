@@ -219,6 +219,7 @@ impl Workload {
             Intent::Forget => {}
             Intent::PayAndReverse | Intent::PayAfterCorrection
                 if !self.has_level(FeatureLevel::ONE) => {}
+            Intent::PayAndReverse if self.one_in(4) => self.refund_twice(order, due_idr).await,
             Intent::PayAndReverse => self.pay_and_reverse(order, due_idr).await,
             Intent::PayAfterCorrection => self.pay_after_correction(order, due_idr).await,
             Intent::PayAndVoid => {

@@ -61,6 +61,34 @@ impl Workload {
         }
     }
 
+    /// A clerk and the gateway both refund a wrong amount, and the clerk books the second transfer.
+    pub(super) async fn refund_twice(&self, order: OrderId, price_idr: u64) {
+        let payment = payment_of(order, "p");
+        let amount = Rupiah::from_idr(price_idr / 10);
+        let pay = Command::RecordPayment { payment: payment.clone(), order, amount };
+        self.call_with_retries(pay).await;
+
+        let reference = SettlementReference::new("t1").expect("plain");
+        let settle = Command::SettleRefund { payment: payment.clone(), amount, reference };
+        let Some(settled) = self.call_with_retries(settle).await else { return };
+        if settled.outcome != Outcome::RefundSettled {
+            return;
+        }
+
+        let reverse = Command::ReversePayment {
+            payment: payment.clone(),
+            reference: SettlementReference::new("r1").expect("plain"),
+            kind: ReversalKind::Refund,
+            amount: ReversedAmount::Whole,
+        };
+        let Some(reversed) = self.call_with_retries(reverse).await else { return };
+        if self.has_level(FeatureLevel::FOUR) {
+            let entry = reversed.place;
+            let reason = CorrectionReason::new("paid twice").expect("plain");
+            self.call_with_retries(Command::CorrectEntry { payment, entry, reason }).await;
+        }
+    }
+
     pub(super) async fn pay_after_correction(&self, order: OrderId, price_idr: u64) {
         let payment = payment_of(order, "p");
         let mistyped = Command::RecordPayment {

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use serde_json::{Value, json};
 use stampede_domain::refund::key::link_key;
 use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount, Rupiah};
+use stampede_gateways::{Outcome, Source};
 
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};
@@ -443,6 +444,24 @@ async fn end_of_a_transfer_that_a_clerk_may_have_recorded_needs_review() {
         assert!(response["message"].as_str().unwrap().contains("letter-7"), "{response}");
         assert_eq!(shop.books().await, [10_000, 0, 0, 10_000]);
         assert_eq!(shop.alerts(), 1);
+        shop.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn refund_that_is_taken_for_a_settled_payout_needs_review() {
+    for (settled_as, needs_review) in [("TRF-1", true), ("rfd-1", false)] {
+        let shop = cancelled().await;
+        assert_eq!(shop.xendit(&capture(json!({}))).await, "200 refund_due");
+        let payment = name("xendit", "py-1");
+        let amount = Rupiah::from_idr(20_000);
+        let reference = reference(settled_as);
+        shop.enter(Command::SettleRefund { payment, amount, reference }).await;
+
+        let refund = json!({"id": "rfd-1", "payment_id": "py-1", "amount": 20_000});
+        assert_eq!(shop.xendit(&event("refund.succeeded", refund)).await, "200 reversed");
+        let flagged = shop.node.notices.of(Source::Xendit, Outcome::Reversed).get();
+        assert_eq!(flagged == 1, needs_review, "{settled_as}");
         shop.stop().await;
     }
 }

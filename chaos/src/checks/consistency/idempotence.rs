@@ -36,12 +36,14 @@ fn same_response(one: &Written, two: &Written) -> bool {
     one.receipt.place == two.receipt.place && one.answer == answer
 }
 
-/// Whether a failed transfer explains why two responses to one reversal differ. After such a
-/// failure, the ledger may use this reversal's money to pay the refund instead. The reversal must
-/// still keep its log position. V11 checks the other fields.
+/// Whether a failed transfer or a correction explains why two responses to one reversal differ.
+/// Either can change how much of the reversal pays the refund. The reversal must still keep its log
+/// position. V11 checks the other fields.
 fn is_revised(case: &Case, op: &Op, one: &Written, two: &Written) -> bool {
     let Request::ReversePayment { payment, .. } = &op.invoke.request else { return false };
-    case.transfers.has_come_back(payment) && one.receipt.place == two.receipt.place
+    let is_corrected = case.groups.contains_key(&NaturalId::Correction(one.receipt.place));
+    (is_corrected || case.transfers.has_come_back(payment))
+        && one.receipt.place == two.receipt.place
 }
 
 /// Identifies an undone record, to tell it apart from the later record with the same id.

@@ -121,6 +121,10 @@ fn count_payment(totals: &mut LedgerTotals, records: &ScanRecords, payment: &Pay
 /// entry still counts in the number of payments or settlements.
 fn count_correction(totals: &mut LedgerTotals, correction: &CorrectionSeen) {
     totals.corrections += 1;
+    // Such a correction removes no entry, and the payment's record has the loss.
+    if correction.is_paid_twice() {
+        return;
+    }
     add(&mut totals.lost_idr, correction.loss_idr);
     match correction.outcome {
         None => totals.refunds_settled += 1,

@@ -239,6 +239,7 @@ pub fn correction_message(seen: &CorrectionSeen) -> admin::Correction {
         loss_idr,
         position: Some(position(seen.place)),
         corrected_at_ms,
+        paid_twice: seen.is_paid_twice(),
     }
 }
 

@@ -33,16 +33,19 @@ const PASSING: [&str; 8] = [
     "status_lagging",
 ];
 /// Obstacles after which the refund needs a payout link.
-pub(crate) const FOR_A_LINK: [&str; 6] = [
+pub(crate) const FOR_A_LINK: [&str; 8] = [
     "method_not_refundable",
     "partial_not_supported",
     "window_closed",
     "gateway_rejected",
     "too_many_failures",
     "link_failed",
+    "link_low_balance",
+    "link_call_failed",
 ];
 /// Obstacles after which the refund needs a clerk.
-const FOR_A_CLERK: [&str; 7] = [
+const FOR_A_CLERK: [&str; 9] = [
+    "link_rejected",
     "not_confirmed",
     "books_differ",
     "payout_bounced",
@@ -50,16 +53,18 @@ const FOR_A_CLERK: [&str; 7] = [
     "not_traceable",
     "outcome_unknown",
     "duplicate_request",
+    "status_unknown",
 ];
 /// Obstacles that make a payout risky: the gateway may already have paid the refund, or may never
 /// have received the payment.
-const DOUBTS: [&str; 6] = [
+const DOUBTS: [&str; 7] = [
     "not_confirmed",
     "books_differ",
     "abandoned",
     "status_lagging",
     "outcome_unknown",
     "duplicate_request",
+    "status_unknown",
 ];
 
 /// A step's reply, or the reason of its refusal.
@@ -264,7 +269,9 @@ impl Ledger {
             let payer = if awaits_portal { RefundPayer::Portal } else { RefundPayer::Automatic };
             (RefundState::InFlight, (payer, progress.noted_obstacle.as_str()))
         } else if progress.claim.is_some() {
-            (RefundState::InFlight, (RefundPayer::Clerk, "claimed"))
+            let stored = progress.obstacle.as_str();
+            let obstacle = if DOUBTS.contains(&stored) { stored } else { "claimed" };
+            (RefundState::InFlight, (RefundPayer::Clerk, obstacle))
         } else {
             match self.next_payer(name) {
                 next @ (RefundPayer::Portal, _) => (RefundState::NeedsDestination, next),

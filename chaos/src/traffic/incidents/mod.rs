@@ -178,6 +178,9 @@ pub(crate) async fn after_use(
             if workload.reverse_all(charge, reversals, !is_paid).await? && *after_payout {
                 workload.pay_if_due(&charge.payment).await?;
             }
+            if is_paid {
+                workload.book_second_transfers(charge).await?;
+            }
             if let Some(void) = then {
                 workload.insist(Purpose::Traffic, void.clone(), UNARY).await?;
             }

@@ -15,6 +15,8 @@ use crate::clerk::{BATCH, draw};
 
 /// The reference of a dispute that takes no money.
 const WON_DISPUTE: &str = "dispute-1";
+/// The feature level from which a clerk can book a refund that was paid twice.
+const PAID_TWICE_LEVEL: u32 = 4;
 
 impl Workload {
     /// Plays `reversals`, and returns whether one of them was then undone. None is undone unless
@@ -53,6 +55,27 @@ impl Workload {
         self.fail_transfer(charge, &undone.reference, undone.amount_idr).await?;
         self.insist(Purpose::Duplicate, undone.report(charge), undone.way).await?;
         Ok(true)
+    }
+
+    /// Corrects each refund at the gateway that the ledger took for the clerk's earlier payout.
+    pub(super) async fn book_second_transfers(&self, charge: &Charge) -> Result<(), HistoryClosed> {
+        if !self.client.finds_level(PAID_TWICE_LEVEL).await {
+            return Ok(());
+        }
+        let get = Request::GetPayment {
+            payment: charge.payment.clone(),
+            consistency: Consistency::Linearizable,
+        };
+        let Some(ReadAnswer::Payment(seen)) = self.look_up(get).await? else { return Ok(()) };
+        let settled = seen.refund.as_ref().and_then(|refund| refund.settled.as_ref());
+        let Some(settled) = settled else { return Ok(()) };
+
+        for reversal in &seen.reversals {
+            if reversal.place > settled.place && reversal.effect.refund_part_idr > 0 {
+                self.correct(&seen.payment, reversal.place).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn open_dispute(&self, charge: &Charge, reference: &str) -> Result<(), HistoryClosed> {

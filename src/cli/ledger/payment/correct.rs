@@ -1,17 +1,17 @@
-//! `payment correct`: undoes a wrong payment or settlement.
+//! `payment correct`: undoes a wrong payment or settlement, or books a refund that was paid twice.
 
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_proto::admin::payment_service_client::PaymentServiceClient as Client;
 use stampede_proto::admin::{CorrectEntryRequest, Correction};
-use stampede_proto::v1::{Payment, PaymentOutcome, Position};
+use stampede_proto::v1::{PaidPart, Payment, PaymentOutcome, Position};
 
-use super::{PaymentArgs, confirm, entry, fetch};
+use super::{PaymentArgs, confirm, entry, fetch, status};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::{describe_commit_info, describe_present};
+use crate::ledger::{describe_commit_info, describe_present, has_reason};
 use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -77,12 +77,26 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
     );
     let message =
         CorrectEntryRequest { gateway, payment_id, entry: Some(wrong), reason: args.reason };
-    let response = global.admins().send(&call, Client::correct_entry, &message).await?;
+    let sent = global.admins().send(&call, Client::correct_entry, &message).await;
+    let response = sent.map_err(explain_unknown_entry)?;
     let mut record = describe(response.correction.unwrap_or_default());
     record.extend(describe_commit_info(response.receipt));
     record.extend(describe_present(response.present));
     output::print_record(global.output, record);
     Ok(())
+}
+
+/// Below feature level 4, the ledger refuses an assumed duplicate as an unknown entry.
+fn explain_unknown_entry(mut failure: Failure) -> Failure {
+    if has_reason(&failure, "ENTRY_UNKNOWN") {
+        failure.next.push_str("; booking a refund that was paid twice needs feature level 4");
+    }
+    failure
+}
+
+fn assumed_duplicate_at(payment: &Payment, entry: Position) -> Option<&PaidPart> {
+    status::assumed_duplicates(payment)
+        .find(|duplicate| duplicate.settlement.as_ref().and_then(|it| it.position) == Some(entry))
 }
 
 /// Refuses `--settlement` if `--entry` names the payment itself, because the command would then
@@ -101,6 +115,17 @@ fn check_kind(payment: &Payment, args: &CorrectArgs) -> Result<(), Failure> {
 
 /// Returns the entry to undo, and a sentence that describes the effect for the confirmation prompt.
 fn choose_entry(payment: &Payment, args: &CorrectArgs) -> Result<(Position, String), Failure> {
+    if let Some(wrong) = args.entry
+        && let Some(duplicate) = assumed_duplicate_at(payment, wrong)
+    {
+        let question = format!(
+            "The buyer got the gateway's refund {} as well as the settled payout, and the seller \
+             bears the loss.",
+            status::describe_transfer(duplicate)
+        );
+        return Ok((wrong, question));
+    }
+
     let settled = payment
         .refund
         .as_ref()
@@ -139,8 +164,13 @@ fn choose_entry(payment: &Payment, args: &CorrectArgs) -> Result<(Position, Stri
 }
 
 pub(crate) fn describe(correction: Correction) -> Record {
-    let undone =
-        if correction.outcome() == PaymentOutcome::Unspecified { "settlement" } else { "payment" };
+    let undone = if correction.paid_twice {
+        "assumed_duplicate"
+    } else if correction.outcome() == PaymentOutcome::Unspecified {
+        "settlement"
+    } else {
+        "payment"
+    };
     let name = correction.payment.unwrap_or_default();
     vec![
         ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),

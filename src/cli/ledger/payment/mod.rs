@@ -36,6 +36,9 @@ pub(crate) enum PaymentCommand {
     ///
     /// A corrected payment leaves the ledger, so the true one can be recorded under its id. Stamps
     /// that it issued are voided. After a corrected settlement the refund is due again.
+    ///
+    /// If a refund was paid both by hand and at the gateway, give the --entry that `payment get`
+    /// advises. That books the second transfer, and needs feature level 4.
     #[command(after_help = examples!("stampede payment correct manual/receipt-1 --reason wrong-order"))]
     Correct(correct::CorrectArgs),
     /// Record that the buyer's bank disputes a payment, which holds its refund
@@ -115,6 +118,8 @@ pub(super) fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
 
 async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
     let payment = fetch(global, args.name()).await?;
+    status::warn_of_assumed_duplicates(&payment);
+
     let reversals = payment.reversals.iter().map(|reversal| {
         json!(format!(
             "{} {} of {}",

@@ -9,12 +9,12 @@ use stampede_proto::admin::reverse_payment_request::Amount;
 use stampede_proto::admin::{PaymentReversed, ReversePaymentRequest};
 use stampede_proto::v1::{Reversal, ReversalKind};
 
-use super::{PaymentArgs, confirm, fetch};
+use super::{PaymentArgs, confirm, fetch, status};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs};
 use crate::ledger::{describe_commit_info, describe_present};
-use crate::output::{self, Record, rupiah};
+use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct ReverseArgs {
@@ -89,10 +89,21 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
         .await;
     }
     let response = global.admins().send(&call, Client::reverse_payment, &message).await?;
-    let mut record = describe(response.reversed.unwrap_or_default());
+    let reversed = response.reversed.unwrap_or_default();
+    let may_be_duplicate =
+        reversed.reversal.as_ref().is_some_and(|it| it.refund_part_idr > 0 && !it.settles_refund);
+    let mut record = describe(reversed);
     record.extend(describe_commit_info(response.receipt));
     record.extend(describe_present(response.present));
     output::print_record(global.output, record);
+
+    // The reversal is recorded, so a failed read must not fail the command.
+    if may_be_duplicate {
+        match fetch(global, args.payment.name()).await {
+            Ok(payment) => status::warn_of_assumed_duplicates(&payment),
+            Err(_) => note!("warning: see `stampede payment get` for a refund that was paid twice"),
+        }
+    }
     Ok(())
 }
 

@@ -3,9 +3,9 @@
 
 use serde_json::{Value, json};
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_proto::v1::{FailedTransfer, Payment, Refund, RefundPayer, RefundState};
+use stampede_proto::v1::{FailedTransfer, PaidPart, Payment, Refund, RefundPayer, RefundState};
 
-use crate::output::{Record, rupiah, short_name};
+use crate::output::{Record, note, rupiah, short_name};
 
 pub(crate) fn non_empty(text: &str) -> Value {
     json!(Some(text).filter(|text| !text.is_empty()))
@@ -36,6 +36,32 @@ pub(crate) fn is_not_for_a_clerk(refund: &Refund) -> bool {
 /// as a doubt, to avoid a second payout.
 pub(crate) fn is_in_doubt(refund: &Refund) -> bool {
     !refund.obstacle.is_empty() && Obstacle::named(&refund.obstacle).is_none_or(Obstacle::is_doubt)
+}
+
+/// Returns the reversals that the ledger takes for a payout which was already settled.
+pub(super) fn assumed_duplicates(payment: &Payment) -> impl Iterator<Item = &PaidPart> {
+    payment.refund.iter().flat_map(|refund| &refund.assumed_duplicates)
+}
+
+pub(super) fn describe_transfer(transfer: &PaidPart) -> String {
+    let reference = transfer.settlement.as_ref().map_or("", |it| it.reference.as_str());
+    format!("{reference} of {}", rupiah(transfer.amount_idr))
+}
+
+pub(super) fn warn_of_assumed_duplicates(payment: &Payment) {
+    let name = payment.name.clone().unwrap_or_default();
+    for duplicate in assumed_duplicates(payment) {
+        let position = duplicate.settlement.as_ref().and_then(|it| it.position);
+        note!(
+            "warning: the ledger assumes that the gateway's refund {} is the payout that was \
+             already settled. Only if the buyer got both, book the loss: `stampede payment \
+             correct {}/{} --entry {} --reason paid-twice`",
+            describe_transfer(duplicate),
+            name.gateway,
+            name.payment_id,
+            super::entry(position.unwrap_or_default())
+        );
+    }
 }
 
 /// Returns the refund's fields for a row in a list of payments.
@@ -72,6 +98,7 @@ pub(crate) fn details(payment: &Payment) -> Record {
         ("claimed_idr", json!(claim.map(|claim| claim.amount_idr))),
         ("open_disputes", json!(payment.open_disputes)),
         ("failed_transfers", payment.failed_transfers.iter().map(failed).collect()),
+        ("assumed_duplicates", assumed_duplicates(payment).map(describe_transfer).collect()),
     ]
 }
 

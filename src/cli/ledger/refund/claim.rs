@@ -5,6 +5,7 @@
 
 use clap::Args;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::SettlementReference;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
@@ -15,6 +16,7 @@ use uuid::Uuid;
 use super::list::{self, FilterArgs, each_refund};
 use crate::Global;
 use crate::connection::Call;
+use crate::ledger::payment::status::is_in_doubt;
 use crate::ledger::payment::{self, PaymentArgs, confirm};
 use crate::ledger::{has_reason, recovery};
 use crate::limits::ROWS_IN_FLIGHT;
@@ -31,6 +33,9 @@ pub(crate) struct ClaimArgs {
     batch: Option<String>,
     #[command(flatten)]
     filter: FilterArgs,
+    /// Claim the named refund although it is in doubt. Check it at its gateway first
+    #[arg(long, requires = "payment")]
+    yes: bool,
 }
 
 #[derive(Debug, Args)]
@@ -46,8 +51,9 @@ pub(crate) struct UnclaimArgs {
     yes: bool,
 }
 
-const COLUMNS: [&str; 7] =
-    ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "batch"];
+const LIST_CLAIMS: &str = "stampede refund list --state in-flight";
+const COLUMNS: [&str; 8] =
+    ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "batch", "doubt"];
 /// Refusals which mean that a refund was settled, corrected, claimed, disputed or sent to a gateway
 /// after it was listed. Such a refund is left out of the batch.
 const TAKEN: [&str; 5] =
@@ -75,8 +81,13 @@ fn total<'a>(refunds: impl IntoIterator<Item = &'a Refund>) -> String {
 }
 
 fn print(global: &Global, refunds: &[Refund]) {
-    let records =
-        refunds.iter().map(|refund| list::describe(global.output, refund, &COLUMNS)).collect();
+    let describe = |refund: &Refund| {
+        let mut record = list::describe(global.output, refund, &COLUMNS);
+        let doubt = is_in_doubt(refund).then_some(&refund.obstacle);
+        record.push(("doubt", json!(doubt)));
+        record
+    };
+    let records = refunds.iter().map(describe).collect();
     output::print_records(global.output, &COLUMNS, records);
 }
 
@@ -86,7 +97,7 @@ async fn send_claim(
     message: &ClaimRefundRequest,
 ) -> Result<(Refund, bool), Failure> {
     let again = format!("repeat the command with --batch {}", message.batch);
-    let call = Call::write("claiming the refund", "stampede refund list --state in-flight", again);
+    let call = Call::write("claiming the refund", LIST_CLAIMS, again);
     let claimed = global.admins().send(&call, Client::claim_refund, message).await?;
     let is_ours = |refund: &Refund| {
         let claim = refund.claim.as_ref().filter(|_| refund.payer() == RefundPayer::Clerk);
@@ -103,6 +114,41 @@ async fn send_claim(
     Ok((refund, is_repeat))
 }
 
+async fn send_unclaim(global: &Global, message: &ClaimRefundRequest) -> Result<(), Failure> {
+    let call = Call::write("ending the claim", LIST_CLAIMS, "repeat the command");
+    global.admins().send(&call, Client::unclaim_refund, message).await.map(drop)
+}
+
+/// Claims one refund, and asks for confirmation if it is in doubt. The claim comes first, so that
+/// the question covers a doubt that the leader has only just found.
+async fn claim_by_name(
+    global: &Global,
+    args: &ClaimArgs,
+    message: &ClaimRefundRequest,
+) -> Result<(Refund, bool), Failure> {
+    let (refund, is_repeat) = send_claim(global, message).await?;
+    if !is_in_doubt(&refund) {
+        return Ok((refund, is_repeat));
+    }
+
+    note!("warning: this refund is in doubt ({}): {}", refund.obstacle, refund.explanation);
+    let question = "Type yes if the gateway confirms that the buyer is still owed this money:";
+    if args.yes || output::prompt(question).as_deref() == Some("yes") {
+        return Ok((refund, is_repeat));
+    }
+
+    // An earlier run's claim stays, because its transfer may have been made.
+    let is_from_earlier_run = is_repeat && args.batch.is_some();
+    if !is_from_earlier_run {
+        send_unclaim(global, message).await?;
+    }
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        "the refund is in doubt, and the claim was not confirmed: do not pay it",
+        "check it at the gateway, and add --yes only if the buyer is still owed the money",
+    ))
+}
+
 async fn claim_many(
     global: &Global,
     args: &FilterArgs,
@@ -117,7 +163,7 @@ async fn claim_many(
     let take = |refund: Refund| {
         // These obstacles mean that the leader could not check the refund at its gateway.
         let is_unchecked = ["not_traceable", "look_up_failing"].contains(&refund.obstacle.as_str());
-        if filter.matches(&refund) && (is_unchecked || payment::status::is_in_doubt(&refund)) {
+        if filter.matches(&refund) && (is_unchecked || is_in_doubt(&refund)) {
             let name = refund.payment.unwrap_or_default();
             note!(
                 "left out {}/{}: {}; claim it by name once you have checked",
@@ -156,6 +202,16 @@ async fn claim_many(
                 );
                 Err(Failure { next, ..failure })
             }
+            Ok((refund, _)) if is_in_doubt(&refund) => {
+                note!(
+                    "left out {}/{}: {}; once you have checked, claim it by name with --batch \
+                     {batch}",
+                    message.gateway,
+                    message.payment_id,
+                    refund.explanation
+                );
+                Ok(None)
+            }
             Ok(claimed) => Ok(Some(claimed)),
         };
     let claimed: Vec<_> =
@@ -168,7 +224,8 @@ pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failur
     note!("claiming for batch {batch}");
     let claimed = match args.payment.optional_name() {
         Some((gateway, payment_id)) => {
-            vec![send_claim(global, &ClaimRefundRequest { gateway, payment_id, batch }).await?]
+            let message = ClaimRefundRequest { gateway, payment_id, batch };
+            vec![claim_by_name(global, &args, &message).await?]
         }
         None => claim_many(global, &args.filter, &batch).await?,
     };
@@ -210,12 +267,11 @@ async fn claims_to_end(global: &Global, args: &UnclaimArgs) -> Result<Vec<Refund
 
 pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Failure> {
     let claimed = claims_to_end(global, &args).await?;
-    let check = "stampede refund list --state in-flight";
     if claimed.is_empty() {
         return Err(Failure::new(
             Code::NotFound,
             "there is no such claim: nothing was changed",
-            format!("see `{check}`"),
+            format!("see `{LIST_CLAIMS}`"),
         ));
     }
     if !args.yes {
@@ -229,10 +285,9 @@ pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Fa
             "--yes",
         )?;
     }
-    let call = Call::write("ending the claim", check, "repeat the command");
     let end = async |refund: &Refund| {
         let message = request(refund, batch_of(refund).unwrap_or_default());
-        global.admins().send(&call, Client::unclaim_refund, &message).await.map(drop)
+        send_unclaim(global, &message).await
     };
     stream::iter(&claimed).map(end).buffered(ROWS_IN_FLIGHT).try_collect::<()>().await?;
     print(global, &claimed);

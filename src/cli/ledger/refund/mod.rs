@@ -39,7 +39,7 @@ pub(crate) enum RefundCommand {
     ///
     /// Without a payment, it claims what `refund list` shows with the same filters. Neither another
     /// clerk nor the leader can then pay or settle them. A claim lasts until `refund settle` or
-    /// `refund unclaim`.
+    /// `refund unclaim`. A refund in doubt must be claimed by name, and needs your confirmation.
     #[command(after_help = examples!("stampede refund claim --limit 200 -o csv", "stampede refund claim xendit/inv-1"))]
     Claim(claim::ClaimArgs),
     /// End claims whose transfers were not made, so that others can pay those refunds

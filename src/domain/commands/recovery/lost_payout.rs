@@ -79,7 +79,7 @@ fn record<V: LedgerView>(
 /// already settled, or its reference has already paid a part.
 fn is_settlement(refund: &Refund, amount: Rupiah, reference: &SettlementReference) -> bool {
     let is_part = refund.payout.parts.iter().any(|part| part.settlement.reference == *reference);
-    refund.amount == amount || refund.settled.is_some() || is_part
+    refund.owed() == amount || refund.settled.is_some() || is_part
 }
 
 /// Voids the payment's order and settles the refund. Returns `None` unless the order is unused, and

@@ -55,7 +55,7 @@ pub(super) fn decide<V: LedgerView>(
     }
     let price = series.face_value.times(sale.serials.quantity);
     let serial_use = serial_use(view, &series, sale.serials, sale.order)?;
-    let has_right_price = sale.amount.minus(sale.details.fee) == price;
+    let has_right_price = sale.amount.minus_or_zero(sale.details.fee) == price;
     let is_of_other_order = found.as_ref().is_some_and(|payment| payment.order != sale.order);
     if !view.totals()?.recovery.has_begun()
         || !has_right_price
@@ -87,7 +87,7 @@ pub(super) fn decide<V: LedgerView>(
                 && is_waiting(view, &payment)?
                 && has_sale_amount(&payment, sale, price) =>
         {
-            let fee = payment.amount.minus(price);
+            let fee = payment.amount.minus_or_zero(price);
             let recorded = record_again(&mut draft, step, &payment, fee, serials, &mut effects)?;
             // The payment still issues no stamps, which means that the order was placed again on
             // other terms. Discard the draft, so that the refund stays as it is.
@@ -222,7 +222,7 @@ fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Err
 /// fee out of the amount, or included the fee without naming it.
 fn has_sale_amount(payment: &Payment, sale: &LostSale, price: Rupiah) -> bool {
     payment.amount == sale.amount
-        || [payment.amount, payment.amount.minus(payment.fee)].contains(&price)
+        || [payment.amount, payment.amount.minus_or_zero(payment.fee)].contains(&price)
 }
 
 const fn has_issued_stamps(effects: &SaleEffects) -> bool {

@@ -88,7 +88,7 @@ pub(super) fn decide<V: LedgerView>(
     counts.stampings_restored += 1;
     if is_unconfirmed {
         counts.unconfirmed_stamps = counts.unconfirmed_stamps.saturating_sub(1);
-        counts.unconfirmed_value = counts.unconfirmed_value.minus(order.value_of(1));
+        counts.unconfirmed_value = counts.unconfirmed_value.minus_or_zero(order.value_of(1));
     }
     changes.extend([Change::Stamping(stamping), Change::Totals(totals)]);
     Ok(Decision::done(step.place, done(), changes))

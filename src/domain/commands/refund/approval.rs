@@ -109,6 +109,7 @@ fn amount_at_stake<V: LedgerView>(
         ManualEntry::AbandonedAttempt { .. } => {
             let Some(payment) = payment else { return Ok(Rupiah::ZERO) };
             let refund = view.refund(&payment.name)?;
+            // An attempt may outlive the settlement, so the amount counts even if it is paid.
             Ok(refund.map_or(Rupiah::ZERO, |refund| refund.amount))
         }
         // The outcome names no amount, so the whole payment is at stake. For example, a failed

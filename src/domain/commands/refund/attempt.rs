@@ -48,7 +48,7 @@ impl Owed {
         // Numbers may be skipped, because a lost history may have used them.
         stale_unless(number > payout.attempts())?;
         stale_unless(channel == Channel::Refund || channel == next_link)?;
-        stale_unless(amount == self.refund.amount)?;
+        stale_unless(amount == self.refund.owed())?;
         self.check_unclaimed()?;
         self.check_hold()?;
         self.check_payer(channel)?;
@@ -63,7 +63,7 @@ impl Owed {
         stale_unless(attempt.sends == sends)?;
         // Once the gateway has accepted a request, a second request could only pay twice.
         stale_unless(attempt.reference.is_none())?;
-        stale_unless(attempt.amount == self.refund.amount)?;
+        stale_unless(attempt.amount == self.refund.owed())?;
         stale_unless(self.refund.settled.is_none())?;
         self.check_hold()?;
         self.check_policy(attempt.channel)?;
@@ -250,7 +250,7 @@ const fn stale_unless(is_current: bool) -> Result<(), Refusal> {
 fn may_replace(stored: Option<Obstacle>, new: Obstacle) -> bool {
     let Some(stored) = stored else { return true };
     // Keep an obstacle that warns of a wrong payout. A failed look-up does not resolve that doubt.
-    if stored.is_doubt() && new == Obstacle::LookUpFailing {
+    if stored.is_doubt() && matches!(new, Obstacle::LookUpFailing | Obstacle::LinkCallFailed) {
         return false;
     }
     // A clerk or a portal may already be paying this refund. So only a clerk's `Retry` may hand it

@@ -18,7 +18,7 @@ impl Owed {
         if let Some(known) = &self.refund.payout.claim
             && known.batch == *batch
             && known.is_held_by(caller)
-            && known.amount == self.refund.amount
+            && known.amount == self.refund.owed()
         {
             // A successful reply tells the clerk to pay. So even a repeated claim is refused if the
             // refund has been put on hold since.
@@ -31,7 +31,7 @@ impl Owed {
         let claim = Claim {
             batch: batch.clone(),
             clerk: caller.copied(),
-            amount: self.refund.amount,
+            amount: self.refund.owed(),
             place: self.step.place,
             at: self.step.now,
         };

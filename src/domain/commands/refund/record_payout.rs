@@ -82,7 +82,7 @@ fn pay_by_link<V: LedgerView>(
         payment.paid_links.push(reference.clone());
     }
     // A settlement cannot exceed what is due, so a larger payout is recorded as a reversal.
-    let is_too_much = refund.settled.is_some() || amount > refund.amount;
+    let is_too_much = refund.settled.is_some() || amount > refund.owed();
     if is_too_much || payment.has_reversal(reference) {
         let stated = ReversedAmount::Part(amount);
         return reverse_payment::decide_payout(view, step, payment, reference, stated);

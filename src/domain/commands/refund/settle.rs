@@ -38,8 +38,8 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     // More may have fallen due since the clerk claimed the refund. So accept the claimed amount
     // too, as a partial settlement.
     let claimed = refund.payout.claim.as_ref().map(|claim| claim.amount);
-    let is_claimed_part = claimed == Some(amount) && amount < refund.amount;
-    if amount != refund.amount && !is_claimed_part {
+    let is_claimed_part = claimed == Some(amount) && amount < refund.owed();
+    if amount != refund.owed() && !is_claimed_part {
         return refused(Refusal::RefundAmountWrong);
     }
 
@@ -60,7 +60,7 @@ pub(in crate::commands) fn settle<V: LedgerView>(
     if let Some(decision) = repeated_or_settled(view, step, &refund, amount, reference)? {
         return Ok(decision);
     }
-    if amount != refund.amount {
+    if amount != refund.owed() {
         return refused(Refusal::RefundAmountWrong);
     }
     Ok(pay(step, view.totals()?, refund, amount, reference))
@@ -121,7 +121,7 @@ fn repeated_or_settled<V: LedgerView>(
     }
     let Some(settled) = &refund.settled else { return Ok(None) };
     let difference = first_unequal([
-        ("amount_idr", refund.amount == amount),
+        ("amount_idr", refund.settled_amount() == amount),
         ("reference", settled.reference == *reference),
     ]);
     if let Some(field) = difference {

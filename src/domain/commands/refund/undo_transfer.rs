@@ -35,7 +35,7 @@ pub(super) fn undo<V: LedgerView>(
 ) -> Result<FailedTransfer, V::Error> {
     let total_before = records.refund_total();
     let due_before = records.refund_due();
-    let paid_before = total_before.minus(due_before);
+    let paid_before = total_before.minus_exact(due_before);
     let entitlement = entitlement(view, records)?;
     let mut by_hand = records.payouts_by_hand();
     let Some(transfer) = remove_transfer(&mut records.payment, &mut by_hand, reference) else {
@@ -52,16 +52,16 @@ pub(super) fn undo<V: LedgerView>(
 
     // 2. Add the value of the void stamps to the refund, up to what the transfer had withdrawn.
     let granted = total_before.plus(records.payment.withdrawn());
-    let shortfall = entitlement.minus(granted);
+    let shortfall = entitlement.minus_or_zero(granted);
     let newly_owed = shortfall.min(transfer.withdrawn);
     let total = total_before.plus(newly_owed);
 
     // 3. Pay the refund from what the other reversals took beyond the entitlement.
-    let excess = granted.minus(entitlement);
-    let unpaid = total.minus(still_paid);
+    let excess = granted.minus_or_zero(entitlement);
+    let unpaid = total.minus_or_zero(still_paid);
     let covered = pay_from_reversals(&mut records.payment, excess.min(unpaid));
     let paid = still_paid.plus(covered);
-    let due = unpaid.minus(covered);
+    let due = unpaid.minus_exact(covered);
 
     // More than the total is paid only if the stored records contradict each other. That must not
     // cause a panic, so the assertion is skipped then.
@@ -89,7 +89,7 @@ pub(super) fn undo<V: LedgerView>(
         reference: reference.clone(),
         reversal: transfer.reversal,
         amount: transfer.amount,
-        made_due: due.minus(due_before),
+        made_due: due.minus_or_zero(due_before),
         newly_owed,
         place: step.place,
         at: step.now,
@@ -124,7 +124,7 @@ fn remove_transfer(
         reversal,
         amount: reversed.max(settled),
         refund_part: refunded.max(settled),
-        withdrawn: reversed.minus(refunded),
+        withdrawn: reversed.minus_or_zero(refunded),
     })
 }
 
@@ -143,7 +143,7 @@ fn still_paid(
     paid_before: Rupiah,
     failed: &Transfer,
 ) -> Rupiah {
-    let remainder = paid_before.minus(failed.refund_part);
+    let remainder = paid_before.minus_or_zero(failed.refund_part);
     let at_least = payment.refund_parts();
     let at_most = at_least.plus(sum(by_hand));
     remainder.clamp(at_least, at_most)
@@ -161,7 +161,7 @@ fn trim_settlements(
     let mut left = paid;
     for PaidPart { settlement, amount } in by_hand {
         let amount = amount.min(left);
-        left = left.minus(amount);
+        left = left.minus_exact(amount);
         if amount > Rupiah::ZERO {
             kept.push(PaidPart { settlement, amount });
         } else if !payment.has_reversal(&settlement.reference) {
@@ -182,12 +182,12 @@ fn pay_from_reversals(payment: &mut Payment, wanted: Rupiah) -> Rupiah {
     let parts_before = payment.refund_parts();
     let mut left = wanted;
     for reversal in payment.reversals.iter_mut().rev() {
-        let withdrawn = reversal.amount.minus(reversal.refund_part);
+        let withdrawn = reversal.amount.minus_or_zero(reversal.refund_part);
         let part = withdrawn.min(left);
         reversal.refund_part = reversal.refund_part.plus(part);
-        left = left.minus(part);
+        left = left.minus_exact(part);
     }
-    let found = wanted.minus(left);
+    let found = wanted.minus_exact(left);
     assert!(payment.refund_parts() == parts_before.plus(found), "the reversals pay what is found");
     found
 }

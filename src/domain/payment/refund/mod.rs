@@ -24,7 +24,8 @@ pub struct Refund {
     /// Identifies the refund, because a payment has at most one.
     pub payment: PaymentName,
     pub order: OrderId,
-    /// What is due, or what the settlement paid.
+    /// What is due, or what the settlement paid. Code that means only one of the two calls
+    /// [`Self::owed`] or `settled_amount`.
     pub amount: Rupiah,
     pub reason: RefundReason,
     /// The entry that made it due, or due again after a wrong settlement.
@@ -63,9 +64,14 @@ impl Refund {
         if self.settled.is_some() { Rupiah::ZERO } else { self.amount }
     }
 
+    /// The amount that the settlement paid. It is zero while the refund is due.
+    pub(crate) const fn settled_amount(&self) -> Rupiah {
+        if self.settled.is_some() { self.amount } else { Rupiah::ZERO }
+    }
+
     /// The amount that has been paid.
     pub(crate) const fn paid(&self) -> Rupiah {
-        self.total().minus(self.owed())
+        self.total().minus_exact(self.owed())
     }
 
     /// Marks the refund as paid, and ends any claim. An open attempt stays open, because the
@@ -79,7 +85,7 @@ impl Refund {
     pub(crate) fn pay_part(&mut self, part: Rupiah) {
         assert!(part < self.amount, "a refund that stays due has an amount");
         let total = self.total();
-        self.amount = self.amount.minus(part);
+        self.amount = self.amount.minus_exact(part);
         self.returned = self.returned.plus(part);
         assert!(self.total() == total, "a payout only moves money from due to paid");
     }
@@ -109,9 +115,33 @@ impl Refund {
         let Some(settled) = &self.settled else { return payouts };
         let is_reversal = payment.reversals.iter().any(|reversal| reversal.place == settled.place);
         if !is_reversal {
-            payouts.push(PaidPart { settlement: settled.clone(), amount: self.amount });
+            payouts.push(PaidPart { settlement: settled.clone(), amount: self.settled_amount() });
         }
         payouts
+    }
+
+    /// Returns the reversals that are assumed to report a payout which was already settled under
+    /// another reference. Each has the amount that was paid twice if the assumption is wrong.
+    pub fn assumed_duplicates(&self, payment: &Payment) -> Vec<PaidPart> {
+        let Some(settled) = &self.settled else { return Vec::new() };
+        let by_hand = self.payouts_by_hand(payment);
+        let paid_by_hand: Rupiah = by_hand.iter().map(|part| part.amount).sum();
+        let reported = paid_by_hand.plus(payment.refund_parts());
+        let mut overlap = reported.minus_or_zero(self.paid());
+
+        let mut duplicates = Vec::new();
+        for reversal in payment.reversals.iter().filter(|it| it.place > settled.place) {
+            let amount = reversal.refund_part.min(overlap);
+            overlap = overlap.minus_exact(amount);
+
+            let reference = reversal.reference.clone();
+            let is_certain = by_hand.iter().any(|part| part.settlement.reference == reference);
+            if amount > Rupiah::ZERO && !is_certain {
+                let settlement = Settlement { reference, place: reversal.place, at: reversal.at };
+                duplicates.push(PaidPart { settlement, amount });
+            }
+        }
+        duplicates
     }
 
     /// The amount that fell due.

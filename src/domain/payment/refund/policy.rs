@@ -49,7 +49,7 @@ pub struct Payouts {
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
 /// Western Indonesian Time is UTC+7 all year.
-const JAKARTA_OFFSET_MS: u64 = 7 * HOUR_MS;
+pub const JAKARTA_OFFSET_MS: u64 = 7 * HOUR_MS;
 
 pub const fn day_of(time: LedgerTime) -> u64 {
     time.0.saturating_add(JAKARTA_OFFSET_MS) / (24 * HOUR_MS)
@@ -75,7 +75,7 @@ impl Payouts {
     /// counted.
     pub const fn give_back(&mut self, amount: Rupiah, sent_at: LedgerTime) {
         if day_of(sent_at) == self.day {
-            self.spent = self.spent.minus(amount);
+            self.spent = self.spent.minus_or_zero(amount);
         }
     }
 }

@@ -121,7 +121,9 @@ impl RefundContext {
             return RefundStatus { state: RefundState::InFlight, payer, obstacle };
         }
         if refund.payout.claim.is_some() {
-            let obstacle = Some(Obstacle::Claimed);
+            // A claim resolves no doubt, and its holder is about to send the money.
+            let doubt = refund.payout.obstacle.filter(|obstacle| obstacle.is_doubt());
+            let obstacle = doubt.or(Some(Obstacle::Claimed));
             return RefundStatus { state: RefundState::InFlight, payer: Payer::Clerk, obstacle };
         }
         let (payer, obstacle) = self.next_payer(refund, payment);
@@ -142,7 +144,7 @@ impl RefundContext {
     /// Whether another attempt of `refund` would exceed today's cap. Reaching it is allowed.
     pub(crate) fn exceeds_cap(&self, refund: &Refund) -> bool {
         let spent = self.payouts.spent_on(self.now);
-        spent.plus(refund.amount) > self.payouts.policy.daily_cap
+        spent.plus(refund.owed()) > self.payouts.policy.daily_cap
     }
 
     /// Returns who pays a refund that is waiting, and why. The first rule that applies decides.
@@ -163,7 +165,7 @@ impl RefundContext {
         if !has_order && !refund.payout.is_released {
             return (Payer::Clerk, Some(Obstacle::OrderUnknown));
         }
-        if refund.amount > policy.daily_cap {
+        if refund.owed() > policy.daily_cap {
             return (Payer::Clerk, Some(Obstacle::AboveDailyCap));
         }
         if remedy == Some(Remedy::Destination) {

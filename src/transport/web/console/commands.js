@@ -57,6 +57,14 @@ export function settle(payment, idr) {
 
 /**
  * @param {string} payment
+ * @param {{log_index: number, offset: number}} entry
+ */
+export function bookPaidTwice(payment, { log_index, offset }) {
+  return line("payment correct", payment, { entry: `${log_index}.${offset}`, reason: "paid-twice" });
+}
+
+/**
+ * @param {string} payment
  * @param {number} attempt
  */
 export function abandon(payment, attempt) {

@@ -161,6 +161,10 @@ export interface Refund extends RefundStatus {
   refundable_until_ms: number;
   attempt?: Attempt;
   claim?: { batch: string; clerk: string; claimed_at_ms: number; amount_idr: number };
+  assumed_duplicates?: {
+    settlement: { reference: string; position: { log_index: number; offset: number } };
+    amount_idr: number;
+  }[];
 }
 
 export interface Found {
@@ -245,6 +249,7 @@ export interface Reversal {
 }
 
 export interface Correction {
+  paid_twice?: boolean;
   payment: PaymentName;
   outcome: string;
   amount_idr: number;
@@ -452,6 +457,7 @@ export interface Movement {
   order_id: string;
   reference: string;
   amounts: BookAmounts;
+  cash_account: string;
 }
 
 export interface MovementPage {

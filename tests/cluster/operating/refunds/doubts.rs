@@ -140,6 +140,19 @@ fn attempt_stays_open_while_its_request_may_not_be_repeated() {
     assert_not_repeated("py-1", sent, "the key is older than seven days");
 }
 
+fn assert_claim_needs_confirmation(shop: &Shop, id: &str, doubt: &str) {
+    let name = name_of(id);
+    let refused = shop.cluster.stampede(&["refund", "claim", &name]);
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(5), "{said}");
+    assert!(said.contains(doubt) && !said.contains("pay them"), "{said}");
+    assert_eq!(shop.refund(id)["state"], "due");
+
+    let claimed = shop.cluster.json(None, &["refund", "claim", &name, "--yes"]);
+    assert_eq!(claimed[0]["doubt"], doubt);
+    assert_eq!(shop.until(id, "/state", "in_flight")["obstacle"], doubt);
+}
+
 #[test]
 fn attempt_ends_once_its_request_can_never_be_repeated() {
     let shop = shop_with_outage(&["py-less", "py-settled", "t-by-hand", "t-overtaken"]);
@@ -158,6 +171,8 @@ fn attempt_ends_once_its_request_can_never_be_repeated() {
     assert_eq!(shop.until("py-settled", "/attempt/state", "failed")["state"], "paid");
     assert_eq!(shop.until("t-by-hand", "/obstacle", "books_differ")["payer"], "clerk");
     assert_eq!(shop.clerks_list(), [""; 0]);
+
+    assert_claim_needs_confirmation(&shop, "t-by-hand", "books_differ");
 
     shop.until("t-overtaken", "/attempt/number", 2);
     shop.gateways.charge("t-overtaken").refunds[0].status = Succeeded;

@@ -57,6 +57,7 @@ export const LEDGER = {
   "By day": "Per hari",
   "By portal": "Per portal",
   Cancel: "Batal",
+  "Cash account": "Akun kas",
   "Chargeback at the gateway": "Chargeback di gateway",
   "Charged back": "Terkena chargeback",
   "Check before you pay": "Periksa sebelum membayar",
@@ -198,6 +199,8 @@ export const LEDGER = {
   "Partly reversed": "Dana ditarik sebagian",
   "Partly void": "Dicabut sebagian",
   "Pay by hand": "Bayar manual",
+  "Pay only if the gateway confirms that this money is ours and has not gone back.":
+    "Bayar hanya jika gateway memastikan dana ini milik kita dan belum dikembalikan.",
   "Pay out no refunds.": "Jangan cairkan pengembalian dana.",
   Payment: "Pembayaran",
   "Payment received": "Pembayaran diterima",
@@ -230,10 +233,13 @@ export const LEDGER = {
   "References, documents and other spellings were searched back to {time}.":
     "Referensi, dokumen, dan ejaan lain telah ditelusuri mundur hingga {time}.",
   "Refund at the gateway": "Pengembalian dana di gateway",
+  "Refund at the gateway taken for the payout":
+    "Pengembalian dana di gateway dianggap sama dengan pembayaran yang sudah dicatat",
   "Refund due": "Harus dikembalikan",
   "Refund paid": "Dana dikembalikan",
   "Refund paid by hand or link": "Pengembalian manual atau melalui tautan",
   "Refund paid in part": "Dana dikembalikan sebagian",
+  "Refund paid twice": "Pengembalian dana dibayar dua kali",
   "Refund payout bounced": "Pencairan pengembalian diretur",
   "Refund payout recorded, later undone": "Pencairan dicatat, kemudian dianulir",
   "Refund payout undone by a correction": "Pencairan dianulir melalui koreksi",
@@ -303,6 +309,8 @@ export const LEDGER = {
   "The export failed, so no file was saved: {cause}.":
     "Ekspor gagal, sehingga tidak ada berkas yang disimpan: {cause}.",
   "The export was cancelled.": "Ekspor dibatalkan.",
+  "The gateway's refund {reference} of {amount} is assumed to be this payout. Only if the buyer got both, book the loss:":
+    "Pengembalian dana {reference} sebesar {amount} di gateway dianggap sama dengan pembayaran ini. Bukukan kerugian hanya jika pembeli menerima keduanya:",
   "The last day must not be before the first.": "Tanggal akhir tidak boleh sebelum tanggal awal.",
   "The ledger had not counted it as paid.": "Buku besar belum mencatatnya sebagai dibayar.",
   "The ledger's total is {amount}. Tell an operator now.":

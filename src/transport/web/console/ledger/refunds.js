@@ -37,6 +37,7 @@ const DOUBTFUL = [
   "not_traceable",
   "outcome_unknown",
   "duplicate_request",
+  "status_unknown",
 ];
 
 const attemptState = namer({
@@ -79,6 +80,17 @@ export function whereabouts(status) {
   ];
 }
 
+/** @param {Refund} refund */
+function assumedDuplicateSteps({ payment, assumed_duplicates = [] }) {
+  return assumed_duplicates.map(({ settlement, amount_idr }) => {
+    const advice = t(
+      "The gateway's refund {reference} of {amount} is assumed to be this payout. Only if the buyer got both, book the loss:",
+      { reference: settlement.reference, amount: rupiah(amount_idr) },
+    );
+    return step(advice, commands.bookPaidTwice(paymentText(payment), settlement.position));
+  });
+}
+
 /**
  * The commands that may come next. A refund is offered for settling only once it is claimed.
  * @param {Refund} refund
@@ -86,6 +98,7 @@ export function whereabouts(status) {
 export function refundSteps(refund) {
   const { state, payer, obstacle, claim, attempt } = refund;
   const payment = paymentText(refund.payment);
+  if (state === "paid") return assumedDuplicateSteps(refund);
   if (isForClerk(refund)) {
     const advice = DOUBTFUL.includes(obstacle)
       ? t("Only if the gateway confirms that this money is ours and has not gone back, claim it:")
@@ -103,6 +116,8 @@ export function refundSteps(refund) {
   }
   if (!claim) return [];
   return [
+    DOUBTFUL.includes(obstacle) &&
+      note(t("Pay only if the gateway confirms that this money is ours and has not gone back.")),
     step(t("If the claim is yours and you have paid:"), commands.settle(payment, claim.amount_idr)),
     step(t("Only if no transfer was or will be made:"), commands.unclaim(payment, claim.batch)),
   ];

@@ -136,6 +136,7 @@ function describeCorrection(correction, isWrongEntry) {
   const isPayout = correction.outcome === "unspecified";
   const entry = [`${rupiah(correction.amount_idr)}, `, paymentLink(correction.payment), "."];
   if (isWrongEntry) {
+    if (correction.paid_twice) return ["plain", t("Refund at the gateway taken for the payout"), ...entry];
     return [
       "plain",
       isPayout ? t("Refund payout recorded, later undone") : t("Payment recorded, later undone"),
@@ -144,6 +145,7 @@ function describeCorrection(correction, isWrongEntry) {
   }
   // The element isolates the reason, which may be written from right to left.
   const reason = el("p", {}, `${t("Reason")}: `, el("bdi", {}, correction.reason));
+  if (correction.paid_twice) return ["bad", t("Refund paid twice"), ...entry, reason];
   const title = isPayout ? t("Refund payout undone by a correction") : t("Payment undone by a correction");
   return ["bad", title, ...entry, ...consequences(correction), reason];
 }
