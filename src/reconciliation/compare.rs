@@ -195,19 +195,34 @@ impl Scope {
             && is_alike
     }
 
+    /// Pairs rows with payments, by the strongest evidence first.
+    fn pair<'a>(&self, order: &str, unpaired: &mut Unpaired<'a>) -> Vec<Finding<'a>> {
+        let mut pairs = unpaired.pair(|entry, recorded| self.has_same_transaction(entry, recorded));
+        pairs.extend(unpaired.pair(|entry, recorded| self.has_same_id(entry, recorded)));
+        pairs.extend(unpaired.pair(|entry, recorded| self.is_same_money(order, entry, recorded)));
+        pairs
+    }
+
+    /// Whether an earlier statement has this payment, with the same amount. All of the order's
+    /// payments are paired, so that one row cannot account for two of them.
+    fn was_paid_earlier(&self, order: &Order<'_>, earlier: &[Entry], recorded: &Recorded) -> bool {
+        let rows = Rows::from_entries(earlier, order.ledger).payments;
+        let mut unpaired = Unpaired { rows, ledger: order.ledger.iter().collect() };
+        let pairs = self.pair(order.id, &mut unpaired);
+        paired_row(&pairs, recorded).is_some_and(|row| row.amount_idr == recorded.amount_idr)
+    }
+
     pub(super) fn compare<'a>(
         &self,
         id: &'a str,
         entries: &'a [Entry],
+        earlier: &[Entry],
         ledger: &'a [Recorded],
     ) -> Vec<Finding<'a>> {
         let order = Order { id, entries, ledger, rows: Rows::from_entries(entries, ledger) };
         let mut unpaired =
             Unpaired { rows: order.rows.payments.clone(), ledger: ledger.iter().collect() };
-        let mut findings =
-            unpaired.pair(|entry, recorded| self.has_same_transaction(entry, recorded));
-        findings.extend(unpaired.pair(|entry, recorded| self.has_same_id(entry, recorded)));
-        findings.extend(unpaired.pair(|entry, recorded| self.is_same_money(id, entry, recorded)));
+        let mut findings = self.pair(id, &mut unpaired);
         let (owned, ownerless) = self.assign_returns(&order, &findings);
         let returns_of = |recorded: &Recorded| {
             ledger
@@ -257,6 +272,7 @@ impl Scope {
             unpaired
                 .ledger
                 .iter()
+                .filter(|recorded| !self.was_paid_earlier(&order, earlier, recorded))
                 .filter_map(|recorded| self.missing_at_gateway(recorded, returns_of(recorded))),
         );
         findings

@@ -100,6 +100,21 @@ impl Intake {
         Ok(Self { source, period, spool, unplaced, not_compared })
     }
 
+    /// Reads a statement of an earlier period. Its rows are not compared: they only show which
+    /// payments were made before this period, although the ledger recorded them during it.
+    pub fn add_earlier(&mut self, mut statement: Statement) -> Result<(), IntakeError> {
+        while let Some(line) = statement.next().map_err(IntakeError::Statement)? {
+            if let Some(order) = line.order
+                && line.entry.movement.is_payment()
+                && line.entry.time.start < self.period.start
+            {
+                let item = Item::Earlier(line.entry);
+                self.spool.add(&order.to_string(), &item).map_err(IntakeError::TemporaryFile)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Adds a payment of the ledger. The caller must add all payments, whatever their gateway and
     /// time, because a row may have been recorded by hand, or long after it was paid.
     pub fn add(&mut self, payment: &Payment) -> io::Result<()> {
@@ -174,9 +189,9 @@ impl Reconciliation {
     /// Compares one order after another. Every call gives the same results in the same sequence.
     pub fn comparisons(&self) -> io::Result<impl Iterator<Item = io::Result<Comparison>>> {
         Ok(self.sorted.orders()?.flat_map(|order| match order {
-            Ok(Order { id, entries, ledger }) => self
+            Ok(Order { id, entries, earlier, ledger }) => self
                 .scope
-                .compare(&id, &entries, &ledger)
+                .compare(&id, &entries, &earlier, &ledger)
                 .iter()
                 .map(|finding| Ok(self.comparison(&id, finding)))
                 .collect(),

@@ -16,6 +16,8 @@ use crate::limits::{RECONCILE_PARTITIONS, RECONCILE_SORT_BYTES};
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Item {
     Statement(Entry),
+    /// A payment in the statement of an earlier period.
+    Earlier(Entry),
     Ledger(Recorded),
 }
 
@@ -24,6 +26,7 @@ pub(crate) enum Item {
 pub(super) struct Order {
     pub(super) id: String,
     pub(super) entries: Vec<Entry>,
+    pub(super) earlier: Vec<Entry>,
     pub(super) ledger: Vec<Recorded>,
 }
 
@@ -78,6 +81,7 @@ fn decode(key: &[u8], items: &[u8]) -> io::Result<Order> {
     for item in serde_json::Deserializer::from_slice(items).into_iter() {
         match item? {
             Item::Statement(entry) => order.entries.push(entry),
+            Item::Earlier(entry) => order.earlier.push(entry),
             Item::Ledger(recorded) => order.ledger.push(recorded),
         }
     }

@@ -219,6 +219,37 @@ fn xendit_reports_match_by_order_and_rows_without_an_id_are_not_recorded() {
 }
 
 #[test]
+fn payment_that_was_recorded_late_is_recognised_by_its_earlier_statement() {
+    const HEADER: &str = "Order ID,Amount,Transaction status,Transaction time";
+    let (cluster, [repaired, resent, on_time]) = start();
+    let row = |order: &str, day: &str| format!("\n{order},20000,settlement,{day} 09:00:05");
+    let monday = [HEADER, &row(&repaired, "2024-09-02"), &row(&resent, "2024-09-02")].concat();
+    let tuesday = [HEADER, &row(&on_time, "2024-09-03")].concat();
+    settlement(&cluster, &resent);
+    settlement(&cluster, &on_time);
+    assert!(reconcile(&cluster, "midtrans", &monday, "--apply --yes").status.success());
+
+    // The second period includes the present, in which all three payments were recorded.
+    let flags = "--summary --until 2200-01-01";
+    let alone = reconcile(&cluster, "midtrans", &tuesday, flags);
+    assert_eq!(counts(&alone), (12, vec![1, 0, 2, 0, 0]));
+    assert!(String::from_utf8_lossy(&alone.stderr).contains("--earlier"), "{alone:?}");
+
+    let file = cluster.path("earlier.csv");
+    let flags = format!("{flags} --earlier {}", file.display());
+    for (earlier, code, missing) in [
+        (monday.clone(), 0, 0),
+        (monday.replacen(",20000,", ",2000,", 1), 12, 1),
+        (monday.replacen("settlement", "expire", 1), 12, 1),
+        (monday.replacen("2024-09-02", "2024-09-04", 1), 12, 1),
+    ] {
+        std::fs::write(&file, &earlier).unwrap();
+        let compared = reconcile(&cluster, "midtrans", &tuesday, &flags);
+        assert_eq!(counts(&compared), (code, vec![1, 0, missing, 0, 0]), "{earlier}");
+    }
+}
+
+#[test]
 fn refused_payment_does_not_hold_up_the_others() {
     let (cluster, orders) = start::<4>();
     let [mistaken, paid_instead, ..] = &orders;

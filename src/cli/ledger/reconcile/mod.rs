@@ -4,7 +4,7 @@
 mod apply;
 
 use std::io::{self, IsTerminal as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
@@ -49,6 +49,10 @@ pub(crate) struct ReconcileArgs {
     /// midtrans or xendit
     #[arg(long, value_parser = parse_source)]
     gateway: Source,
+    /// A statement of an earlier period, to recognise the payments that were recorded late. Repeat
+    /// it for each file
+    #[arg(long, value_name = "FILE")]
+    earlier: Vec<PathBuf>,
     /// Record the missing payments that cannot count twice, so that their buyers get stamps or a
     /// refund
     #[arg(long)]
@@ -119,6 +123,12 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         [period.start, period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
     note!("compared as of log index {log_index}, for the period from {from} to {until}");
     note!("the statement's times that name no zone were read in {}", args.period.zone);
+    if totals.sum_for(FindingKind::MissingAtGateway).payments > 0 {
+        note!(
+            "a payment that was recorded late, as by --apply, is in an earlier statement: add that \
+             file with --earlier before you correct anything"
+        );
+    }
 
     let recordable = totals.recordable;
     let mut open = totals.differences();
@@ -159,28 +169,40 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
 }
 
 fn read_statement(args: &ReconcileArgs) -> Result<Intake, Failure> {
-    let refused = |why: String| {
-        let message = format!("{}: {why}", args.file.display());
-        Failure::new(Code::Usage, message, "nothing was changed; check --gateway and the file")
-    };
     let bounds = args.period.bounds()?;
-    let notify = |remark: &str| note!("note: {remark}");
-    let times = (args.period.zone, args.date_order);
-    let statement = Statement::open(&args.file, args.gateway, times, &args.layout.columns, notify)
-        .map_err(refused)?;
+    let statement = open_statement(args, &args.file)?;
     let progress = Progress::for_bytes(
         "reading the statement",
         args.file.metadata().map_or(0, |stat| stat.len()),
     );
     let intake = Intake::read(statement, bounds, |bytes| progress.advance(bytes));
     progress.finish();
-    intake.map_err(|error| match error {
-        IntakeError::Statement(why) => refused(why),
-        IntakeError::UnknownPeriod => refused(
-            "it has no payment, so its period is unknown: pass --from and --until".to_owned(),
-        ),
-        IntakeError::TemporaryFile(error) => no_room(error),
-    })
+    let mut intake = intake.map_err(|error| unreadable(&args.file, error))?;
+
+    for file in &args.earlier {
+        let statement = open_statement(args, file)?;
+        intake.add_earlier(statement).map_err(|error| unreadable(file, error))?;
+    }
+    Ok(intake)
+}
+
+fn open_statement(args: &ReconcileArgs, file: &Path) -> Result<Statement, Failure> {
+    let notify = |remark: &str| note!("note: {remark}");
+    let times = (args.period.zone, args.date_order);
+    Statement::open(file, args.gateway, times, &args.layout.columns, notify)
+        .map_err(|why| unreadable(file, IntakeError::Statement(why)))
+}
+
+fn unreadable(file: &Path, error: IntakeError) -> Failure {
+    let why = match error {
+        IntakeError::Statement(why) => why,
+        IntakeError::UnknownPeriod => {
+            "it has no payment, so its period is unknown: pass --from and --until".to_owned()
+        }
+        IntakeError::TemporaryFile(error) => return no_room(error),
+    };
+    let message = format!("{}: {why}", file.display());
+    Failure::new(Code::Usage, message, "nothing was changed; check --gateway and the file")
 }
 
 /// Adds up the comparisons, and prints the differences meanwhile if `is_listed`.
