@@ -12,6 +12,7 @@ use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_base::planted::{Bug, RestoreBug};
 use stampede_domain::recovery::RecoveryCommand;
+use stampede_domain::refund::policy::{day_of, start_of_day};
 use stampede_domain::{Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, limits};
 use stampede_storage::audit::AuditBody;
 use stampede_storage::cluster::ClusterOutcome;
@@ -263,7 +264,8 @@ impl<'a> Rebuild<'a> {
             old_cluster: old_cluster.into_bytes(),
             at_ms: clock::unix_ms(),
         };
-        self.append_commands(term, &[record]).await?;
+        let at_recovery_point = CommandBatch::new(loss.kept.totals.ledger_time, vec![record]);
+        self.append(term, EntryBody::Commands(at_recovery_point)).await?;
         if !Bug::RestoreSkipsSerialRule.is_active() {
             self.append_commands(term, &loss.commands).await?;
         }
@@ -321,15 +323,28 @@ impl<'a> Rebuild<'a> {
         Ok(())
     }
 
+    /// Returns the time of the restore's next entry. It is today, because earlier days may be
+    /// closed. It is as early as possible, because no quorum checks this machine's clock.
+    fn booking_time(&self) -> Result<LedgerTime, Failure> {
+        let totals = self.dir.ledger().view().totals().map_err(failure)?;
+        // The entry that opens the recovery stores its own time as the recovery point.
+        if totals.recovery.open.is_none() {
+            return Ok(totals.ledger_time);
+        }
+
+        let today = day_of(LedgerTime(clock::unix_ms()));
+        Ok(totals.ledger_time.max(start_of_day(today)))
+    }
+
     async fn repeat(&self, term: u64, command: &Command) -> Result<(), Failure> {
-        let time = self.dir.ledger().view().totals().map_err(failure)?.ledger_time;
+        let time = self.booking_time()?;
         let body = EntryBody::Commands(CommandBatch::new(time, vec![command.clone()]));
         let entry = CommittedEntry { position: LogPosition { term, index: self.end() }, body };
         self.dir.ledger().apply(vec![entry]).await.map(drop).map_err(failure)
     }
 
     async fn append_commands(&self, term: u64, commands: &[Command]) -> Result<(), Failure> {
-        let time = self.dir.ledger().view().totals().map_err(failure)?.ledger_time;
+        let time = self.booking_time()?;
         for batch in commands.chunks(limits::BATCH_COMMANDS_MAX) {
             self.append(term, EntryBody::Commands(CommandBatch::new(time, batch.to_vec()))).await?;
         }

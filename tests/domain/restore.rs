@@ -235,3 +235,23 @@ fn restore_to_any_point_repeats_the_discarded_rotations_and_keeps_the_key_of_eac
         assert_eq!(discarded.keys_after(&kept_keys), keys(&old).0, "point {point}");
     }
 }
+
+#[test]
+fn restore_on_a_later_day_stores_the_recovery_point_from_level_four() {
+    const DAY_MS: u64 = 86_400_000;
+    let now = LedgerTime(7);
+    for (level, at_ms, since) in [
+        (FeatureLevel::THREE, DAY_MS, None),
+        (FeatureLevel::FOUR, 8, None),
+        (FeatureLevel::FOUR, DAY_MS, Some(now)),
+    ] {
+        let mut ledger = MemoryLedger::default();
+        let place = Place { log_index: 1, offset: 0 };
+        let record = Command::RecordRestore { old_cluster: [1; 16], at_ms };
+        let Ok(decision) = apply_at_level(&ledger, level, place, now, &record);
+        decision.changes.into_iter().for_each(|change| ledger.absorb(change));
+
+        let Ok(totals) = ledger.totals();
+        assert_eq!(totals.recovery.open.map(|open| open.since), since, "{level} at {at_ms}");
+    }
+}

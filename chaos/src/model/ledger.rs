@@ -237,7 +237,9 @@ impl Ledger {
             LoggedCommand::ExpireOrders { limit } => {
                 executed(place, Answer::Expired { orders: self.expire(place, *limit) })
             }
-            LoggedCommand::RecordRestore { .. } => self.record_restore(place),
+            LoggedCommand::RecordRestore { restored_at_ms, .. } => {
+                self.record_restore(place, *restored_at_ms)
+            }
             LoggedCommand::SkipSerials { series, floor } => {
                 self.skip_serials(place, *series, *floor)
             }

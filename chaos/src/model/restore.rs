@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use stampede_chaos_history::{Place, SeriesCode};
 
+use super::books::day_in_jakarta;
 use super::ledger::{Ledger, Series};
 use super::reply::{Answer, Reply, executed, refused};
 
@@ -56,8 +57,12 @@ impl Series {
 }
 
 impl Ledger {
-    pub(crate) fn record_restore(&mut self, place: Place) -> Reply {
+    pub(crate) fn record_restore(&mut self, place: Place, restored_at_ms: i64) -> Reply {
         self.restored_at_index = place.log_index;
+        // On a later day, `Begin` may come after the time of the recovery point.
+        if day_in_jakarta(restored_at_ms) > day_in_jakarta(self.now_ms) {
+            self.open_recovery(place);
+        }
         executed(place, Answer::RestoreRecorded)
     }
 

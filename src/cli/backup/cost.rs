@@ -1,8 +1,10 @@
 //! Cost of a restore, which the operator sees and accepts before anything is given up.
 
 use serde_json::json;
+use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::restore::SeriesGap;
+use stampede_input::typed::time::Zone;
 use stampede_restore::Loss;
 
 use super::confirm;
@@ -73,6 +75,12 @@ fn show_lost_writes(loss: &Loss) {
     let records = counted(loss.discarded_entries, "log record");
     let payments = counted(loss.discarded_payments, "payment");
     note!("The known loss is {records} with {payments}. Other writes may have left no record.");
+
+    let today = Zone::JAKARTA.day_of(clock::unix_ms().cast_signed());
+    note!(
+        "Close the books again for each period that had a lost write. The restore is booked on \
+         {today}: if that is not today in Jakarta, set this machine's clock first."
+    );
 }
 
 fn show_stock(loss: &Loss) {

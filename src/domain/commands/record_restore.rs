@@ -4,9 +4,26 @@
 use super::Step;
 use crate::decision::{Change, Decision, Outcome};
 use crate::ledger::LedgerView;
+use crate::level::FeatureLevel;
+use crate::names::LedgerTime;
+use crate::recovery::OpenRecovery;
+use crate::refund::policy::day_of;
 use crate::totals::Totals;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V::Error> {
-    let totals = Totals { restored_at_index: step.place.log_index, ..view.totals()? };
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    at_ms: u64,
+) -> Result<Decision, V::Error> {
+    let mut totals = Totals { restored_at_index: step.place.log_index, ..view.totals()? };
+
+    // A restore on a later day moves ledger time to that day before `Begin`, so that it books
+    // nothing in a closed period. This is then the last entry with the time of the recovery point.
+    let is_later_day = day_of(LedgerTime(at_ms)) > day_of(step.now);
+    if step.level >= FeatureLevel::FOUR && is_later_day {
+        let open = OpenRecovery { since_index: step.place.log_index, since: step.now };
+        totals.recovery.open.get_or_insert(open);
+    }
+
     Ok(Decision::done(step.place, Outcome::RestoreRecorded, vec![Change::Totals(totals)]))
 }

@@ -1,6 +1,8 @@
 //! Backups of real nodes: taking, verifying, pruning and restoring them, and `recover`.
 
 mod after_restore;
+#[cfg(feature = "drill-controls")]
+mod books;
 mod create;
 mod damage;
 mod encryption;

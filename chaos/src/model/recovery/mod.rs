@@ -236,6 +236,10 @@ impl Ledger {
         !self.has_leases() || series.next_number() + stamps <= series.recovery.ceiling
     }
 
+    pub(crate) fn open_recovery(&mut self, place: Place) {
+        self.recovery.open.get_or_insert((place.log_index, self.now_ms));
+    }
+
     fn begin(&mut self, place: Place, terms: RecoveryTerms) -> Reply {
         let recovery = &mut self.recovery;
         recovery.began_at_index = place.log_index;
@@ -245,7 +249,7 @@ impl Ledger {
             needs_new_key: terms.needs_new_key || recovery.terms.needs_new_key,
             ..terms
         };
-        recovery.open.get_or_insert((place.log_index, self.now_ms));
+        self.open_recovery(place);
         self.set_leases(
             place,
             &LeaseChange { revision: self.recovery.lease_revision, ..LeaseChange::default() },

@@ -134,6 +134,7 @@ fn explain_loss(recovery: &GetRecoveryResponse) -> String {
          to {at_risk} more.\n\
          Stock: the restore skipped {skipped}. Only receipts and the gateways' statements show \
          whether any of them was sold.\n\
+         Books: close each period again that ended between the recovery point and the restore.\n\
          docs/operate/after-a-restore.md explains each step and each sum."
     )
 }
