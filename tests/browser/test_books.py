@@ -49,7 +49,8 @@ def test_books_agree_with_the_command_line_and_lead_to_their_records(cluster: Cl
     region(page, "Gateway xendit").get_by_role("link", name="Refund paid by hand or link").click()
     expect(region(page, "Records").locator("tbody tr")).to_contain_text(["xendit/twice"])
     picture(page, "movements")
-    assert [(row["reference"], row["balance_idr"]) for row in export(page)] == [("trf-5", "-30000")]
+    payouts = [(row["reference"], row["balance_idr"], row["cash_account"]) for row in export(page)]
+    assert payouts == [("trf-5", "-30000", "bank")]
     region(page, "Records").get_by_role("link").click()
     expect(region(page, "History")).to_contain_text("trf-5")
 

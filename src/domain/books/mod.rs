@@ -13,6 +13,7 @@
 
 mod amounts;
 mod backfill;
+mod cash;
 mod executed;
 mod movement;
 mod position;
@@ -20,6 +21,7 @@ mod sums;
 
 pub use amounts::Amounts;
 pub use backfill::Backfill;
+pub use cash::{CashAccount, CashFlow};
 pub use executed::Executed;
 pub use movement::{Movement, MovementKind};
 pub use sums::{Book, Books, Holder, Line, Sum, Sums, match_totals};

@@ -78,6 +78,11 @@ fn closed_month_stays_as_it_was_signed() {
     assert_eq!(run(&cluster, "books 2099-01 --records sale --gateway other"), json!([]));
     assert_eq!(run(&cluster, "books 2099-01 --records sale --series cpn")[0]["issued"], 2);
 
+    let (_, csv, _) = output(&cluster, "books 2099-02 --records payout -o csv");
+    assert!(csv.contains("2099-02-01,Asia/Jakarta,2099-02-01T0"), "{csv}");
+    assert!(csv.contains("+07:00,") && csv.ends_with(",bank\n"), "{csv}");
+    assert!(payouts[0]["booked_at_ms"].is_i64());
+
     let (_, csv, _) = output(&cluster, "books 2099-01 -o csv");
     let sale = "2099-01-01,2099-01-31,Asia/Jakarta,true,money,bank,sale,1,20000,20000,0,";
     assert!(csv.contains(sale), "{csv}");

@@ -6,11 +6,11 @@ use std::path::Path;
 use stampede_domain::books::{
     Backfill, Books, Executed, Movement, MovementKind, Sums, match_totals,
 };
-use stampede_domain::refund::command::RefundStep;
+use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::policy::start_of_day;
 use stampede_domain::{
     Command, CorrectionReason, FeatureLevel, LedgerTime, MemoryLedger, Place, ReversalKind,
-    ReversedAmount, SettlementReference, apply, clamp_time,
+    ReversedAmount, Rupiah, SettlementReference, apply, clamp_time,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::ledger::MovementQuery;
@@ -232,4 +232,55 @@ async fn sales_add_no_rows_and_a_lost_row_is_noticed() {
     open_database(dir.path()).delete(&stored[0].0).unwrap();
     let ledger = open_ledger(dir.path()).unwrap();
     assert_eq!(ledger.view().books_match_totals(), Ok(false));
+}
+
+#[tokio::test]
+async fn each_movement_names_the_account_that_its_money_entered_or_left() {
+    let reference = |text: &str| SettlementReference::new(text).unwrap();
+    let link = |payment, text: &str, amount_idr| {
+        let paid = PaidOut::Link(1, Rupiah::from_idr(amount_idr));
+        let step = RefundStep::RecordPayout { number: 1, paid, reference: reference(text) };
+        step.into_command(payment_name(payment))
+    };
+    let fail = |payment, text: &str| {
+        RefundStep::FailTransfer { reference: reference(text) }.into_command(payment_name(payment))
+    };
+    let correct = |payment, log_index| Command::CorrectEntry {
+        payment: payment_name(payment),
+        entry: Place { log_index, offset: 1 },
+        reason: CorrectionReason::new("mistyped").unwrap(),
+    };
+    let chargeback = Command::ReversePayment {
+        payment: payment_name(6),
+        reference: reference("dispute"),
+        kind: ReversalKind::Chargeback,
+        amount: ReversedAmount::Whole,
+    };
+    let cases = [
+        (settle_refund(1, 20_000), fail(1, "transfer-1"), "bank", "transfer-1"),
+        (settle_refund(2, 20_000), correct(2, 2), "bank", "transfer-1"),
+        (link(3, "link", 20_000), fail(3, "link"), "xendit", "link"),
+        (link(4, "link", 20_000), correct(4, 4), "xendit", "link"),
+        (link(5, "part", 10_000), link(5, "too-much", 20_000), "xendit", "too-much"),
+        (chargeback, fail(6, "dispute"), "midtrans", "dispute"),
+    ];
+
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).unwrap();
+    let raise = ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST };
+    let body = EntryBody::Commands(CommandBatch::of_cluster(LedgerTime(1), raise));
+    ledger.apply(vec![CommittedEntry { position: position(0), body }]).await.unwrap();
+
+    for (number, (first, second, account, text)) in (1..).zip(cases) {
+        let day = FIRST_DAY + number;
+        let commands = vec![record_payment(number, number, 20_000), first, second];
+        ledger.apply(vec![entry(number, start_of_day(day).0, commands)]).await.unwrap();
+
+        let view = ledger.view();
+        let moved = movements(&view, &(day..day + 1));
+        let flows: Vec<_> = moved.iter().map(|it| view.cash_flow(it).unwrap().unwrap()).collect();
+        let accounts: Vec<_> = flows.iter().map(|flow| flow.account.name()).collect();
+        assert_eq!(accounts, ["midtrans", account, account], "payment {number}");
+        assert_eq!(flows[2].reference, Some(reference(text)), "payment {number}");
+    }
 }

@@ -6,8 +6,8 @@ use stampede_domain::{Command, Gateway, LedgerTime, SeriesCode};
 use stampede_proto::admin;
 use stampede_proto::admin::book_service_server::BookService;
 use stampede_proto::v1::ReadMark;
-use stampede_storage::RocksView;
 use stampede_storage::ledger::MovementQuery;
+use stampede_storage::{RocksView, StorageError};
 use stampede_transport::errors::Failure;
 use stampede_transport::wire::{self, validate};
 use tokio::time::Instant;
@@ -118,13 +118,17 @@ impl Reports {
             page_size: validate::page_size(request.page_size)?,
         };
         let (mark, view) = self.pacer.view(deadline).await?;
-        let page = self.pacer.read(deadline, move || view.movements_page(&query)).await?;
-        Ok(admin::ListMovementsResponse {
-            mark: Some(mark),
-            records: page.movements.iter().map(movement).collect(),
-            next_page_token: page.next.map(|place| place.to_string()).unwrap_or_default(),
-            zone: days::ZONE.to_owned(),
-        })
+        let read = move || {
+            let page = view.movements_page(&query)?;
+            let records = page.movements.iter().map(|it| movement(&view, it));
+            Ok(admin::ListMovementsResponse {
+                mark: Some(mark),
+                records: records.collect::<Result<_, _>>()?,
+                next_page_token: page.next.map(|place| place.to_string()).unwrap_or_default(),
+                zone: days::ZONE.to_owned(),
+            })
+        };
+        self.pacer.read(deadline, read).await
     }
 }
 
@@ -148,8 +152,11 @@ fn book(name: &str, book: &Book) -> admin::Book {
     }
 }
 
-fn movement(movement: &Movement) -> admin::Movement {
-    admin::Movement {
+fn movement(view: &RocksView, movement: &Movement) -> Result<admin::Movement, StorageError> {
+    let cash = view.cash_flow(movement)?;
+    let reference = cash.as_ref().map_or(&movement.reference, |cash| &cash.reference);
+
+    Ok(admin::Movement {
         kind: movement.kind as i32,
         position: Some(wire::position(movement.place)),
         at_ms: wire::ms(movement.at.0),
@@ -157,9 +164,10 @@ fn movement(movement: &Movement) -> admin::Movement {
         payment: movement.payment.as_ref().map(wire::payment_name),
         series_code: movement.series.map(|code| code.to_string()).unwrap_or_default(),
         order_id: movement.order.map(|id| id.to_string()).unwrap_or_default(),
-        reference: movement.reference.as_ref().map(ToString::to_string).unwrap_or_default(),
+        reference: reference.as_ref().map(ToString::to_string).unwrap_or_default(),
         amounts: Some(amounts(&movement.amounts)),
-    }
+        cash_account: cash.map(|cash| cash.account.name().to_owned()).unwrap_or_default(),
+    })
 }
 
 fn amounts(amounts: &Amounts) -> admin::BookAmounts {

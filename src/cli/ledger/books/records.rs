@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use stampede_base::exit::Failure;
+use stampede_domain::refund::policy::JAKARTA_OFFSET_MS;
 use stampede_input::typed::days::Days;
 use stampede_proto::admin::book_service_client::BookServiceClient;
 use stampede_proto::admin::{ListMovementsRequest, Movement, MovementKind};
@@ -9,8 +10,8 @@ use stampede_proto::admin::{ListMovementsRequest, Movement, MovementKind};
 use super::{BooksArgs, columns};
 use crate::Global;
 use crate::connection::Call;
-use crate::output::Record;
 use crate::output::pages::{self, ListPage, page_size};
+use crate::output::{self, Format, Record};
 
 pub(super) async fn list(
     global: &Global,
@@ -32,15 +33,16 @@ pub(super) async fn list(
     let page = async |page_token| {
         request.page_token = page_token;
         let page = servers.send(&call, BookServiceClient::list_movements, &request).await?;
-        let records = page.records.iter().map(|movement| describe(movement, &page.zone)).collect();
+        let records =
+            page.records.iter().map(|it| describe(global.output, it, &page.zone)).collect();
         Ok(ListPage { records, next_page_token: page.next_page_token })
     };
-    let names = columns::names(&describe(&Movement::default(), ""));
+    let names = columns::names(&describe(global.output, &Movement::default(), ""));
     pages::print(global.output, &names, None, page).await?;
     Ok(())
 }
 
-fn describe(movement: &Movement, zone: &str) -> Record {
+fn describe(format: Format, movement: &Movement, zone: &str) -> Record {
     let position = movement.position.unwrap_or_default();
     let amounts = movement.amounts.unwrap_or_default();
     let payment = movement.payment.as_ref();
@@ -48,7 +50,7 @@ fn describe(movement: &Movement, zone: &str) -> Record {
     let mut record = vec![
         ("day", json!(movement.day)),
         ("zone", json!(zone)),
-        ("booked_at_ms", json!(movement.at_ms)),
+        ("booked_at_ms", booked_at(format, movement.at_ms)),
         ("entry", json!(format!("{}.{}", position.log_index, position.offset))),
         ("line", json!(columns::kind_name(movement.kind()))),
         ("payment", json!(payment)),
@@ -58,7 +60,19 @@ fn describe(movement: &Movement, zone: &str) -> Record {
     ];
     record.extend(columns::money(&amounts));
     record.extend(columns::stamps(&amounts));
+    record.push(("cash_account", unless_empty(&movement.cash_account)));
     record
+}
+
+/// Tables and CSV show the time in Jakarta, so that its date is the record's `day`.
+fn booked_at(format: Format, at_ms: i64) -> Value {
+    match format {
+        Format::Json | Format::Yaml => json!(at_ms),
+        Format::Table | Format::Csv => {
+            let local = output::date(at_ms.unsigned_abs() + JAKARTA_OFFSET_MS);
+            json!(local.map(|time| time.replace('Z', "+07:00")))
+        }
+    }
 }
 
 fn unless_empty(text: &str) -> Value {

@@ -4,12 +4,12 @@
 
 use std::ops::Range;
 
-use stampede_domain::books::{self, Books, Executed, Movement, MovementKind, Sums};
+use stampede_domain::books::{self, Books, CashFlow, Executed, Movement, MovementKind, Sums};
 use stampede_domain::refund::policy::start_of_day;
-use stampede_domain::{Gateway, Place, SeriesCode};
+use stampede_domain::{Command, Gateway, Outcome, Place, SeriesCode};
 
 use crate::audit_record::AuditRecord;
-use crate::codec::{decode_audit_record, decode_movement, decode_running_sum};
+use crate::codec::{corrupt, decode_audit_record, decode_movement, decode_running_sum};
 use crate::files::rocks;
 use crate::keys::{self, Table};
 use crate::ledger::source::{ReadSource, Records};
@@ -77,6 +77,20 @@ impl RocksView {
         }
         page.movements.truncate(query.page_size);
         Ok(page)
+    }
+
+    /// Returns the account that a movement's money entered or left, if the balance changed.
+    pub fn cash_flow(&self, movement: &Movement) -> Result<Option<CashFlow>, StorageError> {
+        movement.cash_flow(&self.of_ledger(None), |place| self.executed_at(place))
+    }
+
+    fn executed_at(&self, place: Place) -> Result<(Command, Outcome), StorageError> {
+        let missing = || corrupt("movement", format_args!("the audit trail lacks entry {place}"));
+        let bytes = self.audit_record(place.log_index)?.ok_or_else(missing)?;
+        let record = decode_audit_record(&bytes)?;
+        let mut commands = record.body.commands().iter();
+        let audited = commands.find(|audited| audited.reply.place == place).ok_or_else(missing)?;
+        Ok((audited.command.clone(), audited.reply.outcome.clone()))
     }
 
     /// Reads movements from the audit trail. It reads whole log entries, so the caller must cut the

@@ -68,6 +68,7 @@ const CSV = {
   series: (it) => it.series_code,
   reference: (it) => it.reference,
   ...AMOUNTS_CSV,
+  cash_account: (it) => it.cash_account,
 };
 
 /** @param {string} line */
@@ -82,12 +83,13 @@ export function lineName(line) {
 function movementTable(records) {
   const columns = [...MONEY, ...STAMPS].filter(([column]) => records.some((it) => it.amounts[column]));
   const amountTitles = columns.map(([, title]) => numeric(title));
-  const titles = [wide(t("Order")), t("Recorded"), t("Series"), t("Reference"), ...amountTitles];
+  const titles = [wide(t("Order")), t("Recorded"), t("Series"), t("Reference"), t("Cash account"), ...amountTitles];
   const rows = records.map((it) => [
     [it.order_id && link(it.order_id), it.payment && note(paymentText(it.payment))],
     dateTime(it.at_ms),
     it.series_code,
     it.reference,
+    it.cash_account,
     ...columns.map(([column]) => count(it.amounts[column])),
   ]);
   return table(titles, rows, t("Nothing found"));
