@@ -187,12 +187,14 @@ impl<N: LedgerNode> Refunder<N> {
             return self.update_ledger(records, action, progress).await;
         };
         let is_owed = !records.payment.is_disputed() && records.refund.owed() >= attempt.amount;
-        if !is_owed
-            && link.is_unclaimed
-            && let Sent::Accepted(voided) = self.xendit()?.void_link(&link, self.deadline()).await
-            && voided.state == TransferState::Failed
-        {
-            link.state = TransferState::Failed;
+        if !is_owed && link.is_unclaimed {
+            let sent = self.xendit()?.void_link(&link, self.deadline()).await;
+            if matches!(sent, Sent::Accepted(voided) if voided.state == TransferState::Failed) {
+                link.state = TransferState::Failed;
+            } else if attempt.reference.is_some() {
+                self.explain(records, Obstacle::LinkCallFailed).await?;
+                return Ok(Next::Later);
+            }
         }
         let action = machine::links::when_shown(records, &link);
         self.update_ledger(records, action, progress).await

@@ -31,8 +31,11 @@ mod records;
 mod schedule;
 mod statement;
 pub mod survey;
+#[cfg(test)]
+mod tests;
 mod xendit;
 
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -134,7 +137,7 @@ impl<N: LedgerNode> Refunder<N> {
     }
 }
 
-fn unavailable(source: Source, why: &str) -> Failure {
+fn unavailable(source: Source, why: impl Display) -> Failure {
     Failure::new(
         Reason::GatewayUnavailable,
         format!("the API of {} gave no result: {why}", source.name()),

@@ -47,7 +47,7 @@ impl<N: LedgerNode> Refunder<N> {
     pub(crate) async fn look_up(&self, records: &Records) -> Result<LookUp<Route>, Failure> {
         let Some(source) = records.source() else { return Ok(LookUp::NotTraceable) };
         let payment = &records.payment;
-        let failed = |why: String| unavailable(source, &why);
+        let failed = |why| unavailable(source, why);
         let found = match source {
             Source::Midtrans => {
                 let found = self.midtrans()?.inspect(payment, self.deadline()).await;
@@ -114,7 +114,7 @@ impl<N: LedgerNode> Refunder<N> {
         id: &SettlementReference,
     ) -> Result<Option<Link>, Failure> {
         let found = self.xendit()?.link(id.as_str(), self.deadline()).await;
-        let found = found.map_err(|why| unavailable(Source::Xendit, &why))?;
+        let found = found.map_err(|why| unavailable(Source::Xendit, why))?;
         Ok(found.filter(|link| link.payment == records.payment.name))
     }
 
@@ -140,7 +140,7 @@ impl<N: LedgerNode> Refunder<N> {
             }
         }
         let found = self.xendit()?.link_by_key(&records.payment.name, number, self.deadline());
-        found.await.map_err(|why| unavailable(Source::Xendit, &why))
+        found.await.map_err(|why| unavailable(Source::Xendit, why))
     }
 
     /// Checks the refund's earlier links before `action` sends money. If Xendit and the ledger

@@ -46,6 +46,12 @@ impl Progress {
         Some(seen_at + 2 * settings.request_timeout + settings.status_lag)
     }
 
+    /// Acts as if this much more time had passed since the latest request.
+    #[cfg(test)]
+    pub(crate) fn age(&mut self, by: std::time::Duration) {
+        self.seen = self.seen.map(|(request, at)| (request, at - by));
+    }
+
     /// Returns when to examine the refund again.
     pub(crate) fn back_off(&mut self, settings: Settings) -> Instant {
         let interval = settings.retry_interval;

@@ -126,6 +126,40 @@ tests:
               description: '2 refunds have the obstacle duplicate_request.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
               summary: 'Automatic refunds in c are blocked by duplicate_request'
+  - name: 'A refused call and an unknown status fire; a link that a clerk replaces does not'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_raft_has_leader{cluster="c",job="stampede",instance="1"}', values: '1x120'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="status_unknown"}', values: '2x60'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="not_received"}', values: '2x60'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="link_low_balance"}', values: '2x60'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="link_call_failed"}', values: '2x60'}
+      - {series: 'stampede_refunds_blocked{cluster="c",job="stampede",instance="1",obstacle="link_rejected"}', values: '2x60'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: StampedeRefundsBlocked, exp_alerts: []}
+      - eval_time: 35m
+        alertname: StampedeRefundsBlocked
+        exp_alerts:
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'status_unknown'}
+            exp_annotations:
+              description: '2 refunds have the obstacle status_unknown.'
+              runbook_url: 'runbooks/StampedeRefundsBlocked.md'
+              summary: 'Automatic refunds in c are blocked by status_unknown'
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'not_received'}
+            exp_annotations:
+              description: '2 refunds have the obstacle not_received.'
+              runbook_url: 'runbooks/StampedeRefundsBlocked.md'
+              summary: 'Automatic refunds in c are blocked by not_received'
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'link_low_balance'}
+            exp_annotations:
+              description: '2 refunds have the obstacle link_low_balance.'
+              runbook_url: 'runbooks/StampedeRefundsBlocked.md'
+              summary: 'Automatic refunds in c are blocked by link_low_balance'
+          - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'link_call_failed'}
+            exp_annotations:
+              description: '2 refunds have the obstacle link_call_failed.'
+              runbook_url: 'runbooks/StampedeRefundsBlocked.md'
+              summary: 'Automatic refunds in c are blocked by link_call_failed'
   - name: 'An attempt fires after an hour without an answer, and after a week once it is accepted'
     interval: 1m
     input_series:

@@ -30,8 +30,8 @@ const PAYMENT_FIELDS: [&str; 5] =
 const PAYOUT_FIELDS: [&str; 4] =
     ["account_holder_name", "disbursement_description", "disbursement_id", "payout_url"];
 /// The statuses which mean that a transfer's money is back with the seller.
-const FAILED: [&str; 6] =
-    ["FAILED", "REVERSED", "CANCELLED", "EXPIRED", "REJECTED", "COMPLIANCE_REJECTED"];
+const FAILED: [&str; 7] =
+    ["FAILED", "REVERSED", "CANCELLED", "CANCELED", "EXPIRED", "REJECTED", "COMPLIANCE_REJECTED"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TransferKind {

@@ -87,7 +87,9 @@ impl<N: LedgerNode> Refunder<N> {
             Action::Explain(Obstacle::StatusLagging) => return Err(status_lags()),
             Action::Explain(doubt) => {
                 self.explain(records, doubt).await?;
-                return Ok(needs_review(BOOKS_DIFFER));
+                let why =
+                    if doubt == Obstacle::BooksDiffer { BOOKS_DIFFER } else { doubt.explanation() };
+                return Ok(needs_review(why));
             }
         };
         let books_differ = matches!(step, RefundStep::Fail { obstacle: Obstacle::BooksDiffer, .. });

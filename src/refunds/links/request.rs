@@ -27,7 +27,7 @@ use crate::xendit::Link;
 use crate::{Refunder, limits, unavailable};
 
 impl<N: LedgerNode> Refunder<N> {
-    pub(super) async fn request_link(
+    pub(crate) async fn request_link(
         &self,
         name: &PaymentName,
         email: &str,
@@ -37,6 +37,12 @@ impl<N: LedgerNode> Refunder<N> {
         if let Phase::Link(Attempt { reference: Some(id), .. }) = records.phase() {
             let missing = || unavailable(Source::Xendit, "the open payout link was not found");
             let mut link = self.link_by_id(&records, id).await?.ok_or_else(missing)?;
+            if link.state == TransferState::Unrecognised {
+                self.explain(&records, Obstacle::StatusUnknown).await?;
+                return Err(link_stays(
+                    "the open link has an unknown status: have a clerk check it at Xendit",
+                ));
+            }
             if link.state == TransferState::Pending {
                 if records.payment.is_disputed() {
                     return Err(refused(Refusal::PaymentDisputed));
@@ -142,12 +148,20 @@ impl<N: LedgerNode> Refunder<N> {
             let why = "an earlier request for this link may still be in flight";
             return Err(unavailable(Source::Xendit, why));
         }
-        // A node that cannot call Xendit must not open an attempt.
-        self.xendit()?;
 
-        let found = self.look_up(records).await?;
-        let action = machine::links::when_requested(records, found.shown());
-        match self.unless_an_earlier_link_pays(records, action).await? {
+        let action = self.look_up_for_link(records).await;
+        // The leader does not examine a refund that waits for its portal, so only this call can
+        // show the failure.
+        if let Err(failure) = &action
+            && failure.reason == Reason::GatewayUnavailable
+            && records.open_attempt().is_none()
+        {
+            let payment = &records.payment.name;
+            tracing::warn!(event = "refund_look_up_failing", %payment, "{}", failure.message);
+            self.explain(records, Obstacle::LinkCallFailed).await?;
+        }
+
+        match action? {
             Action::Send(request) => Ok(request),
             Action::Wait | Action::Explain(Obstacle::StatusLagging) => {
                 let message = format!("{}: ask again later", Obstacle::StatusLagging.explanation());
@@ -162,6 +176,15 @@ impl<N: LedgerNode> Refunder<N> {
                 Err(refused(Refusal::AttemptStale))
             }
         }
+    }
+
+    async fn look_up_for_link(&self, records: &Records) -> Result<Action, Failure> {
+        // A node that cannot call Xendit must not open an attempt.
+        self.xendit()?;
+
+        let found = self.look_up(records).await?;
+        let action = machine::links::when_requested(records, found.shown());
+        self.unless_an_earlier_link_pays(records, action).await
     }
 
     async fn create_link(
@@ -191,12 +214,8 @@ impl<N: LedgerNode> Refunder<N> {
                 ))
             }
             Sent::Rejected(refusal, code) => {
-                // If the rejected request was a repeat, the attempt stays open, because an earlier
-                // request may have made the link.
-                if !request.is_repeat() {
-                    let is_temporary = refusal.remedy() == Remedy::Retry;
-                    let cause = if is_temporary { refusal } else { Obstacle::NotReceived };
-                    self.commit(records, request.fail(records, cause, None)).await?;
+                if let Some(step) = machine::links::after_refusal(records, request, refusal) {
+                    self.commit(records, step).await?;
                 }
                 let obstacle = refusal.name();
                 let message = format!("Xendit made no payout link: {code}");

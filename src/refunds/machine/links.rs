@@ -4,12 +4,12 @@
 //! that an `Accept` step committed first, so one payout is never recorded under both.
 
 use stampede_domain::refund::command::{PaidOut, RefundStep};
-use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::payout::{Attempt, Channel};
 
 use super::steps::{self, Request};
 use super::transfers::{self, NO_ATTEMPT};
-use super::{Action, Shown, checks, clear_obstacle, stay_in_doubt};
+use super::{Action, Shown, await_transfer, checks, stay_in_doubt};
 use crate::records::Records;
 use crate::statement::TransferState;
 use crate::xendit::Link;
@@ -31,6 +31,32 @@ pub(crate) fn when_requested(records: &Records, shown: Shown<'_>) -> Action {
         Some(attempt) => Request::repeat(attempt),
         None => Request::first(records, statement, next_link),
     })
+}
+
+/// Returns the step that shows why Xendit refused to make a link. `records` are from before the
+/// request.
+pub(crate) fn after_refusal(
+    records: &Records,
+    request: Request,
+    refusal: Obstacle,
+) -> Option<RefundStep> {
+    let is_temporary = refusal.remedy() == Remedy::Retry;
+    let cause = match refusal {
+        Obstacle::LowBalance => Obstacle::LinkLowBalance,
+        _ if is_temporary => Obstacle::LinkCallFailed,
+        _ if refusal.is_doubt() => refusal,
+        _ => Obstacle::LinkRejected,
+    };
+    if !request.is_repeat() {
+        return Some(request.fail(records, cause, None));
+    }
+
+    // The attempt stays open, because an earlier request may have made the link. If Xendit has said
+    // so, that matters more than this refusal.
+    if records.refund.payout.notes.obstacle == Some(Obstacle::DuplicateRequest) {
+        return None;
+    }
+    steps::explain(records, if is_temporary { cause } else { Obstacle::OutcomeUnknown })
 }
 
 /// Chooses the action when Xendit does not show the open link. The link may still exist, because
@@ -74,13 +100,15 @@ fn follow_attempt(records: &Records, attempt: &Attempt, link: &Link) -> Action {
     }
     let is_paid = link.state == TransferState::Paid;
     if let Some(failure) = records.payment.failure(reference) {
-        let books_differ = is_paid && !records.is_within_lag(failure.at);
-        return if books_differ { end(Obstacle::BooksDiffer) } else { Action::Wait };
+        if records.is_within_lag(failure.at) {
+            return Action::Wait;
+        }
+        return if is_paid { end(Obstacle::BooksDiffer) } else { stay_in_doubt(records) };
     }
     if let Some(step) = steps::accept(attempt, reference.clone()) {
         return Action::Record(step);
     }
-    if is_paid { payout(link, attempt.number) } else { clear_obstacle(records) }
+    if is_paid { payout(link, attempt.number) } else { await_transfer(records, link.state) }
 }
 
 /// Records the state of a link that has no open attempt. Either the attempt has ended, or a restore

@@ -24,7 +24,7 @@ use stampede_domain::refund::payout::{Attempt, Channel};
 use self::steps::Request;
 use crate::limits;
 use crate::records::{Phase, Records};
-use crate::statement::Statement;
+use crate::statement::{Statement, TransferState};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Action {
@@ -121,10 +121,10 @@ fn when_sent(records: &Records, attempt: &Attempt, shown: Shown<'_>, is_overdue:
 
 /// An accepted attempt ends only when the gateway shows its result, or when a clerk abandons it.
 fn when_accepted(records: &Records, shown: Shown<'_>, is_overdue: bool) -> Action {
-    let is_listed = shown.is_ok_and(|it| transfers::started_by_open_attempt(records, it).is_some());
+    let listed = shown.ok().and_then(|it| transfers::started_by_open_attempt(records, it));
     let has_obstacle = records.refund.payout.notes.obstacle.is_some();
-    if is_listed {
-        clear_obstacle(records)
+    if let Some(transfer) = listed {
+        await_transfer(records, transfer.state)
     } else if is_overdue || has_obstacle {
         stay_in_doubt(records)
     } else {
@@ -136,12 +136,18 @@ fn when_accepted(records: &Records, shown: Shown<'_>, is_overdue: bool) -> Actio
 /// gateway is more informative, so it is not replaced.
 fn stay_in_doubt(records: &Records) -> Action {
     match records.refund.payout.notes.obstacle {
-        None | Some(Obstacle::LookUpFailing) => Action::Explain(Obstacle::OutcomeUnknown),
+        None | Some(Obstacle::LookUpFailing | Obstacle::StatusUnknown) => {
+            Action::Explain(Obstacle::OutcomeUnknown)
+        }
         Some(_) => Action::Wait,
     }
 }
 
-/// Clears the obstacle of the open attempt, once the gateway shows that it is paying.
-fn clear_obstacle(records: &Records) -> Action {
+/// Waits for a transfer that the gateway shows. The open attempt then has no obstacle, unless the
+/// transfer's status is not recognised.
+fn await_transfer(records: &Records, state: TransferState) -> Action {
+    if state == TransferState::Unrecognised {
+        return Action::Explain(Obstacle::StatusUnknown);
+    }
     steps::note_obstacle(records, None).map_or(Action::Wait, Action::Record)
 }

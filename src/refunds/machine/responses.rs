@@ -75,7 +75,7 @@ fn accepted(
 ) -> RefundStep {
     let reference = transfer.reference.clone();
     match transfer.state {
-        TransferState::Pending => request.accept(reference),
+        TransferState::Pending | TransferState::Unrecognised => request.accept(reference),
         TransferState::Paid => {
             let paid = PaidOut::Refund(ReversedAmount::Part(transfer.amount));
             RefundStep::RecordPayout { number: request.number, paid, reference }

@@ -147,6 +147,8 @@ fn defer(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
 
 /// Sets or clears the obstacle of the open attempt, unless that would change nothing.
 pub(super) fn note_obstacle(records: &Records, obstacle: Option<Obstacle>) -> Option<RefundStep> {
+    let is_storable = |obstacle: Obstacle| obstacle.level() <= records.rules.level;
+    let obstacle = obstacle.map(|it| if is_storable(it) { it } else { Obstacle::OutcomeUnknown });
     if records.refund.payout.notes.obstacle == obstacle {
         return None;
     }

@@ -63,7 +63,9 @@ fn follow_attempt(
         (TransferState::Failed, _) => {
             Some(end(checks::cause_of_refusal(records, statement, transfer.cause)))
         }
-        (TransferState::Pending, None) => steps::accept(attempt, reference.clone()),
+        (TransferState::Pending | TransferState::Unrecognised, None) => {
+            steps::accept(attempt, reference.clone())
+        }
         (TransferState::Paid, None) => Some(payout(records, statement, transfer, attempt.number)),
         // A notification said that the transfer failed, and the status may not show that yet.
         (_, Some(failure)) if records.is_within_lag(failure.at) => None,
@@ -86,7 +88,7 @@ fn adopt(records: &Records, statement: &Statement, transfer: &Transfer) -> Optio
             Some(RefundStep::FailTransfer { reference: transfer.reference.clone() })
         }
         TransferState::Failed => None,
-        TransferState::Pending => {
+        TransferState::Pending | TransferState::Unrecognised => {
             steps::reopen(records, number, Channel::Refund, amount, transfer.reference.clone())
         }
         TransferState::Paid if records.open_attempt().is_some() => {

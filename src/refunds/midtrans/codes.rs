@@ -3,13 +3,20 @@
 //! The result is the `status_code` in the body. The HTTP status of an error may still be 200.
 
 use reqwest::StatusCode;
-use serde_json::Value;
+use serde::Deserialize;
 use stampede_domain::refund::obstacle::Obstacle::{
     GatewayRejected, LowBalance, NotReceived, TemporarilyRefused,
 };
 
 use crate::statement::ErrorClass::{self, Duplicate, Final, Temporary, Unknown};
-use crate::statement::{Sent, code, text};
+use crate::statement::{Sent, Text};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct RefundResponse {
+    status_code: Text,
+    status_message: Text,
+}
 
 fn class_of(status_code: &str, says_denied: bool) -> ErrorClass {
     match status_code {
@@ -39,15 +46,15 @@ fn class_of(status_code: &str, says_denied: bool) -> ErrorClass {
 
 /// Classifies the response to a refund. Returns `Accepted(transfer)` if Midtrans approved the
 /// refund.
-pub(super) fn classify<T>(http: StatusCode, body: &Value, transfer: T) -> Sent<T> {
+pub(super) fn classify<T>(http: StatusCode, body: &RefundResponse, transfer: T) -> Sent<T> {
     if http.is_server_error() || http == StatusCode::ACCEPTED {
         return Sent::Unknown(format!("HTTP {http}"));
     }
-    let status_code = code(&body["status_code"]).unwrap_or("missing");
+    let status_code = body.status_code.code().unwrap_or("missing");
     if status_code == "200" && http.is_success() {
         return Sent::Accepted(transfer);
     }
-    let message = text(&body["status_message"]).unwrap_or_default();
+    let message = body.status_message.text().unwrap_or_default();
     let says_denied = message.to_lowercase().contains("denied");
     class_of(status_code, says_denied).answer(format!("status_code {status_code}"))
 }
@@ -57,6 +64,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::statement::read_object;
     use crate::statement::stub::meaning;
 
     #[test]
@@ -81,7 +89,7 @@ mod tests {
             (404, "", "", "unknown"),
         ] {
             let body = json!({"status_code": status_code, "status_message": message});
-            let sent = classify(StatusCode::from_u16(http).unwrap(), &body, ());
+            let sent = classify(StatusCode::from_u16(http).unwrap(), &read_object(&body), ());
             assert_eq!(meaning(&sent), expected, "{http} {status_code}");
         }
     }

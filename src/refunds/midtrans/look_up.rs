@@ -4,23 +4,16 @@
 //! `order_id` may lead to another payment's transaction, so the aliases come first.
 
 use reqwest::StatusCode;
-use serde_json::Value;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::{Payment, PaymentId};
 use stampede_gateways::Secret;
 use stampede_input::gateway::parse_own_order;
 use tokio::time::Instant;
 
-use super::{Midtrans, Route, status};
+use super::status::{self, Transaction};
+use super::{Midtrans, Route};
 use crate::metrics::RequestResult;
-use crate::statement::{LookUp, Statement, call, code, is_usable_id};
-
-/// The reason why a status could not be read.
-enum ReadError {
-    /// Another key may still find the transaction.
-    KeyRejected,
-    Other(String),
-}
+use crate::statement::{GatewayError, LookUp, Statement, call, is_usable_id, read_object};
 
 impl Midtrans {
     /// Looks up the payment and its refunds, trying each server key.
@@ -32,22 +25,22 @@ impl Midtrans {
         &self,
         payment: &Payment,
         deadline: Instant,
-    ) -> Result<LookUp<Route>, String> {
+    ) -> Result<LookUp<Route>, GatewayError> {
         let secrets = self.secrets.load_full();
         if secrets.midtrans.is_empty() {
-            return Err("there is no server key".to_owned());
+            return Err(GatewayError::NoKey("server key"));
         }
         let mut is_key_rejected = false;
         for key in &secrets.midtrans {
             match self.find_payment(payment, key, deadline).await {
                 Ok(Some((statement, route))) => return Ok(LookUp::Found(statement, route)),
                 Ok(None) => {}
-                Err(ReadError::KeyRejected) => is_key_rejected = true,
-                Err(ReadError::Other(why)) => return Err(why),
+                Err(GatewayError::KeyRejected) => is_key_rejected = true,
+                Err(error) => return Err(error),
             }
         }
         if is_key_rejected {
-            return Err("a server key was not accepted".to_owned());
+            return Err(GatewayError::KeyRejected);
         }
         Ok(if is_traceable(payment) { LookUp::NotFound } else { LookUp::NotTraceable })
     }
@@ -59,14 +52,14 @@ impl Midtrans {
         payment: &Payment,
         key: &Secret,
         deadline: Instant,
-    ) -> Result<Option<(Statement, Route)>, ReadError> {
+    ) -> Result<Option<(Statement, Route)>, GatewayError> {
         let mut found: Vec<(Statement, Route)> = Vec::new();
         for id in ids_of(payment) {
             if found.iter().any(|(known, _)| has_id(known, &id)) {
                 continue;
             }
             let Some((body, route)) = self.find_status(id, key, deadline).await? else { continue };
-            let statement = status::parse(payment, &body).map_err(ReadError::Other)?;
+            let statement = status::parse(payment, &body)?;
             let is_new = found.iter().all(|(known, _)| known.id != statement.id);
             // The alias of a BI-SNAP virtual account is only presumed to be its transaction's id.
             // Aliases are tried first. So if nothing was found before, Midtrans knows none of the
@@ -93,7 +86,7 @@ impl Midtrans {
         id: PaymentId,
         key: &Secret,
         deadline: Instant,
-    ) -> Result<Option<(Value, Route)>, ReadError> {
+    ) -> Result<Option<(Transaction, Route)>, GatewayError> {
         let mut route = Route { id, key: key.clone(), is_snap: false };
         let mut body = self.get_status(&route, deadline).await?;
         if body.as_ref().is_none_or(status::is_snap) {
@@ -108,26 +101,26 @@ impl Midtrans {
         &self,
         route: &Route,
         deadline: Instant,
-    ) -> Result<Option<Value>, ReadError> {
+    ) -> Result<Option<Transaction>, GatewayError> {
         let get = self.endpoint.get(&route.path("status"), &route.key);
-        let body = match call(route.add_header(get), deadline).await {
-            Ok((http, body)) => status_in(http, body),
-            Err(why) => Err(ReadError::Other(why)),
-        };
+        let response = call(route.add_header(get), deadline).await;
+        let body = response.and_then(|(http, body)| status_in(http, read_object(&body)));
         self.count(if body.is_ok() { RequestResult::Ok } else { RequestResult::Failed });
         body
     }
 }
 
 /// Returns the body if it is a status, and `None` if it says that there is no such transaction.
-fn status_in(http: StatusCode, body: Value) -> Result<Option<Value>, ReadError> {
-    let status_code = code(&body["status_code"]).unwrap_or("missing");
+fn status_in(http: StatusCode, body: Transaction) -> Result<Option<Transaction>, GatewayError> {
+    let status_code = body.status_code.code().unwrap_or("missing");
     match (http.as_u16(), status_code) {
         // The transaction is paid, pending, denied or expired.
         (200, "200" | "201" | "202" | "407") => Ok(Some(body)),
         (200 | 404, "404") => Ok(None),
-        (401, _) | (_, "401") => Err(ReadError::KeyRejected),
-        _ => Err(ReadError::Other(format!("HTTP {http} with status_code {status_code}"))),
+        (401, _) | (_, "401") => Err(GatewayError::KeyRejected),
+        _ => {
+            Err(GatewayError::Refused { http, field: "status_code", code: status_code.to_owned() })
+        }
     }
 }
 

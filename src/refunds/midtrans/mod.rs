@@ -22,7 +22,7 @@ use stampede_gateways::{Secret, SharedSecrets};
 use stampede_input::gateway::Source;
 
 use crate::metrics::{RefundMetrics, RequestResult};
-use crate::statement::{RefundRequest, Sent, Transfer, TransferState, call};
+use crate::statement::{RefundRequest, Sent, Transfer, TransferState, call, read_object};
 
 /// The reason for the refund, which a wallet shows to the buyer.
 const REASON: &str = "Pengembalian dana e-Meterai";
@@ -72,8 +72,8 @@ impl Midtrans {
         };
         let post = self.endpoint.post(&route.path("refund"), &route.key, &body);
         let sent = match call(route.add_header(post), request.deadline).await {
-            Ok((http, response)) => codes::classify(http, &response, transfer),
-            Err(why) => Sent::Unknown(why),
+            Ok((http, response)) => codes::classify(http, &read_object(&response), transfer),
+            Err(error) => Sent::Unknown(error.to_string()),
         };
         self.count(sent.result());
         sent

@@ -11,7 +11,7 @@ use stampede_gateways::{Secret, Secrets};
 
 use super::{Midtrans, status};
 use crate::statement::stub::{AMOUNT, ORDER, Stub, deadline, first_request, found, payment, with};
-use crate::statement::{LookUp, Statement, TransferState};
+use crate::statement::{LookUp, Statement, TransferState, read_object};
 
 async fn start() -> (Stub, Midtrans) {
     let (stub, endpoint) = Stub::start().await;
@@ -29,7 +29,7 @@ fn transaction(changes: Value) -> Value {
 }
 
 fn parsed(changes: Value) -> Statement {
-    status::parse(&payment("midtrans", &[ORDER]), &transaction(changes)).unwrap()
+    status::parse(&payment("midtrans", &[ORDER]), &read_object(&transaction(changes))).unwrap()
 }
 
 #[test]
@@ -44,6 +44,14 @@ fn only_received_rupiah_confirm_a_payment() {
     assert_eq!(parsed(json!({"currency": "USD"})).received, None);
     let captured = parsed(json!({"transaction_status": "capture"}));
     assert_eq!(captured.obstacle, Some(Obstacle::NotSettled));
+}
+
+#[test]
+fn unreadable_refund_fails_the_look_up() {
+    for refund in [json!(null), json!("refund"), json!({"refund_amount": true})] {
+        let body = read_object(&transaction(json!({"refunds": [refund]})));
+        assert!(status::parse(&payment("midtrans", &[ORDER]), &body).is_err(), "{refund}");
+    }
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! A gateway's answers, in terms that are the same for all gateways.
 
+mod error;
 mod response;
 #[cfg(test)]
 pub(crate) mod stub;
@@ -9,7 +10,10 @@ use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::{PaymentId, PaymentName, Rupiah, SettlementReference};
 use tokio::time::Instant;
 
-pub(crate) use self::response::{call, code, id, is_in_rupiah, is_usable_id, rupiah, text};
+pub(crate) use self::error::GatewayError;
+pub(crate) use self::response::{
+    Amount, Lenient, Text, call, is_rupiah, is_usable_id, read_object,
+};
 use crate::metrics::RequestResult;
 
 /// Result of a look-up of a payment. `R` is the route that its refund takes.
@@ -58,8 +62,9 @@ pub(crate) struct Transfer {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TransferState {
-    /// It has not ended, or its status is not recognised.
     Pending,
+    /// The status is not one that this program knows. The transfer may have paid, or may still pay.
+    Unrecognised,
     Paid,
     Failed,
 }

@@ -13,7 +13,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::Instant;
 
-use super::{LookUp, RefundRequest, Sent, Statement};
+use super::{GatewayError, LookUp, RefundRequest, Sent, Statement};
 
 pub(crate) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 pub(crate) const AMOUNT: Rupiah = Rupiah::from_idr(20_000);
@@ -29,15 +29,9 @@ pub(crate) struct Stub {
 
 impl Stub {
     pub(crate) async fn start() -> (Self, Endpoint) {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let endpoint = Endpoint::through_proxy(&listener.local_addr().unwrap().to_string());
         let stub = Self::default();
         let server = stub.clone();
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                server.serve(stream).await;
-            }
-        });
+        let endpoint = listen(move |call, body| server.respond(call, body)).await;
         (stub, endpoint)
     }
 
@@ -54,36 +48,51 @@ impl Stub {
         self.posts.lock().unwrap().pop()
     }
 
-    async fn serve(&self, stream: TcpStream) {
-        let mut stream = BufReader::new(stream);
-        let mut head = String::new();
-        while stream.read_line(&mut head).await.unwrap() > "\r\n".len() {}
-        let length: usize = header(&head, "content-length: ").parse().unwrap_or(0);
-        let mut body = vec![0; length];
-        stream.read_exact(&mut body).await.unwrap();
-        let response = self.respond(&head, &body);
-        stream.write_all(response.as_bytes()).await.unwrap();
-    }
-
-    fn respond(&self, head: &str, body: &[u8]) -> String {
-        let (target, _) = head.split_once(" HTTP/").unwrap();
-        let call = format!("{target} {}", header(head, "transaction-source: "));
-        let call = call.trim_end();
-        if let Ok(body) = serde_json::from_slice::<Value>(body) {
+    fn respond(&self, call: &str, body: Value) -> (u16, Value) {
+        if !body.is_null() {
             self.posts.lock().unwrap().push((call.to_owned(), body));
         }
         let response = self.responses.lock().unwrap().get(call).cloned();
-        let (http, body) = response.unwrap_or_else(|| error(404, "DATA_NOT_FOUND"));
-        let length = body.to_string().len();
-        format!("HTTP/1.1 {http} -\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}")
+        response.unwrap_or_else(|| error(404, "DATA_NOT_FOUND"))
     }
+}
+
+/// Serves HTTP on loopback. `respond` gets each call's name and body.
+pub(crate) async fn listen(
+    respond: impl Fn(&str, Value) -> (u16, Value) + Send + Sync + 'static,
+) -> Endpoint {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let endpoint = Endpoint::through_proxy(&listener.local_addr().unwrap().to_string());
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            serve(stream, &respond).await;
+        }
+    });
+    endpoint
+}
+
+async fn serve(stream: TcpStream, respond: &impl Fn(&str, Value) -> (u16, Value)) {
+    let mut stream = BufReader::new(stream);
+    let mut head = String::new();
+    while stream.read_line(&mut head).await.unwrap() > "\r\n".len() {}
+    let length: usize = header(&head, "content-length: ").parse().unwrap_or(0);
+    let mut body = vec![0; length];
+    stream.read_exact(&mut body).await.unwrap();
+
+    let (target, _) = head.split_once(" HTTP/").unwrap();
+    let call = format!("{target} {}", header(&head, "transaction-source: "));
+    let (http, body) = respond(call.trim_end(), serde_json::from_slice(&body).unwrap_or_default());
+
+    let length = body.to_string().len();
+    let head = format!("HTTP/1.1 {http} -\r\nconnection: close\r\ncontent-length: {length}");
+    stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).await.unwrap();
 }
 
 fn header<'a>(head: &'a str, prefix: &str) -> &'a str {
     head.lines().find_map(|line| line.strip_prefix(prefix)).unwrap_or_default()
 }
 
-fn error(http: u16, code: &str) -> (u16, Value) {
+pub(crate) fn error(http: u16, code: &str) -> (u16, Value) {
     (http, json!({"status_code": http.to_string(), "error_code": code}))
 }
 
@@ -125,7 +134,7 @@ pub(crate) fn with(mut object: Value, changes: Value) -> Value {
     object
 }
 
-pub(crate) fn found<R>(look_up: Result<LookUp<R>, String>) -> (Statement, R) {
+pub(crate) fn found<R>(look_up: Result<LookUp<R>, GatewayError>) -> (Statement, R) {
     match look_up.unwrap() {
         LookUp::Found(statement, route) => (statement, route),
         LookUp::NotFound => panic!("the payment was not found"),

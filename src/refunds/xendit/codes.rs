@@ -1,6 +1,7 @@
 //! Classes of Xendit's error codes, and of the codes with which an accepted refund fails later.
 
 use reqwest::StatusCode;
+use serde::Deserialize;
 use serde_json::Value;
 use stampede_domain::refund::obstacle::Obstacle::{
     self, BooksDiffer, GatewayRejected, LowBalance, MethodNotRefundable, NotReceived,
@@ -8,7 +9,13 @@ use stampede_domain::refund::obstacle::Obstacle::{
 };
 
 use crate::statement::ErrorClass::{self, Duplicate, Final, Temporary, Unknown};
-use crate::statement::{Sent, code};
+use crate::statement::{GatewayError, Sent, Text, read_object};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct ErrorBody {
+    error_code: Text,
+}
 
 /// The codes of `POST /refunds` and `POST /v3/refunds`.
 const REFUND_ERRORS: &[(&str, ErrorClass)] = &[
@@ -98,14 +105,17 @@ pub(super) fn classify_error<T>(
     body: &Value,
     class_of: fn(&str) -> ErrorClass,
 ) -> Sent<T> {
-    let Some(code) = code(&body["error_code"]) else {
+    let ErrorBody { error_code } = read_object(body);
+    let Some(code) = error_code.code() else {
         return Sent::Unknown(format!("HTTP {http}"));
     };
     let class = match (http.as_u16(), class_of(code)) {
         (400..500, Duplicate) => Duplicate,
         // Xendit refuses the key, the rate of requests, or the key's permissions.
         (401 | 429, _) => Temporary(NotReceived),
-        (403, _) if code == "REQUEST_FORBIDDEN_ERROR" => Temporary(NotReceived),
+        (403, _) if matches!(code, "REQUEST_FORBIDDEN_ERROR" | "UNAUTHORIZED") => {
+            Temporary(NotReceived)
+        }
         // A timeout or a conflict leaves the outcome open, whatever its code.
         (408 | 409, _) => Unknown,
         (400..500, class) => class,
@@ -125,17 +135,18 @@ pub(super) enum Read {
     NotRefundable,
 }
 
-pub(super) fn classify_read(http: StatusCode, body: Value) -> Result<Read, String> {
-    if http == StatusCode::OK && body["error_code"].is_null() {
+pub(super) fn classify_read(http: StatusCode, body: Value) -> Result<Read, GatewayError> {
+    let ErrorBody { error_code } = read_object(&body);
+    if http == StatusCode::OK && error_code.is_missing() {
         return Ok(Read::Found(body));
     }
-    let code = code(&body["error_code"]).unwrap_or("missing");
+    let code = error_code.code().unwrap_or("missing");
     match (http.as_u16(), code) {
         // A bare NOT_FOUND means that the URL's path is unknown, and says nothing about the object.
         (404, _) if code.contains("_NOT_FOUND") => Ok(Read::NotFound),
         (400, "API_VALIDATION_ERROR") => Ok(Read::Invalid),
         (400 | 403, "REFUND_NOT_SUPPORTED") => Ok(Read::NotRefundable),
-        _ => Err(format!("HTTP {http} with error_code {code}")),
+        _ => Err(GatewayError::Refused { http, field: "error_code", code: code.to_owned() }),
     }
 }
 
@@ -158,6 +169,7 @@ mod tests {
             (400, "TEMPORARILY_UNAVAILABLE", "temporarily_refused"),
             (401, "INVALID_API_KEY", "not_received"),
             (403, "REQUEST_FORBIDDEN_ERROR", "not_received"),
+            (403, "UNAUTHORIZED", "not_received"),
             (429, "RATE_LIMIT_EXCEEDED", "not_received"),
             (403, "REFUND_NOT_SUPPORTED", "method_not_refundable"),
             (400, "PARTIAL_REFUND_NOT_SUPPORTED", "partial_not_supported"),

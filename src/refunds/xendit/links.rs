@@ -5,6 +5,7 @@
 
 use std::time::UNIX_EPOCH;
 
+use serde::Deserialize;
 use serde_json::{Value, json};
 use stampede_domain::refund::key::{link_key, link_of_key};
 use stampede_domain::{PaymentName, Rupiah, SettlementReference};
@@ -13,7 +14,44 @@ use tokio::time::Instant;
 
 use super::codes::{self, Read};
 use super::{Post, Xendit};
-use crate::statement::{RefundRequest, Sent, TransferState, id, is_usable_id, rupiah, text};
+use crate::statement::{
+    Amount, GatewayError, Lenient, RefundRequest, Sent, Text, TransferState, is_usable_id,
+    read_object,
+};
+
+/// A link or a disbursement, as Xendit states it.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PayoutBody {
+    id: Text,
+    external_id: Text,
+    amount: Amount,
+    status: Lenient<Status>,
+    claimed_timestamp: Text,
+    disbursement_id: Text,
+    payout_url: Text,
+    expiration_timestamp: Text,
+    email: Text,
+}
+
+/// Xendit's documents have several names for most statuses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+enum Status {
+    #[serde(alias = "ISSUED", alias = "ACTIVE")]
+    Pending,
+    #[serde(alias = "ACCEPTED", alias = "REQUESTED", alias = "PENDING_COMPLIANCE_ASSESSMENT")]
+    Claimed,
+    #[serde(alias = "SUCCEEDED")]
+    Completed,
+    #[serde(alias = "REVERSED", alias = "COMPLIANCE_REJECTED")]
+    Failed,
+    #[serde(alias = "VOID", alias = "CANCELLED", alias = "CANCELED")]
+    Voided,
+    Expired,
+    #[serde(other)]
+    Other,
+}
 
 /// One of our payout links.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,8 +83,7 @@ impl Xendit {
             class_of: codes::link_error,
             deadline: request.deadline,
         };
-        self.post(post, |body| parse_link(body).filter(|_| body["external_id"] == key.as_str()))
-            .await
+        self.post(post, |body| parse_link(body).filter(|_| body.external_id.is(key.as_str()))).await
     }
 
     pub(crate) async fn void_link(&self, link: &Link, deadline: Instant) -> Sent<Link> {
@@ -64,7 +101,11 @@ impl Xendit {
 
     /// Reads a link by its own id, or else by its disbursement's. Returns `None` if Xendit has
     /// neither, or if it is not one of our links.
-    pub(crate) async fn link(&self, id: &str, deadline: Instant) -> Result<Option<Link>, String> {
+    pub(crate) async fn link(
+        &self,
+        id: &str,
+        deadline: Instant,
+    ) -> Result<Option<Link>, GatewayError> {
         if !is_usable_id(id) {
             return Ok(None);
         }
@@ -86,61 +127,60 @@ impl Xendit {
         payment: &PaymentName,
         number: u32,
         deadline: Instant,
-    ) -> Result<Option<Link>, String> {
+    ) -> Result<Option<Link>, GatewayError> {
         let key = link_key(payment, number);
         let path = format!("/disbursements?external_id={}", escape(&key));
         let disbursements = match self.get(&path, deadline).await? {
             Read::Found(Value::Array(disbursements)) => disbursements,
             Read::NotFound => return Ok(None),
             Read::Found(_) | Read::Invalid | Read::NotRefundable => {
-                return Err("the response is not a list of disbursements".to_owned());
+                return Err(GatewayError::NotDisbursements);
             }
         };
         let mut links: Vec<Link> = Vec::new();
-        for body in &disbursements {
-            if body["external_id"] == key.as_str() {
-                links.extend(parse_if_ours(body, parse_disbursement)?);
+        for body in disbursements.iter().map(read_object::<PayoutBody>) {
+            if body.external_id.is(key.as_str()) {
+                links.extend(parse_if_ours(&body, parse_disbursement)?);
             }
         }
         // The link has failed only if all of its disbursements have.
         Ok(links.into_iter().min_by_key(|link| match link.state {
             TransferState::Paid => 0,
-            TransferState::Pending => 1,
-            TransferState::Failed => 2,
+            TransferState::Unrecognised => 1,
+            TransferState::Pending => 2,
+            TransferState::Failed => 3,
         }))
     }
 }
 
 /// A payout that has one of our keys but cannot be read is an error, because it may have paid.
-fn parse_if_ours(body: &Value, parse: fn(&Value) -> Option<Link>) -> Result<Option<Link>, String> {
-    let key = text(&body["external_id"]).ok_or("a payout has no external_id")?;
+fn parse_if_ours(
+    body: &PayoutBody,
+    parse: fn(&PayoutBody) -> Option<Link>,
+) -> Result<Option<Link>, GatewayError> {
+    let key = body.external_id.text().ok_or(GatewayError::missing("a payout", "external_id"))?;
     if link_of_key(key).is_none() {
         return Ok(None);
     }
-    let link = parse(body).ok_or("a payout has no id, amount or status")?;
+    let link = parse(body).ok_or(GatewayError::missing("a payout", "id, amount or status"))?;
     Ok(Some(link))
 }
 
 /// Reads the fields that a disbursement shares with its link.
-fn parse_disbursement(body: &Value) -> Option<Link> {
-    let (payment, number) = link_of_key(text(&body["external_id"])?)?;
-    let payout_id = id(&body["id"])?;
-    let state = match text(&body["status"])? {
-        "COMPLETED" | "SUCCEEDED" => TransferState::Paid,
-        "FAILED"
-        | "VOIDED"
-        | "VOID"
-        | "EXPIRED"
-        | "CANCELLED"
-        | "REVERSED"
-        | "COMPLIANCE_REJECTED" => TransferState::Failed,
-        _ => TransferState::Pending,
+fn parse_disbursement(body: &PayoutBody) -> Option<Link> {
+    let (payment, number) = link_of_key(body.external_id.text()?)?;
+    let payout_id = body.id.id()?;
+    let state = match body.status.get()? {
+        Status::Pending | Status::Claimed => TransferState::Pending,
+        Status::Completed => TransferState::Paid,
+        Status::Failed | Status::Voided | Status::Expired => TransferState::Failed,
+        Status::Other => TransferState::Unrecognised,
     };
     Some(Link {
         payment,
         number,
         reference: SettlementReference::new(payout_id.as_str()).ok()?,
-        amount: rupiah(&body["amount"]).filter(|amount| *amount > Rupiah::ZERO)?,
+        amount: body.amount.rupiah().filter(|amount| *amount > Rupiah::ZERO)?,
         state,
         is_unclaimed: false,
         url: String::new(),
@@ -149,21 +189,21 @@ fn parse_disbursement(body: &Value) -> Option<Link> {
     })
 }
 
-fn parse_link(body: &Value) -> Option<Link> {
+fn parse_link(body: &PayoutBody) -> Option<Link> {
     let shared = parse_disbursement(body)?;
-    let is_open = matches!(text(&body["status"]), Some("PENDING" | "ISSUED"));
-    let claim = text(&body["claimed_timestamp"]).or(text(&body["disbursement_id"]));
+    let is_open = body.status.is(Status::Pending);
+    let claim = body.claimed_timestamp.text().or(body.disbursement_id.text());
     Some(Link {
         is_unclaimed: is_open && claim.is_none(),
-        url: text(&body["payout_url"]).unwrap_or_default().to_owned(),
-        expires_at_ms: unix_ms(&body["expiration_timestamp"]).unwrap_or(0),
-        email: text(&body["email"]).map(str::to_owned),
+        url: body.payout_url.text().unwrap_or_default().to_owned(),
+        expires_at_ms: unix_ms(&body.expiration_timestamp).unwrap_or(0),
+        email: body.email.text().map(str::to_owned),
         ..shared
     })
 }
 
-fn unix_ms(timestamp: &Value) -> Option<u64> {
-    let time = humantime::parse_rfc3339(text(timestamp)?).ok()?;
+fn unix_ms(timestamp: &Text) -> Option<u64> {
+    let time = humantime::parse_rfc3339(timestamp.text()?).ok()?;
     let since_epoch = time.duration_since(UNIX_EPOCH).ok()?;
     since_epoch.as_millis().try_into().ok()
 }

@@ -13,7 +13,7 @@ use super::Xendit;
 use super::payments::Charge;
 use super::products::{self, Product, Resource};
 use super::refunds::{List, RefundSet, Route};
-use crate::statement::{LookUp, Statement};
+use crate::statement::{GatewayError, LookUp, Statement};
 
 /// The refunds of all of a payment's records.
 #[derive(Default)]
@@ -35,7 +35,7 @@ impl Xendit {
         &self,
         payment: &Payment,
         deadline: Instant,
-    ) -> Result<LookUp<Route>, String> {
+    ) -> Result<LookUp<Route>, GatewayError> {
         let ids = products::ids_of(payment);
         let mut charges = self.find_charges(&ids, deadline).await?;
         if charges.is_empty() && products::is_traceable(payment) {
@@ -59,7 +59,7 @@ impl Xendit {
         &self,
         ids: &[PaymentId],
         deadline: Instant,
-    ) -> Result<Vec<Charge>, String> {
+    ) -> Result<Vec<Charge>, GatewayError> {
         let mut charges: Vec<Charge> = Vec::new();
         for id in ids {
             let charge = self.find_charge(id, &charges, deadline).await?;
@@ -80,7 +80,7 @@ impl Xendit {
         id: &PaymentId,
         known: &[Charge],
         deadline: Instant,
-    ) -> Result<Option<Charge>, String> {
+    ) -> Result<Option<Charge>, GatewayError> {
         for resource in products::resources_of(id) {
             if known.iter().any(|charge| makes_redundant(charge, &resource)) {
                 continue;
@@ -98,7 +98,7 @@ impl Xendit {
         charges: &[Charge],
         request: Option<Resource>,
         deadline: Instant,
-    ) -> Result<Refunds, String> {
+    ) -> Result<Refunds, GatewayError> {
         let mut refunds = Refunds::default();
         for charge in charges {
             let is_wallet = charge.product() == Product::WalletCharge;
@@ -106,7 +106,7 @@ impl Xendit {
                 List::Refunds(list) if is_wallet => refunds.from_wallet.add_all(list),
                 List::Refunds(list) => refunds.from_refund_api.add_all(list),
                 List::NotRefundable => refunds.unlisted.push(charge.resource.clone()),
-                List::NotFound => return Err("the list of refunds was not found".to_owned()),
+                List::NotFound => return Err(GatewayError::ListNotFound),
             }
         }
         // A v3 payment can also be refunded through its payment request. So list the request's

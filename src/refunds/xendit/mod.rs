@@ -25,6 +25,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use reqwest::{RequestBuilder, StatusCode};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_gateways::Secret;
@@ -36,10 +37,10 @@ use self::codes::Read;
 pub(crate) use self::links::Link;
 pub(crate) use self::refunds::Route;
 use crate::metrics::{RefundMetrics, RequestResult};
-use crate::statement::{ErrorClass, Sent, call};
+use crate::statement::{ErrorClass, GatewayError, Sent, call, read_object};
 
 const API_VERSION: &str = "2024-11-11";
-const NO_KEY: &str = "there is no API key";
+const NO_KEY: GatewayError = GatewayError::NoKey("API key");
 
 pub(crate) struct Xendit {
     pub(crate) endpoint: Endpoint,
@@ -58,7 +59,7 @@ struct Post<'a> {
 }
 
 impl Xendit {
-    async fn get(&self, path: &str, deadline: Instant) -> Result<Read, String> {
+    async fn get(&self, path: &str, deadline: Instant) -> Result<Read, GatewayError> {
         let key = self.key.load_full().ok_or(NO_KEY)?;
         let request = add_version(self.endpoint.get(path, &key), path);
         let response = call(request, deadline).await;
@@ -69,30 +70,38 @@ impl Xendit {
 
     /// Reads the object whose id is in `path`. Returns `None` if Xendit does not know the id, or
     /// rejects it as malformed.
-    async fn get_object(&self, path: &str, deadline: Instant) -> Result<Option<Value>, String> {
+    async fn get_object<B: DeserializeOwned + Default>(
+        &self,
+        path: &str,
+        deadline: Instant,
+    ) -> Result<Option<B>, GatewayError> {
         match self.get(path, deadline).await? {
-            Read::Found(body) => Ok(Some(body)),
+            Read::Found(body) => Ok(Some(read_object(&body))),
             Read::NotFound | Read::Invalid => Ok(None),
-            Read::NotRefundable => Err("the response is about a refund".to_owned()),
+            Read::NotRefundable => Err(GatewayError::AboutRefund),
         }
     }
 
     /// Sends a request once. `parse` reads the response to one that Xendit has accepted.
-    async fn post<T>(&self, post: Post<'_>, parse: impl FnOnce(&Value) -> Option<T>) -> Sent<T> {
+    async fn post<B: DeserializeOwned + Default, T>(
+        &self,
+        post: Post<'_>,
+        parse: impl FnOnce(&B) -> Option<T>,
+    ) -> Sent<T> {
         let Some(key) = self.key.load_full() else {
-            return Sent::Rejected(Obstacle::NotReceived, NO_KEY.to_owned());
+            return Sent::Rejected(Obstacle::NotReceived, NO_KEY.to_string());
         };
         let mut request = add_version(self.endpoint.post(post.path, &key, &post.body), post.path);
         if let Some(idempotency_key) = post.idempotency_key {
             request = request.header("idempotency-key", idempotency_key);
         }
         let sent = match call(request, post.deadline).await {
-            Ok((StatusCode::OK | StatusCode::CREATED, body)) => match parse(&body) {
+            Ok((StatusCode::OK | StatusCode::CREATED, body)) => match parse(&read_object(&body)) {
                 Some(accepted) => Sent::Accepted(accepted),
                 None => Sent::Unknown("the response cannot be read".to_owned()),
             },
             Ok((http, body)) => codes::classify_error(http, &body, post.class_of),
-            Err(why) => Sent::Unknown(why),
+            Err(error) => Sent::Unknown(error.to_string()),
         };
         self.count(sent.result());
         sent

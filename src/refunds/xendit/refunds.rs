@@ -4,6 +4,7 @@
 //! paying twice. A refund is therefore sent only to an API whose list shows our key. The list of a
 //! wallet charge does not show it.
 
+use serde::Deserialize;
 use serde_json::{Value, json};
 use stampede_domain::refund::key::{attempt_of_key, refund_key};
 use stampede_domain::refund::obstacle::Obstacle;
@@ -15,7 +16,55 @@ use super::codes::{self, Read};
 use super::products::{Product, Resource};
 use super::{Post, Xendit};
 use crate::limits;
-use crate::statement::{RefundRequest, Sent, Transfer, TransferState, rupiah, text};
+use crate::statement::{
+    Amount, GatewayError, Lenient, RefundRequest, Sent, Text, Transfer, TransferState, read_object,
+};
+
+/// A refund, as a list or the response to its request states it.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct RefundBody {
+    id: Text,
+    refund_id: Text,
+    reference_id: Text,
+    invoice_id: Text,
+    payment_id: Text,
+    payment_request_id: Text,
+    amount: Amount,
+    refund_amount: Amount,
+    status: Lenient<Status>,
+    failure_code: Text,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+enum Status {
+    Pending,
+    Succeeded,
+    Failed,
+    #[serde(alias = "CANCELED")]
+    Cancelled,
+    #[serde(other)]
+    Other,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Page {
+    data: Lenient<Vec<Lenient<RefundBody>>>,
+    has_more: Lenient<bool>,
+}
+
+impl Page {
+    fn read(body: &Value) -> Self {
+        // The v3 API returns a bare array.
+        if body.is_array() {
+            let data = Lenient::deserialize(body).unwrap_or_default();
+            return Self { data, has_more: Lenient::Missing };
+        }
+        read_object(body)
+    }
+}
 
 /// The way in which Xendit refunds a payment.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,20 +101,21 @@ pub(super) struct Refund {
 }
 
 impl Refund {
-    fn parse(body: &Value) -> Option<Self> {
-        let id = text(&body["refund_id"]).or(text(&body["id"]))?;
-        let amount = rupiah(&body["amount"]).or(rupiah(&body["refund_amount"]));
-        let state = match text(&body["status"]) {
-            Some("SUCCEEDED") => TransferState::Paid,
-            Some("FAILED" | "CANCELLED" | "CANCELED") => TransferState::Failed,
-            _ => TransferState::Pending,
+    fn parse(body: &RefundBody) -> Option<Self> {
+        let id = body.refund_id.text().or(body.id.text())?;
+        let amount = body.amount.rupiah().or(body.refund_amount.rupiah());
+        let state = match body.status.get() {
+            Some(Status::Pending) => TransferState::Pending,
+            Some(Status::Succeeded) => TransferState::Paid,
+            Some(Status::Failed | Status::Cancelled) => TransferState::Failed,
+            Some(Status::Other) | None => TransferState::Unrecognised,
         };
         Some(Self {
             id: SettlementReference::new(id).ok()?,
-            key: text(&body["reference_id"]).unwrap_or_default().to_owned(),
+            key: body.reference_id.text().unwrap_or_default().to_owned(),
             amount: amount.filter(|amount| *amount > Rupiah::ZERO)?,
             state,
-            cause: codes::failure_cause(text(&body["failure_code"]).unwrap_or_default()),
+            cause: codes::failure_cause(body.failure_code.text().unwrap_or_default()),
         })
     }
 
@@ -90,6 +140,11 @@ impl RefundSet {
         for refund in list {
             match self.0.iter_mut().find(|known| known.id == refund.id) {
                 None => self.0.push(refund),
+                Some(known)
+                    if [known.state, refund.state].contains(&TransferState::Unrecognised) =>
+                {
+                    known.state = TransferState::Unrecognised;
+                }
                 // The lists disagree, so one of them lags. Treat the refund as pending until they
                 // agree.
                 Some(known) if known.state != refund.state => known.state = TransferState::Pending,
@@ -152,40 +207,45 @@ impl Xendit {
         &self,
         resource: &Resource,
         deadline: Instant,
-    ) -> Result<List, String> {
+    ) -> Result<List, GatewayError> {
         let Some(first_page) = resource.refunds_path() else { return Ok(List::NotRefundable) };
         let separator = if first_page.contains('?') { '&' } else { '?' };
         let mut path = first_page.clone();
         let mut refunds: Vec<Refund> = Vec::new();
         for _ in 0..limits::XENDIT_REFUND_PAGES_MAX {
             let page = match self.get(&path, deadline).await? {
-                Read::Found(page) => page,
-                _ if !refunds.is_empty() => return Err("the list of refunds breaks off".to_owned()),
+                Read::Found(body) => Page::read(&body),
+                _ if !refunds.is_empty() => return Err(GatewayError::ListBreaksOff),
                 Read::NotRefundable => return Ok(List::NotRefundable),
                 Read::NotFound | Read::Invalid => return Ok(List::NotFound),
             };
             let count_before = refunds.len();
             add_page(&mut refunds, resource, &page)?;
-            if page["has_more"] != true {
+            if !page.has_more.is(true) {
                 return Ok(List::Refunds(refunds));
             }
-            let last = refunds[count_before..].last().ok_or("a page of refunds is empty")?;
+            let last = refunds[count_before..].last().ok_or(GatewayError::ListBreaksOff)?;
             path = format!("{first_page}{separator}after_id={}", escape(last.id.as_str()));
         }
-        Err("the list of refunds is too long".to_owned())
+        Err(GatewayError::ListTooLong)
     }
 }
 
-fn add_page(refunds: &mut Vec<Refund>, resource: &Resource, page: &Value) -> Result<(), String> {
-    // The v3 API returns a bare array.
-    let entries = page.as_array().or(page["data"].as_array());
-    for entry in entries.ok_or("the list of refunds has no data")? {
+fn add_page(
+    refunds: &mut Vec<Refund>,
+    resource: &Resource,
+    page: &Page,
+) -> Result<(), GatewayError> {
+    let entries = page.data.get().ok_or(GatewayError::missing("the list of refunds", "data"))?;
+    let unreadable = || GatewayError::missing("a refund", "id or amount");
+    for entry in entries {
+        let entry = entry.get().ok_or_else(unreadable)?;
         if is_of_another_payment(entry, resource) {
-            return Err("the list has a refund of another payment".to_owned());
+            return Err(GatewayError::OtherPayment);
         }
-        let refund = Refund::parse(entry).ok_or("a refund has no id or amount")?;
+        let refund = Refund::parse(entry).ok_or_else(unreadable)?;
         if refunds.iter().any(|known| known.id == refund.id) {
-            return Err("the list of refunds repeats itself".to_owned());
+            return Err(GatewayError::ListRepeats);
         }
         refunds.push(refund);
     }
@@ -193,7 +253,12 @@ fn add_page(refunds: &mut Vec<Refund>, resource: &Resource, page: &Value) -> Res
 }
 
 /// Whether the API has ignored the filter in the query.
-fn is_of_another_payment(entry: &Value, resource: &Resource) -> bool {
-    let Route::Api { field, id, .. } = Route::for_resource(resource) else { return false };
-    text(&entry[field]).is_some_and(|named| named != id.as_str())
+fn is_of_another_payment(entry: &RefundBody, resource: &Resource) -> bool {
+    let named = match resource.product {
+        Product::Invoice => &entry.invoice_id,
+        Product::Payment => &entry.payment_id,
+        Product::PaymentRequest => &entry.payment_request_id,
+        Product::WalletCharge | Product::VirtualAccount => return false,
+    };
+    named.text().is_some_and(|named| named != resource.id.as_str())
 }

@@ -11,11 +11,11 @@ use stampede_domain::{Payment, Rupiah};
 use stampede_gateways::Secret;
 
 use super::{Link, Route, Xendit};
-use crate::statement::TransferState::{Failed, Paid, Pending};
+use crate::statement::TransferState::{Failed, Paid, Pending, Unrecognised};
 use crate::statement::stub::{
     AMOUNT, ORDER, Stub, deadline, first_request, found, meaning, payment, with,
 };
-use crate::statement::{LookUp, Statement};
+use crate::statement::{GatewayError, LookUp, Statement};
 
 const INVOICE: &str = "65aa11bb22cc33dd44ee55ff";
 const UUID: &str = "11111111-2222-4333-8444-555555555555";
@@ -83,7 +83,7 @@ impl Case {
         json!({"id": id, "external_id": key, "amount": 20_000, "status": status})
     }
 
-    async fn inspect(&self) -> Result<LookUp<Route>, String> {
+    async fn inspect(&self) -> Result<LookUp<Route>, GatewayError> {
         self.xendit.inspect(&self.payment, deadline()).await
     }
 
@@ -91,7 +91,7 @@ impl Case {
         found(self.inspect().await).0
     }
 
-    async fn link(&self, id: &str) -> Result<Option<Link>, String> {
+    async fn link(&self, id: &str) -> Result<Option<Link>, GatewayError> {
         self.xendit.link(id, deadline()).await
     }
 
@@ -302,7 +302,7 @@ async fn every_page_is_read_and_every_refund_that_has_not_failed_counts() {
     case.stub.answer(&second_page, json!({"data": [case.refund(2, "NEW_STATUS"), by_hand]}));
     let statement = case.statement().await;
     let seen: Vec<_> = statement.transfers.iter().map(|it| (it.number, it.state)).collect();
-    assert_eq!(seen, [(1, Failed), (2, Pending)]);
+    assert_eq!(seen, [(1, Failed), (2, Unrecognised)]);
     assert_eq!(statement.transfers[0].cause, Obstacle::LowBalance);
     assert_eq!(statement.returned.as_idr(), 5_000);
 
@@ -361,5 +361,23 @@ async fn new_link_is_accepted_only_with_its_own_key() {
         case.stub.answer("POST /payouts", with(case.payout("link-1", "PENDING"), key));
         let sent = case.xendit.create_link(first_request(&case.payment), "buyer@example.com").await;
         assert_eq!(meaning(&sent), expected);
+    }
+}
+
+#[tokio::test]
+async fn link_status_is_read_in_each_spelling() {
+    let case = Case::new(&["py-1"]).await;
+    for (status, state, is_unclaimed) in [
+        ("PENDING", Pending, true),
+        ("ACTIVE", Pending, true),
+        ("REQUESTED", Pending, false),
+        ("VOIDED", Failed, false),
+        ("CANCELED", Failed, false),
+        ("CANCELLED", Failed, false),
+        ("NEW_STATUS", Unrecognised, false),
+    ] {
+        case.stub.answer("GET /payouts/link-1", case.payout("link-1", status));
+        let link = case.link("link-1").await.unwrap().unwrap();
+        assert_eq!((link.state, link.is_unclaimed), (state, is_unclaimed), "{status}");
     }
 }

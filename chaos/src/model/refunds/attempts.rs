@@ -154,7 +154,8 @@ impl Ledger {
         // it back.
         let goes_back = FOR_A_CLERK.contains(&stored)
             || (FOR_A_LINK.contains(&stored) && PASSING.contains(&obstacle));
-        let hides_doubt = DOUBTS.contains(&stored) && obstacle == "look_up_failing";
+        let is_failed_call = ["look_up_failing", "link_call_failed"].contains(&obstacle);
+        let hides_doubt = DOUBTS.contains(&stored) && is_failed_call;
         if goes_back
             || hides_doubt
             || !is_stored(obstacle)

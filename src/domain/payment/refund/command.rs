@@ -61,6 +61,9 @@ impl RefundCommand {
             Self::Of(_, step) => step,
         };
         match step {
+            RefundStep::Note { note: AttemptNote::Obstacle(Some(obstacle)), .. } => {
+                obstacle.level().at_least(FeatureLevel::THREE)
+            }
             RefundStep::Note { .. } => FeatureLevel::THREE,
             RefundStep::Defer { obstacle, .. } | RefundStep::Fail { obstacle, .. } => {
                 obstacle.level()

@@ -79,6 +79,10 @@ obstacles! {
     NotTraceable "not_traceable" THREE Clerk "the gateway has no API that finds this payment by the ids in the ledger";
     OutcomeUnknown "outcome_unknown" THREE Clerk "a request had no clear answer, and the gateway may have paid it";
     DuplicateRequest "duplicate_request" THREE Clerk "the gateway says that it has this request, but does not show its result yet";
+    LinkRejected "link_rejected" FOUR Clerk "the gateway refuses to make a payout link for this refund";
+    LinkLowBalance "link_low_balance" FOUR Destination "the seller's balance at Xendit is too low for a payout link";
+    LinkCallFailed "link_call_failed" FOUR Destination "the last call to a gateway for the payout link failed";
+    StatusUnknown "status_unknown" FOUR Clerk "the gateway shows an unknown status, and may have paid the refund";
 }
 
 impl Obstacle {
@@ -99,6 +103,7 @@ impl Obstacle {
                 | Self::StatusLagging
                 | Self::OutcomeUnknown
                 | Self::DuplicateRequest
+                | Self::StatusUnknown
         )
     }
 

@@ -81,9 +81,13 @@ export const INDONESIAN = {
     "Gateway atau dompet digital menolak pengembalian dana untuk sementara",
   "The gateway refunds this payment method only in full":
     "Untuk metode ini, gateway hanya melayani pengembalian penuh",
+  "The gateway refuses to make a payout link for this refund":
+    "Gateway menolak membuat tautan pencairan untuk pengembalian ini",
   "The gateway rejected the refund": "Gateway menolak pengembalian dana",
   "The gateway says that it has this request, but does not show its result yet":
     "Gateway menyatakan sudah menerima permintaan ini, tetapi belum menampilkan hasilnya",
+  "The gateway shows an unknown status, and may have paid the refund":
+    "Gateway menampilkan status yang tidak dikenal dan mungkin sudah membayar pengembalian ini",
   "The gateway's status may not show the latest transfer yet":
     "Status di gateway mungkin belum menampilkan transfer terakhir",
   "The gateway's time for refunding this payment method has passed":
@@ -91,6 +95,8 @@ export const INDONESIAN = {
   "The gateway's transfers for this refund keep failing":
     "Transfer gateway untuk pengembalian ini terus gagal",
   "The key was not accepted: {detail}.": "Kunci tidak diterima: {detail}.",
+  "The last call to a gateway for the payout link failed":
+    "Panggilan terakhir ke gateway untuk tautan pencairan gagal",
   "The last payout link expired, or its transfer failed":
     "Tautan pencairan terakhir kedaluwarsa atau transfernya gagal",
   "The node could not read them: {detail}.": "Node gagal membacanya: {detail}.",
@@ -105,6 +111,8 @@ export const INDONESIAN = {
   "The request was refused:": "Permintaan ditolak:",
   "The seller voided the stamps": "Penjual mencabut meterai",
   "The seller's balance at the gateway is too low": "Saldo penjual di gateway tidak cukup",
+  "The seller's balance at Xendit is too low for a payout link":
+    "Saldo penjual di Xendit tidak cukup untuk tautan pencairan",
   "There are no figures yet.": "Belum ada data.",
   "These figures are stale: they are from {time}.":
     "Angka ini tidak mutakhir: terakhir diperbarui pukul {time}.",

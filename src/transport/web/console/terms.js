@@ -110,6 +110,10 @@ export const obstacleText = namer({
   not_traceable: t("The gateway has no API that finds this payment by the ids in the ledger"),
   outcome_unknown: t("A request had no clear answer, and the gateway may have paid it"),
   duplicate_request: t("The gateway says that it has this request, but does not show its result yet"),
+  link_rejected: t("The gateway refuses to make a payout link for this refund"),
+  link_low_balance: t("The seller's balance at Xendit is too low for a payout link"),
+  link_call_failed: t("The last call to a gateway for the payout link failed"),
+  status_unknown: t("The gateway shows an unknown status, and may have paid the refund"),
 });
 
 /** @param {string} portal */

@@ -192,6 +192,21 @@ fn unknown_outcome_never_leads_to_a_second_link() {
 }
 
 #[test]
+fn refund_that_no_link_can_pay_is_offered_to_a_clerk() {
+    let shop = Shop::paying(1, NO_LAG);
+    let refusals = [Error(400, "INSUFFICIENT_BALANCE"), Error(400, "API_VALIDATION_ERROR")];
+    shop.owe_by_link("py-1", &refusals);
+    for obstacle in ["link_low_balance", "link_rejected"] {
+        assert_eq!(shop.ask("py-1", EMAIL), "GATEWAY_REJECTED");
+        assert_eq!(shop.refund("py-1")["obstacle"], obstacle);
+    }
+
+    assert_eq!(shop.clerks_list(), ["xendit/py-1"]);
+    assert_eq!(shop.ask("py-1", EMAIL), "REFUND_NOT_AUTOMATIC");
+    shop.assert_sound();
+}
+
+#[test]
 fn link_needs_a_payment_that_the_gateway_still_holds() {
     let shop = Shop::paying(1, NO_LAG);
     ["t-denied", "t-disputed", "t-undone"].iter().for_each(|id| shop.owe_by_link(id, &[]));
