@@ -32,6 +32,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 pub use loss::Loss;
+pub use rebuild::booking_time;
 use stampede_backup::encryption::Identities;
 use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};

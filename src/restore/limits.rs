@@ -13,3 +13,6 @@ pub(crate) const RESTORE_CLOCK_TOLERANCE: Duration = Duration::from_secs(5 * 60)
 /// Size of the archived records that `recover` may add to the survivors' history. The records are
 /// held in memory.
 pub(crate) const RECOVER_CONTINUATION_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// Days by which the restoring machine's clock may move ledger time. No quorum checks that clock,
+/// and a ledger that is ahead expires no order and pays no refund until the real time catches up.
+pub(crate) const RESTORE_DAYS_AHEAD_MAX: u64 = 7;

@@ -323,8 +323,7 @@ impl<'a> Rebuild<'a> {
         Ok(())
     }
 
-    /// Returns the time of the restore's next entry. It is today, because earlier days may be
-    /// closed. It is as early as possible, because no quorum checks this machine's clock.
+    /// Returns the time of the restore's next entry.
     fn booking_time(&self) -> Result<LedgerTime, Failure> {
         let totals = self.dir.ledger().view().totals().map_err(failure)?;
         // The entry that opens the recovery stores its own time as the recovery point.
@@ -332,8 +331,7 @@ impl<'a> Rebuild<'a> {
             return Ok(totals.ledger_time);
         }
 
-        let today = day_of(LedgerTime(clock::unix_ms()));
-        Ok(totals.ledger_time.max(start_of_day(today)))
+        Ok(booking_time(totals.ledger_time))
     }
 
     async fn repeat(&self, term: u64, command: &Command) -> Result<(), Failure> {
@@ -426,4 +424,15 @@ fn failure(error: StorageError) -> Failure {
         ),
     };
     Failure::new(code, error.to_string(), next)
+}
+
+/// Returns the time at which a restore books its movements. It is the start of today, because
+/// earlier days may be closed. A clock that is far ahead of the recovery point is not trusted.
+#[must_use]
+pub fn booking_time(recovery_point: LedgerTime) -> LedgerTime {
+    let today = day_of(LedgerTime(clock::unix_ms()));
+    if today > day_of(recovery_point) + crate::limits::RESTORE_DAYS_AHEAD_MAX {
+        return recovery_point;
+    }
+    recovery_point.max(start_of_day(today))
 }

@@ -82,7 +82,11 @@ impl Progress {
     /// Leaves the next payout of this refund to a clerk. This is for a bounced payout that only a
     /// clerk has reported.
     pub(crate) fn leave_to_clerk(&mut self) {
-        self.obstacle = "payout_bounced".into();
+        let stored = self.obstacle.as_str();
+        let keeps_doubt = crate::refunds::DOUBTS.contains(&stored) && stored != "status_lagging";
+        if !keeps_doubt {
+            self.obstacle = "payout_bounced".into();
+        }
     }
 }
 

@@ -1,11 +1,10 @@
 //! Cost of a restore, which the operator sees and accepts before anything is given up.
 
 use serde_json::json;
-use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::restore::SeriesGap;
 use stampede_input::typed::time::Zone;
-use stampede_restore::Loss;
+use stampede_restore::{Loss, booking_time};
 
 use super::confirm;
 use crate::output::{self, Record, counted, note};
@@ -76,10 +75,10 @@ fn show_lost_writes(loss: &Loss) {
     let payments = counted(loss.discarded_payments, "payment");
     note!("The known loss is {records} with {payments}. Other writes may have left no record.");
 
-    let today = Zone::JAKARTA.day_of(clock::unix_ms().cast_signed());
+    let day = Zone::JAKARTA.day_of(booking_time(loss.kept.totals.ledger_time).0.cast_signed());
     note!(
-        "Close the books again for each period that had a lost write. The restore is booked on \
-         {today}: if that is not today in Jakarta, set this machine's clock first."
+        "The restore is booked on {day}. If that is in the future, set this machine's clock first. \
+         Close the books again for that day, and for each period that had a lost write."
     );
 }
 

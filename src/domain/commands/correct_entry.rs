@@ -17,7 +17,6 @@ use crate::names::{PaymentName, Place, Rupiah};
 use crate::order::Revoked;
 use crate::payment::{Balance, Correction, CorrectionReason, Payment, Undone};
 use crate::refund::Refund;
-use crate::refund::obstacle::Obstacle;
 use crate::refund::payout::Payout;
 
 pub(super) fn decide<V: LedgerView>(
@@ -148,7 +147,7 @@ fn undo_settlement(
     let is_link = settled.is_some_and(|settled| payment.paid_links.contains(&settled.reference));
     let is_automatic = records.totals.payouts.policy.covers(&payment.name.gateway);
     if is_link || is_automatic {
-        refund.payout.obstacle = Some(Obstacle::PayoutBounced);
+        refund.payout.leave_to_clerk(step.level);
     }
 
     records.totals.refunds += 1;

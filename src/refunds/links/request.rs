@@ -137,6 +137,9 @@ impl<N: LedgerNode> Refunder<N> {
     /// Returns the request for a link, once the gateways show that nothing else pays the refund.
     async fn next_link_request(&self, records: &Records) -> Result<Request, Failure> {
         let status = records.context.status(&records.refund, &records.payment);
+        if status.payer == Payer::Clerk && records.refund.payout.claim.is_some() {
+            return Err(refused(Refusal::RefundClaimed));
+        }
         if status.payer != Payer::Portal {
             return Err(not_by_link(status.obstacle));
         }

@@ -1,6 +1,8 @@
-//! The books after a restore: a closed month that lost nothing keeps its balances.
+//! The books after a restore: a closed day that lost nothing keeps its balances.
 
 use stampede_base::clock;
+use stampede_domain::LedgerTime;
+use stampede_input::typed::time::Zone;
 use stampede_proto::drill::SetClockRequest;
 use stampede_proto::drill::drill_service_client::DrillServiceClient;
 
@@ -8,9 +10,8 @@ use super::restored::NewCluster;
 use super::{Folder, sell};
 use crate::harness::{Cluster, until};
 
-/// Noon of 2024-01-31 in Jakarta.
-const LAST_SALE_MS: i64 = 1_706_677_200_000;
 const HOUR_MS: i64 = 3_600_000;
+const DAY_MS: i64 = 24 * HOUR_MS;
 
 fn set_clock(cluster: &Cluster, unix_ms: i64) {
     let ahead_ms = unix_ms - clock::unix_ms().cast_signed();
@@ -24,19 +25,22 @@ fn set_clock(cluster: &Cluster, unix_ms: i64) {
 
 #[test]
 fn restore_is_booked_on_its_own_day_and_keeps_the_recovery_point() {
-    let january = |cluster: &Cluster| cluster.json(None, &["books", "2024-01"]);
+    // Noon in Jakarta, some days ago.
+    let last_sale_ms = (clock::unix_ms().cast_signed() / DAY_MS - 4) * DAY_MS + 5 * HOUR_MS;
+    let day = Zone::JAKARTA.day_of(last_sale_ms).to_string();
+    let books = |cluster: &Cluster| cluster.json(None, &["books", &day]);
     let mut old = Cluster::new(1);
     old.start(1);
     old.until_started(1);
-    set_clock(&old, LAST_SALE_MS);
+    set_clock(&old, last_sale_ms);
     old.form();
     sell(&old);
     let folder = Folder::new();
     folder.json(&old, "create", &[]);
 
-    set_clock(&old, LAST_SALE_MS + 24 * HOUR_MS);
-    until("January has ended", || january(&old)[0]["ended"] == true);
-    let closed = january(&old);
+    set_clock(&old, last_sale_ms + DAY_MS);
+    until("the day has ended", || books(&old)[0]["ended"] == true);
+    let closed = books(&old);
     assert_eq!(closed.as_array().unwrap().last().unwrap()["stock"], 999_998);
     old.kill(1);
 
@@ -45,11 +49,17 @@ fn restore_is_booked_on_its_own_day_and_keeps_the_recovery_point() {
     new.start();
     let new = new.init();
 
-    assert_eq!(january(&new), closed);
+    assert_eq!(books(&new), closed);
     let recent = ["books", "yesterday", "--through", "today", "--records", "serials_skipped"];
     assert_eq!(new.json(None, &recent)[0]["stock"], -999_998);
 
     let status = new.json(None, &["recover", "status"]);
     let recovery_point_ms = status["recovery_point_at_ms"].as_i64().unwrap();
-    assert!((recovery_point_ms - LAST_SALE_MS).abs() < HOUR_MS, "{status}");
+    assert!((recovery_point_ms - last_sale_ms).abs() < HOUR_MS, "{status}");
+}
+
+#[test]
+fn clock_that_is_a_month_ahead_does_not_move_ledger_time() {
+    let recovery_point = LedgerTime(clock::unix_ms() - 30 * DAY_MS.cast_unsigned());
+    assert_eq!(stampede_restore::booking_time(recovery_point), recovery_point);
 }

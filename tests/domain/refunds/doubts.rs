@@ -159,6 +159,37 @@ fn claim_hides_no_doubt() {
     }
 }
 
+#[test]
+fn undone_settlement_keeps_the_doubt_from_level_four() {
+    let levels = [
+        (FeatureLevel::THREE, Obstacle::PayoutBounced),
+        (FeatureLevel::FOUR, Obstacle::BooksDiffer),
+    ];
+    for (level, expected) in levels {
+        for is_bounce in [true, false] {
+            let mut books = Books::automatic();
+            books.does([defer(Obstacle::BooksDiffer), settle("p", 15_000, "t")]);
+            let undo = if is_bounce { fail("t") } else { correct("p", books.next_index - 1) };
+
+            run_at(&mut books, level, &undo);
+            assert_eq!(books.status("p").2, Some(expected), "level {level}, {undo:?}");
+        }
+    }
+}
+
+#[test]
+fn refund_that_waits_for_a_clerk_can_come_into_doubt_from_level_four() {
+    for stored in [Obstacle::LinkRejected, Obstacle::PayoutBounced] {
+        let mut books = Books::automatic();
+        books.does([defer(stored)]);
+        let refused = run_at(&mut books, FeatureLevel::THREE, &defer(Obstacle::BooksDiffer));
+        assert_eq!(refused, Outcome::Refused(Refusal::AttemptStale));
+
+        books.does([defer(Obstacle::BooksDiffer)]);
+        assert!(!is_offered_to_clerks(&books), "{stored:?}");
+    }
+}
+
 /// Returns the log index and the amount of each assumed duplicate.
 fn assumed_duplicates(books: &Books) -> Vec<(u64, u64)> {
     let refund = books.ledger.peek_refund(&payment_name("p")).unwrap();

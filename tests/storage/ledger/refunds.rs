@@ -140,7 +140,10 @@ fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
             let settled = refund
                 .and_then(|refund| refund.settled.as_ref())
                 .map(|settlement| settlement.place);
-            let wrong = settled.or(ledger
+            let records = refund.zip(ledger.peek_payment(&payment));
+            let duplicate =
+                records.and_then(|(refund, payment)| refund.assumed_duplicates(payment).pop());
+            let wrong = duplicate.map(|it| it.settlement.place).or(settled).or(ledger
                 .peek_payment(&payment)
                 .map(|payment| payment.recorded)
                 .filter(|_| number != ORDER));

@@ -152,7 +152,8 @@ impl Ledger {
         }
         // A refund passes from the leader to a payout link to a clerk. Only a clerk's retry moves
         // it back.
-        let goes_back = FOR_A_CLERK.contains(&stored)
+        let adds_doubt = obstacle == "books_differ" && !DOUBTS.contains(&stored);
+        let goes_back = (FOR_A_CLERK.contains(&stored) && !adds_doubt)
             || (FOR_A_LINK.contains(&stored) && PASSING.contains(&obstacle));
         let is_failed_call = ["look_up_failing", "link_call_failed"].contains(&obstacle);
         let hides_doubt = DOUBTS.contains(&stored) && is_failed_call;

@@ -57,7 +57,7 @@ const FOR_A_CLERK: [&str; 9] = [
 ];
 /// Obstacles that make a payout risky: the gateway may already have paid the refund, or may never
 /// have received the payment.
-const DOUBTS: [&str; 7] = [
+pub(crate) const DOUBTS: [&str; 7] = [
     "not_confirmed",
     "books_differ",
     "abandoned",

@@ -166,7 +166,7 @@ async fn claim_many(
         if filter.matches(&refund) && (is_unchecked || is_in_doubt(&refund)) {
             let name = refund.payment.unwrap_or_default();
             note!(
-                "left out {}/{}: {}; claim it by name once you have checked",
+                "left out {}/{}: {}; claim it by name once you have checked, with --batch {batch}",
                 name.gateway,
                 name.payment_id,
                 refund.explanation

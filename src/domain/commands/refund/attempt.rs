@@ -6,6 +6,7 @@
 
 use super::Owed;
 use crate::decision::{Change, Decision, Refusal};
+use crate::level::FeatureLevel;
 use crate::limits;
 use crate::names::{Rupiah, SettlementReference};
 use crate::payment::Payment;
@@ -23,7 +24,7 @@ impl Owed {
         stale_unless(self.is_waiting())?;
         stale_unless(payout.attempts() == attempts)?;
         stale_unless(obstacle.is_stored())?;
-        stale_unless(may_replace(payout.obstacle, obstacle))?;
+        stale_unless(may_replace(payout.obstacle, obstacle, self.step.level))?;
 
         self.refund.payout.obstacle = Some(obstacle);
         Ok(self.commit())
@@ -247,7 +248,7 @@ const fn stale_unless(is_current: bool) -> Result<(), Refusal> {
     if is_current { Ok(()) } else { Err(Refusal::AttemptStale) }
 }
 
-fn may_replace(stored: Option<Obstacle>, new: Obstacle) -> bool {
+fn may_replace(stored: Option<Obstacle>, new: Obstacle, level: FeatureLevel) -> bool {
     let Some(stored) = stored else { return true };
     // Keep an obstacle that warns of a wrong payout. A failed look-up does not resolve that doubt.
     if stored.is_doubt() && matches!(new, Obstacle::LookUpFailing | Obstacle::LinkCallFailed) {
@@ -256,7 +257,10 @@ fn may_replace(stored: Option<Obstacle>, new: Obstacle) -> bool {
     // A clerk or a portal may already be paying this refund. So only a clerk's `Retry` may hand it
     // back to the leader.
     match stored.remedy() {
-        Remedy::Clerk => false,
+        // The refund stays with the clerk, who must learn that the gateway has paid it after all.
+        Remedy::Clerk => {
+            level >= FeatureLevel::FOUR && new == Obstacle::BooksDiffer && !stored.is_doubt()
+        }
         Remedy::Destination => new.remedy() != Remedy::Retry,
         Remedy::Retry | Remedy::Derived => true,
     }

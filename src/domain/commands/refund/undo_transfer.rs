@@ -19,7 +19,6 @@ use crate::order::OrderState;
 use crate::payment::{Payment, Reversal};
 use crate::policy::PolicyTerms;
 use crate::refund::failure::FailedTransfer;
-use crate::refund::obstacle::Obstacle;
 use crate::refund::payout::PaidPart;
 use crate::refund::{Refund, RefundReason, Settlement};
 use crate::totals::Totals;
@@ -80,7 +79,7 @@ pub(super) fn undo<V: LedgerView>(
             refund.payout.has_bounced |= was_payout;
             refund.payout.fail_transfer(step.level, reference);
             if loses_settlement || !is_verifiable {
-                refund.payout.obstacle = Some(Obstacle::PayoutBounced);
+                refund.payout.leave_to_clerk(step.level);
             }
         }
         records.replace_refund(refund);

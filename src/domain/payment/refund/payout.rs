@@ -42,6 +42,15 @@ impl Payout {
         self.attempt.as_ref().filter(|attempt| attempt.state == AttemptState::Open)
     }
 
+    /// Leaves the next payout to a clerk, after one that was undone. That resolves no doubt.
+    pub(crate) fn leave_to_clerk(&mut self, level: FeatureLevel) {
+        let is_in_doubt =
+            self.obstacle.is_some_and(|it| it.is_doubt() && it.remedy() == Remedy::Clerk);
+        if !is_in_doubt || level < FeatureLevel::FOUR {
+            self.obstacle = Some(Obstacle::PayoutBounced);
+        }
+    }
+
     /// The number of the latest attempt, or 0.
     #[must_use]
     pub fn attempts(&self) -> u32 {
