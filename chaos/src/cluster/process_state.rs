@@ -171,7 +171,7 @@ impl ProcessState {
         Ok(())
     }
 
-    /// Notes that an external node is on its way back. The tool cannot see when its process starts,
+    /// Notes that an external node is being restarted. The tool cannot see when its process starts,
     /// so the start is recorded at the first response, and dated by the node's uptime.
     pub(crate) fn expect_restart(&self) {
         self.mark_starting(0);

@@ -6,6 +6,18 @@ use stampede_chaos_util::hash::Map;
 
 use super::ledger::Settled;
 
+/// Obstacles that make a payout risky: the gateway may already have paid the refund, or may never
+/// have received the payment.
+pub(crate) const DOUBTS: [&str; 7] = [
+    "not_confirmed",
+    "books_differ",
+    "abandoned",
+    "status_lagging",
+    "outcome_unknown",
+    "duplicate_request",
+    "status_unknown",
+];
+
 /// What the ledger knows of payouts. Few payments have an entry in any of its maps.
 #[derive(Debug, Clone, Default)]
 pub struct Payouts {
@@ -83,7 +95,7 @@ impl Progress {
     /// clerk has reported.
     pub(crate) fn leave_to_clerk(&mut self) {
         let stored = self.obstacle.as_str();
-        let keeps_doubt = crate::refunds::DOUBTS.contains(&stored) && stored != "status_lagging";
+        let keeps_doubt = DOUBTS.contains(&stored) && stored != "status_lagging";
         if !keeps_doubt {
             self.obstacle = "payout_bounced".into();
         }

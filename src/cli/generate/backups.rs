@@ -71,7 +71,7 @@ impl BackupArgs {
     }
 }
 
-/// Copies the file of CAs that `variables` name into `dir`, and returns variables that name the copy.
+/// Copies the file of CAs that `variables` name into `dir`. The result names the copy.
 fn copy_authorities(variables: String, source: &Path, dir: &Path) -> Result<String, Failure> {
     let Some(named) = variable(&variables, CA_VARIABLE).map(Path::new) else {
         return Ok(variables);
@@ -84,7 +84,7 @@ fn copy_authorities(variables: String, source: &Path, dir: &Path) -> Result<Stri
     let file = if named.exists() { named.to_owned() } else { source.with_file_name(named) };
     write_file(&dir.join(CA_FILE), &read(&file)?, PRIVATE, true)?;
 
-    // A rehearsal loads the variables beside the cluster's folder, wherever that has been copied to.
+    // A rehearsal loads the variables beside the cluster's folder, wherever that is kept.
     let copy = Path::new(dir.file_name().unwrap_or_default()).join(CA_FILE);
     Ok(with_variable(&variables, CA_VARIABLE, Some(&shell_word(&copy.to_string_lossy()))))
 }

@@ -134,7 +134,7 @@ impl Survey {
 mod tests {
     use super::*;
 
-    /// Each letter is a voter: ready, drained, without a key, cut off from a leader, or `-` for down.
+    /// Each letter is a voter: ready, drained, without a key, cut off, or `-` for down.
     fn survey(states: &str) -> Survey {
         let member = |(node_id, _)| Member {
             node_id,

@@ -91,7 +91,7 @@ fn check(seed: u64, status: RefundStatus, gateways: &Gateways, is_fault_met: boo
     assert!(gateways.live_transfers() <= usize::from(is_in_flight), "it can pay twice: {case}");
 
     let Some(obstacle) = status.obstacle else {
-        // A payment's own status no longer matters once its refund is under way.
+        // A payment's own status no longer matters once its refund is in flight.
         let is_readable = current.is_none_or(|it| it == (Call::ReadPayment, Answer::UnknownStatus));
         assert!(gateways.live_transfers() == 1 && is_readable, "it is not moving: {case}");
         return;

@@ -18,7 +18,7 @@ use stampede_chaos_proto::admin::RefundPolicy;
 use stampede_chaos_proto::v1::{RefundPayer, RefundState};
 
 use super::ledger::Ledger;
-use super::payouts::{Claim, Progress, UNTRIED};
+use super::payouts::{Claim, DOUBTS, Progress, UNTRIED};
 use super::reply::{Answer, Reply, executed, refused, replay};
 
 /// Temporary obstacles, after which the leader tries again.
@@ -51,17 +51,6 @@ const FOR_A_CLERK: [&str; 9] = [
     "payout_bounced",
     "abandoned",
     "not_traceable",
-    "outcome_unknown",
-    "duplicate_request",
-    "status_unknown",
-];
-/// Obstacles that make a payout risky: the gateway may already have paid the refund, or may never
-/// have received the payment.
-pub(crate) const DOUBTS: [&str; 7] = [
-    "not_confirmed",
-    "books_differ",
-    "abandoned",
-    "status_lagging",
     "outcome_unknown",
     "duplicate_request",
     "status_unknown",

@@ -1,6 +1,6 @@
 //! `generate balancer`: the configurations of HAProxy and nginx for a cluster.
 //!
-//! The settings are in `balancer.toml`, and a cluster's `hosts.toml` and `shared.toml` complete them.
+//! The settings are in `balancer.toml`. A cluster's `hosts.toml` and `shared.toml` complete them.
 //! The templates are in `cluster-config/balancer/`. Compose, the chart and the drills all run this
 //! command, so there is no other copy of them.
 
