@@ -83,7 +83,14 @@ export function lineName(line) {
 function movementTable(records) {
   const columns = [...MONEY, ...STAMPS].filter(([column]) => records.some((it) => it.amounts[column]));
   const amountTitles = columns.map(([, title]) => numeric(title));
-  const titles = [wide(t("Order")), t("Recorded"), t("Series"), t("Reference"), t("Cash account"), ...amountTitles];
+  const titles = [
+    wide(t("Order")),
+    t("Recorded"),
+    t("Series"),
+    t("Reference"),
+    t("Cash account"),
+    ...amountTitles,
+  ];
   const rows = records.map((it) => [
     [it.order_id && link(it.order_id), it.payment && note(paymentText(it.payment))],
     dateTime(it.at_ms),
