@@ -49,8 +49,9 @@ impl Installer {
             write("backup-target.conf", &drop_in)?;
         }
         write("host", &format!("{host}\n"))?;
-        if !dir.join(CREDENTIALS).exists() {
-            let _absent = fs::remove_file(folder.join("etc").join(CREDENTIALS));
+        let copy = folder.join("etc").join(CREDENTIALS);
+        if copy.exists() && !dir.join(CREDENTIALS).exists() {
+            fs::remove_file(&copy).map_err(|error| super::cannot_write(&copy, &error))?;
         }
 
         // The cluster's script of an earlier release could not run this folder's.
