@@ -68,7 +68,7 @@ where
             term,
             // Term 0 is openraft's placeholder before the first vote.
             voted_for: (term > 0).then_some(metrics.vote.leader_id.voted_for),
-            leader: metrics.current_leader,
+            leader: leader_of_saved_term(&metrics),
             hears_leader: self.has_leader_contact(&metrics),
             last_log_index: metrics.last_log_index.max(last.map(|last| last.index)),
             // After a restart, openraft's commit position may be ahead of the saved position,
@@ -190,6 +190,13 @@ where
     }
 }
 
+/// The status shows the term that is on disk, but openraft names the leader of the term that is in
+/// memory. While a new term is being saved, that leader does not belong to the term shown.
+fn leader_of_saved_term<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>) -> Option<u64> {
+    let is_term_saved = metrics.current_term == metrics.vote.leader_id.term;
+    metrics.current_leader.filter(|_| is_term_saved)
+}
+
 fn role<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, initialized: bool) -> Role {
     match metrics.state {
         _ if metrics.running_state.is_err() => Role::Shutdown,
@@ -207,5 +214,26 @@ fn fatal<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>) -> Option<Stri
         // `Stopped` is the normal result of `shutdown`.
         Ok(()) | Err(Fatal::Stopped) => None,
         Err(fatal) => Some(fatal.to_string()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use openraft_rt_tokio::TokioRuntime;
+
+    use super::*;
+    use crate::types::vote;
+
+    #[test]
+    fn new_leader_is_not_shown_with_the_previous_term() {
+        let mut metrics = RaftMetrics::<TypeConfig<TokioRuntime>>::new_initial(1);
+        metrics.current_term = 4;
+        metrics.current_leader = Some(3);
+
+        metrics.vote = vote(3, 2, true);
+        assert_eq!(leader_of_saved_term(&metrics), None);
+
+        metrics.vote = vote(4, 3, true);
+        assert_eq!(leader_of_saved_term(&metrics), Some(3));
     }
 }
