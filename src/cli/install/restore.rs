@@ -143,6 +143,12 @@ impl Restore<'_> {
         for machine in survivors.iter().filter(|machine| self.holds_old_data(machine)) {
             // A later recovery from the same data must know which serials this one may sell.
             let records = first.machine.remote.report(&["records", &machine.host])?;
+            if !records.passed("records") {
+                return refuse(
+                    format!("the recovery's record is unreadable: {}", records.output("records")),
+                    format!("check the disk of {}, and repeat this command", first.machine.host),
+                );
+            }
             machine.remote.step(&["set_aside", records.output("records")])?;
         }
         self.install_first(first)?;
