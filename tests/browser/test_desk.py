@@ -16,7 +16,7 @@ from nodes import PROGRAM, Cluster
 CONSOLE = Path(__file__).parents[2] / "src/transport/web/console"
 ALL_COMMANDS = """async (subject) => {
     const commands = await import("/console/assets/console/commands.js");
-    return Object.values(commands).map((it) => (typeof it === "string" ? it : it(subject, "7")));
+    return Object.values(commands).map((it) => (typeof it === "string" ? it : it(subject, "7", "7")));
 }"""
 
 

@@ -800,7 +800,7 @@ mod tests {
         let more = |id| {
             format!(
                 "[[nodes]]\nid = {id}\nclient = 'a:1'\nadmin = 'a:2'\nwebhook = \
-                 'a:3'\nvariables.host = 'a'\n"
+                 'a:3'\nvariables = {{ host = 'a', peer_port = '4' }}\n"
             )
         };
         let file = read(&format!("{}{}{}", EXAMPLES[0].1, more(4), more(5))).unwrap();

@@ -57,10 +57,11 @@ export function settle(payment, idr) {
 
 /**
  * @param {string} payment
- * @param {{log_index: number, offset: number}} entry
+ * @param {number} index
+ * @param {number} offset
  */
-export function bookPaidTwice(payment, { log_index, offset }) {
-  return line("payment correct", payment, { entry: `${log_index}.${offset}`, reason: "paid-twice" });
+export function bookPaidTwice(payment, index, offset) {
+  return line("payment correct", payment, { entry: `${index}.${offset}`, reason: "paid-twice" });
 }
 
 /**

@@ -87,7 +87,8 @@ function assumedDuplicateSteps({ payment, assumed_duplicates = [] }) {
       "The gateway's refund {reference} of {amount} is assumed to be this payout. Only if the buyer got both, book the loss:",
       { reference: settlement.reference, amount: rupiah(amount_idr) },
     );
-    return step(advice, commands.bookPaidTwice(paymentText(payment), settlement.position));
+    const { log_index, offset } = settlement.position;
+    return step(advice, commands.bookPaidTwice(paymentText(payment), log_index, offset));
   });
 }
 
