@@ -508,6 +508,19 @@ fn leader_that_receives_nothing_is_replaced() {
     );
 }
 
+#[test]
+fn leader_that_retries_unanswered_appends_is_replaced() {
+    let nothing = |_: &mut Swarm| ();
+    run_scenario(1, nothing, |cluster, workload| async move {
+        let (leader, _) = leader_and_term(&cluster);
+        cluster.cut(&towards(leader), Cut::Refused);
+        assert!(!is_served(&workload, leader, ELECTION_TIMEOUT_MAX).await);
+
+        sleep(2 * A_WHILE).await;
+        assert!(is_served(&workload, others(leader)[0], A_WHILE).await);
+    });
+}
+
 /// Disk faults that make every operation take `stall`.
 pub fn stalled_disk(cluster: &Cluster, stall: Duration) -> DiskFaults {
     let stall = u64::try_from(stall.as_micros()).expect("seconds");

@@ -62,11 +62,19 @@ impl<RT: AsyncRuntime> FollowerSilence<RT> {
         if unanswered.term != term {
             *unanswered = sent();
         }
-        let silence = |peer: &u64| {
+        let of_peer = unanswered.at.elapsed();
+        drop(first);
+
+        of_peer.max(self.of_quorum(term))
+    }
+
+    /// Returns for how long the leader of `term` has had no response from a quorum.
+    pub(crate) fn of_quorum(&self, term: u64) -> Duration {
+        let first = self.first.lock();
+        self.joint_quorum_silence(|peer| {
             let in_this_term = first.get(peer).filter(|first| first.term == term);
             in_this_term.map_or(Duration::ZERO, |first| first.at.elapsed())
-        };
-        silence(&peer).max(self.joint_quorum_silence(silence))
+        })
     }
 
     pub(crate) fn record_response(&self, peer: u64) {

@@ -197,6 +197,7 @@ where
             failure: log.failure().clone(),
             health: health.clone(),
             append_timeout,
+            election_timeout_max: settings.election_timeout_max,
         };
         let raft =
             Raft::new(settings.node_id, Arc::new(config), network, log.clone(), state_machine)

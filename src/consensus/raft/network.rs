@@ -24,8 +24,10 @@ use openraft::raft::{
     TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::TypeConfigExt;
-use openraft::type_config::alias::WatchReceiverOf;
-use openraft::{AnyError, AsyncRuntime, LogIdOptionExt as _, OptionalSend, StorageError};
+use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
+use openraft::{
+    AnyError, AsyncRuntime, Instant as _, LogIdOptionExt as _, OptionalSend, StorageError,
+};
 use parking_lot::Mutex;
 
 use super::append_stream::{Heartbeats, delay_commit_notices};
@@ -102,6 +104,7 @@ pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
     pub(crate) failure: FirstFailure,
     pub(crate) health: Arc<PeerHealth<RT>>,
     pub(crate) append_timeout: Duration,
+    pub(crate) election_timeout_max: Duration,
 }
 
 impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
@@ -118,6 +121,8 @@ impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
             link: links.get(target, node),
             links,
             append_answer_within,
+            election_timeout_max: self.election_timeout_max,
+            stream_started_at: None,
             heartbeats: Heartbeats::new(),
             failure: self.failure.clone(),
             health,
@@ -147,6 +152,9 @@ pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     /// Response timeout for replication. A sync on a slow disk can take many heartbeats, and
     /// resending would not help. `None` uses openraft's timeout for a heartbeat.
     append_answer_within: Option<Duration>,
+    election_timeout_max: Duration,
+    /// The start of the last replication stream, unless that is known to have had no effect.
+    stream_started_at: Option<InstantOf<TypeConfig<RT>>>,
     heartbeats: Heartbeats<RT>,
     /// Records a failure to read this node's own snapshot for sending.
     failure: FirstFailure,
@@ -221,6 +229,20 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
             self.link = current;
         }
         &self.link
+    }
+
+    /// Lets a leader without a quorum start only one replication stream in each `interval`.
+    ///
+    /// Such a leader pauses its heartbeats, so that its followers can elect another. If its appends
+    /// arrive and their responses fail at once, each retry would restart the followers' timers.
+    fn pace_streams(&mut self, term: u64, interval: Duration) -> Result<(), LinkError> {
+        let is_recent = self.stream_started_at.is_some_and(|at| at.elapsed() < interval);
+        if is_recent && self.health.silence.of_quorum(term) > self.election_timeout_max {
+            return Err(LinkError::Unreachable("no quorum responds to this leader".to_owned()));
+        }
+
+        self.stream_started_at = Some(TypeConfig::<RT>::now());
+        Ok(())
     }
 
     /// Makes one attempt to send a snapshot. After a failure it backs off before it returns, so
@@ -351,11 +373,17 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             let responses = if is_heartbeat {
                 self.heartbeats.send(&link, first, answer_within).await
             } else {
+                let term = first.vote.unwrap_or_default().term;
+                self.pace_streams(term, answer_within).map_err(rpc_error)?;
                 let rest = delay_commit_notices(input).map(to_wire);
                 let rest = rest
                     .take_while(move |_| std::future::ready(gate.check_send_to(target).is_ok()));
                 link.append(stream::iter([first]).chain(rest).boxed(), answer_within).await
             };
+            if let Err(LinkError::Unreachable(_) | LinkError::Refused(_)) = responses {
+                self.stream_started_at = None;
+            }
+
             let health = self.health.clone();
             let hear = move |response: Result<AppendResponse, LinkError>| {
                 if let Ok(response) = &response {
