@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures_util::future::{AbortHandle, Abortable};
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede_consensus::{MemberChange, MemberError, MemberPlan, limits};
@@ -16,6 +17,7 @@ use stampede_storage::proto::MemberNode;
 
 use crate::cluster::{Cluster, SPARE, SimNode};
 use crate::directed::{A_WHILE, SEEDS, is_served, leader_and_term, others, run_scenario};
+use crate::disk::give_up;
 use crate::world::{RngStream, elapsed, sleep, trace};
 
 const TOKEN: [u8; 16] = [1; 16];
@@ -28,30 +30,50 @@ const PAUSE: (u64, u64) = (5_000, 60_000);
 /// Delay before the operator starts, in microseconds. It spans the fault phase.
 const BEGINS: (u64, u64) = (0, 4_000_000);
 
-/// Starts the replacement that the swarm drew, if any. The flag is set once it is done.
-pub fn replacing(cluster: &Cluster) -> Arc<AtomicBool> {
-    let is_done = Arc::new(AtomicBool::new(cluster.swarm.replaces.is_none()));
-    if let Some(old) = cluster.swarm.replaces {
-        let cluster = cluster.clone();
-        let done = is_done.clone();
-        SimRuntime::spawn(async move {
-            sleep(cluster.world.micros(RngStream::Schedule, BEGINS)).await;
-            replace(&cluster, old).await;
-            done.store(true, Ordering::Release);
-        });
-    }
-    is_done
+/// The replacement that the swarm drew, if any.
+pub struct Replacement {
+    is_done: Arc<AtomicBool>,
+    operator: AbortHandle,
 }
 
-/// Checks that the replacement finishes after the heal.
-pub async fn finished(cluster: &Cluster, is_done: &AtomicBool, deadline: Duration) {
-    while !is_done.load(Ordering::Acquire) && !cluster.world.is_violated() {
-        if elapsed() > deadline {
-            cluster.world.violate("ReplacementStuck", format!("{:#?}", cluster.statuses()));
-            return;
+impl Replacement {
+    pub fn start(cluster: &Cluster) -> Self {
+        let is_done = Arc::new(AtomicBool::new(cluster.swarm.replaces.is_none()));
+        let (operator, registration) = AbortHandle::new_pair();
+        if let Some(old) = cluster.swarm.replaces {
+            let cluster = cluster.clone();
+            let done = is_done.clone();
+            let steps = async move {
+                sleep(cluster.world.micros(RngStream::Schedule, BEGINS)).await;
+                replace(&cluster, old).await;
+                done.store(true, Ordering::Release);
+            };
+            SimRuntime::spawn(Abortable::new(steps, registration));
         }
-        sleep(limits::PEER_BACKOFF).await;
+        Self { is_done, operator }
     }
+
+    /// Checks that the replacement ends after the heal.
+    pub async fn finish(self, cluster: &Cluster, deadline: Duration) {
+        while !self.is_done.load(Ordering::Acquire) && !cluster.world.is_violated() {
+            if elapsed() > deadline {
+                self.operator.abort();
+                if !gives_up_absent_learner(cluster).await {
+                    cluster.world.violate("ReplacementStuck", format!("{:#?}", cluster.statuses()));
+                }
+                return;
+            }
+            sleep(limits::PEER_BACKOFF).await;
+        }
+    }
+}
+
+/// A majority in repair waits for all members. That includes a learner whose admission got no
+/// response, and which therefore cannot start. The operator then runs `member give-up`, which
+/// refuses if the voters could elect a leader without it.
+async fn gives_up_absent_learner(cluster: &Cluster) -> bool {
+    let has_started = cluster.members().contains(&SPARE);
+    !has_started && give_up::ask(cluster, &[SPARE], false).await.is_ok()
 }
 
 /// Issues the token of [`SPARE`]. Returns false if the run is over.

@@ -103,7 +103,7 @@ async fn simulate(cluster: Cluster) -> (usize, Duration) {
     for _ in 0..cluster.swarm.clients {
         SimRuntime::spawn(workload.clone().serve(until));
     }
-    let replacing = members::replacing(&cluster);
+    let replacement = members::Replacement::start(&cluster);
     schedule::inject_faults(cluster.clone(), &workload, until).await;
     while elapsed() < until && !cluster.world.is_violated() {
         sleep(POLL_INTERVAL).await;
@@ -111,7 +111,7 @@ async fn simulate(cluster: Cluster) -> (usize, Duration) {
 
     if !cluster.world.is_violated() {
         cluster.heal_all().await;
-        members::finished(&cluster, &replacing, elapsed() + CONVERGES_WITHIN).await;
+        replacement.finish(&cluster, elapsed() + CONVERGES_WITHIN).await;
         settle(&cluster, &workload).await;
     }
     (workload.oracle.tally().0, elapsed())

@@ -39,7 +39,11 @@ async fn cut_power(cluster: &Cluster, torn: &[u64], absent: &[u64]) {
 }
 
 /// Asks each remaining node in turn, until one decides.
-async fn ask(cluster: &Cluster, absent: &[u64], dry_run: bool) -> Result<GiveUpPlan, GiveUpError> {
+pub async fn ask(
+    cluster: &Cluster,
+    absent: &[u64],
+    dry_run: bool,
+) -> Result<GiveUpPlan, GiveUpError> {
     let members: BTreeSet<u64> = absent.iter().copied().collect();
     for node_id in all_but(cluster, absent) {
         let Some((node, _)) = cluster.node(node_id) else { continue };

@@ -7,7 +7,7 @@
 mod bit_flips;
 mod corrections;
 mod forks;
-mod give_up;
+pub mod give_up;
 pub mod losses;
 pub mod mistakes;
 mod operations;
