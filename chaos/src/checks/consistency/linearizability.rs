@@ -125,6 +125,7 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                         ))
                     } else {
                         answer_difference(&reply.answer, &answer.outcome)
+                            .filter(|_| first || !is_revised_reversal(case, place, &answer.outcome))
                     };
                     if let Some(fault) = fault {
                         finding.violated(&[op.id()], Some(place.log_index), || fault);
@@ -142,6 +143,17 @@ fn check_positions(case: &Case, finding: &mut Finding) {
             format!("the responses to two calls both name position {place}")
         });
     }
+}
+
+/// Whether the model gives this response to a repeat of the reversal at `place`. A repeat shows the
+/// reversal as it is now, and a correction or a failed transfer may have changed it.
+fn is_revised_reversal(case: &Case, place: Place, outcome: &Outcome) -> bool {
+    case.lot.commands.iter().any(|Command { request, reply, .. }| {
+        matches!(request, Request::ReversePayment { .. })
+            && reply.replayed
+            && reply.place == place
+            && answer_difference(&reply.answer, outcome).is_none()
+    })
 }
 
 /// Checks that every read reports its log index, if its response type has that field. A forged code
