@@ -7,7 +7,7 @@ use anyhow::ensure;
 use stampede_chaos_history::restore::Complication;
 
 use super::{check_series_code, check_span_range};
-use crate::{Disaster, DisasterKind, FaultEffect, Scenario, limits};
+use crate::{Disaster, DisasterKind, FaultEffect, Scenario, Share, Traffic, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(disaster) = &scenario.disaster else { return Ok(()) };
@@ -35,6 +35,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         !has_webhooks || disaster.complication.is_none(),
         "disaster.complication cannot be combined with portals.webhooks: remove one of them"
     );
+    check_traffic(&scenario.traffic)?;
     let mut codes: BTreeSet<&String> =
         scenario.traffic.series.iter().map(|series| &series.code).collect();
     for code in disaster.floors.iter().chain(disaster.successors.keys()) {
@@ -52,6 +53,21 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         );
     }
     check_leases(disaster, scenario.cluster.has_serial_leases())
+}
+
+/// Fees, second ids, reversals and the seller's voids are allowed, with or without `[refunds]`.
+fn check_traffic(traffic: &Traffic) -> anyhow::Result<()> {
+    // A correction names its entry by a log position, which the new cluster may use again.
+    let wrong_entries = [traffic.shares.wrong_entry, traffic.shares.wrong_settlement];
+    ensure!(
+        wrong_entries == [Share::default(); 2],
+        "traffic.shares.wrong_entry and wrong_settlement cannot be combined with a disaster"
+    );
+
+    // V25 requires a reconciliation without differences. But a recovery records some lost payouts
+    // as reversals, which the gateway's statement does not have.
+    ensure!(!traffic.loses_notices(), "lost notifications cannot be combined with a disaster");
+    Ok(())
 }
 
 fn check_leases(disaster: &Disaster, has_leases: bool) -> anyhow::Result<()> {
@@ -105,6 +121,22 @@ mod tests {
         ] {
             let error = format!("{:#}", Scenario::parse(&text.replace(from, to)).expect_err(to));
             assert!(error.contains(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn corrections_and_lost_notifications_are_refused() {
+        let changes: [fn(&mut Traffic); 3] = [
+            |traffic| traffic.shares.wrong_entry = Share::from_percent(1),
+            |traffic| traffic.shares.wrong_settlement = Share::from_percent(1),
+            |traffic| traffic.shares.lost_notice = Share::from_percent(1),
+        ];
+        for change in changes {
+            let (mut scenario, _) = Scenario::load("lose-majority").unwrap();
+            change(&mut scenario.traffic);
+
+            let error = crate::validate(&scenario).unwrap_err().to_string();
+            assert!(error.contains("disaster"), "{error}");
         }
     }
 
