@@ -239,11 +239,11 @@ pub(crate) struct RunArguments {
     #[command(flatten)]
     pub(crate) validation: Validation,
     /// The stampede program from which an upgrade starts (default: the same program, limited to
-    /// feature level 0, which needs a build with drill-controls).
+    /// a lower feature level, which needs a build with drill-controls).
     #[arg(long, conflicts_with = "cluster")]
     pub(crate) previous_binary: Option<PathBuf>,
     /// Run the local nodes with TLS and roles, as the scenario key cluster.tls does.
-    #[arg(long, conflicts_with_all = ["cluster", "previous_binary"])]
+    #[arg(long, conflicts_with = "cluster")]
     pub(crate) tls: bool,
     /// Print one progress line a second instead of the full-screen view.
     #[arg(long)]

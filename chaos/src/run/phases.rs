@@ -10,7 +10,7 @@ use anyhow::{Context, ensure};
 use futures_util::future::{OptionFuture, join_all};
 use serde_json::json;
 use stampede_chaos_client::{Client, RestShare};
-use stampede_chaos_cluster::{Cluster, Node, NodeUnavailable, Nodes};
+use stampede_chaos_cluster::{Cluster, Node, NodeUnavailable, Nodes, previous_level};
 use stampede_chaos_collect::{self as collect, LogFile};
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::Plan;
@@ -209,8 +209,10 @@ async fn start_workload(
     let codes =
         SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
     let workload = Workload::new(client, scenario, Arc::clone(gauges), codes);
-    let has_release = matches!(nodes, Nodes::Started(binaries) if binaries.previous.is_some());
-    if has_release && scenario.faults.upgrade() {
+    if let Nodes::Started(binaries) = nodes
+        && scenario.faults.upgrade()
+        && previous_level(binaries).await?.is_some()
+    {
         workload.expect_earlier_release();
     }
     for series in &scenario.traffic.series {
