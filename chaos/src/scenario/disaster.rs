@@ -10,7 +10,7 @@ use super::Span;
 
 /// Unlike a fault, a disaster cannot be undone: a new cluster replaces the old one.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Disaster {
     pub kind: DisasterKind,
     /// The time from the start of the fault phase. The disaster is delayed until the last fault is
@@ -20,16 +20,30 @@ pub struct Disaster {
     /// they do not reach the backup or the surviving nodes.
     pub lag: Span,
     /// Series for which the operator proves a floor. Without serial leases, all others are retired.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub floors: BTreeSet<String>,
     /// Maps a retired series to the code of the new series from which its buyers then order.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub successors: BTreeMap<String, String>,
     /// The new cluster holds traffic until the portals have handed in their first receipts.
-    #[serde(default, skip_serializing_if = "Not::not")]
+    #[serde(skip_serializing_if = "Not::not")]
     pub hold: bool,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub complication: Option<Complication>,
+}
+
+impl Default for Disaster {
+    fn default() -> Self {
+        Self {
+            kind: DisasterKind::LoseAll,
+            at: Span::from_millis(4_000),
+            lag: Span::from_millis(3_000),
+            floors: BTreeSet::new(),
+            successors: BTreeMap::new(),
+            hold: false,
+            complication: None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]

@@ -7,14 +7,20 @@ use serde::{Deserialize, Serialize};
 use super::{FaultKind, Rate, Scenario, Share};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Documents {
+    /// At least 2, because a buyer retries at another sealer.
     pub sealers: u16,
     /// The steady rate at which buyers with documents arrive, in addition to the buyers of
     /// `[traffic]`.
     pub buyers: Rate,
-    #[serde(default)]
     pub shares: DocumentShares,
+}
+
+impl Default for Documents {
+    fn default() -> Self {
+        Self { sealers: 2, buyers: Rate::new(2), shares: DocumentShares::default() }
+    }
 }
 
 /// The share of document buyers with each behaviour. Every field after `from_order` stands for the

@@ -21,6 +21,7 @@ mod errors;
 mod failure;
 mod faults;
 mod guards;
+mod implied;
 mod kinds;
 mod limit;
 pub mod limits;
@@ -310,8 +311,15 @@ impl Scenario {
     /// # Errors
     /// As [`Self::load`].
     pub fn parse(text: &str) -> anyhow::Result<Self> {
-        let scenario: Self =
+        // The text is first read as it is, so that an error has its line number.
+        let given: Self =
             toml::from_str(text).map_err(|error| anyhow!(errors::explain(text, error)))?;
+
+        let file: toml::Table = text.parse()?;
+        let mut whole = implied::settings(&file, &given);
+        merge(&mut whole, &file);
+
+        let scenario: Self = whole.try_into()?;
         validate(&scenario)?;
         Ok(scenario)
     }

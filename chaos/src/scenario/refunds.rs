@@ -9,7 +9,7 @@ use super::{Scenario, Share, Span};
 use crate::limits;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Refunds {
     /// The number of refunds that must fall due for the run to be conclusive.
     pub at_least: u32,
@@ -21,18 +21,33 @@ pub struct Refunds {
     /// passes without a payout.
     pub stall_max: Span,
     /// The daily cap in the first refund policy. The operator lifts the cap once it delays refunds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub daily_cap_idr: Option<u32>,
     /// How long the seller's balance is too low to pay refunds. This period begins when a third of
     /// `at_least` refunds are paid.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub low_balance: Option<Span>,
     /// The delay with which look-ups show each step of a transfer. It applies to the share
     /// `shares.lagging_status` of the transfers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub status_lag: Option<Span>,
-    #[serde(default)]
     pub shares: MishapShares,
+}
+
+impl Default for Refunds {
+    fn default() -> Self {
+        Self {
+            at_least: 20,
+            // The provider is quick, so that the last refund is paid soon after the last order.
+            transfer_delay_max: Span::from_millis(300),
+            notice_delay_max: Span::from_millis(300),
+            stall_max: Span::from_millis(45_000),
+            daily_cap_idr: None,
+            low_balance: None,
+            status_lag: None,
+            shares: MishapShares::default(),
+        }
+    }
 }
 
 /// The share of requests or transfers with each [`Mishap`] of the same name.

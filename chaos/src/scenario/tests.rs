@@ -35,7 +35,7 @@ fn traffic_preset_fills_omitted_keys() {
         Shares { through_rest: Share::from_percent(30), ..bridge.traffic.shares },
         pause.traffic.shares
     );
-    let error = error_of(&smoke_with("[traffic]", "[traffic]\nlike = \"sunday\""));
+    let error = error_of(&smoke_with("\"ordinary\"", "\"sunday\""));
     assert!(error.contains("ordinary") && error.contains("sunday"), "{error}");
     let error = error_of(&smoke_with("[traffic.shares]", "[traffic.shares]\ncancl = \"3%\""));
     assert!(error.contains("cancl"), "{error}");
@@ -88,7 +88,7 @@ fn point_must_suit_its_fault() {
 }
 
 #[test]
-fn lost_disk_cannot_be_combined_with_network_faults() {
+fn lost_disk_can_be_combined_with_network_faults() {
     let with = |kind: &str, network: &str| {
         let fault = format!(
             "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{network}\n[required]"
@@ -98,11 +98,7 @@ fn lost_disk_cannot_be_combined_with_network_faults() {
     assert!(with("lose-disk-follower", "").is_ok_and(|scenario| !scenario.faults.need_disks()));
     let cut = "[[faults.at]]\nkind = \"isolate-leader\"\nat = \"9s\"\nlasts = \"1s\"\n";
     for network in [cut, "[network]\nback_end = \"switch\"\n"] {
-        let error = with("lose-disk-follower", network).expect_err(network);
-        assert!(
-            error.contains("faults.at: lose-disk-follower cannot be combined with network faults"),
-            "{error}"
-        );
+        assert!(with("lose-disk-follower", network).unwrap().needs_network());
     }
     let error = with("lose-disk-follower", "offset = \"1h\"").expect_err("it has none");
     assert!(error.contains("lose-disk-follower does not take offset"), "{error}");
@@ -183,8 +179,8 @@ fn capacity_share_rejects_zero_excess_and_ambiguity() {
     let error = error_of(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"101%\""));
     assert!(error.contains("capacity_share"), "{error}");
     let error = error_of(&smoke_with(
-        "arrivals = \"steady\"",
-        "arrivals = \"surge\"\ntimes_served = 3\ncapacity_share = \"9%\"",
+        "[traffic]",
+        "[traffic]\narrivals = \"surge\"\ntimes_served = 3\ncapacity_share = \"9%\"",
     ));
     assert!(error.contains("both set the rate"), "{error}");
 }
@@ -208,7 +204,7 @@ fn provoked_failures_combine_traffic_and_declared_ones() {
     assert_eq!(provoked(&by_buyers), [PaidButNoQuota, PaidTwice, Unknown]);
     let few = by_buyers
         .replace("orders = \"500/s\"", "orders = \"5/s\"")
-        .replace("settle_refund", "# settle_refund");
+        .replace("[traffic.shares]", "[traffic.shares]\nsettle_refund = \"0%\"");
     assert_eq!(
         provoked(&few),
         [PaidButNoQuota],
@@ -380,8 +376,9 @@ fn unknown_requirement_is_named_in_error() {
 
 #[test]
 fn invalid_series_code_is_rejected() {
+    let (_, text) = Scenario::load("casn2024-leader-kill").unwrap();
     for code in ["ILO", "em1", "EM", "EMÉ"] {
-        let error = error_of(&smoke_with("\"EM1\"", &format!("\"{code}\"")));
+        let error = error_of(&text.replace("EM1", code));
         assert!(error.contains("traffic.series: code"), "{error}");
     }
 }
@@ -430,14 +427,12 @@ fn more_required_faults_than_planned_are_rejected() {
 }
 
 #[test]
-fn tls_changes_nothing_else_and_is_refused_where_it_cannot_work() {
+fn tls_changes_nothing_else_and_a_rotation_needs_it() {
     let (mut smoke, text) = Scenario::load("smoke").unwrap();
     smoke.cluster.tls = true;
     assert_eq!(Scenario::with_tls(&text).unwrap().0, smoke);
 
     let text_of = |name| Scenario::load(name).unwrap().1;
-    let upgrade = format!("{:#}", Scenario::with_tls(&text_of("rolling-upgrade")).unwrap_err());
-    assert!(upgrade.contains("cluster.tls cannot be combined with an upgrade"), "{upgrade}");
     let rotation = Scenario::parse(&text_of("certificate-rotation").replace("tls = true", ""))
         .unwrap_err()
         .to_string();
@@ -445,18 +440,14 @@ fn tls_changes_nothing_else_and_is_refused_where_it_cannot_work() {
 }
 
 #[test]
-fn incidents_need_a_cluster_that_stays_at_feature_level_one() {
+fn unsupported_incidents_are_refused() {
     let refusal = |name: &str, change: fn(&mut Traffic)| {
         let (mut scenario, _) = Scenario::load(name).unwrap();
         change(&mut scenario.traffic);
         validate(&scenario).unwrap_err().to_string()
     };
-    let add_fees = |traffic: &mut Traffic| traffic.shares.fee = traffic.shares.void;
-    assert!(
-        refusal("rolling-upgrade", add_fees)
-            .contains("shares.fee cannot be combined with an upgrade")
-    );
-    assert!(refusal("lose-majority", add_fees).contains("with a disaster"));
+    let add_mistakes = |traffic: &mut Traffic| traffic.shares.wrong_entry = traffic.shares.void;
+    assert!(refusal("lose-majority", add_mistakes).contains("a disaster cannot be combined"));
     assert!(
         refusal("smoke", |traffic| traffic.reconcile = true).contains("traffic.reconcile needs")
     );
@@ -468,16 +459,10 @@ fn incidents_need_a_cluster_that_stays_at_feature_level_one() {
 }
 
 #[test]
-fn rest_is_off_by_default_and_refused_in_an_upgrade() {
-    let (mut upgrade, _) = Scenario::load("rolling-upgrade").unwrap();
-    assert!(!upgrade.traffic.uses_rest());
-    upgrade.traffic.shares.through_rest = Share::from_percent(1);
-    assert!(
-        validate(&upgrade)
-            .unwrap_err()
-            .to_string()
-            .contains("through_rest cannot be combined with an upgrade")
-    );
+fn rest_is_off_by_default_and_allowed_in_an_upgrade() {
+    let uses_rest = |name| Scenario::load(name).unwrap().0.traffic.uses_rest();
+    assert!(!uses_rest("bridge"));
+    assert!(uses_rest("rolling-upgrade"));
 }
 
 #[test]
@@ -504,7 +489,7 @@ fn invalid_refunds_are_rejected() {
     let (_, text) = Scenario::load("refund-rush").unwrap();
     for (from, to, expected) in [
         ("at_least = 10000", "at_least = 0", "refunds.at_least must be"),
-        ("stall_max = \"45s\"", "stall_max = \"5s\"", "refunds.stall_max must be"),
+        ("[refunds]", "[refunds]\nstall_max = \"5s\"", "refunds.stall_max must be"),
         ("low_balance = \"2s\"", "low_balance = \"1min\"", "refunds.low_balance must be"),
         (
             "daily_cap_idr = 10000000",
@@ -514,7 +499,7 @@ fn invalid_refunds_are_rejected() {
         ("bounce = \"2%\"", "bounce = \"60%\"", "refunds.shares.bounce must be at most 50%"),
         ("status_lag = \"3s\"", "", "must be set together"),
         ("status_lag = \"3s\"", "status_lag = \"30s\"", "refunds.status_lag must be"),
-        ("request_timeout = \"1s\"", "", "stalled_status hides a refund for"),
+        ("timeout = \"1s\"", "timeout = \"20s\"", "stalled_status hides a refund for"),
         ("bounce = ", "bounces = ", "bounces"),
         ("wrong_amount", "lost_notice", "traffic.shares.lost_notice"),
         ("[guards]", "[network]\nback_end = \"switch\"\n[guards]", "cannot reach the provider"),
@@ -560,7 +545,7 @@ fn refund_scenarios_require_what_they_ask_for() {
 fn invalid_documents_are_rejected() {
     let (_, text) = Scenario::load("stamp-documents").unwrap();
     for (from, to, expected) in [
-        ("sealers = 2", "sealers = 1", "documents.sealers must be 2 to"),
+        ("[documents]", "[documents]\nsealers = 1", "documents.sealers must be 2 to"),
         ("buyers = \"20/s\"", "buyers = \"0/s\"", "documents.buyers"),
         ("buyers = \"20/s\"", "buyers = \"9000/s\"", "documents.buyers"),
         ("preview = \"10%\"", "preview = \"90%\"", "together must be at most 100%"),

@@ -64,7 +64,7 @@ impl BalancerProgram {
 
 /// Purchases through the load balancer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Purchases {
     pub rate: Rate,
     /// The share that must succeed during each fault.
@@ -72,6 +72,17 @@ pub struct Purchases {
     /// The time from the start of a fault until purchases count.
     pub grace: Span,
     /// The longest time that any purchase may take, even within the grace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub wait_max: Option<Span>,
+}
+
+impl Default for Purchases {
+    fn default() -> Self {
+        Self {
+            rate: Rate::new(10),
+            succeed: Share::from_percent(99),
+            grace: Span::from_millis(5_000),
+            wait_max: None,
+        }
+    }
 }

@@ -126,8 +126,7 @@ impl Traffic {
     }
 
     /// Returns the first incident key that the scenario sets, such as `shares.reversal`. These keys
-    /// need feature level 1 or the provider's statement, so they cannot be combined with an upgrade
-    /// or a disaster.
+    /// need feature level 1 or the provider's statement.
     pub(crate) fn key_of_incidents(&self) -> Option<&'static str> {
         let shares = &self.shares;
         let is_set = |share: Share| share > Share::default();
@@ -148,7 +147,7 @@ impl Traffic {
 /// Orders that are placed and paid in batches, as fast as the cluster takes them, from the start of
 /// the warm-up. The fault phase ends when the last order is done.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Bulk {
     pub orders: u32,
     /// The code of a series that the tool opens for these orders alone.
@@ -159,6 +158,18 @@ pub struct Bulk {
     pub senders: u32,
     /// The objective for the time that all orders take (V28).
     pub within: Span,
+}
+
+impl Default for Bulk {
+    fn default() -> Self {
+        Self {
+            orders: 100_000,
+            series: "C24".to_owned(),
+            batch: 1_000,
+            senders: 6,
+            within: Span::from_millis(120_000),
+        }
+    }
 }
 
 /// The share of buyers or payments with each behaviour.

@@ -11,22 +11,36 @@ use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
 use crate::{FaultKind, Rate, Scenario, Share, Span};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Portals {
     /// The portals among which the buyers are divided evenly.
     pub count: u32,
     /// The default quota: the unpaid stamps of each portal, and of each account.
     pub portal_quota: u32,
     pub account_quota: u32,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub flood: Option<Flood>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub webhooks: Option<Webhooks>,
+}
+
+impl Default for Portals {
+    fn default() -> Self {
+        Self {
+            // With many portals, the dead endpoint has little to catch up on.
+            count: 8,
+            // The quotas let a rush through.
+            portal_quota: 50_000,
+            account_quota: 10,
+            flood: None,
+            webhooks: None,
+        }
+    }
 }
 
 /// A further portal that floods the cluster throughout the fault phase, and pays for nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Flood {
     /// The flood's rate, as a multiple of the rate at which the cluster accepts or refuses orders.
     pub times_capacity: u32,
@@ -40,10 +54,22 @@ pub struct Flood {
     pub others_keep: Share,
 }
 
+impl Default for Flood {
+    fn default() -> Self {
+        Self {
+            times_capacity: 10,
+            orders: Rate::new(300_000),
+            batch: 250,
+            senders: 240,
+            others_keep: Share::from_percent(90),
+        }
+    }
+}
+
 /// Every portal reads its feed and has a webhook endpoint. The first endpoint's secret is rotated.
 /// The second endpoint is flaky and the third is dead, until the drain phase begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Webhooks {
     /// Deliveries that the flaky endpoint answers with an error.
     pub errors: Share,
@@ -53,8 +79,20 @@ pub struct Webhooks {
     pub(crate) delivered_within: Span,
     /// The fourth endpoint subscribes to only some event types, and refuses one of those types
     /// until the drain phase.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub selective: bool,
+}
+
+impl Default for Webhooks {
+    fn default() -> Self {
+        Self {
+            errors: Share::from_percent(1),
+            lost_responses: Share::from_percent(1),
+            // The events of a capacity probe count too, and it leaves the nodes no spare time.
+            delivered_within: Span::from_millis(15_000),
+            selective: false,
+        }
+    }
 }
 
 impl Portals {

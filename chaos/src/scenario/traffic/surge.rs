@@ -9,7 +9,7 @@ use crate::{Rate, Scenario, Span};
 
 /// Arrivals whose rate climbs evenly from zero, stays at its peak, and then stops at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Surge {
     /// The start of the ramp, from the start of the fault phase.
     pub at: Span,
@@ -20,10 +20,23 @@ pub struct Surge {
     pub orders: Rate,
     /// Sets the peak rate to this multiple of the capacity, if the run measures the capacity.
     /// `orders` is then the upper limit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub times_capacity: Option<u32>,
     /// The objective for the time from the surge's end until its backlog is gone (V22).
     pub drained_within: Span,
+}
+
+impl Default for Surge {
+    fn default() -> Self {
+        Self {
+            at: Span::from_millis(2_000),
+            ramp: Span::from_millis(2_000),
+            lasts: Span::from_millis(5_000),
+            orders: Rate::new(12_000),
+            times_capacity: None,
+            drained_within: Span::from_millis(10_000),
+        }
+    }
 }
 
 impl Surge {
