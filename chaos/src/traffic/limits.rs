@@ -94,6 +94,11 @@ pub(crate) const STAMP_PAGES_MAX: u32 = 16;
 pub(crate) const RETRIES_IN_FLIGHT_MAX: usize = 128;
 /// Pages of an account's list. It has at most four items, and a page may be empty.
 pub(crate) const ACCOUNT_PAGES_MAX: usize = 16;
+/// Orders of the large account before it uses a stamp. A node changes how it stores an account at
+/// 17 unused orders.
+pub(crate) const LARGE_ACCOUNT_ORDERS_MIN: usize = 20;
+/// All orders of the large account. The checker goes through them for each read of its balance.
+pub(crate) const LARGE_ACCOUNT_ORDERS_MAX: u32 = 200;
 /// Maximum number of calls that a buyer makes for one console report. They read further pages, or
 /// ask again while the node is still counting its sales.
 pub(crate) const CONSOLE_READS_MAX: usize = 4;

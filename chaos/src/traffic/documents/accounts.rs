@@ -4,8 +4,9 @@
 //! another id, and with another body. The model decides what each response must be. These buyers
 //! need feature level 2.
 
+mod large;
+
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -21,6 +22,7 @@ use stampede_chaos_scenario::Scenario;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep, sleep_until};
 
+use self::large::LargeAccount;
 use crate::charge::{Charge, payment_name};
 use crate::incidents::UNARY;
 use crate::method::DANA;
@@ -29,10 +31,13 @@ use crate::{Workload, limits};
 /// The first account buyer's number. It lies between the numbers of the buyers who use sealers and
 /// the numbers of the prefill's buyers.
 const FIRST_BUYER: u32 = 3 << 26;
-/// The number of stamps in each of the buyer's two orders.
+/// The number of stamps in a buyer's orders, which alternate between the two.
 const QUANTITIES: [u32; 2] = [3, 1];
 /// The kinds of report that the buyers read from the console.
 const REPORTS: usize = 9;
+
+/// An order, with its charge.
+type Purchase = (Request, Charge);
 
 /// One lock for each kind of console report, so that only one buyer reads it at a time. A node
 /// serves reports one after the other, so more readers would only time out and keep retrying long
@@ -57,6 +62,7 @@ pub fn run_arrivals<'a>(
 ) -> BoxFuture<'a, ()> {
     Box::pin(async move {
         let Some(rate) = scenario.calls.and_then(|calls| calls.account_buyers) else { return };
+        let large = Arc::new(Mutex::new(LargeAccount::new(workload, scenario, (seed, epoch_ms))));
         let start = Instant::now();
         for nth in 0.. {
             let after = Duration::from_secs(nth.into()) / rate.per_second();
@@ -71,14 +77,42 @@ pub fn run_arrivals<'a>(
                 limits::OLD_ACCOUNT_BUYERS + nth,
             );
             let its_workload = Arc::clone(workload);
-            if !workload
-                .buyers
-                .admit(async move { its_workload.note_closed(Box::pin(buyer.run()).await) })
-            {
-                workload.gauges.shed.fetch_add(1, Ordering::Relaxed);
+            workload
+                .admit_buyer(async move { its_workload.note_closed(Box::pin(buyer.run()).await) });
+
+            // The large account skips this turn if its previous visit has not ended.
+            if let Ok(mut large) = Arc::clone(&large).try_lock_owned() {
+                let its_workload = Arc::clone(workload);
+                workload.admit_buyer(async move {
+                    its_workload.note_closed(Box::pin(large.visit()).await);
+                });
             }
         }
     })
+}
+
+/// Draws the `nth` purchase, counted from 1, of the buyer with this number and account.
+fn draw_purchase(
+    scenario: &Scenario,
+    (number, account): (u32, &Text),
+    nth: u32,
+    now_ms: u64,
+    rng: &mut ChaCha8Rng,
+) -> Purchase {
+    let first = &scenario.traffic.series[0];
+    let series = first.code.as_bytes().try_into().expect("checked: three characters");
+    let order =
+        uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
+    let quantity = QUANTITIES[(nth as usize - 1) % QUANTITIES.len()];
+    let place = Request::PlaceOrder { order, account: account.clone(), series, quantity };
+
+    let payment = payment_name(Gateway::Xendit, number, nth, order);
+    let amount_idr = i64::from(quantity) * i64::from(first.face_value_idr);
+    let mut charge = Charge::plain(payment, order, amount_idr);
+    if scenario.refunds.is_some() {
+        charge.make_refundable(&DANA);
+    }
+    (place, Charge { has_second_id: true, first_node: number as usize, ..charge })
 }
 
 pub(crate) struct AccountBuyer {
@@ -86,8 +120,7 @@ pub(crate) struct AccountBuyer {
     number: u32,
     rng: ChaCha8Rng,
     account: Text,
-    /// Each order, with its charge.
-    purchases: [(Request, Charge); 2],
+    purchases: [Purchase; 2],
 }
 
 impl AccountBuyer {
@@ -103,25 +136,8 @@ impl AccountBuyer {
         let account: Text =
             format!("{}{ACCOUNT_TAG}{number}", scenario.account_prefix_of(nth)).into();
         let now_ms = epoch_ms + workload.client.recorder().now_ns() / 1_000_000;
-        let first = &scenario.traffic.series[0];
-        let series = first.code.as_bytes().try_into().expect("checked: three characters");
-        let purchases = [1, 2].map(|charge: u32| {
-            let order = uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random())
-                .into_uuid()
-                .into_bytes();
-            let quantity = QUANTITIES[charge as usize - 1];
-            let amount_idr = i64::from(quantity) * i64::from(first.face_value_idr);
-            let mut charge = Charge::plain(
-                payment_name(Gateway::Xendit, number, charge, order),
-                order,
-                amount_idr,
-            );
-            if scenario.refunds.is_some() {
-                charge.make_refundable(&DANA);
-            }
-            let charge = Charge { has_second_id: true, first_node: number as usize, ..charge };
-            (Request::PlaceOrder { order, account: account.clone(), series, quantity }, charge)
-        });
+        let purchases =
+            [1, 2].map(|nth| draw_purchase(scenario, (number, &account), nth, now_ms, &mut rng));
         Self { workload: Arc::clone(workload), number, rng, account, purchases }
     }
 
@@ -145,12 +161,7 @@ impl AccountBuyer {
         self.stamp(Purpose::Conflict, first, "").await?;
         // The order that is placed last is paid first, so its stamp is the account's oldest.
         for (_, charge) in self.purchases.iter().rev() {
-            // The provider drops the sender only if the history is closed.
-            self.workload
-                .provider
-                .charge(&self.workload, charge.clone())
-                .await
-                .map_err(|_| HistoryClosed)?;
+            self.pay(charge.clone()).await?;
         }
         // Skip these calls in a scenario with a disaster. If the restore lost the payment, they
         // would record a new payment under the second id.
@@ -174,6 +185,11 @@ impl AccountBuyer {
         self.read_lists(third).await?;
         self.read_console().await?;
         self.use_stamp(&stamped, first).await
+    }
+
+    async fn pay(&self, charge: Charge) -> Result<Outcome, HistoryClosed> {
+        // The provider drops the sender only if the history is closed.
+        self.workload.provider.charge(&self.workload, charge).await.map_err(|_| HistoryClosed)
     }
 
     /// Places both orders in one batch, and repeats each alone. Returns whether both are placed.

@@ -10,7 +10,9 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
-use stampede_chaos_history::{DelimitedReader, HistoryReader, Record, RunFolder};
+use stampede_chaos_history::{
+    DelimitedReader, HistoryReader, Outcome, ReadAnswer, Record, Report, RunFolder,
+};
 use stampede_chaos_proto::admin::ExportLogResponse;
 use stampede_chaos_proto::admin::logged_command::Command;
 use stampede_chaos_proto::admin::refund_command::Command as RefundStep;
@@ -139,6 +141,21 @@ fn names_in_the_run(run: &RunFolder) -> BTreeSet<String> {
     names
 }
 
+/// The unused stamps of an account, if the record is a response with a balance.
+fn balance_in(record: Record) -> Option<u64> {
+    let Record::Return(response) = record else { return None };
+    let Outcome::Read(read) = response.outcome else { return None };
+    let ReadAnswer::Report(report) = read.answer else { return None };
+    let Report::Balance { unused, .. } = *report else { return None };
+    Some(unused)
+}
+
+fn assert_reads_large_account(run: &Path) {
+    let history = HistoryReader::open(&RunFolder::open(run).unwrap().history()).unwrap();
+    let largest = history.filter_map(|record| balance_in(record.unwrap())).max();
+    assert!(largest > Some(32), "16 orders have 32 stamps, and the largest balance is {largest:?}");
+}
+
 /// Asserts that `run`, a short form of a built-in scenario, sent all that is that scenario's part.
 pub fn assert_covers(scenario: &str, run: &Path) {
     let mut wanted = names_in_the_protocol();
@@ -151,7 +168,9 @@ pub fn assert_covers(scenario: &str, run: &Path) {
             wanted.retain(|name| !names.contains(&name.as_str()));
         }
     }
-    if scenario != DEFAULT_DRILL {
+    if scenario == DEFAULT_DRILL {
+        assert_reads_large_account(run);
+    } else {
         let own = ELSEWHERE
             .iter()
             .find(|(other, _)| *other == scenario)

@@ -1,0 +1,82 @@
+//! One account with many unused orders, which buys and stamps whenever an account buyer arrives.
+//!
+//! A node keeps up to 16 unused orders in the account's own record, and a longer queue under
+//! separate keys. No other buyer is certain to reach that second form.
+
+use std::sync::Arc;
+
+use rand::RngExt;
+use stampede_chaos_history::wire::uploads::mark_direct;
+use stampede_chaos_history::{HistoryClosed, OrderId, Outcome, Purpose, Request};
+use stampede_chaos_scenario::Scenario;
+
+use super::{AccountBuyer, Purchase, draw_purchase};
+use crate::{Workload, limits};
+
+/// The account's place among the account buyers. It is the last, which no arrival reaches.
+const PLACE: u32 = (1 << 25) - 1;
+
+pub(super) struct LargeAccount {
+    buyer: AccountBuyer,
+    /// The orders that are still to be placed, each with its charge.
+    planned: Vec<Purchase>,
+    /// The orders that were paid, oldest first.
+    paid: Vec<OrderId>,
+}
+
+impl LargeAccount {
+    pub(super) fn new(
+        workload: &Arc<Workload>,
+        scenario: &Scenario,
+        (seed, epoch_ms): (u64, u64),
+    ) -> Self {
+        let mut buyer = AccountBuyer::new(workload, scenario, (seed, epoch_ms), PLACE);
+        let owner = (buyer.number, &buyer.account);
+        let planned = (1..=limits::LARGE_ACCOUNT_ORDERS_MAX)
+            .map(|nth| draw_purchase(scenario, owner, nth, epoch_ms, &mut buyer.rng))
+            .collect();
+        Self { buyer, planned, paid: Vec::new() }
+    }
+
+    /// Places one order, or as many as make the account large, and then uses one stamp. The balance
+    /// is read after each step. Once all its orders are placed, the account is only read.
+    pub(super) async fn visit(&mut self) -> Result<(), HistoryClosed> {
+        if !self.buyer.workload.client.finds_refund_service().await {
+            return Ok(());
+        }
+
+        while self.buy().await? {
+            self.buyer.read_balance().await?;
+            if self.paid.len() >= limits::LARGE_ACCOUNT_ORDERS_MIN {
+                self.use_stamp().await?;
+                break;
+            }
+        }
+        self.buyer.read_balance().await
+    }
+
+    /// Places and pays the next order. Returns false if it is refused, or if none is left.
+    async fn buy(&mut self) -> Result<bool, HistoryClosed> {
+        let Some((place, charge)) = self.planned.pop() else { return Ok(false) };
+        let placed = self.buyer.send(Purpose::Traffic, place).await?;
+        if !matches!(placed, Outcome::Written(_)) {
+            return Ok(false);
+        }
+
+        self.paid.push(charge.order);
+        self.buyer.pay(charge).await?;
+        Ok(true)
+    }
+
+    /// Takes a stamp from the front of the account's queue, or from an order anywhere in it.
+    async fn use_stamp(&mut self) -> Result<Outcome, HistoryClosed> {
+        let rng = &mut self.buyer.rng;
+        let document = mark_direct(rng.random());
+        if rng.random() {
+            return self.buyer.stamp(Purpose::Traffic, document, "").await;
+        }
+
+        let order = self.paid[rng.random_range(0..self.paid.len())];
+        self.buyer.send(Purpose::Traffic, Request::StampDocument { order, document }).await
+    }
+}
