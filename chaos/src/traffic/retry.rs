@@ -148,8 +148,9 @@ impl Workload {
         if is_mistake && was_unknown.into_inner() {
             tokio::time::sleep(limits::SERVER_DEADLINE).await;
         }
-        Ok(outcome
-            .expect("no run lasts for so many attempts, and one with a disaster has no incidents"))
+        Ok(outcome.expect(
+            "no run lasts for so many attempts, and a disaster forbids none of these calls",
+        ))
     }
 
     pub(crate) async fn retry_until(

@@ -16,8 +16,16 @@ fn rehearse(name: &str, changes: &str) -> Value {
         .retain(|key, _| ["cluster", "disaster", "calls", "documents", "portals"].contains(&key));
     // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
     let traffic = "traffic = { orders = '20/s', think_time_max = '5s', payment_window = '6s' }";
-    // So that even this light traffic loses voids, settlements and stampings.
-    let shares = "traffic.shares = { void = '20%', stamp = '40%' }";
+    // So that even this light traffic loses voids, settlements, stampings and reversals.
+    let shares = "
+        [traffic.shares]
+        void = '25%'
+        stamp = '40%'
+        fee = '30%'
+        second_id = '20%'
+        reversal = '15%'
+        seller_fault = '5%'
+    ";
     let scenario = base()
         .with(&built_in.to_string())
         .with(traffic)

@@ -18,13 +18,20 @@ fn writes<'a>(group: &[&'a Op]) -> impl Iterator<Item = (&'a Op, &'a Written)> {
 
 /// Compares two responses, ignoring `replayed`, the responder's term, and printed codes that only
 /// one of them has. A response to a batch may omit the codes; V3 checks whether it was allowed to.
-/// A response to a gateway's notification has no serials at all.
+/// A response to a gateway's notification has no serials at all, and of a reversal it shows only
+/// the effect.
 fn same_response(one: &Written, two: &Written) -> bool {
     if matches!(one.answer, WriteAnswer::Noticed { .. })
         || matches!(two.answer, WriteAnswer::Noticed { .. })
     {
         return one.receipt.place == two.receipt.place
             && one.answer.payment_outcome() == two.answer.payment_outcome();
+    }
+    if let (WriteAnswer::Reversed(reversed), WriteAnswer::ReversalNoticed(effect))
+    | (WriteAnswer::ReversalNoticed(effect), WriteAnswer::Reversed(reversed)) =
+        (&one.answer, &two.answer)
+    {
+        return one.receipt.place == two.receipt.place && reversed.reversal.effect == *effect;
     }
     let mut answer = two.answer.clone();
     if let WriteAnswer::Recorded { serials: Some(first), .. } = &one.answer

@@ -65,6 +65,7 @@ impl Rehearsal<'_> {
             commands.reconcile(&statement.canonicalize()?, &self.cluster.addresses()).await?;
         drop(recorded_by_command);
         operator.note(RecoveryStep::RECONCILE.to_owned(), &output)?;
+        restore::repeat_reversals(workload).await?;
 
         if let Some(refunds) = &self.scenario.refunds {
             restore::await_payout_results(workload, refunds.stall_max.get()).await?;

@@ -4,6 +4,9 @@
 //! The steps of one incident run one after the other, and each is retried until its outcome is
 //! known. The refund clerk skips a payment that has an incident. The provider's books therefore say
 //! exactly what the ledger must hold in the end.
+//!
+//! A disaster ends the incidents that are under way. The recovery reports again what the gateway
+//! had done by then, and no incident starts until it has.
 
 mod plan;
 mod returns;
@@ -114,6 +117,7 @@ impl Workload {
         self.book(charge, amount_idr, ProviderStep::Returned { reference, kind })?;
         self.provider.statement.note_reversal(charge, reversal);
         let request = reversal.report(charge);
+        self.keep_report(charge, &request);
         self.insist(Purpose::Traffic, request.clone(), way).await?;
         if is_repeated {
             self.insist(Purpose::Duplicate, request, way).await?;
@@ -166,16 +170,36 @@ pub(crate) async fn after_use(
     buyer: &Buyer,
     incident: &Incident,
 ) -> Result<(), HistoryClosed> {
+    let cluster_lost = workload.loss_of_this_cluster();
+    if workload.is_catching_up() {
+        return Ok(());
+    }
+
+    tokio::select! {
+        biased;
+        () = cluster_lost => Ok(()),
+        played = play_and_verify(workload, buyer, incident) => played,
+    }
+}
+
+async fn play_and_verify(
+    workload: &Workload,
+    buyer: &Buyer,
+    incident: &Incident,
+) -> Result<(), HistoryClosed> {
     let charge = &buyer.payments[0];
     let order = buyer.order;
     let consistency = Consistency::Linearizable;
     match incident {
         Incident::Reversed { after_payout, reversals, then } => {
-            let is_paid = *after_payout && workload.pay_if_due(&charge.payment).await?;
+            // If a restore lost both a payout and a reversal of the same money, the clerk would
+            // have to account for one of them outside the ledger.
+            let after_payout = *after_payout && workload.records.is_none();
+            let is_paid = after_payout && workload.pay_if_due(&charge.payment).await?;
             // Do not undo a reversal if the clerk has already paid the refund. The ledger would
             // treat the clerk's settlement and the gateway's refund as one payout, although here
             // they are two.
-            if workload.reverse_all(charge, reversals, !is_paid).await? && *after_payout {
+            if workload.reverse_all(charge, reversals, !is_paid).await? && after_payout {
                 workload.pay_if_due(&charge.payment).await?;
             }
             if is_paid {

@@ -79,11 +79,13 @@ impl Workload {
     }
 
     async fn open_dispute(&self, charge: &Charge, reference: &str) -> Result<(), HistoryClosed> {
-        self.insist_twice(Request::refund_step(
-            &charge.payment,
-            RefundStep::OpenDispute(reference.into()),
-        ))
-        .await
+        self.report_step(charge, RefundStep::OpenDispute(reference.into())).await
+    }
+
+    async fn report_step(&self, charge: &Charge, step: RefundStep) -> Result<(), HistoryClosed> {
+        let report = Request::refund_step(&charge.payment, step);
+        self.keep_report(charge, &report);
+        self.insist_twice(report).await
     }
 
     /// Opens a dispute that the seller wins. With `is_late`, the ledger learns of the win before it
@@ -91,6 +93,10 @@ impl Workload {
     async fn win_dispute(&self, charge: &Charge, is_late: bool) -> Result<(), HistoryClosed> {
         if !is_late {
             self.open_dispute(charge, WON_DISPUTE).await?;
+        }
+        // A call that a disaster interrupts is sent again after the run, when the dispute may have
+        // ended. These two calls would then succeed.
+        if !is_late && self.records.is_none() {
             // An open dispute holds the payment's refund, so this claim must be refused.
             self.insist(
                 Purpose::Conflict,
@@ -136,10 +142,6 @@ impl Workload {
             amount_idr,
             ProviderStep::TransferFailed { reference: reference.clone() },
         )?;
-        self.insist_twice(Request::refund_step(
-            &charge.payment,
-            RefundStep::FailTransfer(reference.to_string()),
-        ))
-        .await
+        self.report_step(charge, RefundStep::FailTransfer(reference.to_string())).await
     }
 }

@@ -10,6 +10,7 @@ mod portal;
 mod recovery;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, ensure};
 use parking_lot::Mutex;
@@ -23,11 +24,13 @@ use tokio::sync::watch;
 use self::files::FileReceipts;
 use self::portal::{Journal, Payout};
 use super::{Workload, operator};
+use crate::charge::Charge;
 use crate::limits;
 
 pub use self::files::redeem_file_receipts;
 pub use self::recovery::{
-    await_payout_results, catch_up, close_recovery, redeem_receipts, write_payouts, write_statement,
+    await_payout_results, catch_up, close_recovery, redeem_receipts, repeat_reversals,
+    write_payouts, write_statement,
 };
 
 /// A series that only the lost history could have opened.
@@ -37,6 +40,7 @@ const UNKNOWN_SERIES: SeriesCode = *b"ZZZ";
 #[derive(Default)]
 pub struct ClientRecords {
     cluster_is_lost: watch::Sender<bool>,
+    are_reversals_repeated: AtomicBool,
     /// Stamps that were ordered, by series. A repeated order counts again.
     ordered: Mutex<BTreeMap<SeriesCode, u64>>,
     /// The serials of each acknowledged sale, with the sale's log index.
@@ -57,6 +61,19 @@ impl Workload {
             let Some(mut is_lost) = is_lost else { return std::future::pending().await };
             // The sender is dropped only with the workload.
             drop(is_lost.wait_for(|is_lost| *is_lost).await);
+        }
+    }
+
+    /// Whether a restore may have lost payments or reversals that are not yet reported again.
+    pub(crate) fn is_catching_up(&self) -> bool {
+        let Some(records) = &self.records else { return false };
+        !records.is_before_disaster() && !records.are_reversals_repeated.load(Ordering::Relaxed)
+    }
+
+    /// Keeps the report of a reversal, a dispute or a failed transfer, for [`repeat_reversals`].
+    pub(crate) fn keep_report(&self, charge: &Charge, report: &Request) {
+        if let Some(records) = &self.records {
+            records.journal.lock().note_report(charge, report);
         }
     }
 }

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 
 use stampede_chaos_history::{
-    OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Read, ReadAnswer, Request, Text,
-    WriteAnswer, Written, read_requests,
+    OrderId, OrderState, Outcome, PaymentDetails, PaymentName, PaymentOutcome, Read, ReadAnswer,
+    Request, Text, WriteAnswer, Written, read_requests,
 };
 use stampede_chaos_util::hash::{Map, Set};
+
+use crate::charge::Charge;
 
 /// A refund that the clerk paid out.
 #[derive(Debug, Clone)]
@@ -28,14 +30,23 @@ pub(super) struct Journal {
     pub(super) accepted: Set<PaymentName>,
     /// The payments that the old cluster applied.
     applied: Set<PaymentName>,
-    /// The payments that the new cluster recorded for an unknown order, each with its amount.
+    /// The payments that the new cluster recorded for an unknown order, each with its amount
+    /// without the fee.
     early: Vec<(PaymentName, OrderId, i64)>,
     /// The price of each order that the new cluster accepted.
     prices: Map<OrderId, i64>,
     pub(super) payouts: Vec<Payout>,
+    /// The gateway's reports about each charge with a reversal or a dispute, oldest first. The
+    /// first is the payment itself, whose own notification may still be on its way.
+    pub(super) reports: BTreeMap<PaymentName, Vec<Request>>,
 }
 
 impl Journal {
+    pub(super) fn note_report(&mut self, charge: &Charge, report: &Request) {
+        let reports = self.reports.entry(charge.payment.clone());
+        reports.or_insert_with(|| vec![charge.notice()]).push(report.clone());
+    }
+
     pub(super) fn note_request(&mut self, request: &Request) {
         match request {
             Request::PlaceOrder { order, account, .. } => {
@@ -94,10 +105,11 @@ impl Journal {
             (Request::PlaceOrder { order, .. }, WriteAnswer::Placed { amount_idr, .. }) => {
                 self.prices.insert(*order, *amount_idr);
             }
-            (Request::RecordPayment { payment, order, amount_idr, .. }, _) => {
+            (Request::RecordPayment { payment, order, amount_idr, details }, _) => {
                 self.accepted.insert(payment.clone());
                 let is_early = answer.payment_outcome() == Some(PaymentOutcome::OrderUnknown);
-                self.early.extend(is_early.then(|| (payment.clone(), *order, *amount_idr)));
+                let price_idr = amount_idr - PaymentDetails::fee_of(details.as_deref());
+                self.early.extend(is_early.then(|| (payment.clone(), *order, price_idr)));
             }
             _ => {}
         }
@@ -113,6 +125,7 @@ impl Journal {
                 | Request::RecordPayment { order, .. }
                 | Request::CancelOrder { order }
                 | Request::VoidOrder { order }
+                | Request::VoidForSellerFault { order }
                 | Request::StampDocument { order, .. }
                 | Request::RedeemReceipt { order, .. } => Some(*order),
                 Request::SettleRefund { .. } => None,
@@ -120,7 +133,6 @@ impl Journal {
                 | Request::OpenSeriesWithFloor { .. }
                 | Request::ReversePayment { .. }
                 | Request::CorrectEntry { .. }
-                | Request::VoidForSellerFault { .. }
                 | Request::SetPolicy { .. }
                 | Request::SetRefundPolicy(_)
                 | Request::Refund { .. }
@@ -136,11 +148,22 @@ impl Journal {
         lost
     }
 
-    /// Whether this is the order's only payment, and the old cluster applied it. Reconciliation
-    /// leaves any other payment to an operator.
+    /// Whether this is the order's only payment, the old cluster applied it, and it has no
+    /// reversal. Reconciliation leaves any other payment to an operator.
     pub(super) fn is_plain(&self, payment: &PaymentName, order: OrderId) -> bool {
         self.applied.contains(payment)
+            && !self.reports.contains_key(payment)
             && self.reported.get(&order).is_some_and(|payments| payments.len() == 1)
+    }
+
+    /// Whether reconciliation might miss the fee of this payment. A statement shows no fees, so
+    /// the new cluster must have the order, whose price reveals the fee.
+    pub(super) fn has_hidden_fee(&self, notice: &Request) -> bool {
+        let Request::RecordPayment { order, amount_idr, details, .. } = notice else {
+            return false;
+        };
+        let fee_idr = PaymentDetails::fee_of(details.as_deref());
+        fee_idr > 0 && self.prices.get(order) != Some(&(amount_idr - fee_idr))
     }
 
     /// The payments that reached the new cluster before their order did, and that match its price.

@@ -8,6 +8,7 @@ use std::fmt::Write as _;
 use std::fs::File;
 use std::io::BufWriter;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -61,8 +62,7 @@ impl LostOrder {
     /// Returns the lost requests to repeat. If a stamping was lost, the steps may also try to void
     /// its stamp, or to use the stamp again.
     fn steps(mut self, workload: &Workload, records: &ClientRecords) -> Vec<Request> {
-        let is_voided =
-            self.requests.iter().any(|request| matches!(request, Request::VoidOrder { .. }));
+        let is_voided = self.requests.iter().any(is_void);
         let mut steps = Vec::new();
         for request in std::mem::take(&mut self.requests) {
             let is_chosen = self.random.random_ratio(1, 2);
@@ -80,14 +80,17 @@ impl LostOrder {
                 }
                 // Some payments are left to reconciliation. The payment of a voided order is always
                 // repeated, because a lost payout can be recorded only if its payment exists.
-                Request::RecordPayment { ref payment, order, details: None, .. }
+                Request::RecordPayment { ref payment, order, ref details, .. }
                     if is_chosen
                         && !is_voided
+                        && details.as_ref().is_none_or(|details| details.other_ids.is_empty())
                         && payment.gateway == Gateway::Midtrans.name()
                         && records.journal.lock().is_plain(payment, order) =>
                 {
                     records.left_to_reconcile.lock().push(request);
                 }
+                // An open recovery does not refuse this void, so it waits for `close_recovery`.
+                Request::VoidForSellerFault { .. } => {}
                 Request::StampDocument { order, .. } => {
                     steps.extend([
                         Request::VoidOrder { order },
@@ -100,6 +103,10 @@ impl LostOrder {
         }
         self.shuffled(steps)
     }
+}
+
+const fn is_void(request: &Request) -> bool {
+    matches!(request, Request::VoidOrder { .. } | Request::VoidForSellerFault { .. })
 }
 
 const fn is_receipt(request: &Request) -> bool {
@@ -208,10 +215,32 @@ pub fn catch_up(
             orders.into_iter().map(|order| order.steps(workload, records)).collect(),
         )
         .await?;
+
         let settlements =
             records.journal.lock().lost(kept_through).remove(&None).unwrap_or_default();
-        send_all(workload, settlements.into_iter().map(|settle| vec![settle]).collect()).await?;
+        let has_hidden_fee = |notice: &mut Request| records.journal.lock().has_hidden_fee(notice);
+        let notices: Vec<_> =
+            records.left_to_reconcile.lock().extract_if(.., has_hidden_fee).collect();
+        let requests = settlements.into_iter().chain(notices);
+        send_all(workload, requests.map(|request| vec![request]).collect()).await?;
+
         await_early_payments(workload, records).await
+    })
+}
+
+/// Reports every reversal, dispute and failed transfer again, in each payment's original sequence.
+/// Those that the restore kept must have no second effect.
+///
+/// # Errors
+/// A call got no definite response.
+pub fn repeat_reversals(workload: &Workload) -> BoxFuture<'_, anyhow::Result<()>> {
+    Box::pin(async move {
+        let records = records(workload)?;
+        let reports = std::mem::take(&mut records.journal.lock().reports);
+        send_all(workload, reports.into_values().collect()).await?;
+
+        records.are_reversals_repeated.store(true, Ordering::Relaxed);
+        Ok(())
     })
 }
 
@@ -231,7 +260,10 @@ async fn await_early_payments(workload: &Workload, records: &ClientRecords) -> a
         })
     };
     for (payment, order) in early {
-        let is_waiting = |answer| matches!(answer, ReadAnswer::Payment(seen) if seen.outcome == PaymentOutcome::OrderUnknown);
+        let is_waiting = |answer| {
+            let ReadAnswer::Payment(seen) = answer else { return false };
+            seen.outcome == PaymentOutcome::OrderUnknown && seen.reversals.is_empty()
+        };
         let is_unpaid = |answer| matches!(answer, ReadAnswer::Order(seen) if seen.state == OrderState::AwaitingPayment);
         while !until.has_passed()
             && is_waiting(
@@ -324,9 +356,8 @@ pub fn write_payouts(workload: &Workload, path: &Path) -> anyhow::Result<bool> {
 /// A call got no definite response.
 pub fn close_recovery(workload: &Workload, kept_through: u64) -> BoxFuture<'_, anyhow::Result<()>> {
     Box::pin(async move {
-        let last_step = |request: Request| match request {
-            Request::VoidOrder { .. } => Some(request),
-            _ => verification(workload, &request),
+        let last_step = |request: Request| {
+            if is_void(&request) { Some(request) } else { verification(workload, &request) }
         };
         let lost = records(workload)?.journal.lock().lost(kept_through);
         send_all(

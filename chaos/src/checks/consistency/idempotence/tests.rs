@@ -1,7 +1,10 @@
 //! Tests of the idempotence checks (V8, V17).
 
 use smallvec::SmallVec;
-use stampede_chaos_history::{CodesSeen, PaymentOutcome, Request, SerialsSeen};
+use stampede_chaos_history::{
+    CodesSeen, PaymentOutcome, PaymentReversed, Request, ReversalEffect, ReversalKind,
+    ReversalSeen, ReversedAmount, SerialsSeen,
+};
 
 use super::*;
 use crate::case::groups;
@@ -61,6 +64,34 @@ fn id_has_one_body_one_response_and_one_first_execution() {
         let (looked_at, named) = same_id(&called);
         assert_eq!(looked_at, checked, "{called:?}");
         assert_eq!(named, broken, "{called:?}");
+    }
+}
+
+#[test]
+fn reversal_has_one_effect_by_webhook_and_by_call() {
+    let kind = ReversalKind::Refund;
+    let amount = ReversedAmount::Part(1);
+    let request =
+        Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
+    let effect =
+        ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided: 0, loss_idr: 1 };
+    let reversal = ReversalSeen {
+        reference: "r".into(),
+        effect,
+        settles_refund: false,
+        voids_order: false,
+        place: Place::default(),
+        reversed_at_ms: 0,
+    };
+    let reversed = PaymentReversed { payment: name("one"), order: ORDER, reversal };
+    let by_call = replayed(written(5, WriteAnswer::Reversed(Box::new(reversed))));
+
+    let other_effect = ReversalEffect { stamps_voided: 1, ..effect };
+    for (log_index, noticed, violations) in [(5, effect, 0), (4, effect, 1), (5, other_effect, 1)] {
+        let by_webhook = written(log_index, WriteAnswer::ReversalNoticed(noticed));
+        let (_, named) =
+            same_id(&[(request.clone(), by_webhook), (request.clone(), by_call.clone())]);
+        assert_eq!(named.len(), violations, "{noticed:?} at {log_index}");
     }
 }
 

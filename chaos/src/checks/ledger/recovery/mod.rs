@@ -75,6 +75,7 @@ fn check(seen: &Observed, ending: &Ending) -> Finding {
     lost_documents_verify(seen, &mut finding);
     no_money_leaves_while_open(seen, &ending.open, &mut finding);
     no_refund_is_paid_twice(seen, &mut finding);
+    lost_reversals_are_recorded(seen, &ending.open, &mut finding);
     early_payments_end_in_stamps(seen, ending, &mut finding);
     loss_is_reported(seen, ending.reported, &mut finding);
     let coverage = [
@@ -181,6 +182,32 @@ fn no_refund_is_paid_twice(seen: &Observed, finding: &mut Finding) {
                 )
             });
         }
+    }
+}
+
+/// Checks that each lost reversal was recorded again before the recovery released the refunds.
+/// Otherwise its buyer could get the money twice. V7 compares the amounts with the provider's.
+fn lost_reversals_are_recorded(seen: &Observed, open: &Range<u64>, finding: &mut Finding) {
+    let is_finished = open.end < u64::MAX;
+    if !is_finished {
+        return;
+    }
+
+    let (lost, surviving): (Vec<_>, Vec<_>) =
+        seen.reversals.iter().partition(|reversal| reversal.is_lost);
+    let in_time = surviving.iter().filter(|reversal| reversal.log_index <= open.end);
+    let recorded: Set<_> = in_time.map(|reversal| &reversal.subject).collect();
+
+    finding.checked += lost.len() as u64;
+    for reversal in lost.iter().filter(|reversal| !recorded.contains(&reversal.subject)) {
+        let (payment, reference) = &reversal.subject;
+        finding.violated(&[reversal.op], None, || {
+            format!(
+                "the restore lost reversal {reference} of payment {}, and the recovery did not \
+                 record it again",
+                payment.payment_id
+            )
+        });
     }
 }
 

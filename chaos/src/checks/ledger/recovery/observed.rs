@@ -85,6 +85,8 @@ pub(super) struct Observed {
     /// The voids that made a refund due.
     pub(super) voids: Vec<Write<OrderId>>,
     pub(super) settlements: Vec<Write<PaymentName>>,
+    /// The reversals, each with its payment and reference.
+    pub(super) reversals: Vec<Write<(PaymentName, Text)>>,
     /// The payments for unknown orders, each with the order's id and the amount without the fee.
     pub(super) unknown_order_payments: Vec<Write<(OrderId, i64)>>,
     /// The first execution of each order in the surviving history, with its price.
@@ -213,6 +215,9 @@ impl Observed {
             (Request::VoidOrder { order }, WriteAnswer::Voided { refund_idr: 1.. }) => {
                 self.voids.push(write.with_subject(order))
             }
+            (Request::ReversePayment { payment, reference, .. }, _) => {
+                self.reversals.push(write.with_subject((payment, reference)))
+            }
             (Request::SettleRefund { payment, .. }, _) => {
                 self.settlements.push(write.with_subject(payment))
             }
@@ -239,7 +244,6 @@ impl Observed {
                 | Request::OpenSeriesWithFloor { .. }
                 | Request::PlaceOrder { .. }
                 | Request::RecordPayment { .. }
-                | Request::ReversePayment { .. }
                 | Request::CorrectEntry { .. }
                 | Request::VoidForSellerFault { .. }
                 | Request::CancelOrder { .. }

@@ -2,7 +2,7 @@
 
 use stampede_chaos_history::{
     Consistency, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, ReadAnswer, Record, Request,
-    Return, WriteAnswer,
+    Return, ReversalEffect, ReversalKind, ReversedAmount, WriteAnswer,
 };
 
 use super::*;
@@ -39,6 +39,16 @@ fn settle(at_ns: u64, log_index: u64) -> (u64, Request, Outcome) {
     let request =
         Request::SettleRefund { payment: name("two"), amount_idr: 1, reference: "back".into() };
     (at_ns, request, written(log_index, WriteAnswer::RefundSettled))
+}
+
+fn reverse(at_ns: u64, log_index: u64) -> (u64, Request, Outcome) {
+    let kind = ReversalKind::Chargeback;
+    let amount = ReversedAmount::Part(1);
+    let request =
+        Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
+    let effect =
+        ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided: 0, loss_idr: 1 };
+    (at_ns, request, written(log_index, WriteAnswer::ReversalNoticed(effect)))
 }
 
 fn redeem(outcome: Outcome) -> (u64, Request, Outcome) {
@@ -177,6 +187,18 @@ fn refund_is_paid_twice() {
     };
     assert_violated("was refunded twice", |run| pay_out(run, AMOUNT_IDR * 3 / 4));
     assert_clean(|run| pay_out(run, AMOUNT_IDR / 4));
+}
+
+#[test]
+fn lost_reversal_must_be_recorded_before_the_recovery_ends() {
+    let lost = || reverse(40, KEPT_THROUGH + 1);
+    assert_clean(|run| run.calls.push(reverse(5, KEPT_THROUGH)));
+    assert_clean(|run| run.calls.extend([lost(), reverse(150, OPEN.end - 1)]));
+
+    assert_violated("lost reversal r", |run| run.calls.push(lost()));
+    assert_violated("lost reversal r", |run| {
+        run.calls.extend([lost(), reverse(220, OPEN.end + 3)])
+    });
 }
 
 #[test]
