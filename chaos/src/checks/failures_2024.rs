@@ -5,6 +5,8 @@
 //! ledger, and these checks say what a buyer would have noticed. If the scenario should have
 //! provoked a situation and did not, the run is inconclusive.
 
+mod order_tally;
+
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
@@ -18,6 +20,7 @@ use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::stats::MS;
 use stampede_chaos_util::words::how_often;
 
+use self::order_tally::OrderTally;
 use super::case::NaturalId;
 use super::liveness::harness_lag;
 use super::liveness::timeline::{self, Acknowledged};
@@ -89,6 +92,17 @@ impl Failure2024 {
         finding
     }
 
+    /// See [`Finding::mark_unfinished`].
+    pub(crate) fn mark_unfinished(&mut self) {
+        let mut finding = self.finding();
+        finding.mark_unfinished();
+
+        self.violations = finding.violations;
+        self.shown = finding.shown;
+        self.inconclusive = finding.inconclusive;
+        self.objectives = finding.objectives;
+    }
+
     /// A short status for the summary and the report.
     #[must_use]
     pub fn state(&self) -> String {
@@ -124,22 +138,24 @@ fn new(failure: FailureOf2024) -> Finding {
 
 /// The findings for the three failures that concern a single order, which are checked per shard.
 #[derive(Debug)]
-pub struct OrderFailures([Finding; 3]);
+pub struct OrderFailures {
+    findings: [Finding; 3],
+    pub(crate) tally: OrderTally,
+}
 
 impl Default for OrderFailures {
     fn default() -> Self {
-        Self(
-            [FailureOf2024::PaidButNoQuota, FailureOf2024::PaidTwice, FailureOf2024::BurnedStamp]
-                .map(new),
-        )
+        let failures =
+            [FailureOf2024::PaidButNoQuota, FailureOf2024::PaidTwice, FailureOf2024::BurnedStamp];
+        Self { findings: failures.map(new), tally: OrderTally::default() }
     }
 }
 
 impl OrderFailures {
     #[must_use]
     pub fn of(case: &Case) -> Self {
-        let mut order_failures = Self::default();
-        let [no_quota, twice, burned] = &mut order_failures.0;
+        let mut order_failures = Self { tally: OrderTally::from_case(case), ..Self::default() };
+        let [no_quota, twice, burned] = &mut order_failures.findings;
         let taken = accepted_payments(case);
         paid_but_no_quota(case, &taken, no_quota);
         paid_twice(case, &taken, twice);
@@ -148,7 +164,8 @@ impl OrderFailures {
     }
 
     pub fn merge(&mut self, other: Self) {
-        self.0.iter_mut().zip(other.0).for_each(|(there, more)| there.merge(more));
+        self.findings.iter_mut().zip(other.findings).for_each(|(there, more)| there.merge(more));
+        self.tally.merge(other.tally);
     }
 }
 
@@ -163,7 +180,7 @@ pub fn failures_2024(
 ) -> Vec<Failure2024> {
     let finding_for =
         |invariant: Invariant| findings.iter().find(|finding| finding.id == invariant.id());
-    let [no_quota, twice, burned] = order_failures.0;
+    let [no_quota, twice, burned] = order_failures.findings;
     let unreachable = unreachable(evidence, writes, finding_for(Invariant::Recovery));
     let unknown = unknown(evidence, replay, finding_for(Invariant::UnknownsResolve));
     let failures: [(Finding, &[Invariant]); 5] = [

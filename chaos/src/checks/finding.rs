@@ -47,6 +47,17 @@ pub struct ObjectiveResults {
     pub inconclusive: Vec<String>,
 }
 
+/// The result of an invariant as a number of distinct orders.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct OrderCount {
+    /// The orders whose placement or issue was acknowledged.
+    pub(crate) acknowledged: u64,
+    /// The orders that were lost (V1), issued twice (V2), or lost as a restore announced (V24).
+    pub(crate) affected: u64,
+    /// If the evidence is incomplete, both counts are only lower bounds.
+    pub(crate) is_exact: bool,
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
     pub id: String,
@@ -67,8 +78,10 @@ pub struct Finding {
     /// if the finding is neither violated nor inconclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_provoked: Option<String>,
-    /// The time at which each violation was seen, keyed by its text. Only `violated_at` records a
-    /// time.
+    /// Only V1, V2 and V24 count orders.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) orders: Option<OrderCount>,
+    /// The time at which a violation was seen, keyed by its text. Most violations have none.
     #[serde(skip)]
     seen_ns: BTreeMap<String, u64>,
     /// The earliest violation that names a defect, with its time in nanoseconds.
@@ -126,6 +139,13 @@ impl Finding {
 
     pub(crate) fn seen_ns(&self, violation: &Violation) -> Option<u64> {
         self.seen_ns.get(&violation.text).copied()
+    }
+
+    /// Dates the shown violations that cite this log entry, unless they have a time.
+    pub(crate) fn date_entry(&mut self, log_index: u64, at_ns: u64) {
+        for violation in self.shown.iter().filter(|shown| shown.log_index == Some(log_index)) {
+            self.seen_ns.entry(violation.text.clone()).or_insert(at_ns);
+        }
     }
 
     /// Records a missed objective: a bound that a correct system can exceed on a slow machine.
@@ -205,6 +225,21 @@ impl Finding {
         match excuse {
             Some(excuse) => self.unmeasured(format!("{why}; but {excuse}")),
             None => self.missed(ops, why),
+        }
+    }
+
+    /// Keeps only what an unfinished run can prove: its safety violations. Without one, the finding
+    /// is inconclusive. No objective is missed, because the stop may have cut its time short.
+    pub(crate) fn mark_unfinished(&mut self) {
+        let missed = std::mem::take(&mut self.objectives.shown);
+        self.shown.retain(|shown| !missed.contains(&shown.text));
+        self.violations = self.safety_violations();
+        self.objectives.violations = 0;
+        self.measurements = Measurements::default();
+        self.not_provoked = None;
+
+        if self.violations == 0 && !self.is_safety_inconclusive() {
+            self.mark_inconclusive("the run did not finish");
         }
     }
 

@@ -148,13 +148,15 @@ fn drill(
         remove_data(&folder)?;
     }
     result.print();
+    if result.verdict.is_some() {
+        say!("report  {}", folder.report().display());
+    }
     // There is no `run.json` if the run was stopped before it began.
     for (program, version) in
         RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default()
     {
         say!("build   {program} {version}");
     }
-    say!("seed    {seed}");
     say!("again   {}", options.command);
     Ok(result.exit)
 }

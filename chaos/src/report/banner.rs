@@ -1,6 +1,8 @@
-//! The opening of the report: the verdict, its explanation, and the order in which checks failed.
+//! The opening of the report: the verdict, the run in plain words, and the order in which checks
+//! failed.
 
 use maud::{Markup, html};
+use stampede_chaos_checks::Invariant;
 use stampede_chaos_checks::verdict::{Explanation, Ruling, Verdict, excerpt};
 use stampede_chaos_util::stats::timestamp;
 
@@ -16,12 +18,10 @@ pub(crate) fn banner(verdict: &Verdict) -> Markup {
         header class=(class) {
             p { (verdict.scenario) ", seed " (verdict.seed) }
             h1 class=(class) { (verdict.headline()) }
+            p id="orders" { "Orders: " (verdict.orders_text()) }
             @if let Some(explanation) = &verdict.explanation {
                 @let at_ms = explanation.checks.first().and_then(|cause| cause.at_ms);
                 p id="explanation" data-at-ms=[at_ms] { (explanation.sentence) }
-                @if let Some(why) = &explanation.outside_promise { p { b { "Note " } (why) } }
-            } @else {
-                p { b { "Held " } (verdict.held_text()) }
             }
             @if verdict.only_objectives_failed().is_some() {
                 p {
@@ -29,14 +29,28 @@ pub(crate) fn banner(verdict: &Verdict) -> Markup {
                     "A slow or busy machine can cause that, and so can a slow system."
                 }
             }
-            p id="safety" { b { "Safety " } (verdict.safety_text()) }
-            p id="objectives" { b { "Objectives " } (verdict.objectives_text()) }
-            @for note in &verdict.notes { p { b { "Note " } (note) } }
+            (results(verdict))
+        }
+    }
+}
+
+fn results(verdict: &Verdict) -> Markup {
+    let impact = verdict.buyer_impact();
+    let main_invariants = [Invariant::Durability, Invariant::UniqueSerials];
+    let outside_promise = verdict.explanation.iter().flat_map(|it| &it.outside_promise);
+    html! {
+        dl class="facts" {
+            dt { "Faults" } dd { (verdict.faults_text()) }
+            @if !impact.is_empty() { dt { "Buyers" } dd { @for line in impact { p { (line) } } } }
+            @for finding in main_invariants.into_iter().filter_map(|it| verdict.finding(it)) {
+                dt { (finding.id) } dd { (finding.state()) " (" (finding.name) ")" }
+            }
+            dt { "Safety" } dd id="safety" { (verdict.safety_text()) }
+            dt { "Objectives" } dd id="objectives" { (verdict.objectives_text()) }
+            @for note in outside_promise.chain(&verdict.notes) { dt { "Note" } dd { (note) } }
             @if let Some(drill_id) = verdict.drill_id {
-                p {
-                    b { "Live drill " } (drill_id) ": "
-                    a href="#narrowed" { "some checks were narrowed" }
-                }
+                dt { "Live drill" }
+                dd { (drill_id) ": " a href="#narrowed" { "some checks were narrowed" } }
             }
         }
     }

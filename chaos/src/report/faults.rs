@@ -33,7 +33,7 @@ fn summary_table(kinds: &[KindTimes]) -> Markup {
                         td.n { (kind.kind) }
                         td.n { (kind.landed) " of " (kind.planned) }
                         @for spread in [kind.detected_ms, kind.new_leader_ms, kind.writes_ms, kind.recovered_ms] {
-                            td.n { (spread.map_or("–".into(), Spread::durations)) }
+                            td.n { (spread.map_or("–".into(), Spread::table_cell)) }
                         }
                     }
                 }

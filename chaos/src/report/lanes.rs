@@ -85,7 +85,7 @@ fn phases(evidence: &Evidence, length: f64) -> Markup {
 /// because its load does not come from the scenario.
 fn set_up(evidence: &Evidence) -> Option<(&'static str, f64)> {
     let end_ns = evidence.phase_start(Phase::WarmUp).filter(|at_ns| *at_ns > 0)?;
-    let name = if evidence.facts.sizing.is_some() { "capacity probe and set-up" } else { "set-up" };
+    let name = if evidence.facts.sizing.is_some() { "capacity probe" } else { "set-up" };
     Some((name, ms(end_ns)))
 }
 

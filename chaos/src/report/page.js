@@ -7,6 +7,8 @@
   const AROUND_VIOLATION_MS = 5000;
   const DRAG_MIN_PX = 5;
   const TICK_PX = 90;
+  const PHASE_ROW_PX = 20;
+  const PHASE_GAP_PX = 4;
   // A label beyond this point would not fit.
   const LAST_TICK = 0.97;
 
@@ -38,16 +40,33 @@
     }
     stack.classList.toggle("close", span <= fineBelowMs);
     reset.hidden = span >= lengthMs;
-    for (const phase of stack.querySelectorAll(".phases span")) {
-      const begins = Math.max(share(Number(phase.dataset.fromMs)), 0);
-      const ends = Math.min(share(Number(phase.dataset.toMs)), 1);
-      phase.hidden = ends <= begins;
-      phase.style.left = percent(begins);
-      phase.style.width = percent(ends - begins);
-    }
+    placePhases();
     marker.hidden = !(shown.from <= violationMs && violationMs <= shown.to);
     marker.style.right = `${stack.clientWidth - leftOf(violationMs)}px`;
     drawAxis(span);
+  }
+
+  // A short phase is narrower than its name, so each name takes the first row that has room.
+  function placePhases() {
+    const phases = stack.querySelector(".phases");
+    const rowEnds = [];
+    for (const phase of phases.children) {
+      const begins = Math.max(share(Number(phase.dataset.fromMs)), 0);
+      const ends = Math.min(share(Number(phase.dataset.toMs)), 1);
+      phase.hidden = ends <= begins;
+      if (phase.hidden) continue;
+
+      phase.style.left = percent(begins);
+      phase.style.width = "max-content";
+      phase.classList.toggle("flipped", phase.offsetLeft + phase.offsetWidth > phases.clientWidth);
+
+      const box = phase.getBoundingClientRect();
+      const free = rowEnds.findIndex((end) => end + PHASE_GAP_PX <= box.left);
+      const row = free < 0 ? rowEnds.length : free;
+      rowEnds[row] = box.right;
+      phase.style.top = `${row * PHASE_ROW_PX}px`;
+    }
+    phases.style.height = `${rowEnds.length * PHASE_ROW_PX}px`;
   }
 
   function drawAxis(spanMs) {

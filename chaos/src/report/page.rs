@@ -51,25 +51,22 @@ fn body(
     let all = verdict.findings();
     let proof = Proof::from_citations(citations, &all);
     let is_violated = verdict.verdict == Ruling::Violated;
-    let overview = html! {
-        (summary::tiles(verdict))
-        (summary::hypothesis(evidence))
-        (summary::surge(verdict))
-    };
     html! {
         (banner::banner(verdict))
         main {
-            @if !is_violated { (overview) }
+            (summary::hypothesis(evidence))
             h2 id="over-time" { "Over time" }
             (over_time::over_time(evidence, writes, &verdict.fault_times))
             @if is_violated {
-                (overview)
                 @if let Some(explanation) = &verdict.explanation {
                     (banner::chronology(explanation))
                 }
                 h2 { "Violations" }
                 (findings::violations(&all, &proof))
             }
+            h2 { "Figures" }
+            (summary::tiles(verdict))
+            (summary::surge(verdict))
             (summary::bounds(verdict))
             h2 { "Faults" }
             (faults::faults(&verdict.fault_times))
@@ -78,6 +75,7 @@ fn body(
                 (alerts::timeline(spans, &verdict.fault_times))
             }
             h2 { "Invariants" }
+            p { "Held: " (verdict.held_text()) }
             (findings::invariants(&verdict.invariants))
             @if !verdict.narrowed.is_empty() {
                 h2 id="narrowed" { "Narrowed checks" }

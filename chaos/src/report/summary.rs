@@ -31,12 +31,8 @@ pub(crate) fn tiles(verdict: &Verdict) -> Markup {
         tiles.push(("payments recovered", grouped(recovered), "by reconciliation".to_owned()));
     }
     if let Some(refunds) = &verdict.refunds {
-        let paid = format!(
-            "{} of {} paid, from the start of the warm-up",
-            grouped(refunds.paid),
-            grouped(refunds.due)
-        );
-        tiles.push(("last refund paid", refunds.last_paid(), paid));
+        let due = format!("of {} that the nodes had to pay", grouped(refunds.due));
+        tiles.push(("refunds paid", grouped(refunds.paid), due));
     }
     if let Some(documents) = &verdict.documents {
         let [stamps, seals, interrupted] =

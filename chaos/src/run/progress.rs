@@ -21,6 +21,8 @@ pub enum ProgressMode {
 }
 
 pub struct Progress {
+    /// The start of the run, from which the summary and the report count too.
+    started: Instant,
     phase: Mutex<&'static str>,
     pub faults_landed: AtomicU32,
     live: ProgressMode,
@@ -33,7 +35,13 @@ impl Progress {
     pub fn new(live: ProgressMode) -> Self {
         let effective_faults = AtomicU32::new(0);
         let is_on_screen = AtomicBool::new(false);
-        Self { phase: Mutex::new("start"), faults_landed: effective_faults, live, is_on_screen }
+        Self {
+            started: Instant::now(),
+            phase: Mutex::new("start"),
+            faults_landed: effective_faults,
+            live,
+            is_on_screen,
+        }
     }
 
     #[must_use]
@@ -67,7 +75,6 @@ impl Progress {
 
     /// Prints until it is dropped.
     pub async fn print(&self, cluster: &Cluster, gauges: &Gauges) {
-        let start = Instant::now();
         let mut ticks = tokio::time::interval(std::time::Duration::from_secs(1));
         ticks.tick().await;
         let mut issued_before = gauges.issued.load(Ordering::Relaxed);
@@ -86,7 +93,7 @@ impl Progress {
             self.say(&format!(
                 "{:>4} s  {:<8} {issued_now:>6} orders/s  p99 {p99:>8}  unknown {:>5}  faults \
                  {:>3}  leader {leader}{}",
-                start.elapsed().as_secs(),
+                self.started.elapsed().as_secs(),
                 self.phase(),
                 gauges.unknown_now.load(Ordering::Relaxed),
                 self.faults_landed.load(Ordering::Relaxed),

@@ -1,51 +1,62 @@
-//! The summary of a verdict in the terminal. The summary lists every check only if the run held.
-//! Otherwise it opens with the explanation, and leaves the details to `show` and the report.
+//! The summary of a verdict in the terminal. It fits on one screen, opens with the fate of the
+//! orders, and leaves the details to `show` and the report.
 
-use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::limits::SUMMARY_ROWS_MAX;
-use stampede_chaos_checks::liveness::overload::Goodput;
-use stampede_chaos_checks::portals::PortalResults;
 use stampede_chaos_checks::verdict::{Explanation, Ruling, Verdict, excerpt};
+use stampede_chaos_checks::{Finding, Invariant};
 use stampede_chaos_util::say;
 
 pub(crate) fn print_verdict(verdict: &Verdict) {
     // After a safety violation the summary is kept short: doubts and performance no longer matter.
     let is_unsafe = verdict.safety == Some(Ruling::Violated);
-    say!("");
-    match &verdict.explanation {
-        Some(explanation) => print_explanation(explanation, &verdict.findings()),
-        None => print_checks(verdict),
+    let rows_max = if is_unsafe { 1 } else { SUMMARY_ROWS_MAX };
+
+    say!("\nverdict {}", verdict.headline());
+    say!("orders  {}", verdict.orders_text());
+    say!("faults  {}", verdict.faults_text());
+    for (nth, line) in verdict.buyer_impact().iter().take(rows_max).enumerate() {
+        say!("{:<7} {line}", if nth == 0 { "buyers" } else { "" });
     }
-    let doubts = verdict.doubts().into_iter().map(|why| excerpt(&why)).collect();
-    print_some("note", doubts, if is_unsafe { 1 } else { SUMMARY_ROWS_MAX });
+    if verdict.safety == Some(Ruling::Held) {
+        print_statistics(verdict);
+    }
+
+    let mut doubts = verdict.doubts();
+    if let Some(explanation) = &verdict.explanation {
+        print_explanation(explanation, &verdict.findings());
+        doubts.retain(|why| !explanation.sentence.contains(why));
+    }
+    print_doubts(&doubts, rows_max);
+
     say!("");
+    print_invariant(verdict, Invariant::Durability);
+    print_invariant(verdict, Invariant::UniqueSerials);
     if !is_unsafe {
         verdict.narrowed.iter().for_each(|narrowed| say!("narrowed    {narrowed}"));
     }
     say!("safety      {}", verdict.safety_text());
     say!("objectives  {}", verdict.objectives_text());
-    say!("");
-    say!("verdict {}", verdict.headline());
-    if verdict.safety == Some(Ruling::Held) {
-        print_statistics(verdict);
-    }
+
+    say!(
+        "\nchecked {} calls in {} ms; `stampede-chaos show` lists every check and figure",
+        verdict.calls.total,
+        verdict.judged_in_ms
+    );
 }
 
 fn print_explanation(explanation: &Explanation, findings: &[Finding]) {
-    say!("{}\n", explanation.sentence);
-    if let Some(why) = &explanation.outside_promise {
-        say!("note    {why}");
-    }
+    say!("\n{}", explanation.sentence);
     if let Some(example) = second_example(explanation, findings) {
         say!("also    {}", excerpt(example));
     }
-    let consequences = explanation
-        .checks
-        .iter()
-        .skip(1)
-        .filter_map(|check| findings.iter().find(|finding| finding.id == check.id))
-        .map(|finding| format!("{} {} ({})", finding.id, finding.state(), finding.name));
-    print_some("then", consequences.collect(), SUMMARY_ROWS_MAX);
+
+    let others: Vec<_> = explanation.checks.iter().skip(1).map(|check| check.id.as_str()).collect();
+    if !others.is_empty() {
+        say!("then    {} failed too", others.join(", "));
+    }
+    if let Some(why) = &explanation.outside_promise {
+        say!("note    {why}");
+    }
 }
 
 /// Returns another violation of the check that the opening sentence names.
@@ -56,66 +67,44 @@ fn second_example<'a>(explanation: &Explanation, findings: &'a [Finding]) -> Opt
     Some(&other.text)
 }
 
-fn print_some(label: &str, rows: Vec<String>, rows_max: usize) {
-    for row in rows.iter().take(rows_max) {
-        say!("{label:<7} {row}");
+fn print_doubts(doubts: &[String], rows_max: usize) {
+    for why in doubts.iter().take(rows_max) {
+        say!("note    {}", excerpt(why));
     }
-    if rows.len() > rows_max {
-        say!("        and {} more, which `stampede-chaos show` lists", rows.len() - rows_max);
+    if doubts.len() > rows_max {
+        say!("        and {} more", doubts.len() - rows_max);
     }
 }
 
-fn print_checks(verdict: &Verdict) {
-    for finding in &verdict.invariants {
-        let state = finding.state();
-        say!("{:<4} {:<75} {:>9} checked  {state}", finding.id, finding.name, finding.checked);
-    }
-    say!("");
-    for failure in &verdict.failures_2024 {
-        let state = failure.state();
-        let shown_by = failure.shown_by.join(" ");
-        say!(
-            "2024    {:<18} {:>9} checked  {state}  (by {shown_by})",
-            failure.name,
-            failure.checked
-        );
+/// Prints an invariant's result, with an example unless the explanation already gave one.
+fn print_invariant(verdict: &Verdict, invariant: Invariant) {
+    let id = invariant.id();
+    let state = verdict.finding(invariant).map_or("not checked".to_owned(), Finding::state);
+    say!("{id:<11} {state} ({})", invariant.title());
+
+    let checks = verdict.explanation.iter().flat_map(|explanation| &explanation.checks);
+    if let Some(example) = checks.skip(1).find(|check| check.id == id) {
+        say!("{:<11} {}", "", excerpt(&example.text));
     }
 }
 
 fn print_statistics(verdict: &Verdict) {
+    if let Some(refunds) = &verdict.refunds {
+        say!("refunds {} of {} paid", refunds.paid, refunds.due);
+    }
     if let Some(bulk) = verdict.bulk {
         say!("bulk    {bulk}");
     }
     if let Some(sizing) = verdict.sizing {
         say!("load    {sizing}");
     }
-    for (label, line) in verdict.headlines() {
-        say!("{label:<7} {line}");
+    if let Some(surge) = verdict.stats.as_ref().and_then(|stats| stats.surge.as_ref()) {
+        let [(label, peak), ..] = surge.lines();
+        say!("{label:<7} {peak}");
     }
-    if let Some(recovered) = verdict.payments_recovered {
-        say!("money   {recovered} payments recovered by reconciliation");
+    for (key, measurement) in verdict.measurements() {
+        if !measurement.is_within_bound() {
+            say!("bound   {key}: {measurement}");
+        }
     }
-    if let Some(refunds) = &verdict.refunds {
-        say!("refunds {refunds}");
-    }
-    if let Some(documents) = &verdict.documents {
-        say!("sealed  {documents}");
-    }
-    for (label, line) in verdict.portals.iter().flat_map(PortalResults::lines) {
-        say!("{label:<7} {line}");
-    }
-    if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
-        say!(
-            "goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge; peak \
-             {peak_per_s}"
-        );
-    }
-    verdict.footprints.iter().for_each(|growth| say!("taken   {growth}"));
-    say!("checked {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
-    if let Some(calls) = verdict.rest_calls {
-        say!("REST    {calls}");
-    }
-    let faults: Vec<String> =
-        verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    say!("faults  {}", if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
 }

@@ -103,9 +103,16 @@ impl Spread {
         Some(Self { count: sorted.len() as u64, p50: at(50)?, p95: at(95)?, max: at(100)? })
     }
 
-    /// Formats milliseconds as p50 / p95 / max, or as one value if there is only one.
+    /// Formats milliseconds as `p50 10 ms, p95 19 ms, max 20 ms`, or as the only value.
     #[must_use]
     pub fn durations(self) -> String {
+        let [p50, p95, max] = [self.p50, self.p95, self.max].map(duration);
+        if self.count == 1 { max } else { format!("p50 {p50}, p95 {p95}, max {max}") }
+    }
+
+    /// Formats milliseconds as p50 / p95 / max, or as one value if there is only one.
+    #[must_use]
+    pub fn table_cell(self) -> String {
         match self.count {
             1 => duration(self.max),
             _ => [self.p50, self.p95, self.max].map(duration).join(" / "),
@@ -132,7 +139,8 @@ mod tests {
     fn spread_accepts_unsorted_values() {
         let spread = Spread::of((1..=20).rev().map(f64::from));
         assert_eq!(spread, Some(Spread { count: 20, p50: 10.0, p95: 19.0, max: 20.0 }));
-        assert_eq!(spread.unwrap().durations(), "10 ms / 19 ms / 20 ms");
+        assert_eq!(spread.unwrap().durations(), "p50 10 ms, p95 19 ms, max 20 ms");
+        assert_eq!(spread.unwrap().table_cell(), "10 ms / 19 ms / 20 ms");
         assert_eq!(Spread::of([7.5]).unwrap().durations(), "7.5 ms");
         assert_eq!(Spread::of([]), None);
     }

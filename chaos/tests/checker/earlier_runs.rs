@@ -77,7 +77,8 @@ fn show_gives_the_margins_and_names_what_was_not_provoked() {
     let folder = write(&clean(7, 600, 12), &drills.path().join("one"));
     let text = stdout_of(&["show", path(&folder)]);
     let all = json_of(&["show", path(&folder)])["verdict"]["invariants"].as_array().unwrap().len();
-    let held = format!(" {} of {all} invariants; not provoked: V15, V18, V19, V22\n", all - 4);
+    let held =
+        format!(" all {} invariants that were tested; not provoked: V15, V18, V19, V22\n", all - 4);
     for part in
         [held.as_str(), ", under kill-leader\n", " first_success: at most ", " p99_back: at most "]
     {

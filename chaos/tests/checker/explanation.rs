@@ -58,13 +58,33 @@ fn many_violations_open_with_one_sentence_and_fit_on_a_screen() {
     assert!(sentence.ends_with("node 2 logged \"two nodes differ\" (log index 51)."), "{sentence}");
 
     let summary = printed("recheck", &folder);
-    assert!(summary.lines().count() <= 20 && summary.contains("\nthen    "), "{summary}");
+    assert!(summary.lines().count() <= 24 && summary.contains("\nthen    "), "{summary}");
+    for part in ["\nverdict violated\norders  ", "\nV1          violated", "\nV2          held"] {
+        assert!(summary.contains(part), "{summary}");
+    }
     for text in [summary, printed("show", &folder)] {
-        assert!(text.trim_start().starts_with(sentence), "{text}");
+        assert!(text.lines().any(|line| line == sentence), "{text}");
         assert!(!text.contains("Some(") && !text.contains(" { "), "{text}");
     }
     let page = fs::read_to_string(folder.report()).unwrap();
     assert!(page.contains("<p id=\"explanation\" data-at-ms=\""));
+}
+
+#[test]
+fn divergence_is_dated_when_it_was_seen_and_not_when_its_entry_was_committed() {
+    let drills = tempfile::tempdir().unwrap();
+    let mut run = clean(7, 600, 12);
+    let end = run.records.pop().unwrap();
+    let Record::Phase { at_ns, .. } = end else { panic!("a history ends with a phase") };
+    for (node, digest) in [(1, "one"), (2, "another")] {
+        run.records.push(Record::Digest { at_ns, node, log_index: 5, digest: digest.into() });
+    }
+    run.records.push(end);
+
+    let verdict = recheck(&run.write(&drills.path().join("run"))).unwrap();
+    let cause = &verdict.explanation.unwrap().checks[0];
+    assert!(cause.text.ends_with("different ledgers after log entry 5"), "{cause:?}");
+    assert_eq!(cause.at_ms, Some(ms(at_ns)));
 }
 
 #[test]

@@ -7,4 +7,5 @@ mod earlier_runs;
 mod explanation;
 mod export;
 mod mutations;
+mod order_counts;
 mod report_page;

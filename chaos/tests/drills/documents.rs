@@ -50,11 +50,10 @@ fn documents_are_stamped_once_through_kills_on_a_secure_cluster() {
     );
 
     let (exit, summary) = recheck(&run);
-    assert!(
-        exit == Some(0)
-            && summary.contains(&format!("{} stamps on {} files", count("stamps"), count("seals"))),
-        "{summary}"
-    );
+    assert_eq!(exit, Some(0), "{summary}");
+    let shown = Command::new(TOOL).arg("show").arg(&run).output().unwrap();
+    let sealed = format!("{} stamps on {} files", count("stamps"), count("seals"));
+    assert!(String::from_utf8_lossy(&shown.stdout).contains(&sealed), "{shown:?}");
     assert_eq!(verdict(&run)["documents"], documents);
 
     std::fs::remove_file(run.join("uploads.bin")).unwrap();

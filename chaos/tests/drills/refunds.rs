@@ -66,7 +66,7 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
     let (_folder, run) = run_scenario(&scenario);
     let refunds = all_paid(&run);
     assert_covers("refund-rush", &run);
-    assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("last refund paid"));
+    assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("refunds paid"));
 
     let rechecked =
         Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();

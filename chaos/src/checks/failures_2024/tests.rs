@@ -19,12 +19,12 @@ use crate::fixtures::{
 type Tally = (u64, u64);
 
 fn tallies(of_orders: &OrderFailures) -> [Tally; 3] {
-    of_orders.0.each_ref().map(|finding| (finding.checked, finding.violations))
+    of_orders.findings.each_ref().map(|finding| (finding.checked, finding.violations))
 }
 
 fn with_tallies(tallies: [Tally; 3]) -> OrderFailures {
     let mut of_orders = OrderFailures::default();
-    for (finding, tally) in of_orders.0.iter_mut().zip(tallies) {
+    for (finding, tally) in of_orders.findings.iter_mut().zip(tallies) {
         (finding.checked, finding.violations) = tally;
     }
     of_orders
@@ -400,7 +400,7 @@ fn lost_payment_is_reported_with_its_name_and_calls() {
         Evidence { scans: [(1, scan(1, 9))].into_iter().collect(), ..Evidence::default() };
     let shard = shard_with(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
     let reported =
-        with_case(&evidence, &shard, |case| OrderFailures::of(case).0[0].shown[0].clone());
+        with_case(&evidence, &shard, |case| OrderFailures::of(case).findings[0].shown[0].clone());
     assert_eq!(reported.ops, [1, 2]);
     assert!(reported.text.starts_with("payment midtrans/one was accepted"), "{reported:?}");
 }

@@ -76,6 +76,10 @@ pub(super) fn check(
                     "after_rotation",
                     secrets.get(1).is_some_and(|new| is_signed_with(&new.secret, delivery)).into(),
                 );
+                let failing = results.failing_endpoints.get_or_insert_default();
+                if !is_answered(delivery) {
+                    failing.insert(delivery.portal.clone());
+                }
                 check.check_delivery(delivery, secrets, finding);
             }
             _ => {}
@@ -103,17 +107,9 @@ pub(super) fn check(
 
 /// Checks the objective that a healthy endpoint gets its webhooks in time, even if it refuses some
 /// of them or if other endpoints fail.
-pub(super) fn check_delays(
-    seen: &[Seen],
-    results: &PortalResults,
-    within_ms: u64,
-    finding: &mut Finding,
-) {
-    let has_failed = |portal: &str| {
-        seen.iter().any(
-            |seen| matches!(seen, Seen::Delivery(it) if it.portal == portal && !is_answered(it)),
-        )
-    };
+pub(super) fn check_delays(results: &PortalResults, within_ms: u64, finding: &mut Finding) {
+    let failing = results.failing_endpoints.as_ref();
+    let has_failed = |portal: &str| failing.is_some_and(|failing| failing.contains(portal));
     for (portal, delay) in results.delivery_ms.iter().filter(|(portal, _)| !has_failed(portal)) {
         finding.checked += 1;
         finding.measurements.time_ms(Objective::WebhookDelay, within_ms, delay.p95);

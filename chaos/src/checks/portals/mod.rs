@@ -145,7 +145,7 @@ pub(crate) fn check_portals(
                 results.counts.insert("leader_kills".to_owned(), kills as u64);
                 events::check(&seen, &expected, &mut results, &mut events_finding);
                 if let Some(within_ms) = required.get(DELIVERY_MS) {
-                    events::check_delays(&seen, &results, *within_ms, &mut events_finding);
+                    events::check_delays(&results, *within_ms, &mut events_finding);
                 }
             }
             let counts = required.iter().filter(|(name, _)| {

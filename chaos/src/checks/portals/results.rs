@@ -1,6 +1,6 @@
 //! Figures of a run with portals, for the coverage of V32 and V33, `verdict.json` and the report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
@@ -12,6 +12,9 @@ pub struct PortalResults {
     pub(crate) counts: BTreeMap<String, u64>,
     /// By portal, the time from an event to its first delivery that was accepted or refused.
     pub(crate) delivery_ms: BTreeMap<String, Spread>,
+    /// The portals whose endpoints the drill made fail. No objective bounds their delays.
+    /// Absent in verdicts of older tools.
+    pub(crate) failing_endpoints: Option<BTreeSet<String>>,
     pub flood: Option<FloodResult>,
 }
 
@@ -44,7 +47,7 @@ impl PortalResults {
         *self.counts.entry(name.to_owned()).or_default() += count;
     }
 
-    /// The lines of the summary and the report, each with its label.
+    /// The lines of `show` and the report, each with its label.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
         let count = |name| grouped(self.count(name));
         let by_portal = count(PORTAL_QUOTA_EXCEEDED);
@@ -90,17 +93,18 @@ impl PortalResults {
         lines
     }
 
-    /// Describes the delivery times of the two slowest portals. The slowest alone would say little,
-    /// because it is usually the portal whose endpoint was dead.
-    fn slowest_deliveries(&self) -> Option<String> {
-        let mut delays: Vec<_> = self.delivery_ms.iter().collect();
-        delays.sort_by(|(_, left), (_, right)| right.p95.total_cmp(&left.p95));
-        let named: Vec<String> = ["slowest", "next"]
-            .into_iter()
-            .zip(delays)
-            .map(|(rank, (portal, delay))| format!("{rank} {portal}: {}", delay.durations()))
-            .collect();
-        (!named.is_empty()).then(|| named.join("; "))
+    /// Describes the delays of the slowest healthy endpoint, and of the slowest failing one.
+    fn slowest_deliveries(&self) -> impl Iterator<Item = String> {
+        let groups = [(false, "healthy endpoint"), (true, "endpoint that failed on purpose")];
+        groups.into_iter().filter_map(|(is_failing, group)| {
+            let failing = self.failing_endpoints.as_ref()?;
+            let (portal, delay) = self
+                .delivery_ms
+                .iter()
+                .filter(|(portal, _)| failing.contains(*portal) == is_failing)
+                .max_by(|(_, one), (_, other)| one.p95.total_cmp(&other.p95))?;
+            Some(format!("of webhooks to the slowest {group} ({portal}): {}", delay.durations()))
+        })
     }
 }
 
@@ -109,14 +113,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_line_names_the_two_slowest_portals() {
+    fn failing_endpoint_is_set_apart_from_the_healthy_ones() {
         let mut results = PortalResults::default();
-        results.add("events", 3);
+        results.failing_endpoints.get_or_insert_default().insert("c".to_owned());
         for (portal, delay_ms) in [("a", 200.0), ("b", 100.0), ("c", 300.0)] {
             results.delivery_ms.insert(portal.to_owned(), Spread::of([delay_ms]).unwrap());
         }
-        let mut lines = results.lines();
-        lines.retain(|(label, _)| *label == "delay");
-        assert_eq!(lines, [("delay", "slowest c: 300 ms; next a: 200 ms".to_owned())]);
+        assert_eq!(
+            results.slowest_deliveries().collect::<Vec<_>>(),
+            [
+                "of webhooks to the slowest healthy endpoint (a): 200 ms",
+                "of webhooks to the slowest endpoint that failed on purpose (c): 300 ms",
+            ]
+        );
     }
 }

@@ -183,7 +183,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     modelled.extend(record.withheld);
     modelled.sort_by_key(events::log_index);
     events::check(&seen, &expected, &mut results, &mut finding);
-    events::check_delays(&seen, &results, 1_000, &mut finding);
+    events::check_delays(&results, 1_000, &mut finding);
     texts(finding)
 }
 

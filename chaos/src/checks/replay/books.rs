@@ -3,8 +3,8 @@
 use std::time::UNIX_EPOCH;
 
 use stampede_chaos_model::{Books, Ledger, LoggedCommand, Reply, day_in_jakarta};
-use stampede_chaos_proto::admin::{Book, GetBooksResponse};
-use stampede_chaos_util::plain::differing;
+use stampede_chaos_proto::admin::{Book, BookAmounts, GetBooksResponse};
+use stampede_chaos_util::plain::{differing, plain};
 
 use crate::Finding;
 
@@ -70,15 +70,63 @@ fn mismatch(model: &Books, ledger: &Ledger, report: &GetBooksResponse) -> Option
 
 fn difference(expected: &[Book], shown: &[&Book]) -> Option<String> {
     (0..expected.len().max(shown.len())).find_map(|index| {
-        let expected = expected.get(index);
-        let shown = shown.get(index).copied();
-        (expected != shown).then(|| {
-            format!(
-                "show {}, but the log gives {}",
-                differing(&shown, &expected),
-                differing(&expected, &shown)
-            )
-        })
+        match (expected.get(index), shown.get(index)) {
+            (Some(expected), Some(shown)) if expected.name == shown.name => {
+                (expected != *shown).then(|| describe(expected, shown))
+            }
+            (expected, shown) => {
+                let expected = expected.map_or("no further book".to_owned(), title);
+                let shown = shown.copied().map_or("no further book".to_owned(), title);
+                Some(format!("show {shown}, but the log gives {expected}"))
+            }
+        }
+    })
+}
+
+fn title(book: &Book) -> String {
+    match book.name.as_str() {
+        "" => "the combined book".to_owned(),
+        name => format!("the book of {name}"),
+    }
+}
+
+/// Describes the first difference between two unequal books. Later ones usually follow from it.
+fn describe(expected: &Book, shown: &Book) -> String {
+    let difference = amounts_difference("the opening", expected.opening, shown.opening)
+        .or_else(|| lines_difference(expected, shown))
+        .or_else(|| amounts_difference("the closing", expected.closing, shown.closing))
+        .unwrap_or_else(|| "a line is empty, repeated or out of order".to_owned());
+    format!("are wrong: in {}, {difference}", title(shown))
+}
+
+fn lines_difference(expected: &Book, shown: &Book) -> Option<String> {
+    expected.lines.iter().chain(&shown.lines).find_map(|line| {
+        let row = format!("the line \"{}\"", plain(&line.kind()));
+        let [expected, shown] = [expected, shown].map(|book| {
+            book.lines.iter().find(|other| other.kind == line.kind).copied().unwrap_or_default()
+        });
+
+        if expected.movements == shown.movements {
+            return amounts_difference(&row, expected.amounts, shown.amounts);
+        }
+        Some(format!(
+            "{row} has {} movements, but the log gives {}",
+            shown.movements, expected.movements
+        ))
+    })
+}
+
+fn amounts_difference(
+    row: &str,
+    expected: Option<BookAmounts>,
+    shown: Option<BookAmounts>,
+) -> Option<String> {
+    (expected != shown).then(|| {
+        format!(
+            "{row} has {}, but the log gives {}",
+            differing(&shown, &expected),
+            differing(&expected, &shown)
+        )
     })
 }
 
@@ -92,7 +140,7 @@ fn day_number(day: &str) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use stampede_chaos_history::Request;
-    use stampede_chaos_proto::admin::{BookAmounts, BookLine, MovementKind};
+    use stampede_chaos_proto::admin::{BookLine, MovementKind};
     use stampede_chaos_proto::v1::ReadMark;
 
     use super::*;
@@ -180,6 +228,17 @@ mod tests {
             mistake(&mut report);
             assert_eq!(check(report).violations, 1, "mistake {number}");
         }
+    }
+
+    #[test]
+    fn movement_on_the_wrong_day_is_described_by_its_line_alone() {
+        let mut report = day_of_the_payout();
+        report.gateways[0].lines.clear();
+        assert_eq!(
+            check(report).shown[0].text,
+            "node 1: the books from 2024-09-02 to 2024-09-02 are wrong: in the book of midtrans, \
+             the line \"payout\" has 0 movements, but the log gives 1"
+        );
     }
 
     #[test]

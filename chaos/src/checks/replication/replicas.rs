@@ -31,7 +31,13 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
         }
         if expected != digest {
             finding.violated(&[], Some(index), || {
-                format!("node {other} has digest {expected}, node {node} has {digest}")
+                if other == node {
+                    format!("node {node} reported two different ledgers after log entry {index}")
+                } else {
+                    format!(
+                        "nodes {other} and {node} have different ledgers after log entry {index}"
+                    )
+                }
             });
         }
     }
@@ -46,10 +52,7 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
         let header = &scan.header;
         if !is_live && header.digest != header.scanned_digest {
             finding.violated(&[], Some(header.applied_index), || {
-                format!(
-                    "node {node} stores digest {}, but its records hash to {}",
-                    header.digest, header.scanned_digest
-                )
+                format!("the records of node {node} do not match the digest that it stores")
             });
         }
         let other = evidence.scans.iter().find(|(_, other)| {

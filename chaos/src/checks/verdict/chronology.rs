@@ -4,6 +4,7 @@
 //! it cites. One defect usually fails several checks at once, and the most specific check is then
 //! listed first. A violation that names the defect itself is listed first regardless of its time.
 
+use stampede_chaos_history::{HistoryReader, Record, RunFolder};
 use stampede_chaos_util::hash::{Map, Set};
 use stampede_chaos_util::stats::ms;
 
@@ -88,6 +89,35 @@ fn likely_cause(by_time: &[Onset]) -> Option<usize> {
     (0..by_time.len())
         .filter(|nth| (by_time[*nth].order_ms() - first_ms).abs() <= SAME_INCIDENT_MS)
         .min_by_key(|nth| by_time[*nth].generality())
+}
+
+/// Dates V13's violations by the first report of a second digest. The entry's commit may be much
+/// earlier, because a node applies entries again after a restart.
+pub(super) fn date_divergences(folder: &RunFolder, evidence: &Evidence, findings: &mut [Finding]) {
+    let id = Invariant::ReplicasAgree.id();
+    let violated = findings.iter_mut().find(|finding| finding.id == id && finding.violations > 0);
+    let Some(finding) = violated else { return };
+
+    let mut first_digests = Map::default();
+    // V20 reports a history that cannot be read to its end.
+    let records = HistoryReader::open(&folder.history()).into_iter().flatten();
+    for record in records.map_while(Result::ok) {
+        let (at_ns, index, digest) = match record {
+            Record::Digest { at_ns, log_index, digest, .. } => (at_ns, log_index, digest),
+            Record::Status(sample) => (sample.at_ns, sample.applied_index, sample.digest),
+            _ => continue,
+        };
+        let loss = evidence.loss.as_ref();
+        let is_discarded =
+            loss.is_some_and(|loss| loss.is_old(at_ns) && index > loss.kept_through());
+        if is_discarded || digest.is_empty() {
+            continue;
+        }
+
+        if *first_digests.entry(index).or_insert_with(|| digest.clone()) != digest {
+            finding.date_entry(index, at_ns);
+        }
+    }
 }
 
 /// The fault whose number opens the text, as in `fault 3: …`.

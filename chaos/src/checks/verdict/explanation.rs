@@ -8,7 +8,7 @@ use stampede_chaos_history::RunFolder;
 use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_util::stats::{duration, ms, timestamp};
 
-use super::chronology::{Onset, cited_fault, onsets};
+use super::chronology::{Onset, cited_fault, date_divergences, onsets};
 use super::node_logs::first_error;
 use super::promise::outside_promise;
 use super::{Ruling, Verdict};
@@ -41,7 +41,8 @@ impl Verdict {
         if self.verdict == Ruling::Held {
             return;
         }
-        let findings = self.findings();
+        let mut findings = self.findings();
+        date_divergences(folder, evidence, &mut findings);
         let onsets = onsets(evidence, &self.fault_times, &self.decisive(&findings));
         let sentence = if let Some(cause) = onsets.first() {
             let period_ms = quoted_period_ms(cause.at_ms, &self.fault_times, evidence);

@@ -1,4 +1,4 @@
-//! A verdict's headline statistics in words, which the terminal, `show` and the report share.
+//! A verdict's headline statistics in words, for `show` and the report.
 
 use stampede_chaos_util::stats::duration;
 
@@ -12,11 +12,11 @@ impl Verdict {
         let rate = format!("{} orders/s over {} s of traffic", self.orders_per_s, self.traffic_s);
         let total = self.orders_issued;
         let Some(stats) = &self.stats else {
-            return vec![("orders", format!("{total} issued in the whole run; {rate}"))];
+            return vec![("issued", format!("{total} orders in the whole run; {rate}"))];
         };
         let issued = stats.orders_in_traffic;
         let mut lines =
-            vec![("orders", format!("{issued} issued, {rate}; {total} in the whole run"))];
+            vec![("issued", format!("{issued} orders, {rate}; {total} in the whole run"))];
         if let Some(surge) = &stats.surge {
             lines.extend(surge.lines());
         }
@@ -51,7 +51,7 @@ impl Verdict {
             .collect()
     }
 
-    /// What held, such as `20 of 22 invariants; not provoked: V18, V22`.
+    /// What held, such as `all 20 invariants that were tested; not provoked: V18, V22`.
     #[must_use]
     pub fn held_text(&self) -> String {
         let held = self
@@ -60,8 +60,12 @@ impl Verdict {
             .filter(|finding| finding.violations == 0 && finding.inconclusive.is_empty())
             .filter(|finding| finding.not_provoked.is_none())
             .count();
-        let text = format!("{held} of {} invariants", self.invariants.len());
-        match self.unprovoked().as_slice() {
+        let unprovoked = self.unprovoked();
+        let tested = self.invariants.len() - unprovoked.len();
+
+        let share = if held == tested { "all".to_owned() } else { format!("{held} of the") };
+        let text = format!("{share} {tested} invariants that were tested");
+        match unprovoked.as_slice() {
             [] => text,
             ids => format!("{text}; not provoked: {}", ids.join(", ")),
         }

@@ -1,5 +1,6 @@
 //! The verdict of a run: the contents of `verdict.json`, and the tool's exit codes.
 
+mod answer;
 mod calls;
 mod chronology;
 mod explanation;
@@ -274,10 +275,12 @@ impl Verdict {
         evidence: &Evidence,
         replay: &Replay,
         writes: &[Acknowledged],
-        shard_results: ShardResults,
-        invariants: Vec<Finding>,
+        mut shard_results: ShardResults,
+        mut invariants: Vec<Finding>,
         durations: CheckDurations,
     ) -> Self {
+        std::mem::take(&mut shard_results.failures.tally).record(evidence, &mut invariants);
+
         let facts = &evidence.facts;
         let traffic = traffic(evidence);
         let traffic_s = traffic

@@ -7,6 +7,7 @@ use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::limits::MACHINE_SYNC_BYTES;
 use stampede_chaos_checks::liveness::fault_times::{FaultTimes, by_kind};
 use stampede_chaos_checks::liveness::overload::Goodput;
+use stampede_chaos_checks::portals::PortalResults;
 use stampede_chaos_checks::verdict::{Explanation, Pause, Verdict, excerpt};
 use stampede_chaos_util::stats::{Spread, duration, timestamp, wall_time};
 
@@ -69,6 +70,7 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
     match &run.verdict {
         Some(verdict) => {
             write_statistics(text, verdict)?;
+            write_features(text, verdict)?;
             write_faults(text, &verdict.fault_times)?;
             write_held(text, verdict)?;
             write_findings(text, verdict)?;
@@ -90,6 +92,7 @@ fn write_explanation(text: &mut String, explanation: &Explanation) -> fmt::Resul
 }
 
 fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
+    writeln!(text, "orders    {}", verdict.orders_text())?;
     if let Some(run_s) = verdict.run_s {
         writeln!(
             text,
@@ -159,6 +162,19 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
     Ok(())
 }
 
+fn write_features(text: &mut String, verdict: &Verdict) -> fmt::Result {
+    if let Some(refunds) = &verdict.refunds {
+        writeln!(text, "refunds   {refunds}")?;
+    }
+    if let Some(documents) = &verdict.documents {
+        writeln!(text, "sealed    {documents}")?;
+    }
+    for (label, line) in verdict.portals.iter().flat_map(PortalResults::lines) {
+        writeln!(text, "{label:<9} {line}")?;
+    }
+    Ok(())
+}
+
 fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
     if faults.is_empty() {
         return writeln!(text, "faults    none");
@@ -193,7 +209,7 @@ fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
     ];
     write!(text, "\n{}", table(&header, &faults.iter().map(row).collect::<Vec<_>>()))?;
 
-    let spread = |spread: Option<Spread>| spread.map_or("-".into(), Spread::durations);
+    let spread = |spread: Option<Spread>| spread.map_or("-".into(), Spread::table_cell);
     let kinds = by_kind(faults).into_iter().map(|kind| {
         let times =
             [kind.detected_ms, kind.new_leader_ms, kind.writes_ms, kind.recovered_ms].map(spread);
@@ -205,6 +221,12 @@ fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
 }
 
 fn write_held(text: &mut String, verdict: &Verdict) -> fmt::Result {
+    let row = |finding: &Finding| {
+        vec![finding.id.clone(), finding.state(), finding.checked.to_string(), finding.name.clone()]
+    };
+    let rows: Vec<_> = verdict.invariants.iter().map(row).collect();
+    write!(text, "\n{}", table(&["id", "result", "items checked", "invariant"], &rows))?;
+
     writeln!(text, "\nheld      {}", verdict.held_text())?;
     for failure in &verdict.failures_2024 {
         writeln!(

@@ -111,8 +111,8 @@ fn strong(text: impl Into<String>) -> Span<'static> {
 }
 
 fn headline(model: &Model) -> Line<'static> {
-    let s = model.elapsed.as_secs();
-    Line::from(vec![strong(model.title.clone()), Span::raw(format!("  {}:{:02}", s / 60, s % 60))])
+    let seconds = model.elapsed.as_secs();
+    Line::from(vec![strong(model.title.clone()), Span::raw(format!("  {seconds} s"))])
 }
 
 fn phases(model: &Model) -> Line<'static> {

@@ -117,7 +117,7 @@ fn colour_of(buffer: &Buffer, text: &str) -> Color {
 #[test]
 fn everything_fits_80_by_24() {
     let lines = lines_of(&model(), 80, 24);
-    assert_eq!(words(&lines, "smoke"), ["smoke,", "seed", "7", "1:23"]);
+    assert_eq!(words(&lines, "smoke"), ["smoke,", "seed", "7", "83", "s"]);
     assert!(lines[1].contains("warm-up  [faults]  heal"), "{}", lines[1]);
     assert_eq!(
         words(&lines, "1    up"),

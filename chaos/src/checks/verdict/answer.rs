@@ -1,0 +1,102 @@
+//! A run in plain words: the fate of its orders, its faults, and their impact on buyers. The
+//! summary and the report open with these texts.
+
+use std::cmp::Reverse;
+
+use stampede_chaos_util::stats::{duration, grouped};
+use stampede_chaos_util::words::how_often;
+
+use super::Verdict;
+use crate::finding::OrderCount;
+use crate::{Finding, Invariant};
+
+impl Verdict {
+    /// Returns `None` if the invariant does not apply to the run.
+    #[must_use]
+    pub fn finding(&self, invariant: Invariant) -> Option<&Finding> {
+        self.invariants.iter().find(|finding| finding.id == invariant.id())
+    }
+
+    /// The counts of orders, such as `1,200 acknowledged, 0 lost, 0 issued twice`.
+    #[must_use]
+    pub fn orders_text(&self) -> String {
+        let count = |invariant| self.finding(invariant)?.orders;
+        let counts = count(Invariant::Durability).zip(count(Invariant::UniqueSerials));
+        let Some((lost, twice)) = counts else {
+            return "unknown; `stampede-chaos recheck` counts them".to_owned();
+        };
+
+        let affected = |count: OrderCount| number(count.affected, count.is_exact);
+        let acknowledged = number(lost.acknowledged, lost.is_exact);
+        let losses = match count(Invariant::Restore) {
+            Some(announced) => format!(
+                "{} lost as the restore announced, {} lost otherwise",
+                affected(announced),
+                affected(lost)
+            ),
+            None => format!("{} lost", affected(lost)),
+        };
+        format!("{acknowledged} acknowledged, {losses}, {} issued twice", affected(twice))
+    }
+
+    /// The faults that took effect, with the most frequent first.
+    #[must_use]
+    pub fn faults_text(&self) -> String {
+        let mut faults: Vec<_> = self.faults.iter().collect();
+        faults.sort_by_key(|(_, count)| Reverse(**count));
+
+        let actions: Vec<String> = faults
+            .into_iter()
+            .map(|(kind, count)| format!("{} {}", action(kind), how_often(count)))
+            .collect();
+        if actions.is_empty() { "none took effect".to_owned() } else { actions.join(", ") }
+    }
+
+    /// The longest outage, the share of calls that needed no retry, and the latency.
+    #[must_use]
+    pub fn buyer_impact(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if let Some(pause) = self.stats.as_ref().and_then(|stats| stats.longest_pause.as_ref()) {
+            let length = pause.length_text();
+            lines.push(format!(
+                "the longest pause in service was {length}, {}",
+                pause.circumstances()
+            ));
+        }
+        if let Some(availability) = self.availability {
+            let percent = availability.answered_percent;
+            lines.push(format!("{percent} % of calls were answered at the first attempt"));
+        }
+        if let Some(latency) = self.latency_ms {
+            let [p50, p99, max] = [latency.p50, latency.p99, latency.max].map(duration);
+            lines.push(format!(
+                "half of the writes took up to {p50}, 99 % up to {p99}, and the slowest {max}"
+            ));
+        }
+        lines
+    }
+}
+
+/// Formats a count. Incomplete evidence never reads as zero.
+fn number(count: u64, is_exact: bool) -> String {
+    match count {
+        _ if is_exact => grouped(count),
+        0 => "unknown whether any were".to_owned(),
+        _ => format!("at least {}", grouped(count)),
+    }
+}
+
+/// Describes the common faults. The others keep the name under which the manual lists them.
+fn action(kind: &str) -> String {
+    let action = match kind {
+        "kill-leader" => "killed the leader",
+        "kill-follower" => "killed a follower",
+        "kill-all" => "killed every node",
+        "pause-leader" => "paused the leader",
+        "pause-follower" => "paused a follower",
+        "lose-all" => "wiped every disk",
+        "lose-majority" => "wiped the disks of a majority",
+        other => return format!("injected {other}"),
+    };
+    action.to_owned()
+}

@@ -1,0 +1,93 @@
+//! The counts of acknowledged, lost and duplicated orders that open a summary.
+
+use std::collections::BTreeSet;
+
+use stampede_chaos_history::{Outcome, Record, Request, SerialsSeen, WriteAnswer};
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_run::recheck::recheck;
+
+use crate::fixtures::{Rehearsal, Run, Shape, clean, restored};
+
+fn counts(run: &Run) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    recheck(&run.write(&folder.path().join("run"))).unwrap().orders_text()
+}
+
+#[track_caller]
+fn assert_counts(run: &Run, ending: &str) {
+    let counts = counts(run);
+    assert!(counts.ends_with(ending), "{counts}");
+}
+
+/// The serials in the response that issued the n-th order.
+fn issued(run: &mut Run, nth: usize) -> &mut SerialsSeen {
+    let mut issues = run.records.iter_mut().filter_map(|record| {
+        let Record::Return(answer) = record else { return None };
+        let Outcome::Written(written) = &mut answer.outcome else { return None };
+        let WriteAnswer::Recorded { serials, .. } = &mut written.answer else { return None };
+        serials.as_mut().filter(|_| !written.receipt.replayed)
+    });
+    issues.nth(nth).unwrap()
+}
+
+#[test]
+fn retried_order_is_acknowledged_once() {
+    let run = clean(7, 600, 12);
+    let mut written = BTreeSet::new();
+    let mut orders = BTreeSet::new();
+    for record in run.records.iter().rev() {
+        if let Record::Return(answer) | Record::LateReturn(answer) = record
+            && matches!(answer.outcome, Outcome::Written(_))
+        {
+            written.insert(answer.op.0);
+        } else if let Record::Invoke(call) = record
+            && let Request::PlaceOrder { order, .. } = call.request
+            && written.contains(&call.op.0)
+        {
+            orders.insert(order);
+        }
+    }
+    assert_eq!(counts(&run), format!("{} acknowledged, 0 lost, 0 issued twice", orders.len()));
+}
+
+#[test]
+fn order_that_every_replica_lacks_is_lost_once() {
+    let mut run = clean(7, 600, 12);
+    let first = issued(&mut run, 100).first_number;
+    for scan in run.scans.values_mut() {
+        scan.retain(|message| {
+            let Some(Item::Order(order)) = &message.item else { return true };
+            order.serials.as_ref().is_none_or(|serials| serials.first_number != first)
+        });
+    }
+    assert_counts(&run, " acknowledged, 1 lost, 0 issued twice");
+}
+
+#[test]
+fn order_with_two_ranges_is_issued_twice() {
+    let mut run = clean(7, 600, 12);
+    issued(&mut run, 100).first_number += 100_000;
+    assert_counts(&run, ", 1 issued twice");
+}
+
+#[test]
+fn run_without_scans_has_only_lower_bounds() {
+    let mut run = clean(7, 600, 12);
+    run.scans.clear();
+    assert_counts(&run, ", unknown whether any were lost, unknown whether any were issued twice");
+
+    *issued(&mut run, 100) = issued(&mut run, 10).clone();
+    assert_counts(&run, ", unknown whether any were lost, at least 2 issued twice");
+}
+
+#[test]
+fn restore_shows_its_announced_loss_and_a_serial_that_it_sold_again() {
+    let shape =
+        || Shape { orders: 1_000, per_round: 8, capacity: 0, plain_percent: 0, audit_rounds: 15 };
+    let held = counts(&restored(7, shape(), Rehearsal::FLOOR));
+    assert!(held.ends_with("the restore announced, 0 lost otherwise, 0 issued twice"), "{held}");
+    assert!(!held.contains(", 0 lost as"), "{held}");
+
+    let low_floor = Rehearsal { floor_short_by: 1, ..Rehearsal::FLOOR };
+    assert_counts(&restored(7, shape(), low_floor), ", 2 issued twice");
+}
