@@ -29,6 +29,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The feature level that brought quotas and endpoints.
 const PORTALS_LEVEL: u32 = 2;
 
+#[derive(Clone)]
 pub struct MemberCommands {
     program: PathBuf,
     /// The admin addresses of all nodes. The command finds the leader among them.
@@ -40,6 +41,8 @@ pub struct MemberCommands {
     /// run.
     folder: PathBuf,
     journal: Journal,
+    /// The network in which `stampede member` runs, if it is not the host's.
+    namespace: Option<Namespace>,
 }
 
 /// What `member add` prints.
@@ -61,7 +64,8 @@ impl MemberCommands {
         let program = program.to_owned();
         let cluster_name = cluster_name.to_owned();
         let folder = folder.to_owned();
-        Self { program, admins: admins.join(","), tls_dir: None, cluster_name, folder, journal }
+        let admins = admins.join(",");
+        Self { program, admins, tls_dir: None, cluster_name, folder, journal, namespace: None }
     }
 
     pub(crate) fn with_tls_dir(self, tls_dir: Option<PathBuf>) -> Self {
@@ -161,14 +165,13 @@ impl MemberCommands {
             "--admin",
             self.admins.as_str(),
         ]);
-        command.args(tls_arguments(self.tls_dir.as_deref()));
-        run_command(
-            command.current_dir(&self.folder),
-            &shown,
-            &self.journal,
-            limits::MEMBER_COMMAND_DEADLINE,
-        )
-        .await
+        command.args(tls_arguments(self.tls_dir.as_deref())).current_dir(&self.folder);
+
+        let namespace = self.namespace.as_ref();
+        let deadline = limits::MEMBER_COMMAND_DEADLINE;
+        let output =
+            run_in_namespace(&mut command, namespace, &shown, &self.journal, deadline).await?;
+        stdout_of_success(output, &shown)
     }
 }
 
@@ -246,6 +249,23 @@ pub(crate) async fn run_in_namespace(
 }
 
 impl Cluster {
+    /// The `member` commands, run where they reach the current leader.
+    ///
+    /// # Errors
+    /// The nodes are external.
+    pub async fn commands_at_leader(&self) -> anyhow::Result<MemberCommands> {
+        let commands = self.member_commands().context("the tool did not start these nodes")?;
+        let namespace = self.command_host().await?.resources.namespace.clone();
+        Ok(MemberCommands { namespace, ..commands.clone() })
+    }
+
+    /// The node beside which a command runs. In a namespace, a command reaches only that
+    /// namespace's node, so this is the leader if there is one.
+    async fn command_host(&self) -> anyhow::Result<&LocalProcess> {
+        let node = self.leader().await.map_or(&self.nodes[0], |(id, _)| self.node(id));
+        node.local()
+    }
+
     /// Creates an API key for each portal, and returns each name with its `Authorization` header.
     /// First waits until the cluster has the feature level for quotas, so that every order counts
     /// against them.
@@ -325,9 +345,7 @@ impl Cluster {
         words: &[&str],
         add_flags: impl FnOnce(&mut Command) -> &mut Command,
     ) -> anyhow::Result<()> {
-        // In a namespace, a command reaches only that namespace's node, so prefer the leader's.
-        let node = self.leader().await.map_or(&self.nodes[0], |(id, _)| self.node(id));
-        let LocalProcess { binaries, journal, files, resources, .. } = node.local()?;
+        let LocalProcess { binaries, journal, files, resources, .. } = self.command_host().await?;
 
         let mut command = Command::new(&binaries.node);
         let shown = format!("stampede {}", words.join(" "));

@@ -242,7 +242,7 @@ mod tests {
                 .collect()
         };
         assert_eq!(used("leader-kill"), ["signals"]);
-        assert_eq!(used("lost-disk"), ["signals"]);
+        assert_eq!(used("lost-disk"), ["signals", "proxies"]);
         assert_eq!(used("bridge"), ["signals", "proxies"]);
         assert_eq!(used("power-cut"), ["signals", "disks"]);
         assert_eq!(used("limit-cpu"), ["signals", "groups"]);

@@ -45,7 +45,7 @@ use stampede_chaos_collect::LogFile;
 use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, Record, Recorder};
 use stampede_chaos_host::limits::{KILL_DEADLINE, STOP_DEADLINE};
 use stampede_chaos_network::{Direction, LinkEffect, LinkState};
-use stampede_chaos_scenario::{FaultEffect, FaultKind, Guards, Span};
+use stampede_chaos_scenario::{ExclusionGroup, FaultEffect, FaultKind, Guards, Span};
 use stampede_chaos_traffic::provider::Provider;
 use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -423,7 +423,10 @@ impl Injection<'_> {
             answers,
             NodeUnavailable(format!("after fault {fault}: node {node_id} does not respond"))
         );
-        node.wait_ready(node.restart_deadline()).await?;
+        // A network fault starts no process, and an overlapping fault may be ending this one.
+        if self.fault.kind.effect().means() != ExclusionGroup::Links {
+            node.wait_ready(node.restart_deadline()).await?;
+        }
         if self.fault.kind.ends() {
             self.wait_repaired(node).await?;
         }

@@ -63,6 +63,11 @@ pub const PURGED_WITHIN: Duration = Duration::from_secs(10);
 pub const REFUSAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for a node with a join token to become a learner.
 pub const JOINED_WITHIN: Duration = Duration::from_secs(20);
+/// Time for which a failed `member` command is repeated in a run with network faults. It outlasts
+/// an overlapping fault and the election after it.
+pub(crate) const MEMBER_COMMAND_REPEATED_FOR: Duration = Duration::from_secs(15);
+/// Pause before a `member` command is repeated.
+pub(crate) const MEMBER_COMMAND_PAUSE: Duration = Duration::from_millis(500);
 /// Lag at which the tool promotes a learner. It is well below the lag that a leader accepts.
 pub(crate) const PROMOTE_LAG_ENTRIES_MAX: u64 = 100;
 /// Time for a cluster to finish an interrupted membership change: enough for several elections.

@@ -3,18 +3,22 @@
 //! Such a node must not take part under its old id. It is first restarted unchanged, and must
 //! refuse. It is then replaced as an operator would: it joins as a learner with a token, and takes
 //! over the old member's vote. With a crash point, the leader crashes in the middle of that change.
+//!
+//! The new member has the old one's addresses, so network faults affect it as they did the old one.
+//! Such a fault may overlap any step, and delay it until the links are healed.
 
 use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
+use stampede_chaos_cluster::{Exit, MemberCommands, Node, NodeUnavailable};
 use stampede_chaos_collect as collect;
 use stampede_chaos_history::cluster::INVALID_CONFIGURATION;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::CrashPoint;
+use stampede_chaos_scenario::limits::OVERLAPPING_FAULT_MAX;
 use stampede_chaos_util::slowdown::{Deadline, timeout};
 use tokio::time::sleep;
 
@@ -78,7 +82,7 @@ impl Injection<'_> {
     /// node keeps running and refuses calls to that id. Without an id, it exits at once.
     async fn wait_for_refusal(&self, node: &Node, old: u64) -> anyhow::Result<Result<(), String>> {
         let id = node.id();
-        let end = Deadline::after(limits::REFUSAL_TIMEOUT);
+        let end = Deadline::after(limits::REFUSAL_TIMEOUT + self.network_delay_max());
         let rejoin_hint = format!("stampede member replace {old} --with");
         loop {
             match node.wait_down(POLL_INTERVAL).await {
@@ -115,14 +119,14 @@ impl Injection<'_> {
         old: u64,
         problems: &mut Vec<String>,
     ) -> anyhow::Result<()> {
-        let commands =
-            self.cluster.member_commands().context("the tool did not start these nodes")?;
         let new = self.join_as_learner(node, old).await?;
-        let replace = commands.replace(old, new);
+        let replace =
+            self.run_at_leader(|commands| async move { commands.replace(old, new).await });
 
         if let Some(point) = self.fault.parameters.point {
             self.crash_leader_during(replace, point).await?;
-            if !poll_until(limits::CHANGE_FINISHED_WITHIN, || self.is_replaced(old, new)).await {
+            let within = limits::CHANGE_FINISHED_WITHIN + self.network_delay_max();
+            if !poll_until(within, || self.is_replaced(old, new)).await {
                 problems.push(format!(
                     "fault {}: the cluster did not finish replacing member {old} with {new} after \
                      its leader crashed",
@@ -133,6 +137,29 @@ impl Injection<'_> {
             replace.await?;
         }
         self.wait_for_vote(node).await
+    }
+
+    /// The longest time for which a network fault can hold up a step.
+    fn network_delay_max(&self) -> Duration {
+        if self.cluster.network().is_some() { OVERLAPPING_FAULT_MAX } else { Duration::ZERO }
+    }
+
+    /// Runs an operator's command. A network fault may make the cluster refuse it, or depose the
+    /// only node that it reaches. So in a run with such faults, a command that fails is repeated.
+    async fn run_at_leader<T, F: Future<Output = anyhow::Result<T>>>(
+        &self,
+        command: impl Fn(MemberCommands) -> F,
+    ) -> anyhow::Result<T> {
+        let end = Deadline::after(limits::MEMBER_COMMAND_REPEATED_FOR);
+        loop {
+            let may_repeat = self.cluster.network().is_some() && !end.has_passed();
+            let commands = self.cluster.commands_at_leader().await?;
+            match command(commands).await {
+                Err(error) if may_repeat && error.is::<NodeUnavailable>() => {}
+                result => return result,
+            }
+            sleep(limits::MEMBER_COMMAND_PAUSE).await;
+        }
     }
 
     /// Runs an operator's command until the leader aborts at `point`, and restarts the leader. The
@@ -171,9 +198,7 @@ impl Injection<'_> {
 
     /// Starts a wiped node, which was member `old`, with a token. Returns its new member id.
     pub(crate) async fn join_as_learner(&self, node: &Node, old: u64) -> anyhow::Result<u64> {
-        let commands =
-            self.cluster.member_commands().context("the tool did not start these nodes")?;
-        let token = commands.add().await?;
+        let token = self.run_at_leader(|commands| async move { commands.add().await }).await?;
         node.start_joining(&token)?;
         let is_member = |status: &GetStatusResponse| takes_part(status) && status.node_id != old;
         self.wait_for_status(node, limits::JOINED_WITHIN, is_member, "joined with its token").await
@@ -201,6 +226,7 @@ impl Injection<'_> {
     ) -> anyhow::Result<u64> {
         let id = node.id();
         let fault = self.fault.number;
+        let within = within + self.network_delay_max();
         let end = Deadline::after(within);
         while !end.has_passed() && node.is_running() {
             if let Some(status) =

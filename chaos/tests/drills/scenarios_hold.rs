@@ -316,10 +316,16 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
 }
 
 #[test]
-fn member_is_replaced_over_tls() {
+fn member_is_replaced_over_tls_and_slow_links() {
     // With roles, the log also records who asked for each membership change.
-    let scenario =
-        base().phases("1s", "6s", "2s").required_fault("lose-disk-follower", "100ms", "200ms");
+    let faults = r#"
+        required = { lose-disk-follower = 1, slow-leader = 1 }
+        faults.at = [
+            { kind = "lose-disk-follower", at = "100ms", lasts = "200ms" },
+            { kind = "slow-leader", at = "200ms", lasts = "4s", delay = "10ms", beside = true },
+        ]
+    "#;
+    let scenario = base().phases("1s", "6s", "2s").with(faults);
     let (_folder, run) =
         run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--tls"]);
     let kept = std::fs::read_to_string(RunFolder::open(&run).unwrap().scenario()).unwrap();

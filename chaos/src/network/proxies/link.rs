@@ -85,7 +85,8 @@ async fn proxy_connection(
     forward: DirectedLink,
     backward: DirectedLink,
 ) {
-    // A TCP handshake needs both directions.
+    // A TCP handshake needs both directions. A cut that holds it up counts as a hit.
+    tokio::join!(forward.until_open(), backward.until_open());
     forward.matrix.until_open(&[forward.direction, backward.direction]).await;
     let Ok(mut accepted) = TcpStream::connect(target).await else {
         // Returning closes the connection, which tells the dialling node that its peer is down.

@@ -109,6 +109,13 @@ mod tests {
             let mut late = TcpStream::connect(network.dial((1, 2)).unwrap()).await.unwrap();
             late.write_all(b"hello").await.unwrap();
             assert!(timeout(A_WHILE, listener.accept()).await.is_err(), "{cut:?} is cut");
+            let counted = async {
+                while !network.has_hit(cut, LinkEffect::Cut).unwrap() {
+                    tokio::task::yield_now().await;
+                }
+            };
+            timeout(SOON, counted).await.expect("the held connection counts as a hit");
+
             network.set([cut], LinkState::Free).unwrap();
             let (mut accepted, _) = listener.accept().await.unwrap();
             assert!(arrives(&mut accepted, b"hello").await);

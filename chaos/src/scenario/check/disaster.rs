@@ -7,7 +7,7 @@ use anyhow::ensure;
 use stampede_chaos_history::restore::Complication;
 
 use super::{check_series_code, check_span_range};
-use crate::{Disaster, DisasterKind, FaultEffect, Scenario, Share, Traffic, limits};
+use crate::{Disaster, DisasterKind, Scenario, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(disaster) = &scenario.disaster else { return Ok(()) };
@@ -21,21 +21,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         "disaster.kind: lose-majority needs a cluster of at least 3 nodes, but cluster.nodes is \
          {nodes}"
     );
-    let changes_members =
-        scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks);
-    ensure!(
-        !(changes_members || scenario.needs_network() || scenario.faults.need_disks()),
-        "disaster cannot be combined with network faults, network.back_end, disk faults or lost \
-         disks"
-    );
-    // A complication adds a third cluster, which would send webhooks too. The checker could not
-    // verify them, because it does not have that cluster's log.
-    let has_webhooks = scenario.portals.is_some_and(|portals| portals.webhooks.is_some());
-    ensure!(
-        !has_webhooks || disaster.complication.is_none(),
-        "disaster.complication cannot be combined with portals.webhooks: remove one of them"
-    );
-    check_traffic(&scenario.traffic)?;
+
     let mut codes: BTreeSet<&String> =
         scenario.traffic.series.iter().map(|series| &series.code).collect();
     for code in disaster.floors.iter().chain(disaster.successors.keys()) {
@@ -55,21 +41,6 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_leases(disaster, scenario.cluster.has_serial_leases())
 }
 
-/// Fees, second ids, reversals and the seller's voids are allowed, with or without `[refunds]`.
-fn check_traffic(traffic: &Traffic) -> anyhow::Result<()> {
-    // A correction names its entry by a log position, which the new cluster may use again.
-    let wrong_entries = [traffic.shares.wrong_entry, traffic.shares.wrong_settlement];
-    ensure!(
-        wrong_entries == [Share::default(); 2],
-        "traffic.shares.wrong_entry and wrong_settlement cannot be combined with a disaster"
-    );
-
-    // V25 requires a reconciliation without differences. But a recovery records some lost payouts
-    // as reversals, which the gateway's statement does not have.
-    ensure!(!traffic.loses_notices(), "lost notifications cannot be combined with a disaster");
-    Ok(())
-}
-
 fn check_leases(disaster: &Disaster, has_leases: bool) -> anyhow::Result<()> {
     const SETTING: &str = "cluster.config.backup.serial_leases";
     let has_target = disaster.kind == DisasterKind::LoseAll;
@@ -82,17 +53,6 @@ fn check_leases(disaster: &Disaster, has_leases: bool) -> anyhow::Result<()> {
         "{SETTING} needs disaster.kind = \"lose-all\", which sets a backup target"
     );
     ensure!(
-        !has_leases || (disaster.floors.is_empty() && disaster.successors.is_empty()),
-        "disaster.floors and disaster.successors cannot be combined with {SETTING}, with which \
-         every series goes on"
-    );
-    // The tool derives a floor from the workload's orders. A complication's third cluster gets
-    // other orders, which the floor would not cover.
-    ensure!(
-        disaster.complication.is_none() || disaster.floors.is_empty(),
-        "disaster.floors cannot be combined with disaster.complication"
-    );
-    ensure!(
         has_leases || disaster.complication != Some(Complication::EarlierRestore),
         "disaster.complication: earlier-restore needs {SETTING} = true"
     );
@@ -102,6 +62,7 @@ fn check_leases(disaster: &Disaster, has_leases: bool) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{Share, Traffic};
 
     #[test]
     fn invalid_disaster_is_refused_by_key() {

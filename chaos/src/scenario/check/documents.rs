@@ -3,7 +3,7 @@
 use anyhow::{Context, ensure};
 
 use super::check_range;
-use crate::{BackEnd, Balancer, FaultEffect, FaultKind, Scenario, Share, limits};
+use crate::{Balancer, FaultEffect, FaultKind, Scenario, Share, limits};
 
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(calls) = scenario.calls else { return Ok(()) };
@@ -23,10 +23,6 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
             1,
             limits::PURCHASES_PER_S_MAX,
         )?;
-        ensure!(
-            scenario.disaster.is_none() && scenario.portals.is_none() && scenario.refunds.is_none(),
-            "{key} cannot be combined with a disaster, [portals] or [refunds]"
-        );
         ensure!(
             purchases.wait_max.is_none() || scenario.balancer_program().is_some(),
             "{key}.wait_max needs calls.balancer.program, without which no purchase is retried"
@@ -57,13 +53,7 @@ fn check_balancer_program(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(Balancer { program: Some(_), purchases, .. }) = scenario.balancer() else {
         return Ok(());
     };
-    let key = "calls.balancer.program";
-    let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
-
-    ensure!(purchases.is_some(), "{key} needs [calls.balancer.purchases]");
-    ensure!(scenario.documents.is_none(), "{key} cannot be combined with [documents]");
-    ensure!(!rotates, "{key} cannot be combined with rotate-certificates");
-    ensure!(!scenario.traffic.loses_notices(), "{key} cannot be combined with lost notifications");
+    ensure!(purchases.is_some(), "calls.balancer.program needs [calls.balancer.purchases]");
     Ok(())
 }
 
@@ -85,17 +75,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         together <= Share::WHOLE,
         "documents.shares: all but reference and from_order together must be at most 100%"
     );
-    let conflicts = [
-        (scenario.traffic.bulk.is_some(), "traffic.bulk"),
-        (
-            scenario.network.back_end != BackEnd::Proxies,
-            "network.back_end, whose nodes the sealers cannot reach",
-        ),
-    ];
-    conflicts.into_iter().try_for_each(|(is_set, what)| {
-        ensure!(!is_set, "documents cannot be combined with {what}");
-        Ok(())
-    })
+    Ok(())
 }
 
 #[cfg(test)]

@@ -1,7 +1,11 @@
 //! Validation of a scenario's values. Each error names the offending key.
+//!
+//! A rule that two features cannot be used together belongs in `exclusions`, so that the manual
+//! lists it.
 
 mod disaster;
 mod documents;
+mod exclusions;
 mod parameters;
 mod portals;
 mod refunds;
@@ -12,9 +16,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 
-use super::{
-    Arrivals, FaultEffect, FaultKind, FaultsWhen, Parameters, RandomFaults, Scenario, Share, Span,
-};
+use super::{Arrivals, FaultKind, FaultsWhen, Parameters, RandomFaults, Scenario, Share, Span};
 use crate::limits;
 
 /// Validates a scenario's values and their combinations.
@@ -36,10 +38,8 @@ pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_clients(scenario)?;
     check_faults(scenario)?;
     check_tls(scenario)?;
-    check_rest(scenario)?;
     check_incidents(scenario)?;
     disaster::check(scenario)?;
-    scenario.check_upgrade()?;
     documents::check(scenario)?;
     documents::check_calls(scenario)?;
     portals::check(scenario)?;
@@ -55,12 +55,7 @@ pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
         "bounds.p99_factor must be at least 1, but is {}",
         scenario.bounds.p99_factor
     );
-    // These bounds make the tool measure each node's files, and a disk fault cannot unmount a disk
-    // during a measurement.
-    ensure!(
-        !scenario.bounds.need_footprints() || !scenario.faults.need_disks(),
-        "bounds.growth and bounds.memory cannot be combined with disk faults"
-    );
+    exclusions::check(scenario)?;
     check_guards(scenario)
 }
 
@@ -82,10 +77,6 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         check_range("traffic.times_served", times, 1, limits::SURGE_FACTOR_MAX)?;
     }
     if let Some(share) = traffic.capacity_share {
-        ensure!(
-            traffic.times_served.is_none(),
-            "traffic.capacity_share and traffic.times_served both set the rate: remove one"
-        );
         ensure!(
             share.ppm() > 0,
             "traffic.capacity_share must be above 0%; remove it to run at the fixed rate of \
@@ -174,8 +165,6 @@ fn check_bulk(scenario: &Scenario) -> anyhow::Result<()> {
         "traffic.bulk.series is {}, which is also in traffic.series: choose another code",
         series.code
     );
-    ensure!(scenario.disaster.is_none(), "traffic.bulk cannot be combined with a disaster");
-    ensure!(!traffic.loses_notices(), "traffic.bulk cannot be combined with lost notifications");
     Ok(())
 }
 
@@ -188,10 +177,6 @@ fn check_prefill(scenario: &Scenario) -> anyhow::Result<()> {
         "traffic.prefill is {prefill}, which would sell out the first series, {}: raise its \
          capacity",
         first.code
-    );
-    ensure!(
-        prefill == 0 || scenario.disaster.is_none(),
-        "traffic.prefill cannot be combined with a disaster"
     );
     Ok(())
 }
@@ -307,28 +292,10 @@ fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whether a fault upgrades a node or rolls one back.
-fn changes_programs(scenario: &Scenario) -> bool {
-    scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms)
-}
-
 fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
     let has_tls = scenario.cluster.tls;
     let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
     ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
-    ensure!(
-        !(has_tls && changes_programs(scenario)),
-        "cluster.tls cannot be combined with an upgrade, which may start from release 0.1.0"
-    );
-    Ok(())
-}
-
-fn check_rest(scenario: &Scenario) -> anyhow::Result<()> {
-    ensure!(
-        !(scenario.traffic.uses_rest() && changes_programs(scenario)),
-        "traffic.shares.through_rest cannot be combined with an upgrade, which may start from \
-         release 0.1.0"
-    );
     Ok(())
 }
 
@@ -348,23 +315,10 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
         together <= Share::WHOLE,
         "traffic.shares: reversal, wrong_entry and seller_fault together must be at most 100%"
     );
-    if traffic.reconcile {
-        ensure!(
-            traffic.loses_notices(),
-            "traffic.reconcile needs traffic.notice_retry_max or traffic.shares.lost_notice"
-        );
-        ensure!(!scenario.cluster.tls, "traffic.reconcile cannot be combined with cluster.tls");
-        ensure!(
-            scenario.network.back_end == crate::BackEnd::Proxies,
-            "traffic.reconcile cannot be combined with network.back_end"
-        );
-    }
-    let Some(key) = traffic.key_of_incidents() else { return Ok(()) };
     ensure!(
-        !changes_programs(scenario),
-        "traffic.{key} cannot be combined with an upgrade, which may start from release 0.1.0"
+        !traffic.reconcile || traffic.loses_notices(),
+        "traffic.reconcile needs traffic.notice_retry_max or traffic.shares.lost_notice"
     );
-    ensure!(scenario.disaster.is_none(), "traffic.{key} cannot be combined with a disaster");
     Ok(())
 }
 

@@ -26,11 +26,6 @@ pub(super) fn check(
     let isolates_one = matches!(kind, FaultKind::IsolateLeader | FaultKind::IsolateFollower);
     let effect = given.effect_of(kind);
     check_back_end(key, scenario.network.back_end, name, effect)?;
-    ensure!(
-        effect != FaultEffect::LosesDisks || !scenario.needs_network(),
-        "{key}: {name} cannot be combined with network faults or network.back_end, which link \
-         only the initial members"
-    );
     let required_for = |wanted: FaultEffect| {
         if effect == wanted { Presence::Required } else { Presence::Forbidden }
     };
@@ -83,10 +78,6 @@ pub(super) fn check(
         ensure!(
             !isolates_one || scenario.network.back_end != BackEnd::Proxies,
             "{key}: {name} with a point needs a firewall; set network.back_end = \"switch\""
-        );
-        ensure!(
-            effect != FaultEffect::LosesDisks || scenario.guards.quorum_margin.is_none(),
-            "{key}: {name} with a point takes the leader down too; remove guards.quorum_margin"
         );
     }
     if let Some(limit) = given.limit {

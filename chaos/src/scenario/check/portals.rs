@@ -3,14 +3,13 @@
 use anyhow::ensure;
 
 use super::check_range;
-use crate::{BackEnd, Flood, Scenario, Share, limits};
+use crate::{Flood, Scenario, Share, limits};
 
 /// The stamps that an account buyer or a buyer with documents orders.
 const STAMPS_PER_ACCOUNT: u32 = 4;
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(portals) = &scenario.portals else { return Ok(()) };
-    let traffic = &scenario.traffic;
     check_range("portals.count", portals.count, 1, limits::PORTALS_MAX)?;
     // A single order must be able to exceed the account's quota. The portal's quota must be at
     // least 2, because the run halves it.
@@ -21,7 +20,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         limits::STAMPS_PER_ORDER_MAX - 1,
     )?;
     check_range("portals.portal_quota", portals.portal_quota, 2, u32::MAX)?;
-    portals.flood.map_or(Ok(()), |flood| check_flood(scenario, flood))?;
+    portals.flood.map_or(Ok(()), check_flood)?;
     check_account_quota(scenario, portals.account_quota)?;
     if let Some(webhooks) = portals.webhooks {
         ensure!(
@@ -38,17 +37,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             failing < Share::WHOLE,
             "portals.webhooks: errors and lost_responses together must be below 100%"
         );
-        ensure!(
-            scenario.network.back_end == BackEnd::Proxies,
-            "portals.webhooks cannot be combined with network.back_end"
-        );
     }
-    let conflicts =
-        [(traffic.bulk.is_some(), "traffic.bulk"), (traffic.prefill > 0, "traffic.prefill")];
-    conflicts.into_iter().try_for_each(|(is_set, what)| {
-        ensure!(!is_set, "portals cannot be combined with {what}");
-        Ok(())
-    })
+    Ok(())
 }
 
 fn check_account_quota(scenario: &Scenario, quota: u32) -> anyhow::Result<()> {
@@ -63,7 +53,7 @@ fn check_account_quota(scenario: &Scenario, quota: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn check_flood(scenario: &Scenario, flood: Flood) -> anyhow::Result<()> {
+fn check_flood(flood: Flood) -> anyhow::Result<()> {
     check_range(
         "portals.flood.times_capacity",
         flood.times_capacity,
@@ -77,12 +67,5 @@ fn check_flood(scenario: &Scenario, flood: Flood) -> anyhow::Result<()> {
         limits::FLOOD_ORDERS_PER_S_MAX,
     )?;
     check_range("portals.flood.batch", flood.batch, 1, limits::BATCH_COMMANDS_MAX)?;
-    check_range("portals.flood.senders", flood.senders, 1, limits::FLOOD_SENDERS_MAX)?;
-    let shares = &scenario.traffic.shares;
-    ensure!(
-        [shares.through_stream, shares.through_rest] == [Share::default(); 2],
-        "portals.flood needs traffic.shares.through_stream and through_rest at 0%, because only \
-         gRPC calls carry a portal's key"
-    );
-    Ok(())
+    check_range("portals.flood.senders", flood.senders, 1, limits::FLOOD_SENDERS_MAX)
 }

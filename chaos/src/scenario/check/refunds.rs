@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::ensure;
 
 use super::{check_range, check_span_range};
-use crate::{BackEnd, Mishap, Refunds, Scenario, Share, limits};
+use crate::{Mishap, Refunds, Scenario, Share, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(refunds) = &scenario.refunds else { return Ok(()) };
@@ -61,31 +61,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
             "refunds.shares.{name} must be at most 50%, but is {share}"
         );
     }
-    let conflicts = [
-        (
-            traffic.loses_notices(),
-            "traffic.shares.lost_notice or traffic.notice_retry_max; remove them",
-        ),
-        (
-            // The clerk's refunds cannot be combined with a disaster here. Their charges go through
-            // a bank, and the recovery has no statement from that bank.
-            scenario.disaster.is_some() && traffic.shares.settle_refund > Share::default(),
-            "both a disaster and traffic.shares.settle_refund; set that to \"0%\"",
-        ),
-        (traffic.bulk.is_some(), "traffic.bulk"),
-        (
-            scenario.network.back_end != BackEnd::Proxies,
-            "network.back_end, whose nodes cannot reach the provider",
-        ),
-        (
-            scenario.disaster.as_ref().is_some_and(|disaster| disaster.complication.is_some()),
-            "disaster.complication",
-        ),
-    ];
-    conflicts.into_iter().try_for_each(|(is_set, what)| {
-        ensure!(!is_set, "refunds cannot be combined with {what}");
-        Ok(())
-    })
+    Ok(())
 }
 
 /// Checks that each status lag is well below `stall_max`. Otherwise the run could stop waiting for

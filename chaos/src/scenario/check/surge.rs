@@ -32,9 +32,6 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
          {phase}",
         surge.drained_by()
     );
-
-    ensure!(scenario.disaster.is_none(), "calls.surge cannot be combined with a disaster");
-    ensure!(scenario.traffic.bulk.is_none(), "calls.surge cannot be combined with traffic.bulk");
     Ok(())
 }
 
