@@ -36,7 +36,8 @@ pub fn drill_failing_on(
 #[doc(hidden)]
 #[deprecated(since = "0.3.0", note = "use `run::drill::drill_watching`, which also checks the run")]
 pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunEnd)> {
-    run_watching(None, options, interrupt, REVISION)
+    let (folder, ended) = run_watching(None, options, interrupt, REVISION)?;
+    Ok((folder, ended?))
 }
 
 #[doc(hidden)]

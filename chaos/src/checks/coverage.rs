@@ -15,6 +15,12 @@ use super::{Evidence, Finding, Invariant};
 #[must_use]
 pub fn faults_took_effect(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::FaultCoverage);
+    // This reason comes first, because it causes most of the others.
+    if evidence.history_is_cut {
+        finding
+            .mark_inconclusive("the run did not finish, so only its recorded calls were checked");
+    }
+
     let effective = effective_faults(evidence);
     for required in &evidence.facts.required_faults {
         let count = match required.kind.as_str() {

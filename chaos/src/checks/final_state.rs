@@ -64,9 +64,8 @@ fn records_can_be_read_back(folder: &RunFolder, evidence: &Evidence) -> [Finding
     [records, self_checks]
 }
 
-/// Reports an outage that never ended. The check uses no calls, so it also applies to a run that a
-/// guard stopped.
-pub(crate) fn service_came_back(folder: &RunFolder) -> Finding {
+/// Reports an outage that never ended.
+fn service_came_back(folder: &RunFolder) -> Finding {
     let mut finding = Finding::of(Invariant::Recovery);
     match Outage::read(folder) {
         Ok(None) => {}
@@ -83,7 +82,7 @@ pub(crate) fn service_came_back(folder: &RunFolder) -> Finding {
 
 /// Checks that a node rebuilt derived data only if a fault corrupted its files. Every other fault
 /// leaves a ledger that is consistent at some log index, and so needs no rebuild.
-pub(crate) fn faults_explain_rebuilds(folder: &RunFolder, evidence: &Evidence) -> Finding {
+fn faults_explain_rebuilds(folder: &RunFolder, evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     for &node in evidence.facts.nodes.iter().filter(|node| !was_damaged(evidence, **node)) {
         match logged_rebuilds(folder, node) {

@@ -4,17 +4,16 @@ use std::io;
 use std::path::Path;
 use std::time::Instant;
 
-use stampede_chaos_history::{HistoryReader, Record, RestoreFacts, RunFacts, RunFolder};
+use stampede_chaos_history::{RestoreFacts, RunFolder};
 use stampede_chaos_model::serial_code::SerialCodes;
 
-use crate::evidence::{Evidence, Parts, Scratch, join};
+use crate::evidence::{Evidence, Exports, Parts, Scratch, join};
 use crate::ledger::restore::{self, OldCluster};
 use crate::ledger::{payouts, recovery};
 use crate::liveness::alerts::AlertHistory;
 use crate::liveness::balancer::check_balancer;
 use crate::liveness::fault_times::fault_times;
 use crate::liveness::timeline::{self, Acknowledged};
-use crate::replication::{corruption, operator_mistakes};
 use crate::verdict::{CheckDurations, Verdict};
 use crate::{Finding, Replay, ShardResults, check_all, documents, final_state, portals};
 
@@ -32,8 +31,10 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
         .map(|restore| check_old_cluster(folder, &restore))
         .transpose()?;
     let scratch = Scratch::create(folder.scratch())?;
+    let (evidence, parts) = Evidence::read(folder, &scratch)?;
+    let events = Exports::find(folder, &evidence).events;
     let Checked { evidence, replay, writes, shard_results, mut findings, durations } =
-        check(Evidence::read(folder, &scratch)?, &scratch, &folder.events(), lap)?;
+        check((evidence, parts), &scratch, &events, lap)?;
     if let (Some(old), Some(loss)) = (&old, &evidence.loss) {
         restore::combine(&mut findings, old, loss.kept_through());
     }
@@ -54,50 +55,15 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
     verdict.documents = documents.flatten();
     verdict.portals = portals;
     verdict.alerts = alerts.map(|alerts| alerts.spans);
-    if let Some(guard) = &evidence.facts.stopped_by {
-        let (mut finding, other) = proved_without_calls(folder, &evidence);
-        finding.mark_inconclusive(format!(
-            "nothing else was checked because a guard stopped the run: {guard}"
-        ));
-        verdict.rest_on(finding);
-        verdict.invariants.extend(other);
+
+    let stopped_by = evidence.facts.stopped_by.as_ref();
+    verdict.notes.extend(stopped_by.map(|reason| format!("the run was stopped: {reason}")));
+    if evidence.history_is_cut || stopped_by.is_some() {
+        verdict.mark_unfinished();
     }
     verdict.explain(folder, &evidence);
     write_reports(folder, &evidence, &writes, &mut verdict)?;
     Ok(verdict)
-}
-
-/// Whether the nodes' exits and reports prove a violation, even if no call is checked. Returns
-/// `false` if the run cannot be read.
-#[must_use]
-pub fn exits_prove_violation(folder: &RunFolder) -> bool {
-    let Ok(history) = HistoryReader::open(&folder.history()) else { return false };
-    let Ok(facts) = RunFacts::read(folder) else { return false };
-    let mut evidence = Evidence { facts, ..Evidence::default() };
-    for record in history.map_while(Result::ok) {
-        match record {
-            Record::Fault(event) => evidence.faults.push(event),
-            Record::Process(event) => evidence.processes.push(event),
-            Record::Phase { at_ns, phase } => evidence.phases.push((at_ns, phase)),
-            _ => {}
-        }
-    }
-    let (finding, _) = proved_without_calls(folder, &evidence);
-    finding.violations > 0
-}
-
-/// Runs V14 and V19 as far as they apply to a run that a guard stopped. Returns V14 if it is
-/// violated, and otherwise V19. If both are violated, the second value is V19.
-fn proved_without_calls(folder: &RunFolder, evidence: &Evidence) -> (Finding, Option<Finding>) {
-    let mut damage = corruption::proved_by_exits(evidence);
-    damage.merge(operator_mistakes::correction_is_enough(evidence));
-    damage.merge(final_state::faults_explain_rebuilds(folder, evidence));
-    let outage = final_state::service_came_back(folder);
-    if outage.violations == 0 {
-        return (damage, None);
-    }
-    let is_damage_proved = damage.violations > 0;
-    (outage, is_damage_proved.then_some(damage))
 }
 
 /// The results of all checks on one body of evidence.

@@ -125,7 +125,7 @@ pub fn run_failing_on(
     let one_run = |one: Planned<'_>| one_run(&one, fail_on, options, interrupt, revision);
     let mut done = run_concurrently(beside, options.jobs, one_run);
     done.extend(run_concurrently(alone, 1, one_run));
-    if done.iter().any(|one| one.exit == Exit::Interrupted) {
+    if is_only_interrupted(&done) {
         return Ok(Exit::Interrupted);
     }
     let runs = done.len();
@@ -136,6 +136,12 @@ pub fn run_failing_on(
         say!("  {what}: {}", exit.meaning());
     }
     Ok(worst(not_held.iter().map(|one| one.exit)))
+}
+
+/// A violation outranks an interrupt, whichever run found it.
+fn is_only_interrupted(done: &[Done]) -> bool {
+    let has = |exit| done.iter().any(|one| one.exit == exit);
+    has(Exit::Interrupted) && !has(Exit::Violated)
 }
 
 /// A scenario with a bulk load runs only if it is named, because it takes minutes and many
@@ -222,9 +228,7 @@ fn one_run(
         Ok((_, checked)) => (checked.exit, checked.summary()),
         Err(error) => (Exit::ToolFailed, format!("{error:#}")),
     };
-    if exit != Exit::Interrupted {
-        say!("{name:<26} seed {seed:<3} {:>4} s  {summary}", begun.elapsed().as_secs());
-    }
+    say!("{name:<26} seed {seed:<3} {:>4} s  {summary}", begun.elapsed().as_secs());
     Done { what: format!("{name} seed {seed}"), exit, objectives }
 }
 
@@ -318,6 +322,8 @@ mod tests {
             done(number, if number == 2 { Exit::Interrupted } else { Exit::Violated })
         });
         assert_eq!(ended.iter().map(|one| one.what.as_str()).collect::<Vec<_>>(), ["0", "1", "2"]);
+        assert!(!is_only_interrupted(&ended), "the violations decide the exit code");
+        assert!(is_only_interrupted(&ended[2..]));
     }
 
     #[test]

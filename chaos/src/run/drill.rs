@@ -1,9 +1,10 @@
-//! One drill from start to verdict: the run, then the checker. Both can be interrupted.
+//! One drill from start to verdict: the run, then the checker. A signal stops the run, and only a
+//! second one skips the check.
 
 use std::io;
 
 use anyhow::Context;
-use stampede_chaos_checks::verdict::FailOn;
+use stampede_chaos_checks::verdict::{Exit, FailOn};
 use stampede_chaos_cluster::Nodes;
 use stampede_chaos_history::{RunFacts, RunFolder};
 use stampede_chaos_host::contention::Meter;
@@ -12,14 +13,13 @@ use stampede_chaos_util::say_aside;
 use crate::interrupt::Interrupt;
 use crate::monitoring::AlertWatch;
 use crate::outcome::{self, RunResult};
-use crate::recheck::SLOWDOWN_FILE;
 use crate::{Options, RunEnd};
 
 /// Runs and checks a drill, with the exit code that `fail_on` selects. `alerts` watches the
 /// cluster's alerts during the run. `revision` is the tool's own, for `run.json`.
 ///
 /// # Errors
-/// The tool or its environment failed, which says nothing about the system.
+/// The tool or its environment failed, and no violation was found.
 pub fn drill_watching(
     alerts: Option<&AlertWatch>,
     fail_on: FailOn,
@@ -38,26 +38,79 @@ pub fn drill_watching(
         // This is only a warning, because the checker can reach a verdict without the slowdown.
         say_aside!("warning: the machine's slowdown was not recorded: {error:#}");
     }
-    let checked_folder = folder.clone();
-    let left = ended.left_behind().to_vec();
-    let checked = interrupt
-        .unless(move || outcome::check_run(&checked_folder, &ended))
-        .context("checking the run")?;
-    let result = match checked {
-        Some(result) => result?.failing_on(fail_on, &left),
-        None if left.is_empty() => outcome::check_run(&folder, &RunEnd::Interrupted)?,
-        None => outcome::check_run(&folder, &RunEnd::LeftBehind(left))?,
-    };
+
+    let result = check_unless_skipped(&folder, ended, fail_on, interrupt)?;
     match RunFacts::note_exit(&folder, result.exit as u8) {
         // The run was stopped before it wrote `run.json`.
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) if result.exit == Exit::Violated => {
+            say_aside!("warning: the exit code was not recorded in run.json: {error}");
+        }
         noted => noted.context("recording the exit code in run.json")?,
     }
     Ok((folder, result))
 }
 
+fn check_unless_skipped(
+    folder: &RunFolder,
+    ended: anyhow::Result<RunEnd>,
+    fail_on: FailOn,
+    interrupt: &Interrupt,
+) -> anyhow::Result<RunResult> {
+    let second_signal = interrupt.repeated();
+    if interrupt.has_arrived() {
+        say_aside!("checking the recorded calls; press Ctrl-C again to skip the check");
+    }
+
+    let left = ended.as_ref().map(RunEnd::left_behind).unwrap_or_default().to_vec();
+    let checked_folder = folder.clone();
+    let checked = second_signal.unless(move || check(&checked_folder, ended, fail_on));
+    let Some(result) = checked.context("checking the run")? else {
+        return Ok(
+            outcome::unchecked(folder, Exit::Interrupted, "interrupted").with_leftovers(&left)
+        );
+    };
+
+    // The first signal may have come during the check, and a series of runs must still stop.
+    let mut result = result?;
+    if interrupt.has_arrived() && !matches!(result.exit, Exit::Violated | Exit::Residue) {
+        result.exit = Exit::Interrupted;
+    }
+    Ok(result)
+}
+
+fn check(
+    folder: &RunFolder,
+    ended: anyhow::Result<RunEnd>,
+    fail_on: FailOn,
+) -> anyhow::Result<RunResult> {
+    match ended {
+        Ok(ended @ RunEnd::Complete(_)) => {
+            Ok(outcome::check_run(folder, &ended)?.failing_on(fail_on, ended.left_behind()))
+        }
+        Ok(stopped) => outcome::check_run(folder, &stopped),
+        Err(error) => check_failed_run(folder, error),
+    }
+}
+
+/// Returns the tool's `error`, unless the run violated safety.
+fn check_failed_run(folder: &RunFolder, error: anyhow::Error) -> anyhow::Result<RunResult> {
+    let result = outcome::check_stopped_run(folder, Exit::ToolFailed);
+    if result.exit == Exit::Violated {
+        say_aside!("error: {error:#}");
+        return Ok(result);
+    }
+
+    if result.verdict.is_some() {
+        say_aside!("note: the calls in {} show no violation", folder.root().display());
+    } else {
+        result.reasons.iter().for_each(|reason| say_aside!("warning: {reason}"));
+    }
+    Err(error)
+}
+
 fn save_slowdown(meter: Meter, folder: &RunFolder) -> anyhow::Result<()> {
     let summary = meter.finish()?;
     let json = serde_json::to_vec_pretty(&summary)?;
-    std::fs::write(folder.root().join(SLOWDOWN_FILE), json).context("writing slowdown.json")
+    std::fs::write(folder.slowdown(), json).context("writing slowdown.json")
 }

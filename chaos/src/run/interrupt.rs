@@ -14,7 +14,12 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 #[derive(Debug, Clone)]
-pub struct Interrupt(watch::Receiver<bool>);
+pub struct Interrupt {
+    /// The number of signals so far.
+    signals: watch::Receiver<u64>,
+    /// The number of signals that this handle ignores.
+    ignored: u64,
+}
 
 impl Interrupt {
     /// # Errors
@@ -29,7 +34,7 @@ impl Interrupt {
                 signal(SignalKind::hangup())?,
             )
         };
-        let (sender, receiver) = watch::channel(false);
+        let (sender, signals) = watch::channel(0);
         thread::Builder::new().name("interrupt".into()).spawn(move || {
             runtime.block_on(async {
                 loop {
@@ -39,22 +44,33 @@ impl Interrupt {
                         _ = terminations.recv() => {}
                         _ = hang_ups.recv() => {}
                     }
-                    sender.send_replace(true);
+                    sender.send_modify(|count| *count += 1);
                 }
             });
         })?;
-        Ok(Self(receiver))
+        Ok(Self { signals, ignored: 0 })
     }
 
     /// An interrupt that never fires.
     #[must_use]
     pub fn never() -> Self {
-        Self(watch::channel(false).1)
+        Self { signals: watch::channel(0).1, ignored: 0 }
+    }
+
+    /// An interrupt that ignores the first signal, and all that have arrived so far. One Ctrl-C can
+    /// arrive twice, if a parent process passes it on.
+    pub(crate) fn repeated(&self) -> Self {
+        let arrived = *self.signals.borrow();
+        Self { signals: self.signals.clone(), ignored: arrived.max(1) }
+    }
+
+    pub(crate) fn has_arrived(&self) -> bool {
+        *self.signals.borrow() > self.ignored
     }
 
     /// Waits for a signal. Returns at once if one has already arrived.
     pub async fn wait(&self) {
-        if self.0.clone().wait_for(|is_interrupted| *is_interrupted).await.is_err() {
+        if self.signals.clone().wait_for(|count| *count > self.ignored).await.is_err() {
             std::future::pending::<()>().await;
         }
     }
@@ -102,16 +118,26 @@ mod tests {
     }
 
     #[test]
+    fn repeated_interrupt_needs_a_new_signal_after_the_first() {
+        for (before, after, fires) in [(0, 1, false), (0, 2, true), (2, 2, false), (2, 3, true)] {
+            let (sender, signals) = watch::channel(before);
+            let repeated = Interrupt { signals, ignored: 0 }.repeated();
+            sender.send_replace(after);
+            assert_eq!(repeated.has_arrived(), fires, "from {before} to {after}");
+        }
+    }
+
+    #[test]
     fn interrupt_abandons_the_work() {
-        let (sender, receiver) = watch::channel(false);
+        let (sender, signals) = watch::channel(0);
         let (started, has_started) = std::sync::mpsc::channel();
         let (end, may_end) = std::sync::mpsc::channel::<()>();
         let teller = thread::spawn(move || {
             has_started.recv().unwrap();
-            sender.send_replace(true);
+            sender.send_replace(1);
             sender
         });
-        let done = Interrupt(receiver).unless(move || {
+        let done = Interrupt { signals, ignored: 0 }.unless(move || {
             started.send(()).unwrap();
             // Only the interrupt can end the wait for this work.
             let _ended = may_end.recv();

@@ -45,11 +45,14 @@ use anyhow::Context;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use stampede_chaos_cluster::{Cluster, Nodes};
 use stampede_chaos_history::folder::DRILLS;
-use stampede_chaos_history::{HistoryWriter, ReconcileRun, Recorder, RunClock, RunFolder};
+use stampede_chaos_history::{
+    HistoryWriter, ReconcileRun, Recorder, RunClock, RunFacts, RunFolder,
+};
 use stampede_chaos_host::limits::{KILL_DEADLINE, ORPHAN_WAIT};
 use stampede_chaos_host::undo;
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_traffic::Gauges;
+use stampede_chaos_util::say_aside;
 
 use interrupt::Interrupt;
 use monitoring::AlertWatch;
@@ -74,7 +77,7 @@ pub struct Options {
     pub command: String,
 }
 
-/// The way in which a run ended. Only [`RunEnd::Complete`] is checked in full.
+/// The way in which a run ended. Every run is checked, but only a complete one can hold.
 #[derive(Debug)]
 pub enum RunEnd {
     /// Every phase finished.
@@ -106,6 +109,15 @@ impl RunEnd {
         }
     }
 
+    /// The guard or the signal that stopped the run.
+    fn stop_reason(&self) -> Option<String> {
+        match self {
+            Self::Guard(reason) => Some(reason.clone()),
+            Self::Interrupted => Some("interrupted".to_owned()),
+            Self::Complete(_) | Self::LeftBehind(_) => None,
+        }
+    }
+
     /// The leftovers of clean-up.
     #[must_use]
     pub fn left_behind(&self) -> &[String] {
@@ -128,14 +140,17 @@ pub struct RunProblems {
     pub reconciliations: Vec<ReconcileRun>,
 }
 
+/// Runs a drill and cleans up. If the tool fails during the run, the folder is returned with that
+/// error, because its calls may still prove a violation.
+///
 /// # Errors
-/// The tool or its environment failed, so the folder says nothing about the system.
+/// The tool or its environment failed before the run began.
 pub fn run_watching(
     alerts: Option<&AlertWatch>,
     options: &Options,
     interrupt: &Interrupt,
     revision: &str,
-) -> anyhow::Result<(RunFolder, RunEnd)> {
+) -> anyhow::Result<(RunFolder, anyhow::Result<RunEnd>)> {
     if options.scenario.traffic.uses_rest() {
         raise_open_files_limit().context("raising the limit on open files")?;
     }
@@ -202,21 +217,28 @@ pub fn run_watching(
     });
     // Dropping the tasks also drops their processes and their handles on the history.
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
-    let ended = ended.and_then(|ended| close_evidence(ended, writer, alerts, &folder));
     // Undo what the run could not undo itself, and scan for leftovers that the journal does not
     // list. On an external cluster the clean-up waits first, because a request that an abandoned
     // command has sent may still take effect.
     let quiet =
         if matches!(options.nodes, Nodes::Found { .. }) { ORPHAN_WAIT } else { Duration::ZERO };
     let healed = undo::heal(folder.root(), quiet, &options.nodes.confirmed())
-        .context("cleaning up after the run")?;
+        .context("cleaning up after the run");
+
+    // A stopped run ignores an error here, because a full disk may be what stopped it. The checker
+    // uses what was written.
+    let closed = close_evidence(writer, alerts, &folder);
     let ended = match ended {
+        Ok(complete @ RunEnd::Complete(_)) => closed.map(|()| complete),
         // A signal to the process group also kills a child that has just started. The tool may
         // notice the child's failure before it notices the signal.
         Err(_) if interrupt.comes_within(limits::INTERRUPT_WAIT) => Ok(RunEnd::Interrupted),
         ended => ended,
     };
-    Ok((folder, RunEnd::with_leftovers(ended, healed.left)?))
+    if let Err(error) = record_stop(&ended, &folder) {
+        say_aside!("warning: the reason for the stop was not recorded in run.json: {error}");
+    }
+    Ok((folder, healed.and_then(|healed| RunEnd::with_leftovers(ended, healed.left))))
 }
 
 fn worker_threads(scenario: &Scenario) -> usize {
@@ -236,25 +258,24 @@ fn raise_open_files_limit() -> rustix::io::Result<()> {
 }
 
 fn close_evidence(
-    ended: RunEnd,
     writer: HistoryWriter,
     alerts: Option<&AlertWatch>,
     folder: &RunFolder,
-) -> anyhow::Result<RunEnd> {
-    let close = || {
-        writer.finish().context("closing the history")?;
-        alerts
-            .map_or(Ok(()), |alerts| alerts.history().write(folder))
-            .context("writing alerts.json")
+) -> anyhow::Result<()> {
+    writer.finish().context("closing the history")?;
+    alerts.map_or(Ok(()), |alerts| alerts.history().write(folder)).context("writing alerts.json")
+}
+
+/// Records why the run ended early, unless it ended before it wrote `run.json`.
+fn record_stop(ended: &anyhow::Result<RunEnd>, folder: &RunFolder) -> std::io::Result<()> {
+    let stopped_by = match ended {
+        Ok(ended) => ended.stop_reason(),
+        Err(error) => Some(format!("{error:#}")),
     };
-    match ended {
-        RunEnd::Complete(_) => close()?,
-        // An error is ignored, because the guard may have tripped on a full disk. The checker uses
-        // what was written.
-        RunEnd::Guard(_) => drop(close()),
-        RunEnd::Interrupted | RunEnd::LeftBehind(_) => {}
+    if stopped_by.is_none() || !folder.facts().exists() {
+        return Ok(());
     }
-    Ok(ended)
+    RunFacts { stopped_by, ..RunFacts::read(folder)? }.write(folder)
 }
 
 /// Returns `None` if a signal comes while the tool waits for external nodes.

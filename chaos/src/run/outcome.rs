@@ -4,12 +4,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use stampede_chaos_checks::folder::exits_prove_violation;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
-use stampede_chaos_history::{RunFacts, RunFolder};
+use stampede_chaos_history::{HistoryReader, Record, RunFolder};
 use stampede_chaos_util::say;
 
-use crate::{RunEnd, RunProblems, recheck, terminal};
+use crate::{RunEnd, recheck, terminal};
 
 /// The result of a run.
 #[derive(Debug)]
@@ -25,45 +24,54 @@ pub struct RunResult {
     pub verdict: Option<Verdict>,
 }
 
+/// Checks a run, however it ended. A violation outranks the reason for a stop.
+///
 /// # Errors
-/// The folder cannot be read or the reports cannot be written.
+/// The run is complete, but its folder cannot be read or its reports cannot be written.
 pub fn check_run(folder: &RunFolder, ended: &RunEnd) -> anyhow::Result<RunResult> {
-    let (exit, reason) = match ended {
-        RunEnd::Complete(aftermath) => return check_complete_run(folder, aftermath),
-        RunEnd::Guard(reason) => match violation_before_guard(folder, reason) {
-            Some(verdict) => return Ok(from_verdict(folder, verdict)),
-            None => (Exit::Guarded, reason.clone()),
+    let result = match ended {
+        RunEnd::Complete(_) => match recheck::recheck(folder).context("checking the run") {
+            Ok(verdict) => from_verdict(folder, verdict),
+            Err(error) if ended.left_behind().is_empty() => return Err(error),
+            Err(error) => unchecked(folder, Exit::ToolFailed, &format!("{error:#}")),
         },
-        RunEnd::Interrupted => (Exit::Interrupted, "interrupted".to_owned()),
-        RunEnd::LeftBehind(left) => (Exit::Residue, left.join("; ")),
+        RunEnd::Guard(_) => check_stopped_run(folder, Exit::Guarded),
+        RunEnd::Interrupted => check_stopped_run(folder, Exit::Interrupted),
+        RunEnd::LeftBehind(_) => check_stopped_run(folder, Exit::Residue),
     };
-    let folder = Some(folder.root().to_owned());
-    Ok(RunResult { exit, violated: Vec::new(), reasons: vec![reason], folder, verdict: None })
+    Ok(result.with_ending(ended))
 }
 
-/// Checks a run that a guard stopped, because the stop must not hide a violation. For example, a
-/// guard trips if all nodes reject their data and exit. Returns `None` if the nodes' exits prove no
-/// violation, or if the run cannot be checked.
-fn violation_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
-    if !exits_prove_violation(folder) {
-        return None;
+/// The result has the code `exit`, unless safety was violated.
+pub(crate) fn check_stopped_run(folder: &RunFolder, exit: Exit) -> RunResult {
+    if has_no_calls(folder) {
+        return without_verdict(folder, exit);
     }
-    let facts = RunFacts { stopped_by: Some(guard.to_owned()), ..RunFacts::read(folder).ok()? };
-    facts.write(folder).ok()?;
-    recheck::recheck(folder).ok().filter(|verdict| verdict.exit() == Exit::Violated)
+
+    match recheck::recheck(folder) {
+        Ok(verdict) if verdict.exit_on(FailOn::Safety) == Exit::Violated => {
+            from_verdict(folder, verdict)
+        }
+        Ok(verdict) => RunResult { exit, ..from_verdict(folder, verdict) },
+        Err(error) => unchecked(folder, exit, &error.to_string()),
+    }
 }
 
-fn check_complete_run(folder: &RunFolder, aftermath: &RunProblems) -> anyhow::Result<RunResult> {
-    let mut result = match recheck::recheck(folder).context("checking the run") {
-        Ok(verdict) => from_verdict(folder, verdict),
-        Err(error) if aftermath.left_behind.is_empty() => return Err(error),
-        Err(error) => {
-            RunResult { folder: Some(folder.root().to_owned()), ..RunResult::of_failure(&error) }
-        }
-    };
-    result.exit = with_residue(result.exit, &aftermath.left_behind);
-    result.reasons.extend(aftermath.left_behind.iter().cloned());
-    Ok(result)
+fn has_no_calls(folder: &RunFolder) -> bool {
+    let Ok(history) = HistoryReader::open(&folder.history()) else { return false };
+    !history.flatten().any(|record| matches!(record, Record::Invoke(_)))
+}
+
+/// The result of a run whose check failed or was skipped.
+pub(crate) fn unchecked(folder: &RunFolder, exit: Exit, why: &str) -> RunResult {
+    let root = folder.root().display();
+    let reason = format!("the calls were not checked: {why}; run `stampede-chaos recheck {root}`");
+    RunResult { reasons: vec![reason], ..without_verdict(folder, exit) }
+}
+
+fn without_verdict(folder: &RunFolder, exit: Exit) -> RunResult {
+    let folder = Some(folder.root().to_owned());
+    RunResult { exit, violated: Vec::new(), reasons: Vec::new(), folder, verdict: None }
 }
 
 /// A violation outranks everything, and leftovers outrank everything else.
@@ -105,6 +113,21 @@ impl RunResult {
     pub fn of_failure(error: &anyhow::Error) -> Self {
         let reasons = vec![format!("{error:#}")];
         Self { exit: Exit::ToolFailed, violated: Vec::new(), reasons, folder: None, verdict: None }
+    }
+
+    /// Adds the reason for a stop, and the leftovers. After a violation, only the verdict gives the
+    /// reason for the stop.
+    fn with_ending(mut self, ended: &RunEnd) -> Self {
+        if self.exit != Exit::Violated {
+            self.reasons.extend(ended.stop_reason());
+        }
+        self.with_leftovers(ended.left_behind())
+    }
+
+    pub(crate) fn with_leftovers(mut self, left_behind: &[String]) -> Self {
+        self.exit = with_residue(self.exit, left_behind);
+        self.reasons.extend_from_slice(left_behind);
+        self
     }
 
     /// Sets the exit code from the verdicts that `fail_on` selects.
@@ -157,10 +180,12 @@ impl RunResult {
         if let Some(verdict) = &self.verdict {
             terminal::print_verdict(verdict);
         }
-        for note in self.notes() {
-            say!("note    {note}");
-        }
-        for note in self.verdict.iter().flat_map(|verdict| &verdict.notes) {
+
+        // The verdict's notes already give the reason for a stop.
+        let verdict_notes = self.verdict.as_ref().map_or(&[][..], |verdict| &verdict.notes);
+        let mut notes = self.notes();
+        notes.retain(|note| !verdict_notes.iter().any(|other| other.ends_with(note)));
+        for note in notes.iter().chain(verdict_notes) {
             say!("note    {note}");
         }
         if let Some(folder) = &self.folder {
@@ -172,6 +197,7 @@ impl RunResult {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::RunProblems;
 
     #[test]
     fn leftovers_outrank_a_checker_failure() {

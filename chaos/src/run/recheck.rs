@@ -14,8 +14,6 @@ use stampede_chaos_report::{junit, page};
 
 use crate::late_faults;
 
-pub(crate) const SLOWDOWN_FILE: &str = "slowdown.json";
-
 /// Reads and checks a run, and writes `verdict.json`, `junit.xml` and `report.html`.
 ///
 /// # Errors
@@ -44,14 +42,14 @@ fn write_reports(
 }
 
 fn slowdown_note(folder: &RunFolder) -> Option<String> {
-    let bytes = std::fs::read(folder.root().join(SLOWDOWN_FILE));
+    let bytes = std::fs::read(folder.slowdown());
     match bytes
         .and_then(|bytes| serde_json::from_slice::<Summary>(&bytes).map_err(io::Error::other))
     {
         Ok(summary) => (summary.peak > 1.0).then(|| summary.to_string()),
         // Runs on external nodes, and those of older tools, have no such file.
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-        Err(error) => Some(format!("{SLOWDOWN_FILE} cannot be read: {error}")),
+        Err(error) => Some(format!("slowdown.json cannot be read: {error}")),
     }
 }
 
@@ -76,7 +74,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let folder = RunFolder::create(&root.path().join("run")).unwrap();
         assert_eq!(slowdown_note(&folder), None);
-        let file = folder.root().join(SLOWDOWN_FILE);
+        let file = folder.slowdown();
         std::fs::write(&file, r#"{"mean": 1.0, "peak": 1.0}"#).unwrap();
         assert_eq!(slowdown_note(&folder), None);
         std::fs::write(&file, r#"{"mean": 1.5, "peak": 3.0}"#).unwrap();

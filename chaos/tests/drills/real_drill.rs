@@ -302,6 +302,15 @@ fn prometheus_sees_the_faults_that_dashboards_mark() {
     );
 }
 
+#[track_caller]
+fn assert_checked_after_stop(drill: &Drill, reason: &str) {
+    let verdict = std::fs::read(drill.run.join("verdict.json")).unwrap();
+    let verdict: serde_json::Value = serde_json::from_slice(&verdict).unwrap();
+    assert_eq!(verdict["safety"], "inconclusive");
+    assert!(verdict["calls"]["total"].as_u64().unwrap() > 0);
+    assert!(verdict["notes"][0].as_str().unwrap().contains(reason), "{}", verdict["notes"]);
+}
+
 #[test]
 fn interrupt_exits_130_and_leaves_no_process() {
     let mut drill = Drill::start(&short());
@@ -309,6 +318,7 @@ fn interrupt_exits_130_and_leaves_no_process() {
     let pids = drill.node_pids();
     drill.signal(Signal::SIGINT);
     assert_eq!(drill.tool.wait().unwrap().code(), Some(130));
+    assert_checked_after_stop(&drill, "interrupted");
     assert!(pids.iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
 }
 
@@ -347,6 +357,7 @@ fn money_at_risk_guard_exits_4() {
     drill.tool.stdout.take().unwrap().read_to_string(&mut said).unwrap();
     assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}");
     assert!(said.contains("guards.money_at_risk: "), "{said}");
+    assert_checked_after_stop(&drill, "guards.money_at_risk");
     assert!(
         drill.node_pids().iter().all(|pid| is_gone(*pid)),
         "every node is gone when the tool is"
@@ -371,7 +382,7 @@ fn quorum_margin_guard_blocks_the_fault_and_exits_4() {
 }
 
 #[test]
-fn failed_injection_exits_3_without_a_verdict() {
+fn failed_injection_exits_3_after_a_check() {
     if !has_disks() {
         return;
     }
@@ -397,7 +408,7 @@ fn failed_injection_exits_3_without_a_verdict() {
     drill.stderr.read_to_string(&mut said).unwrap();
     assert_eq!(drill.tool.wait().unwrap().code(), Some(3), "{said}");
     assert!(said.contains("busy"), "{said}");
-    assert!(!drill.run.join("verdict.json").exists());
+    assert_checked_after_stop(&drill, "busy");
     assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new());
 }
 

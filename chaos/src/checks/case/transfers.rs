@@ -34,8 +34,6 @@ fn failed_reference(request: &Request) -> Option<(&PaymentName, &str)> {
 }
 
 impl<'a> Transfers<'a> {
-    /// If the exported log is incomplete, every failure that a call reported counts as recorded,
-    /// because it may be in the missing part.
     pub(super) fn from_shard(shard: &'a Shard, log_is_short: bool) -> Self {
         let mut transfers = Self::default();
         for command in &shard.commands {
@@ -46,14 +44,6 @@ impl<'a> Transfers<'a> {
             if failed.failure.amount_idr > 0 {
                 *transfers.came_back.entry(&failed.payment).or_default() |=
                     failed.failure.reversal.is_some();
-            }
-        }
-        if log_is_short {
-            for key @ (payment, _) in
-                shard.ops.iter().filter_map(|op| failed_reference(&op.invoke.request))
-            {
-                transfers.failed.entry(key).or_default();
-                transfers.came_back.insert(payment, true);
             }
         }
         for event in &shard.provider {
@@ -67,7 +57,27 @@ impl<'a> Transfers<'a> {
                 _ => {}
             }
         }
+        if log_is_short {
+            transfers.assume_unexported(shard);
+        }
         transfers
+    }
+
+    /// Counts every failure that a call or the provider reported as recorded, because it may be in
+    /// the missing part of the log. So may a correction without a response, which can also make a
+    /// refund due again.
+    fn assume_unexported(&mut self, shard: &'a Shard) {
+        let by_calls = shard.ops.iter().filter_map(|op| failed_reference(&op.invoke.request));
+        for key @ (payment, _) in by_calls.chain(self.failed_at_provider.iter().copied()) {
+            self.failed.entry(key).or_default();
+            self.came_back.insert(payment, true);
+        }
+
+        for op in shard.ops.iter().filter(|op| op.known().is_none()) {
+            if let Request::CorrectEntry { payment, .. } = &op.invoke.request {
+                self.came_back.entry(payment).or_default();
+            }
+        }
     }
 
     pub(crate) fn failed_at(&self, payment: &PaymentName, reference: &str) -> Option<Place> {

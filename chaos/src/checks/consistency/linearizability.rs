@@ -17,6 +17,7 @@ use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::words::how_often;
 
 use super::{linearizability_search, receipts};
+use crate::case::NaturalId;
 use crate::evidence::{Command, Op};
 use crate::replay::differences::answer_difference;
 use crate::{Case, Evidence, Finding, Invariant, Replay};
@@ -88,8 +89,10 @@ fn check_positions(case: &Case, finding: &mut Finding) {
             }
             let may_lack_repeat = matches!(op.invoke.request, Request::Document(_))
                 && case.evidence.loss.as_ref().is_some_and(|loss| loss.is_old_replay(answer));
+            let awaits_repeat = !first && repeat_may_be_unexported(case, &op.invoke.request, place);
             match case.lot.named_by(place, &op.invoke.request, !first) {
                 None if may_lack_repeat => {}
+                None if awaits_repeat => beyond += 1,
                 None if log.holds(place) => {
                     finding.violated(&[op.id()], Some(place.log_index), || {
                         format!(
@@ -99,7 +102,7 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                         )
                     })
                 }
-                None if case.log_is_short => beyond += 1,
+                None if case.log_is_short && log.entry(place.log_index).is_none() => beyond += 1,
                 None => finding.violated(&[op.id()], Some(place.log_index), || {
                     format!("the response names position {place}, but the log has no command there")
                 }),
@@ -113,6 +116,7 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                         )
                     });
                 }
+                Some(Command { reply, .. }) if awaits_repeat && !reply.replayed => beyond += 1,
                 Some(Command { reply, .. }) => {
                     // A repeated command in the log is a replay. Its response must name the
                     // position of the first execution. It may name the repeat's own position only
@@ -143,6 +147,19 @@ fn check_positions(case: &Case, finding: &mut Finding) {
             format!("the responses to two calls both name position {place}")
         });
     }
+}
+
+/// Whether a replay of the command at `place` can be compared only with its repeat in the log, and
+/// the run may have ended before that repeat was exported.
+fn repeat_may_be_unexported(case: &Case, request: &Request, place: Place) -> bool {
+    if !case.evidence.exports_are_cut() {
+        return false;
+    }
+
+    let Request::ReversePayment { payment, .. } = request else {
+        return matches!(request, Request::Document(_));
+    };
+    case.transfers.has_come_back(payment) || case.groups.contains_key(&NaturalId::Correction(place))
 }
 
 /// Whether the model gives this response to a repeat of the reversal at `place`. A repeat shows the

@@ -310,9 +310,6 @@ impl<'a> Calls<'a> {
 
     fn finish(mut self) {
         self.evidence.history_is_cut = self.evidence.phase_start(Phase::End).is_none();
-        if self.evidence.history_is_cut {
-            self.evidence.gaps.push("the history has no end record: the run did not finish".into());
-        }
         let mut left: Vec<Op> = std::mem::take(&mut self.open).into_values().collect();
         left.sort_unstable_by_key(|op| op.nth);
         for op in left {

@@ -18,6 +18,7 @@ pub mod scans;
 pub mod shard_keys;
 pub mod shards;
 pub mod spill;
+mod unfinished;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -45,6 +46,7 @@ pub use scans::{Common, Scan, ScanRecords, ScanSorter, Scanned};
 pub use shard_keys::ShardKeys;
 pub use shards::{Command, Expiry, Listed, Page, Piece, Shard, Shards};
 pub use spill::{Scratch, Sorted, Sorter};
+pub(crate) use unfinished::Exports;
 
 #[derive(Debug, Default)]
 pub struct Evidence {
@@ -134,10 +136,19 @@ impl Evidence {
             loss.recovery = RecoveryFacts::read(folder)?;
         }
         evidence.earlier_runs = EarlierRun::read_all(folder).ok();
-        let calls = || evidence.read_calls(folder, scratch, &folder.log(), u64::MAX);
+        let exports = Exports::find(folder, &evidence);
+        let calls = || evidence.read_calls(folder, scratch, &exports.log, None);
         let (parts, (heads, gaps)) = join(calls, || scans::heads(folder, &nodes));
         evidence.gaps.extend(gaps);
         evidence.scans = heads;
+
+        // A disaster closes both files too, long before the scans.
+        let has_final_events = folder.events().exists() && !evidence.scans.is_empty();
+        if !folder.log().exists() || (evidence.history_is_cut && !has_final_events) {
+            let why = "the log and its events were not exported to the end";
+            evidence.log.hole.get_or_insert_with(|| why.to_owned());
+        }
+
         let mut parts = parts?;
         for node in nodes {
             match read_books(&folder.books(node)) {
@@ -160,7 +171,8 @@ impl Evidence {
     ) -> io::Result<(Self, Parts)> {
         let mut evidence =
             Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
-        let parts = evidence.read_calls(folder, scratch, &folder.old_log(), restore.exported_ns)?;
+        let parts =
+            evidence.read_calls(folder, scratch, &folder.old_log(), Some(restore.exported_ns))?;
         Ok((evidence, parts))
     }
 
@@ -171,7 +183,7 @@ impl Evidence {
         folder: &RunFolder,
         scratch: &Scratch,
         log: &Path,
-        until_ns: u64,
+        until_ns: Option<u64>,
     ) -> io::Result<Parts> {
         let shard_count =
             shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
@@ -185,7 +197,9 @@ impl Evidence {
         }
         let mut reads =
             IndexBuckets::spanning(scratch, self.log.first_index, self.log.last_index())?;
-        Calls::new(self, &keys, &mut calls, &mut reads).read(&folder.history(), until_ns);
+        let until_ns = until_ns.or_else(|| unfinished::checkable_until_ns(folder, self));
+        Calls::new(self, &keys, &mut calls, &mut reads)
+            .read(&folder.history(), until_ns.unwrap_or(u64::MAX));
         self.gaps.extend(self.log.hole.clone());
         let scans = ScanSorter::new(folder, Sorter::create(scratch, shard_count)?);
         Ok(Parts {
@@ -222,6 +236,11 @@ impl Evidence {
     /// The scan with the highest applied index, and its node.
     pub(crate) fn furthest_scan(&self) -> Option<(&u16, &Scan)> {
         self.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index)
+    }
+
+    /// Whether the run ended while it was still collecting the log and its events.
+    pub(crate) const fn exports_are_cut(&self) -> bool {
+        self.history_is_cut && self.log.hole.is_some()
     }
 
     /// When a phase began.

@@ -126,7 +126,7 @@ impl Replay {
         let handed = BatchSender { to, entries: Vec::new(), commands: 0 };
         let (replay, (sorted, watched)) = std::thread::scope(|scope| {
             let hand_out = scope.spawn(move || {
-                let mut watch = WatchCheck::open(events);
+                let mut watch = WatchCheck::open(events, evidence.exports_are_cut());
                 let has_sealers = !evidence.facts.required_documents.is_empty();
                 let mut sorter =
                     CommandSorter { links, codes, has_sealers, receipts: Map::default() };

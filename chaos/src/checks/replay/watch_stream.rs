@@ -17,12 +17,14 @@ pub(super) struct WatchCheck {
     finding: Finding,
     /// Set if the file is missing or torn, so that the stream's content is unknown.
     unreadable: Option<String>,
+    /// The run was stopped, so the stream may end before the log.
+    is_cut: bool,
 }
 
 impl WatchCheck {
-    pub(super) fn open(path: &Path) -> Self {
+    pub(super) fn open(path: &Path, is_cut: bool) -> Self {
         let finding = Finding::of(Invariant::WatchStream);
-        let mut watch = Self { stream: None, next: None, finding, unreadable: None };
+        let mut watch = Self { stream: None, next: None, finding, unreadable: None, is_cut };
         match DelimitedReader::open(path) {
             Ok(received) => watch.stream = Some(received),
             Err(cause) => watch.unreadable = Some(format!("events.bin: {cause}")),
@@ -53,6 +55,10 @@ impl WatchCheck {
 
     /// Checks one entry. Entries must be passed in log order.
     pub(super) fn entry(&mut self, executed: &Executed) {
+        if self.is_cut && self.next.is_none() {
+            return;
+        }
+
         let index = executed.log_index;
         let expected = events(executed);
         self.finding.checked += u64::from(!expected.is_empty());

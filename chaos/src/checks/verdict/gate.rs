@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Exit, Ruling, Verdict};
 use crate::Finding;
+use crate::failures_2024::Failure2024;
 use crate::limits::SUMMARY_ROWS_MAX;
 
 /// The verdicts that decide the exit code.
@@ -76,6 +77,17 @@ pub(super) fn safety(findings: &[Finding]) -> Ruling {
 }
 
 impl Verdict {
+    /// Makes this the verdict of an unfinished run, which either violates safety or is
+    /// inconclusive.
+    pub(crate) fn mark_unfinished(&mut self) {
+        self.invariants.iter_mut().for_each(Finding::mark_unfinished);
+        self.failures_2024.iter_mut().for_each(Failure2024::mark_unfinished);
+
+        self.verdict = safety(&self.findings());
+        self.safety = Some(self.verdict);
+        self.objectives = Some(Objectives::Inconclusive);
+    }
+
     /// The exit code under `fail_on`. A verdict from an older tool has no separate safety result,
     /// so its overall result decides.
     #[must_use]

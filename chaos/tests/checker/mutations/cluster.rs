@@ -1,9 +1,6 @@
 //! Mutations of the cluster's state (V13, V16, V19 to V21), and the verdict's statistics.
 
-use stampede_chaos_history::final_state::Outage;
-use stampede_chaos_run::RunEnd;
-use stampede_chaos_run::outcome::check_run;
-
+use super::stopped::{check_guarded, stop};
 use super::*;
 
 #[test]
@@ -285,50 +282,14 @@ fn v19_node_rejects_intact_data() {
 }
 
 #[test]
-fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
-    for (refuses, has_key, exit) in
-        [(true, true, Exit::Violated), (false, true, Exit::Guarded), (true, false, Exit::Guarded)]
-    {
-        let mut run = clean(SEED, ORDERS, PER_ROUND);
-        if refuses {
-            set_exit_code(&mut run, 21);
-        }
-        if !has_key {
-            run.facts.serial_key.clear();
-        }
-        run.scans.clear();
-        run.records.retain(|record| !matches!(record, Record::Phase { phase: Phase::End, .. }));
-        let root = tempfile::tempdir().unwrap();
-        let folder = run.write(&root.path().join("run"));
-        std::fs::remove_file(folder.log()).unwrap();
-        std::fs::remove_file(folder.events()).unwrap();
-        let result = check_run(&folder, &RunEnd::Guard("guards.no_contact".into())).unwrap();
-        assert_eq!((result.exit, folder.verdict().exists()), (exit, exit == Exit::Violated));
-        if exit == Exit::Violated {
-            assert_eq!(result.violated, ["V19"]);
-            assert_eq!(
-                recheck(&folder).unwrap().findings().len(),
-                1,
-                "a recheck checks nothing more"
-            );
-        }
-    }
-}
-
-#[test]
-fn v14_outage_outranks_a_guard_and_quotes_the_nodes() {
+fn v19_outranks_a_guard() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
-    run.scans.clear();
-    run.records.retain(|record| !matches!(record, Record::Phase { phase: Phase::End, .. }));
-    let root = tempfile::tempdir().unwrap();
-    let folder = run.write(&root.path().join("run"));
-    let reason = "node 1 logged: an index lacks entries";
-    Outage { since_ns: 1, reasons: vec![reason.to_owned()] }.write(&folder).unwrap();
-    let result = check_run(&folder, &RunEnd::Guard("guards.wall_time".into())).unwrap();
+    set_exit_code(&mut run, 21);
+
+    let (_root, folder) = stop(run);
+    let result = check_guarded(&folder);
     assert_eq!(result.exit, Exit::Violated);
-    assert_eq!(result.violated, ["V14"]);
-    let findings = recheck(&folder).unwrap().findings();
-    assert!(findings[0].shown[0].text.ends_with(reason), "{findings:?}");
+    assert_eq!(result.violated, ["V19"]);
 }
 
 #[test]

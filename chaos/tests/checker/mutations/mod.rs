@@ -18,6 +18,7 @@ mod payouts;
 mod recovery;
 mod repairs;
 mod restore;
+mod stopped;
 
 use stampede_chaos_checks::consistency::linearizability_search;
 use stampede_chaos_checks::evidence::{Answered, Op};
