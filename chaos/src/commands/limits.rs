@@ -21,15 +21,19 @@ pub(crate) const RECOVERY_MS: u64 = 2_500;
 /// Time between two explored faults if a node must be repaired or replaced, or if the first fault
 /// takes time to set up.
 pub(crate) const REPAIR_MS: u64 = 5_000;
+/// Time for the replacement of a member before a lasting fault, even if the leader crashes in it.
+pub(crate) const REPLACEMENT_MS: u64 = 12_000;
+/// A slower purchase has failed. This is the deadline that the manual suggests for a call.
+pub(crate) const PURCHASE_MS_MAX: u64 = 2_000;
+/// The payment window of a scenario with purchases. A notification that the load balancer retries
+/// twice must still find its order open.
+pub(crate) const PURCHASE_WINDOW_MS: u64 = 6_000;
 /// The slowdown at which a machine counts as busy, and an explored scenario is adapted. At this
 /// value, other programs take half of the CPU.
 pub(crate) const BUSY_SLOWDOWN_MIN: f64 = 2.0;
-/// Raft's timeouts on a busy machine. An election still fits into [`RECOVERY_MS`].
-pub(crate) const BUSY_RAFT_TIMEOUTS: [(&str, &str); 3] =
-    [("heartbeat", "100ms"), ("election_timeout_min", "400ms"), ("election_timeout_max", "800ms")];
-/// The order rate on a busy machine. It is the lowest rate that a seed may choose.
+/// The order rate on a busy machine. It is the lowest rate of a scenario with brief faults.
 pub(crate) const BUSY_ORDER_RATE: &str = "60/s";
-/// Time for shrinking one failure of an exploration, which is enough for about twenty runs.
+/// Time for shrinking one failure of an exploration, which is enough for ten to twenty runs.
 pub(crate) const SHRINK_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 /// After this many failures of the tool in a row, the cause is the machine and not the seed.
 pub(crate) const TOOL_FAILURES_MAX: usize = 3;

@@ -11,6 +11,9 @@ use super::folder::RunFolder;
 /// The `node` of a call through a real load balancer, whose choice of nodes the tool cannot see.
 pub const ANY_NODE: u16 = 0;
 
+/// The session of the first purchase. It lies between those of the account buyers and the prefill.
+pub const FIRST_BUYER: u32 = 7 << 25;
+
 const FILE: &str = "balancer.json";
 
 #[derive(Debug, Default, Serialize, Deserialize)]

@@ -125,6 +125,12 @@ impl RunFolder {
         self.root.join("verdict.json")
     }
 
+    /// The factor by which other programs slowed the run.
+    #[must_use]
+    pub fn slowdown(&self) -> PathBuf {
+        self.root.join("slowdown.json")
+    }
+
     /// The provider's statement, in the form of an export from Midtrans' dashboard.
     #[must_use]
     pub fn statement(&self) -> PathBuf {
@@ -210,8 +216,7 @@ pub struct RunFacts {
     /// or failed.
     #[serde(default)]
     pub exit: Option<u8>,
-    /// The guard that stopped the run. It is set only if the nodes had violated V14 or V19, and no
-    /// other invariant is then checked.
+    /// The reason why the run ended early: a guard, a signal or an error of the tool.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped_by: Option<String>,
     /// The command that repeats this run.

@@ -1,5 +1,6 @@
 //! Objectives of the load balancer: purchases succeed during each fault, without a long wait or a
 //! lost notification (V14), and neither readiness nor leadership changes under overload (V22).
+//! A run with a load balancer is also searched for `outages`, which violate safety.
 
 use std::io;
 use std::ops::Range;
@@ -11,6 +12,7 @@ use stampede_chaos_scenario::{Balancer, Parameters, Purchases, Share, Span};
 use stampede_chaos_util::stats::MS;
 
 use super::harness_lag::{lag_excuse, share_on_time};
+use super::outages::Sales;
 use super::timeline::{Window, arrivals_start, due_ns, windows};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
@@ -31,7 +33,10 @@ pub(crate) fn check_balancer(
     let log = BalancerLog::read(folder)?.unwrap_or_default();
 
     let wait_max = balancer.purchases.and_then(|bounds| bounds.wait_max);
+    let slowdown = mean_slowdown(folder).unwrap_or(1.0);
+    let sales = Sales { evidence, balancer, purchases: &log.purchases, slowdown };
     let results = [
+        Some(sales.find_outages()),
         purchase_bounds(balancer).map(|bounds| purchases_succeed(evidence, bounds, &log.purchases)),
         balancer.program.map(|_| notifications_are_acknowledged(evidence, &log.purchases)),
         wait_max.map(|bound| waits_are_short(evidence, bound, &log.purchases)),
@@ -44,6 +49,13 @@ pub(crate) fn check_balancer(
         }
     }
     Ok(())
+}
+
+/// Returns `None` if the run did not record it, as with an external cluster.
+fn mean_slowdown(folder: &RunFolder) -> Option<f64> {
+    let bytes = std::fs::read(folder.slowdown()).ok()?;
+    let summary: serde_json::Value = serde_json::from_slice(&bytes).ok()?;
+    summary["mean"].as_f64()
 }
 
 /// Without active checks, the share of purchases that succeed is measured but not required.

@@ -7,6 +7,7 @@ pub mod bulk;
 pub mod fault_times;
 pub(super) mod harness_lag;
 pub(super) mod low_disks;
+pub mod outages;
 pub mod overload;
 pub mod recovery;
 pub mod resource_growth;

@@ -8,7 +8,7 @@ use anyhow::Context;
 use stampede_chaos_host::contention::Meter;
 use stampede_chaos_scenario::Rate;
 
-use super::draft::{Draft, configure};
+use super::draft::{Draft, use_deployed_profile};
 use crate::limits;
 
 pub(super) fn current_slowdown() -> anyhow::Result<f64> {
@@ -21,14 +21,13 @@ pub(super) fn adapt(draft: &mut Draft<'_>, slowdown: f64) {
         return;
     }
     draft.offer("busy-machine", 100, |scenario| {
-        for (key, value) in limits::BUSY_RAFT_TIMEOUTS {
-            configure(scenario, "raft", key, value);
-        }
+        use_deployed_profile(scenario);
         // A scenario with a disaster keeps its order rate, because the checks of a restore need
         // many sales in the lost history.
         if scenario.disaster.is_none() {
-            scenario.traffic.orders =
+            let rate =
                 Rate::try_from(limits::BUSY_ORDER_RATE.to_owned()).expect("the rate has its unit");
+            scenario.traffic.orders = scenario.traffic.orders.min(rate);
         }
     });
 }
@@ -50,7 +49,7 @@ mod tests {
 
             adapt(&mut draft, 3.0);
             let raft = &draft.scenario.cluster.config["raft"];
-            assert!(raft.get("election_timeout_min").is_some(), "seed {seed}");
+            assert_eq!(raft["profile"].as_str(), Some("zone"), "seed {seed}");
             assert_eq!(draft.scenario.faults, drawn.faults);
         }
     }

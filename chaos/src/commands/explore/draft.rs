@@ -47,17 +47,24 @@ impl<'a> Draft<'a> {
         can_run
     }
 
-    /// Tries to add a feature in `percent` of the seeds.
+    /// Tries to add a feature in `percent` of the seeds. Returns whether it did.
     pub(super) fn offer(
         &mut self,
         name: &'static str,
         percent: u32,
         add: impl FnOnce(&mut Scenario),
-    ) {
-        if self.chance(percent) && self.try_change(add) {
+    ) -> bool {
+        let is_added = self.chance(percent) && self.try_change(add);
+        if is_added {
             self.features.push(name);
         }
+        is_added
     }
+}
+
+/// Sets the Raft profile of `stampede generate cluster`, with election timeouts of 500 to 700 ms.
+pub(super) fn use_deployed_profile(scenario: &mut Scenario) {
+    configure(scenario, "raft", "profile", "zone");
 }
 
 /// Sets one key of the nodes' configuration.

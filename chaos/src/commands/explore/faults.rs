@@ -1,4 +1,4 @@
-//! The fault schedule of an explored scenario.
+//! The fault schedule of an explored scenario with brief faults.
 //!
 //! It stays within the promise of `docs/concepts/disk-faults.md`: faults that damage data never
 //! overlap, and each fault brings the settings that it needs.
@@ -20,6 +20,9 @@ const CERTAIN: [FaultKind; 4] =
 /// The kinds that may fire during another fault.
 const OVERLAPPING: [FaultKind; 3] =
     [FaultKind::KillLeader, FaultKind::KillFollower, FaultKind::KillSealer];
+/// The kinds that may fire during the replacement of a member.
+const DURING_REPLACEMENT: [FaultKind; 3] =
+    [FaultKind::FlapFollower, FaultKind::IsolateFollower, FaultKind::SlowLeader];
 
 /// All kinds but the steps of an upgrade, which have a fixed order.
 fn unordered_kinds() -> impl Iterator<Item = FaultKind> {
@@ -50,14 +53,14 @@ pub(super) fn choose(draft: &mut Draft<'_>, samples: &[FaultAt]) {
                 end_faults_at(scenario, next_ms);
             });
         if is_added {
-            offer_overlap(draft, &fault);
+            offer_overlap(draft, samples, &fault);
             at_ms = next_ms;
         }
     }
 }
 
 /// The fault kinds to try, in order. A kind that needs a rare feature of the draft, such as another
-/// network back end, comes early. Otherwise it would hardly ever run.
+/// network back end, comes early, as does a replacement. Otherwise they would hardly ever run.
 fn candidates(draft: &mut Draft<'_>) -> Vec<FaultKind> {
     let mut others: Vec<FaultKind> = unordered_kinds().collect();
     others.shuffle(&mut draft.rng);
@@ -67,7 +70,8 @@ fn candidates(draft: &mut Draft<'_>) -> Vec<FaultKind> {
             others.iter().copied().filter(|kind| kind.effect().means() == ExclusionGroup::Links);
         kinds.extend(links.take(2));
     }
-    for kind in [FaultKind::RotateCertificates, FaultKind::KillSealer] {
+    for kind in [FaultKind::RotateCertificates, FaultKind::KillSealer, FaultKind::LoseDiskFollower]
+    {
         if draft.chance(25) {
             kinds.push(kind);
         }
@@ -95,7 +99,9 @@ fn draw_fault(draft: &mut Draft<'_>, samples: &[FaultAt], kind: FaultKind, at_ms
         offset: sample.and_then(|sample| sample.offset),
         point: (kind.effect() == FaultEffect::Crashes).then(|| draw_crash_point(draft)),
         limit: sample.and_then(|sample| sample.limit),
-        choice: None,
+        // An overlapping fault copies the choice, so that it hits the new member and spares a
+        // majority.
+        choice: (kind == FaultKind::LoseDiskFollower).then(|| draft.pick(&[0, 1])),
         beside: false,
     }
 }
@@ -108,16 +114,22 @@ fn draw_crash_point(draft: &mut Draft<'_>) -> CrashPoint {
 }
 
 /// Sometimes adds a kill during the fault `host`, provided that `host` itself ends no process and
-/// damages no data.
-fn offer_overlap(draft: &mut Draft<'_>, host: &FaultAt) {
+/// damages no data. A replacement may get a network fault instead.
+fn offer_overlap(draft: &mut Draft<'_>, samples: &[FaultAt], host: &FaultAt) {
     let can_host = matches!(
         host.kind.effect(),
         FaultEffect::Pauses | FaultEffect::Cuts | FaultEffect::Slows | FaultEffect::StopsNotices
     );
-    let kind = draft.pick(&OVERLAPPING);
-    if can_host && kind.can_be_beside(host.kind) && draft.chance(50) {
+    let is_replacement = host.kind == FaultKind::LoseDiskFollower;
+    let kind = draft.pick(if is_replacement { &DURING_REPLACEMENT } else { &OVERLAPPING });
+
+    if (can_host || is_replacement) && kind.can_be_beside(host.kind) && draft.chance(50) {
         let at_ms = host.at.ms() + host.lasts.ms() / 3;
-        let fault = FaultAt { beside: true, ..draw_fault(draft, &[], kind, at_ms) };
+        let fault = FaultAt {
+            beside: true,
+            choice: host.choice,
+            ..draw_fault(draft, samples, kind, at_ms)
+        };
         draft.try_change(|scenario| scenario.faults.at.push(fault));
     }
 }

@@ -1,13 +1,14 @@
 //! The scenario generator: a seed chooses a cluster, features, traffic and buffer sizes.
 //!
 //! Each seed leaves out many features, because one feature can keep another from reaching its rare
-//! states. `faults` adds the schedule.
+//! states. Either `faults` or `lasting` adds the schedule.
 
 use anyhow::Context;
 use stampede_chaos_scenario::{Arrivals, BackEnd, Faults, Policy, Rate, Scenario, Share, Span};
 
-use super::draft::{Draft, configure};
+use super::draft::{Draft, configure, use_deployed_profile};
 use super::faults;
+use super::lasting::{self, Lasting};
 use crate::doctor::Host;
 
 const PARTS: &str = include_str!("../../../scenarios/explore/parts.toml");
@@ -24,6 +25,7 @@ const DISASTERS: [&str; 6] = [
 
 pub(super) struct Generator {
     parts: Scenario,
+    lasting: Lasting,
     disasters: Vec<Scenario>,
     upgrade: Scenario,
     host: Host,
@@ -32,13 +34,14 @@ pub(super) struct Generator {
 impl Generator {
     pub(super) fn new(host: Host) -> anyhow::Result<Self> {
         let parts = toml::from_str(PARTS).context("parsing the parts of explored scenarios")?;
+        let lasting = toml::from_str(lasting::PARTS).context("parsing the lasting faults")?;
         let mut disasters = Vec::new();
         for name in DISASTERS {
             let (scenario, _) = Scenario::load(name)?;
             disasters.push(scenario);
         }
         let (upgrade, _) = Scenario::load("rolling-upgrade")?;
-        Ok(Self { parts, disasters, upgrade, host })
+        Ok(Self { parts, lasting, disasters, upgrade, host })
     }
 
     pub(super) fn draw(&self, seed: u64) -> Draft<'_> {
@@ -52,14 +55,28 @@ impl Generator {
         };
         let mut draft = Draft::new(bare, seed, &self.host);
         draft.scenario.cluster.nodes = draft.pick(&[3, 3, 5]);
+
         // An earlier choice may exclude later ones, so the rarest come first.
-        self.choose_disaster(&mut draft);
-        self.choose_upgrade(&mut draft);
-        choose_network(&mut draft);
-        choose_traffic(&mut draft);
+        let has_lasting_faults = draft.chance(35);
+        if has_lasting_faults {
+            draft.scenario.calls = self.parts.calls;
+            self.lasting.choose(&mut draft);
+        } else {
+            self.choose_disaster(&mut draft);
+            self.choose_upgrade(&mut draft);
+            choose_network(&mut draft);
+        }
+
+        let is_deployed = draft.offer("deployed", 40, deploy);
+        if !is_deployed {
+            draft.offer("tls", 15, |scenario| scenario.cluster.tls = true);
+            choose_backups(&mut draft);
+            choose_buffers(&mut draft);
+        }
+        choose_traffic(&mut draft, has_lasting_faults);
         self.choose_features(&mut draft);
-        choose_buffers(&mut draft);
-        if !draft.scenario.faults.upgrade() {
+
+        if draft.scenario.faults.at.is_empty() {
             faults::choose(&mut draft, &self.parts.faults.at);
         }
         draft
@@ -68,7 +85,7 @@ impl Generator {
     fn choose_disaster(&self, draft: &mut Draft<'_>) {
         let models: Vec<&Scenario> = self.disasters.iter().collect();
         let model = draft.pick(&models);
-        draft.offer("disaster", 20, |scenario| {
+        draft.offer("disaster", 25, |scenario| {
             scenario.disaster.clone_from(&model.disaster);
             scenario.phases.faults = model.phases.faults;
             scenario.traffic.think_time_max = model.traffic.think_time_max;
@@ -88,7 +105,7 @@ impl Generator {
         if draft.scenario.disaster.is_some() {
             return;
         }
-        draft.offer("upgrade", 8, |scenario| {
+        draft.offer("upgrade", 12, |scenario| {
             scenario.cluster.nodes = self.upgrade.cluster.nodes;
             scenario.phases = self.upgrade.phases;
             scenario.faults.clone_from(&self.upgrade.faults);
@@ -100,7 +117,7 @@ impl Generator {
 
     fn choose_features(&self, draft: &mut Draft<'_>) {
         let parts = &self.parts;
-        draft.offer("calls", 60, |scenario| scenario.calls = parts.calls);
+        draft.offer("calls", 60, |scenario| scenario.calls = scenario.calls.or(parts.calls));
         draft.offer("documents", 50, |scenario| scenario.documents = parts.documents);
         draft.offer("refunds", 60, |scenario| {
             scenario.refunds = parts.refunds;
@@ -112,17 +129,30 @@ impl Generator {
             webhooks.selective = draft.chance(50);
         }
         draft.offer("portals", 60, |scenario| scenario.portals = portals);
-
-        // A scenario with a disaster already has its backup settings.
-        if draft.scenario.disaster.is_none() {
-            let has_leases = draft.chance(50);
-            draft.offer("backups", 40, |scenario| {
-                configure(scenario, "backup", "interval", "5s");
-                configure(scenario, "backup", "archive_interval", "1s");
-                configure(scenario, "backup", "serial_leases", has_leases);
-            });
-        }
     }
+}
+
+/// Applies the settings of `stampede generate cluster` with a backup target.
+fn deploy(scenario: &mut Scenario) {
+    scenario.cluster.tls = true;
+    use_deployed_profile(scenario);
+    // A scenario with a disaster already has its backup settings.
+    if scenario.disaster.is_none() {
+        schedule_backups(scenario, true);
+    }
+}
+
+fn choose_backups(draft: &mut Draft<'_>) {
+    if draft.scenario.disaster.is_none() {
+        let has_leases = draft.chance(50);
+        draft.offer("backups", 40, |scenario| schedule_backups(scenario, has_leases));
+    }
+}
+
+fn schedule_backups(scenario: &mut Scenario, has_leases: bool) {
+    configure(scenario, "backup", "interval", "5s");
+    configure(scenario, "backup", "archive_interval", "1s");
+    configure(scenario, "backup", "serial_leases", has_leases);
 }
 
 fn provoke_refunds(scenario: &mut Scenario) {
@@ -143,10 +173,9 @@ fn provoke_refunds(scenario: &mut Scenario) {
 fn choose_network(draft: &mut Draft<'_>) {
     let back_end = draft.pick(&[BackEnd::Switch, BackEnd::Switch, BackEnd::Nftables]);
     draft.offer(back_end.name(), 12, |scenario| scenario.network.back_end = back_end);
-    draft.offer("tls", 15, |scenario| scenario.cluster.tls = true);
 }
 
-fn choose_traffic(draft: &mut Draft<'_>) {
+fn choose_traffic(draft: &mut Draft<'_>, has_lasting_faults: bool) {
     draft.offer("rest", 40, |scenario| {
         scenario.traffic.shares.through_rest = Share::from_percent(30);
     });
@@ -157,10 +186,13 @@ fn choose_traffic(draft: &mut Draft<'_>) {
         shares.reversal = Share::from_percent(4);
         shares.seller_fault = Share::from_percent(2);
     });
-    draft.offer("corrections", 30, |scenario| {
-        scenario.traffic.shares.wrong_entry = Share::from_percent(2);
-        scenario.traffic.shares.wrong_settlement = Share::from_percent(5);
-    });
+    // A node that hangs for seconds may record a wrong entry again after its correction.
+    if !has_lasting_faults {
+        draft.offer("corrections", 30, |scenario| {
+            scenario.traffic.shares.wrong_entry = Share::from_percent(2);
+            scenario.traffic.shares.wrong_settlement = Share::from_percent(5);
+        });
+    }
     draft.offer("lost-notices", 15, |scenario| {
         scenario.traffic.shares.lost_notice = Share::from_percent(3);
         scenario.traffic.reconcile = true;
@@ -173,7 +205,10 @@ fn choose_traffic(draft: &mut Draft<'_>) {
     // A scenario with a disaster always gets this rate, because the checks of a restore need steady
     // sales in the lost history.
     let mut rate = "150/s";
-    if draft.scenario.disaster.is_none() {
+    if has_lasting_faults {
+        // The load is light and steady, so that overload cannot be mistaken for an outage.
+        rate = "30/s";
+    } else if draft.scenario.disaster.is_none() {
         rate = draft.pick(&["60/s", "100/s", "150/s"]);
         draft.scenario.traffic.arrivals = draft.pick(&[Arrivals::Steady, Arrivals::Casn2024]);
         draft.scenario.traffic.accounts = draft.pick(&[50, 10_000]);
@@ -203,7 +238,7 @@ mod tests {
 
     use stampede_chaos_checks::verdict::outside_promise;
     use stampede_chaos_faults::conflicts;
-    use stampede_chaos_scenario::{FaultKind, validate};
+    use stampede_chaos_scenario::{FaultAt, FaultKind, validate};
 
     use super::*;
 
@@ -220,7 +255,8 @@ mod tests {
             let scenario = generator.draw(seed).scenario;
             validate(&scenario).unwrap_or_else(|error| panic!("seed {seed}: {error:#}"));
             let length_s = scenario.traffic_length().as_secs();
-            assert!((20..=40).contains(&length_s), "seed {seed}: {length_s} s");
+            let expected_s = if scenario.balancer().is_some() { 60..=75 } else { 20..=40 };
+            assert!(expected_s.contains(&length_s), "seed {seed}: {length_s} s");
 
             assert!(conflicts::find(&scenario, seed).is_empty(), "seed {seed}");
             let distrusts = scenario.cluster.distrusts_restarts();
@@ -243,6 +279,11 @@ mod tests {
             "snapshots small-memory small-appends lost-notices",
             "tls documents portals",
             "upgrade documents refunds portals",
+            "upgrade deployed rest reversals",
+            "disaster deployed reversals",
+            "lasting-faults deployed documents refunds portals",
+            "lasting-faults deployed haproxy nftables",
+            "lasting-faults nginx snapshots",
             "switch",
             "nftables",
         ] {
@@ -250,6 +291,40 @@ mod tests {
                 |draft: &Draft<'_>| together.split(' ').all(|name| draft.features.contains(&name));
             assert!(drafts.iter().any(has_all), "{together}");
         }
+
+        let schedules = || drafts.iter().map(|draft| &draft.scenario.faults);
+        let has = |faults: &Faults, part: FaultAt| {
+            faults.at.iter().any(|fault| FaultAt { at: part.at, ..*fault } == part)
+        };
+        let mut pairs = schedules().flat_map(|faults| faults.at.windows(2));
+        assert!(pairs.any(|pair| pair[0].kind == FaultKind::LoseDiskFollower && pair[1].beside));
+
+        let lasting = &generator.lasting;
+        for part in lasting.grey_failures.iter().chain(&lasting.total_failures) {
+            assert!(schedules().any(|faults| has(faults, *part)), "{part:?}");
+        }
+        for part in &lasting.replacements {
+            assert!(
+                schedules().any(|faults| has(faults, *part) && faults.need_network()),
+                "{part:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn deployed_settings_match_the_template_of_generated_clusters() {
+        let template = include_str!("../../../../cluster-config/systemd/shared.toml");
+        let template: toml::Table = toml::from_str(template).unwrap();
+        let mut scenario = generator().parts;
+
+        deploy(&mut scenario);
+
+        for section in ["raft", "backup"] {
+            for (key, value) in template[section].as_table().unwrap() {
+                assert_eq!(scenario.cluster.config[section].get(key), Some(value), "{key}");
+            }
+        }
+        assert_eq!(scenario.cluster.tls, template["security"].get("tls_dir").is_some());
     }
 
     #[test]

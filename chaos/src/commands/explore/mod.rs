@@ -10,6 +10,7 @@ mod busy_machine;
 mod draft;
 mod faults;
 mod generator;
+mod lasting;
 mod rare_paths;
 mod summary;
 #[cfg(test)]
@@ -21,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use anyhow::Context;
+use stampede_chaos_checks::liveness::outages::SALES_DOWN;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
 use stampede_chaos_cluster::Binaries;
 use stampede_chaos_history::RunFolder;
@@ -40,7 +42,7 @@ pub use summary::Summary;
 use summary::{Run, Stop};
 
 /// Only safety violations fail a run, because no bound on recovery time or latency fits every
-/// combination of faults.
+/// combination of faults. An outage is such a violation.
 const GATE: FailOn = FailOn::Safety;
 
 pub struct Options {
@@ -136,7 +138,7 @@ impl Explorer<'_> {
         }
 
         let is_kept = result.exit != Exit::Held;
-        let line = if is_kept { result.summary() } else { "safety held".to_owned() };
+        let line = if is_kept { result.summary() } else { describe_held(&result) };
         say_aside!("  {line} ({} s)", start.elapsed().as_secs());
         self.summary.next_seed = seed.wrapping_add(1);
         self.summary.runs.push(Run {
@@ -241,6 +243,14 @@ impl Explorer<'_> {
             say_aside!("error: {error:#}");
             self.stop(Exit::ToolFailed, format!("{error:#}"));
         }
+    }
+}
+
+/// Mentions an outage that the machine may have caused, because the seed deserves another run.
+fn describe_held(result: &RunResult) -> String {
+    match result.reasons.iter().find(|reason| reason.contains(SALES_DOWN)) {
+        Some(outage) => format!("safety held; {outage}"),
+        None => "safety held".to_owned(),
     }
 }
 

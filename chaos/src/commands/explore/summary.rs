@@ -72,12 +72,20 @@ impl Coverage {
         reached.runs += u64::from(times > 0);
     }
 
-    /// The names that no run reached, as a paragraph.
-    fn missed(&self, title: &str) -> String {
-        let missed: Vec<_> = self.0.iter().filter(|(_, reached)| reached.runs == 0).collect();
-        let mut text = format!("{title}: {} of {}", missed.len(), self.0.len());
+    /// The names that no run reached.
+    fn missed(&self) -> impl Iterator<Item = &String> {
+        self.0.iter().filter(|(_, reached)| reached.runs == 0).map(|(name, _)| name)
+    }
+
+    fn count_missed(&self, title: &str) -> String {
+        format!("{title}: {} of {}", self.missed().count(), self.0.len())
+    }
+
+    /// The count, and then the names as a paragraph.
+    fn list_missed(&self, title: &str) -> String {
+        let mut text = self.count_missed(title);
         let mut columns = limits::SUMMARY_COLUMNS;
-        for (name, _) in missed {
+        for name in self.missed() {
             let cell = format!("  {name}");
             if columns + cell.len() > limits::SUMMARY_COLUMNS {
                 text.push('\n');
@@ -158,8 +166,8 @@ impl Summary {
             }
         }
         lines.push(String::new());
-        lines.push(self.rare_paths.missed("rare paths that no run reached"));
-        lines.push(self.faults.missed("kinds of fault that never took effect"));
+        lines.push(self.rare_paths.list_missed("rare paths that no run reached"));
+        lines.push(self.faults.count_missed("kinds of fault that never took effect"));
         lines.push(String::new());
         for run in self.not_held() {
             lines.push(format!("seed {}: {}", run.seed, run.result));
@@ -209,7 +217,8 @@ mod tests {
         let (reached, missed) = text.split_once("no run reached").unwrap();
         assert!(reached.contains("snapshot-install") && !missed.contains("snapshot-install"));
         assert!(missed.contains("repeat-after-flush") && !reached.contains("repeat-after-flush"));
-        assert!(missed.contains("power-cut-all") && !missed.contains("kill-all"));
+        let kinds = FaultKind::ALL.len();
+        assert!(missed.contains(&format!("never took effect: {} of {kinds}\n\n", kinds - 1)));
         assert!(text.lines().all(|line| line.len() <= limits::SUMMARY_COLUMNS), "{text}");
 
         let json: serde_json::Value = serde_json::from_str(&summary.render(Format::Json)).unwrap();

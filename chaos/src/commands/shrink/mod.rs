@@ -76,7 +76,12 @@ impl FailedRun {
     /// # Errors
     /// The run violated no invariant, or its scenario or plan cannot be parsed.
     pub fn read(run: &PastRun) -> anyhow::Result<Self> {
-        Self::read_failing_on(FailOn::Any, run)
+        // V14 has objectives too, and a slow trial must not pass for the recurrence of an outage.
+        let mut findings = run.verdict.iter().flat_map(|verdict| &verdict.invariants);
+        let recovery = findings.find(|finding| finding.id == Invariant::Recovery.id());
+        let had_outage = recovery.is_some_and(|finding| finding.safety_violations() > 0);
+
+        Self::read_failing_on(if had_outage { FailOn::Safety } else { FailOn::Any }, run)
     }
 
     pub(crate) fn read_failing_on(fail_on: FailOn, run: &PastRun) -> anyhow::Result<Self> {
