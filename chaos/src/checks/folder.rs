@@ -9,12 +9,12 @@ use stampede_chaos_model::serial_code::SerialCodes;
 
 use crate::evidence::{Evidence, Exports, Parts, Scratch, join};
 use crate::ledger::restore::{self, OldCluster};
-use crate::ledger::{payouts, recovery};
+use crate::ledger::{payouts, recovery, serials};
 use crate::liveness::alerts::AlertHistory;
 use crate::liveness::balancer::check_balancer;
 use crate::liveness::fault_times::fault_times;
 use crate::liveness::timeline::{self, Acknowledged};
-use crate::verdict::{CheckDurations, Verdict};
+use crate::verdict::{CheckDurations, Ruling, Verdict};
 use crate::{Finding, Replay, ShardResults, check_all, documents, final_state, portals};
 
 /// Adds the run's notes to a verdict, and writes its reports.
@@ -24,7 +24,7 @@ pub type WriteReports = fn(&RunFolder, &Evidence, &[Acknowledged], &mut Verdict)
 /// crate, so dropping millions of values there would be slow.
 ///
 /// # Errors
-/// A file cannot be read at all, or a report cannot be written.
+/// A file cannot be read at all, or the report of a run without a violation cannot be written.
 pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Result<Verdict> {
     let lap = Lap::start();
     let old = RestoreFacts::read(folder)?
@@ -38,6 +38,9 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
     if let (Some(old), Some(loss)) = (&old, &evidence.loss) {
         restore::combine(&mut findings, old, loss.kept_through());
     }
+    if evidence.history_is_cut && folder.old_log().exists() {
+        serials::check_whole_history(folder, &mut findings);
+    }
     final_state::check_final_state(folder, &evidence, &mut findings);
     check_balancer(folder, &evidence, &mut findings)?;
     findings.extend(recovery::clients_lose_nothing_twice(folder, &evidence));
@@ -47,7 +50,7 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
         documents::documents_are_stamped_once(folder, &evidence).unzip();
     findings.extend(stamped_once);
     let portals = portals::check_portals(folder, &evidence, &mut findings);
-    let alerts = AlertHistory::read(folder)?;
+    let alerts = evidence.unless_torn(AlertHistory::read(folder))?;
     findings
         .extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
     let mut verdict = Verdict::of(&evidence, &replay, &writes, shard_results, findings, durations);
@@ -62,7 +65,12 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
         verdict.mark_unfinished();
     }
     verdict.explain(folder, &evidence);
-    write_reports(folder, &evidence, &writes, &mut verdict)?;
+    if let Err(cause) = write_reports(folder, &evidence, &writes, &mut verdict) {
+        if verdict.safety != Some(Ruling::Violated) {
+            return Err(cause);
+        }
+        verdict.notes.push(format!("the reports could not be written: {cause}"));
+    }
     Ok(verdict)
 }
 

@@ -70,7 +70,7 @@ use ledger::durability::replicas_match_log;
 use ledger::issued_or_refunded::no_policy_twice;
 use ledger::lost_notices::reconciliation_completes;
 use ledger::money::money_adds_up;
-use ledger::restore::loss_is_as_announced;
+use ledger::restore::{loss_is_as_announced, other_claims};
 use ledger::serials::claims_do_not_overlap;
 use liveness::overload::overload_is_shed_in_order;
 use liveness::recovery::bounded_recovery;
@@ -120,6 +120,7 @@ fn check_whole_run(
     shards: &mut ShardResults,
 ) -> Vec<Finding> {
     let restore = loss_is_as_announced(evidence, replay, &shards.claims);
+    shards.claims.extend(evidence.loss.iter().flat_map(other_claims));
     let mut findings = vec![
         replicas_match_log(evidence, replay),
         claims_do_not_overlap(std::mem::take(&mut shards.claims)),

@@ -108,6 +108,11 @@ fn drill(
         && let Some(level) = block_on(previous_level(binaries))??
         && let Some(left_out) = scenario.fit_to_previous(level).map_err(NotStarted::usage)?
     {
+        if arguments.tls && !scenario.cluster.tls {
+            let reason = "--tls: this upgrade runs with TLS only from release 0.4.0; remove the \
+                          flag, or give a later --previous-binary";
+            return Err(NotStarted { exit: Exit::Usage, reason: reason.to_owned() });
+        }
         say!("note       left out, because the previous program is too old: {left_out}");
     }
     // Check the alerts first, so that the user is not asked to confirm a run that cannot start.
@@ -148,9 +153,6 @@ fn drill(
         remove_data(&folder)?;
     }
     result.print();
-    if result.verdict.is_some() {
-        say!("report  {}", folder.report().display());
-    }
     // There is no `run.json` if the run was stopped before it began.
     for (program, version) in
         RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default()

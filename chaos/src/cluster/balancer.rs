@@ -58,7 +58,11 @@ pub(crate) fn node_settings(member: &Member) -> Table {
     let client = on_every_interface(member.ports.client);
     let admin = on_every_interface(member.ports.admin);
     let webhook = on_every_interface(member.ports.webhook);
+    let advertised = loopback(member.ports.client);
     toml::toml! {
+        [advertise]
+        client = advertised
+
         [listen]
         client = client
         admin = admin

@@ -21,6 +21,8 @@ pub(crate) const RECOVERY_MS: u64 = 2_500;
 /// Time between two explored faults if a node must be repaired or replaced, or if the first fault
 /// takes time to set up.
 pub(crate) const REPAIR_MS: u64 = 5_000;
+/// Time after a lasting fault. It is long enough to show an outage that the node's return causes.
+pub(crate) const RETURN_MS: u64 = 12_000;
 /// Time for the replacement of a member before a lasting fault, even if the leader crashes in it.
 pub(crate) const REPLACEMENT_MS: u64 = 12_000;
 /// A slower purchase has failed. This is the deadline that the manual suggests for a call.

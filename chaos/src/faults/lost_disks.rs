@@ -102,7 +102,7 @@ impl Injection<'_> {
                         "node {id} lost its disk, but still takes part as a {role}"
                     )));
                 }
-                if node.last_words()?.contains(&rejoin_hint) {
+                if node.times_logged(&rejoin_hint)? > 0 {
                     return Ok(Ok(()));
                 }
             }

@@ -139,7 +139,12 @@ impl Log {
         let mut entries = BTreeMap::new();
         let mut at_byte = 0;
         let mut bytes = Vec::new();
+        let is_unfinished = exported.extension().is_some_and(|it| it == "unfinished");
         for message in DelimitedReader::<ExportLogResponse>::open(exported)? {
+            // A stop may tear the last message. The entries before it are still evidence.
+            if is_unfinished && message.is_err() {
+                break;
+            }
             let message = message?;
             let index = message.log_index;
             let entry = Entry::parse(message, live_index.is_some())?;

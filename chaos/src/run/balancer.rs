@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::future::{join, join_all};
 use stampede_chaos_cluster::{Cluster, Node};
 use stampede_chaos_collect::probe_readiness;
+use stampede_chaos_history::RunFolder;
 use stampede_chaos_scenario::{Balancer, Scenario};
 use stampede_chaos_traffic::Workload;
 use stampede_chaos_traffic::balancer::LoadBalancer;
@@ -44,6 +45,19 @@ pub(crate) fn start(
         join(probes, balancer.run_arrivals(&workload, &scenario, seed, epoch_ms)).await;
     });
     task
+}
+
+/// Saves the load balancer's log when it is dropped, so that a stopped run shows its outages too.
+pub(crate) struct SaveOnDrop<'a> {
+    pub(crate) balancer: &'a LoadBalancer,
+    pub(crate) folder: &'a RunFolder,
+}
+
+impl Drop for SaveOnDrop<'_> {
+    fn drop(&mut self) {
+        // Without the file, the checker reports the purchases as not measured.
+        self.balancer.log.lock().write(self.folder).ok();
+    }
 }
 
 async fn probe(node: &Node, balancer: &LoadBalancer, workload: &Workload) {

@@ -116,6 +116,7 @@ pub(crate) async fn run_phases(
     let mut aftermath = RunProblems::default();
     let outage = OutageWatch::new(scenario.disaster.is_some());
     let balancer = balancer::settings(scenario, cluster).map(|_| Arc::<LoadBalancer>::default());
+    let _save = balancer.as_deref().map(|balancer| balancer::SaveOnDrop { balancer, folder });
     let phases = Phases {
         options,
         folder,
@@ -328,8 +329,7 @@ impl RunProblems {
     /// Like [`Self::note`], but only for an unavailable node.
     ///
     /// # Errors
-    /// Any other error: the tool left a fault half done, and the checker would blame the system for
-    /// it.
+    /// Any other error: the tool left a fault half done, so the run cannot go on.
     fn note_unavailable_node<T>(&mut self, result: anyhow::Result<T>) -> anyhow::Result<Option<T>> {
         match result {
             Err(error) if !error.is::<NodeUnavailable>() => Err(error),

@@ -14,7 +14,7 @@ use anyhow::{Context, ensure};
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use stampede_chaos_client::{Gateway, Transport};
-use stampede_chaos_history::balancer::{Attempt, BalancerLog};
+use stampede_chaos_history::balancer::{Attempt, BalancerLog, FIRST_BUYER};
 use stampede_chaos_history::{
     Consistency, HistoryClosed, OrderState, Outcome, Purpose, ReadAnswer, Request,
 };
@@ -26,9 +26,6 @@ use crate::charge::{Charge, payment_name};
 use crate::plan::{self, Buyer};
 use crate::retry::RetryableCall;
 use crate::{Workload, limits};
-
-/// The first buyer's number. It lies between the numbers of the account buyers and the prefill's.
-const FIRST_BUYER: u32 = 7 << 25;
 
 #[derive(Default)]
 pub struct LoadBalancer {

@@ -238,6 +238,19 @@ impl Evidence {
         self.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index)
     }
 
+    /// Treats an unreadable file of a stopped run as absent. A full disk may have torn it, and that
+    /// must not keep the calls from being checked.
+    pub(crate) fn unless_torn<T>(&self, read: io::Result<Option<T>>) -> io::Result<Option<T>> {
+        if self.history_is_cut { read.or(Ok(None)) } else { read }
+    }
+
+    /// Whether a scan that lacks the entry at `log_index` may only be lagging. That is so if
+    /// another replica has the entry, or if the run was stopped before it had scanned them all.
+    pub(crate) fn may_lag_behind(&self, log_index: u64) -> bool {
+        let lacks_scans = self.history_is_cut && self.scans.len() < self.facts.nodes.len();
+        lacks_scans || self.scans.values().any(|scan| log_index <= scan.header.applied_index)
+    }
+
     /// Whether the run ended while it was still collecting the log and its events.
     pub(crate) const fn exports_are_cut(&self) -> bool {
         self.history_is_cut && self.log.hole.is_some()

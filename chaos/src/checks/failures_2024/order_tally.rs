@@ -115,8 +115,11 @@ impl OrderTally {
             (Invariant::UniqueSerials, self.issued_twice.len()),
             (Invariant::Restore, self.lost_in_restore),
         ] {
-            let count = OrderCount { acknowledged, affected: affected as u64, is_exact };
             if let Some(finding) = findings.iter_mut().find(|it| it.id == invariant.id()) {
+                // The violation may lie in the discarded history, which this tally hardly sees.
+                let may_miss_some = evidence.loss.is_some() && finding.safety_violations() > 0;
+                let is_exact = is_exact && !may_miss_some;
+                let count = OrderCount { acknowledged, affected: affected as u64, is_exact };
                 finding.orders = Some(count);
             }
         }
@@ -141,11 +144,9 @@ fn is_issue(written: &Written) -> bool {
 /// Whether any replica lacks an acknowledged placement or issue. One that only lags lost nothing.
 fn is_lost(case: &Case, order: OrderId, written: &Written) -> bool {
     let index = written.receipt.place.log_index;
-    let is_applied_anywhere =
-        || case.evidence.scans.values().any(|scan| index <= scan.header.applied_index);
 
     case.scans().any(|(_, scan, records)| {
-        let is_lagging = scan.header.applied_index < index && is_applied_anywhere();
+        let is_lagging = scan.header.applied_index < index && case.evidence.may_lag_behind(index);
         !is_lagging && !is_kept(records, order, written)
     })
 }

@@ -23,7 +23,6 @@ fn finding() -> Finding {
 pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
     let mut finding = finding();
     let evidence = case.evidence;
-    let furthest = evidence.furthest_scan().map_or(0, |(_, scan)| scan.header.applied_index);
     let mut lagging = BTreeSet::new();
     // Identical scans hold the same orders, so each distinct scan is examined once.
     let distinct: Vec<_> = case.scans().collect();
@@ -33,7 +32,9 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
             finding.checked += 1;
             let place = written.receipt.place;
             for (node, scan) in &evidence.scans {
-                if place.log_index > scan.header.applied_index && place.log_index <= furthest {
+                if place.log_index > scan.header.applied_index
+                    && evidence.may_lag_behind(place.log_index)
+                {
                     // A lagging replica has not lost the write, but it does not confirm it either.
                     lagging.insert(*node);
                 }

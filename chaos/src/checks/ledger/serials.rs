@@ -5,8 +5,8 @@
 use smallvec::SmallVec;
 use stampede_chaos_history::restore::SpareSale;
 use stampede_chaos_history::{
-    CodesSeen, Digest, OrderId, Outcome, Query, ReadAnswer, Report, Request, SeriesCode,
-    WriteAnswer,
+    CodesSeen, Digest, HistoryReader, OrderId, Outcome, Query, ReadAnswer, Record, Report, Request,
+    RunFolder, SerialsSeen, SeriesCode, WriteAnswer,
 };
 use stampede_chaos_model::{order_id, order_text, series_code, series_text};
 use stampede_chaos_util::hash::{Map, Set};
@@ -104,6 +104,51 @@ pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
         }
     }
     finding
+}
+
+/// Compares the serials in all responses. The other checks of a stopped disaster end where its log
+/// does, but no log can explain a serial that two orders share.
+pub(crate) fn check_whole_history(folder: &RunFolder, findings: &mut [Finding]) {
+    let unique = findings.iter_mut().find(|it| it.id == Invariant::UniqueSerials.id());
+    if let Some(unique) = unique.filter(|it| it.violations == 0) {
+        let records = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
+        unique.merge(claims_do_not_overlap(claims_in_responses(records)));
+    }
+}
+
+fn claims_in_responses(records: impl Iterator<Item = Record>) -> Vec<Claim> {
+    let mut orders = Map::default();
+    let mut claims = Vec::new();
+
+    for record in records {
+        if let Record::Invoke(invoke) = &record
+            && let Request::RecordPayment { order, .. } | Request::GetOrder { order, .. } =
+                invoke.request
+        {
+            orders.insert(invoke.op, order);
+        }
+
+        if let Record::Return(answer) | Record::LateReturn(answer) = &record
+            && let Some(&order) = orders.get(&answer.op)
+            && let Some(serials) = serials_in(&answer.outcome)
+        {
+            let first = serials.first_number;
+            let end = first.saturating_add(serials.quantity.into());
+            claims.push(Claim { series: serials.series, first, end, order, op: answer.op.0 });
+        }
+    }
+    claims
+}
+
+fn serials_in(outcome: &Outcome) -> Option<&SerialsSeen> {
+    if let Outcome::Written(written) = outcome
+        && let WriteAnswer::Recorded { serials, .. } = &written.answer
+    {
+        return serials.as_ref();
+    }
+    let Outcome::Read(read) = outcome else { return None };
+    let ReadAnswer::Order(seen) = &read.answer else { return None };
+    seen.serials.as_ref()
 }
 
 /// Checks that each order of the shard always has the same serials, and each stamp one document.

@@ -30,7 +30,7 @@ pub(crate) fn check_balancer(
     let Some(balancer) = Option::<Balancer>::deserialize(&evidence.facts.plan["balancer"])? else {
         return Ok(());
     };
-    let log = BalancerLog::read(folder)?.unwrap_or_default();
+    let log = evidence.unless_torn(BalancerLog::read(folder))?.unwrap_or_default();
 
     let wait_max = balancer.purchases.and_then(|bounds| bounds.wait_max);
     let slowdown = mean_slowdown(folder).unwrap_or(1.0);

@@ -127,8 +127,8 @@ impl Sales<'_> {
             return Some(format!("other programs slowed the run by a factor of {slowdown:.1}"));
         }
 
-        let mut warm_up = seconds(arrivals_start(self.evidence)..first_fault_ns);
-        if warm_up.all(|second| self.are_down(&second)) {
+        let mut warm_up = seconds(arrivals_start(self.evidence)..first_fault_ns).peekable();
+        if warm_up.peek().is_some() && warm_up.all(|second| self.are_down(&second)) {
             return Some("sales were down before the first fault too".to_owned());
         }
 

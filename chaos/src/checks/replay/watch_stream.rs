@@ -86,7 +86,7 @@ impl WatchCheck {
     pub(super) fn finish(mut self, log: &Log) -> Finding {
         // Entries beyond the log are not compared, but they must be readable.
         while self.step().is_some() {}
-        if let Some(cause) = self.unreadable {
+        if let Some(cause) = self.unreadable.filter(|_| !self.is_cut) {
             let mut unknown = Finding::of(Invariant::WatchStream);
             unknown.mark_inconclusive(cause);
             return unknown;

@@ -46,7 +46,7 @@ impl Lasting {
         let mut groups = [&self.grey_failures, &self.total_failures];
         groups.shuffle(&mut draft.rng);
         for faults in groups {
-            append_one(draft, faults, limits::REPAIR_MS);
+            append_one(draft, faults, limits::RETURN_MS);
         }
     }
 }

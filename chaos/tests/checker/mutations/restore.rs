@@ -92,6 +92,7 @@ fn v24_restore_without_its_gap_issues_serials_twice() {
 fn v24_floor_one_too_low_issues_a_serial_twice() {
     let run = run_of(Rehearsal { floor_short_by: 1, ..Rehearsal::FLOOR });
     assert_violated(&run, "V24", "was reported both for order");
+    assert_violated(&run, "V2", "was reported both for order");
     assert_violated(&run, "V24", "is in no announced gap");
 }
 

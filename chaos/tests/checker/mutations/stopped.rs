@@ -118,8 +118,7 @@ fn exports_that_end_early_are_no_violation() {
     }
 }
 
-#[test]
-fn log_that_ends_at_the_restore_is_no_violation() {
+fn with_log_ending_at_the_restore(rehearsal: Rehearsal) -> Run {
     let shape = Shape {
         orders: ORDERS,
         per_round: PER_ROUND,
@@ -127,12 +126,38 @@ fn log_that_ends_at_the_restore_is_no_violation() {
         plain_percent: 0,
         audit_rounds: 15,
     };
-    let mut run = restored(SEED, shape, Rehearsal::FLOOR);
+    let mut run = restored(SEED, shape, rehearsal);
     let restored_at = run.old.as_ref().unwrap().restore.announced.restored_at_index;
     run.log.retain(|entry| entry.log_index <= restored_at);
+    run
+}
 
-    let (_root, folder) = stop(run);
+#[test]
+fn log_that_ends_at_the_restore_is_no_violation() {
+    let (_root, folder) = stop(with_log_ending_at_the_restore(Rehearsal::FLOOR));
     assert_all_inconclusive(&folder);
+}
+
+#[test]
+fn log_that_ends_at_the_restore_hides_no_serial_issued_twice() {
+    let without_gap = Rehearsal { skips_serials: false, ..Rehearsal::FLOOR };
+    let (_root, folder) = stop(with_log_ending_at_the_restore(without_gap));
+    assert!(check_guarded(&folder).violated.contains(&"V2".to_owned()));
+}
+
+#[test]
+fn files_that_a_full_disk_tore_hide_no_violation() {
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    run.events.remove(50);
+    let (_root, folder) = stop(run);
+
+    for file in [folder.log(), folder.events()].map(|it| it.with_extension("unfinished")) {
+        let whole = std::fs::read(&file).unwrap();
+        std::fs::write(file, &whole[..whole.len() - 1]).unwrap();
+    }
+    std::fs::write(folder.root().join("alerts.json"), "").unwrap();
+
+    assert_eq!(check_guarded(&folder).violated, ["V21"]);
 }
 
 #[test]

@@ -60,9 +60,29 @@ pub(crate) fn refunds_are_paid_once(
         Err(cause) => {
             let mut finding = Finding::of(Invariant::RefundsPaidOnce);
             finding.mark_inconclusive(format!("the evidence is incomplete: {cause}"));
+            // After a restore, only the scan can tell a second payment from the rest of the first.
+            if !folder.old_log().exists() {
+                transfers_are_single(read_books(folder), &mut finding);
+            }
             (finding, None)
         }
     })
+}
+
+fn read_books(folder: &RunFolder) -> Books {
+    Books::from_records(HistoryReader::open(&folder.history()).into_iter().flatten().flatten())
+}
+
+/// Finds refunds that were paid twice, in the provider's books alone.
+fn transfers_are_single(books: Books, finding: &mut Finding) {
+    let attempts = Attempts::default();
+    let seen = Observed { books, attempts, ledger: Map::default(), unexported_ns: 0..0 };
+
+    for (payment, transfers) in &seen.books.transfers {
+        if let Some(fault) = double_payment(&seen, transfers) {
+            finding.violated(&[], None, || format!("payment {} {fault}", payment.payment_id));
+        }
+    }
 }
 
 impl Observed {
@@ -84,9 +104,7 @@ impl Observed {
                 "the events end before index {index} of {scanned}"
             )));
         }
-        let books = Books::from_records(
-            HistoryReader::open(&folder.history()).into_iter().flatten().flatten(),
-        );
+        let books = read_books(folder);
         let unexported_ns =
             restore.map_or(0..0, |restore| restore.exported_ns..restore.restored_ns);
         Ok(Self { books, attempts, ledger, unexported_ns })

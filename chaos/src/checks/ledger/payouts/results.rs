@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use stampede_chaos_util::stats::{MS, Spread, duration, float, grouped};
+use stampede_chaos_util::stats::{MS, Spread, float, grouped};
 
 use super::Observed;
 use super::books::Transfer;
@@ -61,11 +61,6 @@ impl RefundResults {
         let last_paid_ms = last_paid_ms.filter(|_| paid == due);
         Self { due, paid, paid_idr, last_paid_ms, due_to_paid_ms: Spread::of(waits_ms), counts }
     }
-
-    /// The time until the last refund was paid, in words.
-    pub fn last_paid(&self) -> String {
-        self.last_paid_ms.map_or_else(|| "never".to_owned(), |ms| duration(float(ms)))
-    }
 }
 
 /// The names of the counts that this paid transfer increments.
@@ -85,9 +80,6 @@ fn kinds<'a>(seen: &Observed, transfer: &'a Transfer) -> impl Iterator<Item = &'
 impl fmt::Display for RefundResults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} of {} paid", grouped(self.paid), grouped(self.due))?;
-        if self.last_paid_ms.is_some() {
-            write!(f, ", the last {} after the warm-up began", self.last_paid())?;
-        }
         self.due_to_paid_ms
             .map_or(Ok(()), |waits| write!(f, "; from due to paid: {}", waits.durations()))
     }

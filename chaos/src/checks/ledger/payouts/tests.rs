@@ -530,3 +530,15 @@ fn run_without_coverage_is_inconclusive() {
         run.books.push(("api", 0, ProviderStep::Mishap { kind: "lost_response".into() }));
     });
 }
+
+#[test]
+fn books_alone_show_a_second_transfer() {
+    let mut finding = Finding::of(Invariant::RefundsPaidOnce);
+    let mut run = correct_run();
+    transfers_are_single(run.observed().books, &mut finding);
+    assert_eq!(finding.violations, 0);
+
+    run.pay("api", "another-key", "another-reference");
+    transfers_are_single(run.observed().books, &mut finding);
+    assert_eq!(finding.violations, 1);
+}

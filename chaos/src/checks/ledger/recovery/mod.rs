@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use serde::Deserialize;
 use stampede_chaos_history::{
-    DelimitedReader, Digest, HistoryReader, OrderId, OrderState, RunFolder, Text, wire,
+    DelimitedReader, Digest, HistoryReader, OrderId, OrderState, Record, RunFolder, Text, wire,
 };
 use stampede_chaos_model::order_text;
 use stampede_chaos_proto::admin::ScanLedgerResponse;
@@ -50,6 +50,11 @@ pub(crate) fn clients_lose_nothing_twice(
     let open = log.recovery_began?..log.recovery_finished.unwrap_or(u64::MAX);
     // V20 reports a history that cannot be read to its end.
     let records = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
+    // In a stopped run, later responses may follow an end of the recovery that the log lacks.
+    let records = records.take_while(|record| {
+        let (Record::Return(answer) | Record::LateReturn(answer)) = record else { return true };
+        answer.at_ns <= evidence.last_ns
+    });
     let observed = Observed::new(records, loss.restore.restored_ns, loss.kept_through());
     let furthest = evidence.furthest_scan();
     let orders = furthest.and_then(|(node, _)| order_states(folder, *node).ok());

@@ -40,18 +40,7 @@ pub fn loss_is_as_announced(
         });
         return Some(finding);
     };
-    let spare_claims = loss
-        .recovery
-        .spare
-        .iter()
-        .flat_map(|spare| &spare.sales)
-        .filter_map(Claim::from_spare_sale);
-    let all_claims: Vec<Claim> = claims
-        .iter()
-        .copied()
-        .chain(loss.serials.iter().map(Claim::from))
-        .chain(spare_claims)
-        .collect();
+    let all_claims: Vec<Claim> = claims.iter().copied().chain(other_claims(loss)).collect();
     finding.checked += all_claims.len() as u64;
     finding.merge(claims_do_not_overlap(all_claims));
     complication::check(&loss.recovery, &loss.restore.announced, &mut finding);
@@ -72,6 +61,12 @@ pub fn loss_is_as_announced(
         finding.mark_inconclusive("no issue was acknowledged after the restore");
     }
     Some(finding)
+}
+
+/// The serials that the discarded history and a spare cluster issued.
+pub(crate) fn other_claims(loss: &Loss) -> impl Iterator<Item = Claim> {
+    let spare_sales = loss.recovery.spare.iter().flat_map(|spare| &spare.sales);
+    loss.serials.iter().map(Claim::from).chain(spare_sales.filter_map(Claim::from_spare_sale))
 }
 
 /// Checks that both clusters have the same audit head at `kept_through`. Each audit record contains
