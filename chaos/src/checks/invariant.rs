@@ -224,8 +224,9 @@ invariants! {
     "The responses of the old and the new cluster together never show one code on two documents. A \
      document whose stamping was lost verifies again once its recovery receipt is redeemed. While \
      the recovery is open, no stamp on such a document is voided, and no refund is settled. No \
-     refund is paid twice. A payment that arrives before its lost order is put back still gets its \
-     stamps. The reported loss is at least the real loss.";
+     refund is paid twice. Each lost reversal is recorded again before the recovery is finished. A \
+     payment that arrives before its lost order is put back still gets its stamps. The reported \
+     loss is at least the real loss.";
 
     RefundsPaidOnce, "V30", "by the provider's books, each refund is paid exactly once",
     "With `[refunds]`, no refund is ever paid by two transfers, and no transfer exceeds what was \

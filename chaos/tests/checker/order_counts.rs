@@ -89,5 +89,5 @@ fn restore_shows_its_announced_loss_and_a_serial_that_it_sold_again() {
     assert!(!held.contains(", 0 lost as"), "{held}");
 
     let low_floor = Rehearsal { floor_short_by: 1, ..Rehearsal::FLOOR };
-    assert_counts(&restored(7, shape(), low_floor), ", 2 issued twice");
+    assert_counts(&restored(7, shape(), low_floor), ", at least 2 issued twice");
 }

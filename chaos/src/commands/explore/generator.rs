@@ -188,7 +188,7 @@ fn choose_traffic(draft: &mut Draft<'_>, has_lasting_faults: bool) {
     });
     // A node that hangs for seconds may record a wrong entry again after its correction.
     if !has_lasting_faults {
-        draft.offer("corrections", 30, |scenario| {
+        draft.offer("corrections", 50, |scenario| {
             scenario.traffic.shares.wrong_entry = Share::from_percent(2);
             scenario.traffic.shares.wrong_settlement = Share::from_percent(5);
         });
@@ -255,7 +255,7 @@ mod tests {
             let scenario = generator.draw(seed).scenario;
             validate(&scenario).unwrap_or_else(|error| panic!("seed {seed}: {error:#}"));
             let length_s = scenario.traffic_length().as_secs();
-            let expected_s = if scenario.balancer().is_some() { 60..=75 } else { 20..=40 };
+            let expected_s = if scenario.balancer().is_some() { 70..=90 } else { 20..=40 };
             assert!(expected_s.contains(&length_s), "seed {seed}: {length_s} s");
 
             assert!(conflicts::find(&scenario, seed).is_empty(), "seed {seed}");
@@ -275,7 +275,8 @@ mod tests {
         assert_eq!(kinds, BTreeSet::from(FaultKind::ALL));
         for together in [
             "disaster calls documents refunds portals",
-            "backups calls documents refunds portals reversals corrections rest",
+            "deployed calls documents refunds portals reversals corrections rest",
+            "backups snapshots refunds",
             "snapshots small-memory small-appends lost-notices",
             "tls documents portals",
             "upgrade documents refunds portals",

@@ -5,7 +5,7 @@
 //! known. The refund clerk skips a payment that has an incident. The provider's books therefore say
 //! exactly what the ledger must hold in the end.
 //!
-//! A disaster ends the incidents that are under way. The recovery reports again what the gateway
+//! A disaster ends the incidents that are in flight. The recovery reports again what the gateway
 //! had done by then, and no incident starts until it has.
 
 mod plan;
@@ -117,7 +117,7 @@ impl Workload {
         self.book(charge, amount_idr, ProviderStep::Returned { reference, kind })?;
         self.provider.statement.note_reversal(charge, reversal);
         let request = reversal.report(charge);
-        self.keep_report(charge, &request);
+        self.keep_report(&charge.payment, charge.notice(), &request);
         self.insist(Purpose::Traffic, request.clone(), way).await?;
         if is_repeated {
             self.insist(Purpose::Duplicate, request, way).await?;

@@ -84,7 +84,7 @@ impl Workload {
 
     async fn report_step(&self, charge: &Charge, step: RefundStep) -> Result<(), HistoryClosed> {
         let report = Request::refund_step(&charge.payment, step);
-        self.keep_report(charge, &report);
+        self.keep_report(&charge.payment, charge.notice(), &report);
         self.insist_twice(report).await
     }
 

@@ -24,7 +24,6 @@ use tokio::sync::watch;
 use self::files::FileReceipts;
 use self::portal::{Journal, Payout};
 use super::{Workload, operator};
-use crate::charge::Charge;
 use crate::limits;
 
 pub use self::files::redeem_file_receipts;
@@ -71,9 +70,9 @@ impl Workload {
     }
 
     /// Keeps the report of a reversal, a dispute or a failed transfer, for [`repeat_reversals`].
-    pub(crate) fn keep_report(&self, charge: &Charge, report: &Request) {
+    pub(crate) fn keep_report(&self, payment: &PaymentName, notice: Request, report: &Request) {
         if let Some(records) = &self.records {
-            records.journal.lock().note_report(charge, report);
+            records.journal.lock().note_report(payment, notice, report);
         }
     }
 }

@@ -8,8 +8,6 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_util::hash::{Map, Set};
 
-use crate::charge::Charge;
-
 /// A refund that the clerk paid out.
 #[derive(Debug, Clone)]
 pub(super) struct Payout {
@@ -37,14 +35,14 @@ pub(super) struct Journal {
     prices: Map<OrderId, i64>,
     pub(super) payouts: Vec<Payout>,
     /// The gateway's reports about each charge with a reversal or a dispute, oldest first. The
-    /// first is the payment itself, whose own notification may still be on its way.
+    /// first is the payment itself, whose own notification may still be in flight.
     pub(super) reports: BTreeMap<PaymentName, Vec<Request>>,
 }
 
 impl Journal {
-    pub(super) fn note_report(&mut self, charge: &Charge, report: &Request) {
-        let reports = self.reports.entry(charge.payment.clone());
-        reports.or_insert_with(|| vec![charge.notice()]).push(report.clone());
+    pub(super) fn note_report(&mut self, payment: &PaymentName, notice: Request, report: &Request) {
+        let reports = self.reports.entry(payment.clone());
+        reports.or_insert_with(|| vec![notice]).push(report.clone());
     }
 
     pub(super) fn note_request(&mut self, request: &Request) {
