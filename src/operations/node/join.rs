@@ -166,7 +166,8 @@ async fn join_with_token(
         cluster_name = join.cluster_name,
         "requesting a node id from the cluster"
     );
-    let admitted = contact::request_admission(join, joiner, &at, key_checks, dialer)
+    let dial = super::settings::dial(config);
+    let admitted = contact::request_admission_through(join, joiner, &at, key_checks, dialer, &dial)
         .await
         .map_err(|refused| {
             let next = if refused.is_about_serial_key {

@@ -51,6 +51,22 @@ pub async fn request_admission(
     serial_key_checks: &[KeyCheck],
     dialer: &Dialer,
 ) -> Result<Admitted, JoinRefusal> {
+    let dial = DialOverrides::default();
+    request_admission_through(token, joiner, at, serial_key_checks, dialer, &dial).await
+}
+
+/// As [`request_admission`], for a node that reaches some members at other addresses.
+///
+/// # Errors
+/// A member's permanent refusal.
+pub async fn request_admission_through(
+    token: &JoinToken,
+    joiner: [u8; 16],
+    at: &AdvertisedAddresses,
+    serial_key_checks: &[KeyCheck],
+    dialer: &Dialer,
+    dial: &DialOverrides,
+) -> Result<Admitted, JoinRefusal> {
     let request = AdmitRequest {
         token_id: token.token_id.clone(),
         secret: token.secret.clone(),
@@ -73,7 +89,7 @@ pub async fn request_admission(
             std::iter::once(&named).filter(|named| !named.is_empty()).chain(&token.peer_addresses)
         {
             let problem = match GrpcPeerLink::admit(
-                address,
+                dial.by_peer_address.get(address).unwrap_or(address),
                 dialer,
                 request.clone(),
                 stampede_consensus::limits::CALL_DEADLINE_DEFAULT,
