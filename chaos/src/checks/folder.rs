@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 use std::time::Instant;
 
+use stampede_chaos_history::balancer::BalancerLog;
 use stampede_chaos_history::{RestoreFacts, RunFolder};
 use stampede_chaos_model::serial_code::SerialCodes;
 
@@ -61,6 +62,12 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
 
     let stopped_by = evidence.facts.stopped_by.as_ref();
     verdict.notes.extend(stopped_by.map(|reason| format!("the run was stopped: {reason}")));
+    if evidence.history_is_cut {
+        let torn = [AlertHistory::read(folder).err(), BalancerLog::read(folder).err()];
+        for cause in torn.into_iter().flatten() {
+            verdict.notes.push(format!("a file of the stopped run was not checked: {cause}"));
+        }
+    }
     if evidence.history_is_cut || stopped_by.is_some() {
         verdict.mark_unfinished();
     }

@@ -19,6 +19,7 @@ use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::CrashPoint;
 use stampede_chaos_scenario::limits::OVERLAPPING_FAULT_MAX;
+use stampede_chaos_util::say_aside;
 use stampede_chaos_util::slowdown::{Deadline, timeout};
 use tokio::time::sleep;
 
@@ -155,7 +156,9 @@ impl Injection<'_> {
             let may_repeat = self.cluster.network().is_some() && !end.has_passed();
             let commands = self.cluster.commands_at_leader().await?;
             match command(commands).await {
-                Err(error) if may_repeat && error.is::<NodeUnavailable>() => {}
+                Err(error) if may_repeat && error.is::<NodeUnavailable>() => {
+                    say_aside!("fault {}: repeating a command: {error}", self.fault.number);
+                }
                 result => return result,
             }
             sleep(limits::MEMBER_COMMAND_PAUSE).await;

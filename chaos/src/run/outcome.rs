@@ -190,8 +190,9 @@ impl RunResult {
         }
         if let Some(folder) = &self.folder {
             say!("folder  {}", folder.display());
-            if self.verdict.is_some() {
-                say!("report  {}", folder.join("report.html").display());
+            let report = folder.join("report.html");
+            if report.is_file() {
+                say!("report  {}", report.display());
             }
         }
     }
