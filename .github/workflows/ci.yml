@@ -47,7 +47,7 @@ jobs:
           path: |
             ~/.cache/stampede
             ~/.cargo/registry
-          key: ${{ matrix.command }}-${{ env.RUSTUP_TOOLCHAIN }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'Makefile') }}
+          key: ${{ matrix.command }}-${{ env.RUSTUP_TOOLCHAIN }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.ci/versions.env') }}
           restore-keys: ${{ matrix.command }}-${{ env.RUSTUP_TOOLCHAIN }}-
       # A thousand seeds belong to each run of the workflow, and a second attempt repeats them.
       - name: Choose new seeds
