@@ -1,6 +1,6 @@
 //! Metrics of a node's status: its Raft state, and what it knows of the other members.
 
-use stampede_base::metrics::publish::{self, as_f64};
+use stampede_base::metrics::publish::{Page, as_f64};
 use stampede_storage::LogPosition;
 
 use crate::{NodeStatus, Role};
@@ -15,88 +15,88 @@ const ROLES: [(Role, &str); 6] = [
 ];
 
 /// `unheard` is the number of other voters that this node, as leader, cannot reach.
-pub fn publish_state(status: &NodeStatus, unheard: usize) {
-    publish::gauges(
+pub fn publish_state(page: &mut Page, status: &NodeStatus, unheard: usize) {
+    page.gauges(
         "stampede_raft_state",
         "Raft role: 1 for the current one",
         ROLES.map(|(role, name)| ([("state", name)], status.role == role)),
     );
-    publish::gauge("stampede_raft_is_leader", "1 if this node is the leader", status.leads());
-    publish::gauge(
+    page.gauge("stampede_raft_is_leader", "1 if this node is the leader", status.leads());
+    page.gauge(
         "stampede_raft_has_leader",
         "1 if this node is a leader in contact with a majority, or is in two-way contact with \
          such a leader",
         status.hears_leader,
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_leader_node_id",
         "Id of the leader known to this node; 0 if there is none",
         status.leader.unwrap_or(0),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_admission_new_orders_refused",
         "1 while this node rejects new orders because too few voters have enough disk space",
         status.refuses_new_orders,
     );
-    publish::gauge("stampede_raft_running", "0 after a fatal error", status.fatal.is_none());
-    publish::gauge("stampede_raft_term", "Raft term", status.term);
+    page.gauge("stampede_raft_running", "0 after a fatal error", status.fatal.is_none());
+    page.gauge("stampede_raft_term", "Raft term", status.term);
     let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
-    publish::gauge(
+    page.gauge(
         "stampede_raft_last_log_index",
         "Last entry in the log",
         status.last_log_index.unwrap_or(0),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_committed_index",
         "Last entry known to be on a majority",
         index(status.committed),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_applied_index",
         "Last entry applied to the ledger",
         index(status.applied),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_snapshot_index",
         "Last entry in the newest snapshot",
         index(status.snapshot),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_purged_index",
         "Last entry purged from the log",
         index(status.purged),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_apply_lag_entries",
         "Committed entries not yet applied",
         status.apply_lag(),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_feature_level",
         "Feature level in force on this node",
         u64::from(status.level.0),
     );
     let supported = u64::from(status.supported_level.0);
-    publish::gauge(
+    page.gauge(
         "stampede_feature_level_supported",
         "Highest feature level that this node supports",
         supported,
     );
     let voters = status.members.iter().filter(|member| member.voter).count();
-    publish::gauge("stampede_raft_voters", "Voting members", voters);
-    publish::gauge(
+    page.gauge("stampede_raft_voters", "Voting members", voters);
+    page.gauge(
         "stampede_raft_failure_tolerance",
         "Voters that can fail without losing the quorum; the leader subtracts those it cannot \
          reach",
         // A majority is more than half of the voters.
         (voters.saturating_sub(1) / 2).saturating_sub(unheard),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_membership_joint",
         "1 during joint consensus, including a membership change that was interrupted",
         status.joint,
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_learners",
         "Non-voting members",
         status.members.iter().filter(|member| !member.voter).count(),
@@ -104,15 +104,15 @@ pub fn publish_state(status: &NodeStatus, unheard: usize) {
 }
 
 /// Publishes what this node knows of each member.
-pub fn publish_members(status: &NodeStatus, peers: &[(u64, String)]) {
-    publish::gauges(
+pub fn publish_members(page: &mut Page, status: &NodeStatus, peers: &[(u64, String)]) {
+    page.gauges(
         "stampede_raft_replication_lag_entries",
         "Leader only: entries not known to be durable on a peer; NaN if the peer has not \
          responded to this leader",
         peers.iter().map(|(id, name)| ([("peer", name.as_str())], replication_lag(status, *id))),
     );
     let own = (status.node_id, status.node_id.to_string());
-    publish::gauges(
+    page.gauges(
         "stampede_clock_offset_seconds",
         "How far a node's clock is ahead of the cluster time; NaN if this node does not know",
         peers
@@ -123,12 +123,12 @@ pub fn publish_members(status: &NodeStatus, peers: &[(u64, String)]) {
     let differs = |id: u64| {
         status.members.iter().any(|member| member.node_id == id && member.ledger_differs.is_some())
     };
-    publish::gauges(
+    page.gauges(
         "stampede_ledger_differs",
         "1 if this node found that a node's state digest differs from that of the majority",
         peers.iter().chain([&own]).map(|(id, name)| ([("node", name.as_str())], differs(*id))),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_ledgers_disagree",
         "1 if this node found that state digests differ and no majority agrees on one",
         status.ledgers_disagree,

@@ -1,6 +1,7 @@
 //! Metrics of the webhook notifications from payment gateways.
 
-use stampede_base::metrics::{Counter, publish};
+use stampede_base::metrics::Counter;
+use stampede_base::metrics::publish::Page;
 
 use crate::{OTHER_GATEWAY, Outcome, Source};
 
@@ -29,7 +30,7 @@ impl WebhookMetrics {
     }
 }
 
-pub fn publish(notices: &WebhookMetrics) {
+pub fn publish(page: &mut Page, notices: &WebhookMetrics) {
     let all = Source::ALL.into_iter().flat_map(|source| {
         Outcome::ALL.map(|outcome| {
             let labels = [("gateway", source.name()), ("outcome", outcome.name())];
@@ -38,7 +39,7 @@ pub fn publish(notices: &WebhookMetrics) {
     });
     let elsewhere = [("gateway", OTHER_GATEWAY), ("outcome", Outcome::NotConfigured.name())];
     let all = all.chain([(elsewhere, notices.elsewhere.get())]);
-    publish::counters(
+    page.counters(
         "stampede_webhook_notices_total",
         "Webhook notifications from payment gateways, by outcome",
         all,
@@ -48,17 +49,17 @@ pub fn publish(notices: &WebhookMetrics) {
         ("unpaid", &notices.polled_unpaid),
         ("failed", &notices.polls_failed),
     ];
-    publish::counters(
+    page.counters(
         "stampede_midtrans_polls_total",
         "Status requests to Midtrans about unpaid orders that are about to expire, by result",
         polls.map(|(result, count)| ([("result", result)], count.get())),
     );
-    publish::counter(
+    page.counter(
         "stampede_webhook_turned_away_total",
         "Webhook notifications shed at the concurrency limit; the gateway is asked to retry",
         notices.turned_away.get(),
     );
-    publish::counter(
+    page.counter(
         "stampede_webhook_made_room_total",
         "Webhook connections evicted at the connection limit before they had sent a whole request",
         notices.made_room.get(),

@@ -1,4 +1,4 @@
-//! The registry of a node, and the metrics of its background tasks.
+//! Metrics of a node's background tasks.
 //!
 //! They are created with the node, so their series exist even if a task never starts.
 
@@ -22,8 +22,8 @@ pub(crate) struct TaskMetrics {
 impl Default for TaskMetrics {
     fn default() -> Self {
         let registry = Registry::default();
-        let refunds = metrics::with_local_recorder(&registry, RefundMetrics::register);
-        let leases = metrics::with_local_recorder(&registry, LeaseStats::register);
+        let refunds = registry.register(RefundMetrics::register);
+        let leases = registry.register(LeaseStats::register);
         Self {
             registry,
             refunds: refunds.into(),

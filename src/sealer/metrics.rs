@@ -1,11 +1,13 @@
 //! Metrics page of a sealer. `cluster-config/monitoring/sealer-metrics.md` documents it.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use metrics::{Counter, counter, with_local_recorder};
-use stampede_base::metrics::publish::{self, as_f64};
-use stampede_base::metrics::{Latencies, Registry};
+use metrics::{Counter, Histogram, counter, histogram};
+use parking_lot::Mutex;
+use stampede_base::metrics::Registry;
+use stampede_base::metrics::publish::{Page, as_f64};
 use stampede_operations::http::Monitored as _;
 use stampede_operations::metrics::process;
 use stampede_transport::errors::{Effect, Reason};
@@ -21,14 +23,25 @@ const PREVIEW: &str = "preview";
 
 pub(super) struct Metrics {
     registry: Registry,
-    durations: Latencies,
+    /// The counters by kind and reason.
+    requests: Mutex<BTreeMap<(&'static str, &'static str), Counter>>,
+    durations: Histogram,
 }
 
 impl Metrics {
     /// Starts the counter of every reason that an alert may watch at 0. The counter for a node's
     /// refusal appears only when that refusal first occurs.
     pub(super) fn new() -> Self {
-        let metrics = Self { registry: Registry::default(), durations: Latencies::default() };
+        let registry = Registry::default();
+        let durations = registry.register(|| {
+            histogram!(
+                description: "Time from a request's headers to those of its response, including \
+                              the upload",
+                "stampede_sealer_request_duration_seconds",
+            )
+        });
+        let metrics = Self { registry, requests: Mutex::default(), durations };
+
         let faults = Reason::ALL.iter().filter(|reason| {
             reason.effect() == Effect::Retry || **reason == Reason::OutcomeUnknown
         });
@@ -47,7 +60,12 @@ impl Metrics {
     }
 
     fn requests(&self, kind: &'static str, reason: &'static str) -> Counter {
-        with_local_recorder(&self.registry, || {
+        let register = || self.register_requests(kind, reason);
+        self.requests.lock().entry((kind, reason)).or_insert_with(register).clone()
+    }
+
+    fn register_requests(&self, kind: &'static str, reason: &'static str) -> Counter {
+        self.registry.register(|| {
             counter!(
                 description: "Requests to stamp or preview a document, by the reason of their \
                               error, or OK",
@@ -59,7 +77,7 @@ impl Metrics {
     }
 
     pub(super) fn worker_restarts(&self) -> Counter {
-        with_local_recorder(&self.registry, || {
+        self.registry.register(|| {
             counter!(
                 description: "Worker processes that were lost",
                 "stampede_sealer_worker_restarts_total",
@@ -68,7 +86,7 @@ impl Metrics {
     }
 
     pub(super) fn reload_failures(&self, files: &'static str) -> Counter {
-        with_local_recorder(&self.registry, || {
+        self.registry.register(|| {
             counter!(
                 description: "Changes of files that were refused",
                 "stampede_sealer_reload_failures_total",
@@ -79,29 +97,25 @@ impl Metrics {
 }
 
 pub(super) fn render(sealer: &Sealer) -> String {
-    sealer.metrics.registry.render(|| {
-        publish_state(sealer);
-        publish_keys(&sealer.keys);
-        process::publish(sealer.started_at_ms);
+    Page::render(|page| {
+        sealer.metrics.registry.publish(page);
+        publish_state(page, sealer);
+        publish_keys(page, &sealer.keys);
+        process::publish(page, sealer.started_at_ms);
     })
 }
 
-fn publish_state(sealer: &Sealer) {
-    publish::latencies(
-        "stampede_sealer_request_duration_seconds",
-        "Time from a request's headers to those of its response, including the upload",
-        &sealer.metrics.durations,
-    );
-    publish::gauge(
+fn publish_state(page: &mut Page, sealer: &Sealer) {
+    page.gauge(
         "stampede_sealer_in_flight",
         "Requests that are admitted and not yet sent",
         sealer.budget.in_flight(),
     );
     let is_ready = sealer.checks().iter().all(|check| check.is_ok);
-    publish::gauge("stampede_sealer_ready", "1 while every check of /readyz passes", is_ready);
+    page.gauge("stampede_sealer_ready", "1 while every check of /readyz passes", is_ready);
 }
 
-fn publish_keys(keys: &Keys) {
+fn publish_keys(page: &mut Page, keys: &Keys) {
     let signing = keys.signer.load().valid_ms();
     let periods = [
         (
@@ -113,19 +127,19 @@ fn publish_keys(keys: &Keys) {
     ];
     let periods =
         periods.map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
-    publish::gauges(
+    page.gauges(
         "stampede_sealer_certificate_expiry_timestamp_seconds",
         "Unix time at which a certificate in use expires; 0 if there is none",
         periods.map(|(labels, period)| (labels, as_f64(period.not_after))),
     );
-    publish::gauges(
+    page.gauges(
         "stampede_sealer_certificate_lifetime_seconds",
         "Time from the start to the end of that certificate's validity; 0 if there is none",
         periods.map(|(labels, period)| {
             (labels, as_f64(period.not_after.saturating_sub(period.not_before)))
         }),
     );
-    publish::gauges(
+    page.gauges(
         "stampede_sealer_reload_failing",
         "1 while changed files are refused, and their previous version stays in use",
         keys.reloads.iter().map(|reloads| {

@@ -1,21 +1,21 @@
 //! Metrics of the log's latency, of RocksDB and of the stored API keys.
 
-use stampede_base::metrics::publish::{self, US_PER_SECOND, as_f64};
+use stampede_base::metrics::publish::{Page, US_PER_SECOND, as_f64};
 use stampede_domain::LedgerTime;
 
 use crate::StoreStats;
 use crate::access::AccessState;
-use crate::ledger::derived::DerivedData;
+use crate::ledger::derived::DISCARDED;
 use crate::log::LogLatencies;
 
-pub fn publish_log(log: &LogLatencies) {
-    publish::histogram(
+pub fn publish_log(page: &mut Page, log: &LogLatencies) {
+    page.histogram(
         "stampede_raft_log_sync_duration_seconds",
         "Time of one log write with its fsync",
         &log.sync_us,
         US_PER_SECOND,
     );
-    publish::histogram(
+    page.histogram(
         "stampede_raft_log_persist_duration_seconds",
         "Time from queueing an append until it was durable",
         &log.persist_us,
@@ -23,9 +23,9 @@ pub fn publish_log(log: &LogLatencies) {
     );
 }
 
-pub fn publish_stores(log: &StoreStats, ledger: &StoreStats) {
-    let gauges = |name, help, value: fn(&StoreStats) -> u64| {
-        publish::gauges(
+pub fn publish_stores(page: &mut Page, log: &StoreStats, ledger: &StoreStats) {
+    let mut gauges = |name: &str, help: &str, value: fn(&StoreStats) -> u64| {
+        page.gauges(
             name,
             help,
             [([("store", "log")], value(log)), ([("store", "ledger")], value(ledger))],
@@ -69,12 +69,8 @@ pub fn publish_stores(log: &StoreStats, ledger: &StoreStats) {
     gauges("stampede_storage_open_snapshots", "RocksDB snapshots held by readers", |store| {
         store.open_snapshots
     });
-    publish::counters(
-        "stampede_storage_derived_data_discarded_total",
-        "Times that faulty or missing derived data was discarded, to be built again",
-        DerivedData::ALL.map(|data| ([("data", data.name())], data.times_discarded())),
-    );
-    publish::counters(
+    DISCARDED.registry.publish(page);
+    page.counters(
         "stampede_storage_background_errors_total",
         "Flushes and compactions that failed",
         [
@@ -84,7 +80,7 @@ pub fn publish_stores(log: &StoreStats, ledger: &StoreStats) {
     );
 }
 
-pub fn publish_api_keys(access: &AccessState, now: LedgerTime) {
+pub fn publish_api_keys(page: &mut Page, access: &AccessState, now: LedgerTime) {
     // Anyone can read the metrics page without credentials, so omit the holder's name, which may
     // identify a person.
     let keys: Vec<_> = access
@@ -100,12 +96,12 @@ pub fn publish_api_keys(access: &AccessState, now: LedgerTime) {
             )
         })
     };
-    publish::gauges(
+    page.gauges(
         "stampede_api_key_expiry_timestamp_seconds",
         "Unix time at which a valid API key expires, for each that does",
         labelled().map(|(labels, _, end)| (labels, as_f64(end))),
     );
-    publish::gauges(
+    page.gauges(
         "stampede_api_key_lifetime_seconds",
         "Time from the creation of that key to its expiry",
         labelled().map(|(labels, start, end)| (labels, as_f64(end.saturating_sub(start)))),

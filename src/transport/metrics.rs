@@ -11,12 +11,11 @@ use std::time::Instant;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
-use stampede_base::metrics::publish::{self, Label, US_PER_SECOND};
+use stampede_base::metrics::publish::{Label, Page, US_PER_SECOND};
 use stampede_base::metrics::{Counter, Latencies};
 use tonic::{Code, Status};
 
 pub use crate::methods::CallMetrics;
-use crate::methods::by_portal;
 
 /// Names of the codes as go-grpc-prometheus spells them, by number.
 pub const CODE_NAMES: [&str; 17] = [
@@ -158,9 +157,24 @@ impl CallMetrics {
     }
 }
 
-pub fn publish(calls: &CallMetrics) {
+pub(crate) fn register_quota_exceeded() -> metrics::Counter {
+    metrics::counter!(
+        description: "PlaceOrder calls refused because of a quota, which the availability SLI \
+                      leaves out",
+        "stampede_quota_exceeded_refusals_total",
+    )
+}
+
+pub(crate) fn register_receipt_conflicts() -> metrics::Counter {
+    metrics::counter!(
+        description: "Genuine recovery receipts that the ledger contradicts",
+        "stampede_receipt_conflicts_total",
+    )
+}
+
+pub fn publish(page: &mut Page, calls: &CallMetrics) {
     let all = calls.all();
-    publish::counters(
+    page.counters(
         "grpc_server_started_total",
         "Calls started",
         all.iter().map(|call| (names(call), call.started())),
@@ -170,27 +184,18 @@ pub fn publish(calls: &CallMetrics) {
         call.handled()
             .map(move |(code, count)| ([kind, service, method, ("grpc_code", code)], count))
     });
-    publish::counters("grpc_server_handled_total", "Calls finished, by status code", handled);
+    page.counters("grpc_server_handled_total", "Calls finished, by status code", handled);
     let took = all.iter().map(|call| (names(call), call.took()));
-    publish::latencies_of("grpc_server_handling_seconds", "Call latency", took);
-    publish_drills(calls.of_drills());
-    publish::counter(
+    page.latencies_of("grpc_server_handling_seconds", "Call latency", took);
+    publish_drills(page, calls.of_drills());
+    page.counter(
         "stampede_stock_exhausted_refusals_total",
         "PlaceOrder calls refused because the series had too few stamps left",
         calls.stock_exhausted.get(),
     );
-    publish::counter(
-        "stampede_quota_exceeded_refusals_total",
-        "PlaceOrder calls refused because of a quota, which the availability SLI leaves out",
-        calls.quota_exceeded.get(),
-    );
-    by_portal::publish_orders(&calls.portals.get());
-    publish::counter(
-        "stampede_receipt_conflicts_total",
-        "Genuine recovery receipts that the ledger contradicts",
-        calls.receipt_conflicts.get(),
-    );
-    publish::counter(
+    calls.registry.publish(page);
+    calls.portals.registry.publish(page);
+    page.counter(
         "stampede_client_connections_turned_away_total",
         "Client connections closed on arrival because the connection limit was reached",
         calls.client_connections_turned_away.get(),
@@ -198,10 +203,10 @@ pub fn publish(calls: &CallMetrics) {
 }
 
 /// Publishes the calls to drill ledgers, summed over their methods.
-fn publish_drills(calls: &CallMetrics) {
+fn publish_drills(page: &mut Page, calls: &CallMetrics) {
     let all = calls.all();
     let started = all.iter().map(|call| call.started()).sum();
-    publish::counter(
+    page.counter(
         "stampede_drill_ledger_calls_total",
         "Calls to drill ledgers, which the other call metrics leave out",
         started,
@@ -218,13 +223,13 @@ fn publish_drills(calls: &CallMetrics) {
             .for_each(|(bound, count)| *buckets.entry(bound).or_insert(0_u64) += count);
         sum_us += call.took().sum_us();
     }
-    publish::counters(
+    page.counters(
         "stampede_drill_ledger_handled_total",
         "Unary client calls to drill ledgers that finished, by status code",
         handled.into_iter().map(|(code, count)| ([("grpc_code", code)], count)),
     );
     let help = "Latency of unary client calls to drill ledgers";
-    publish::histogram_of(
+    page.histogram_of(
         "stampede_drill_ledger_handling_seconds",
         help,
         buckets.into_iter(),

@@ -290,10 +290,7 @@ impl Worker {
         let lag_ms = self.outbox.oldest().map_or(0, |event| {
             clock::unix_ms().saturating_sub(event.message.time_ms.unsigned_abs())
         });
-        self.node.metrics.update(portal, |stats| {
-            stats.lag_ms = lag_ms;
-            stats.failures = failed_events;
-        });
+        self.node.metrics.update(portal, |stats| stats.set_backlog(lag_ms, failed_events));
         if !self.is_worth_recording(&progress) {
             return true;
         }

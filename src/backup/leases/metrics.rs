@@ -1,14 +1,14 @@
 //! Metrics of serial leases, and of the comparison with the backup target.
 
-use stampede_base::metrics::publish::{self, as_f64};
+use stampede_base::metrics::publish::{Page, as_f64};
 use stampede_domain::{Series, Totals};
 
 use super::stats::LeaseStats;
 use crate::limits::LEASE_LEFT_SECONDS_MAX;
 
-pub fn publish(stats: &LeaseStats, totals: &Totals, series: &[Series]) {
+pub fn publish(page: &mut Page, stats: &LeaseStats, totals: &Totals, series: &[Series]) {
     let is_active = totals.recovery.leases.target.is_some();
-    publish::gauge(
+    page.gauge(
         "stampede_lease_active",
         "1 if the ledger issues only below the ceilings of a lease",
         is_active,
@@ -18,7 +18,7 @@ pub fn publish(stats: &LeaseStats, totals: &Totals, series: &[Series]) {
         true => series.recovery.ceiling.saturating_sub(series.next_number() + series.reserved),
         false => series.free(),
     };
-    publish::gauges(
+    page.gauges(
         "stampede_lease_free_serials",
         "Stamps that can be ordered before the lease is renewed; all free ones without a lease",
         all().map(|(labels, series)| (labels, room(series))),
@@ -31,17 +31,17 @@ pub fn publish(stats: &LeaseStats, totals: &Totals, series: &[Series]) {
             (as_f64(room(series)) / rate).min(LEASE_LEFT_SECONDS_MAX)
         })
     };
-    publish::gauges(
+    page.gauges(
         "stampede_lease_left_seconds",
         "Time until the series reaches its ceiling at the recent rate; at most a year",
         all().map(|(labels, series)| (labels, left(series))),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_lease_failing",
         "1 if this node leads, and cannot keep the lease",
         stats.is_failing(),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_history_unchecked",
         "1 if this node cannot compare its history with the backup target",
         stats.is_unchecked(),

@@ -1,80 +1,92 @@
-//! Conversion of the recorder's Prometheus text to OpenMetrics, which is the released format.
+//! Text of one metric family in OpenMetrics, which is the released format.
 //!
-//! The lines of samples are the same in both. OpenMetrics names a counter's family without
-//! `_total`, keeps the lines of each histogram together and in order, and ends with `# EOF`.
+//! The Prometheus exporter cannot render it. OpenMetrics names a counter's family without `_total`,
+//! and the released page is sorted and also describes a family that has no series.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
-use metrics::{KeyName, SharedString};
-use metrics_exporter_prometheus::formatting::{write_help_line, write_type_line};
+use metrics_exporter_prometheus::formatting::{
+    sanitize_label_value, write_help_line, write_type_line,
+};
 
-#[derive(Debug, Clone)]
-pub(super) struct Description {
-    pub(super) name: KeyName,
-    pub(super) kind: &'static str,
-    pub(super) help: SharedString,
+#[derive(Debug)]
+pub(super) struct Family {
+    /// The name of the samples, which for a counter ends in `_total`.
+    name: String,
+    kind: &'static str,
+    help: String,
+    /// The lines of each series, by the text of its labels.
+    series: BTreeMap<String, String>,
 }
 
-/// One line of the metrics page. The derived ordering sorts the lines of a family, so the order of
-/// the fields matters.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Sample<'a> {
-    /// The sample's labels, without the bucket label `le`.
-    labels: &'a str,
-    name: &'a str,
-    /// The bit pattern of a bucket's upper bound. Floats are not `Ord`, but the bit patterns of
-    /// positive floats sort in numeric order.
-    bound: Option<u64>,
-    line: &'a str,
-}
+impl Family {
+    pub(super) fn new(name: &str, kind: &'static str, help: &str) -> Self {
+        Self { name: name.to_owned(), kind, help: help.to_owned(), series: BTreeMap::new() }
+    }
 
-impl<'a> Sample<'a> {
-    fn parse(line: &'a str) -> Option<Self> {
-        let (series, _value) = line.rsplit_once(' ')?;
-        let (name, labels) = series.trim_end_matches('}').split_once('{').unwrap_or((series, ""));
-        if !name.ends_with("_bucket") {
-            return Some(Self { labels, name, bound: None, line });
+    pub(super) fn name(&self) -> &str {
+        let without_suffix = self.name.strip_suffix("_total");
+        without_suffix.filter(|_| self.kind == "counter").unwrap_or(&self.name)
+    }
+
+    pub(super) fn set(&mut self, labels: &[(&str, &str)], value: impl Display) {
+        let labels = label_text(labels);
+        let line = self.line("", &labels, value);
+        self.series.insert(labels, line);
+    }
+
+    /// Sets a histogram's series, with its bounds and its sum divided by `per_unit`.
+    pub(super) fn set_buckets(
+        &mut self,
+        labels: &[(&str, &str)],
+        buckets: impl Iterator<Item = (u64, u64)>,
+        sum: u64,
+        per_unit: f64,
+    ) {
+        let mut lines = String::new();
+        let mut digits = dtoa::Buffer::new();
+        let mut total = 0;
+        for (bound, count) in buckets {
+            total += count;
+            // Prometheus 2 compares `le` as text, so "5.0" must not become "5".
+            let le =
+                if bound == u64::MAX { "+Inf" } else { digits.format(as_f64(bound) / per_unit) };
+            let with_bound = [labels, &[("le", le)]].concat();
+            lines += &self.line("_bucket", &label_text(&with_bound), total);
         }
-        let (labels, bound) = labels.rsplit_once("le=")?;
-        let bound: f64 = bound.trim_matches('"').parse().ok()?;
-        Some(Self {
-            labels: labels.trim_end_matches(','),
-            name,
-            bound: Some(bound.to_bits()),
-            line,
-        })
-    }
-}
 
-/// Returns the page, sorted by name and labels.
-pub(super) fn convert(text: &str, descriptions: &[Description]) -> String {
-    let mut families: BTreeMap<&str, (Option<&Description>, Vec<Sample<'_>>)> = BTreeMap::new();
-    for description in descriptions {
-        let name = description.name.as_str();
-        let family = if description.kind == "counter" { family_of(name) } else { name };
-        families.insert(family, (Some(description), Vec::new()));
-    }
-    for sample in text.lines().filter(|line| !line.starts_with('#')).filter_map(Sample::parse) {
-        let is_family = families.contains_key(sample.name);
-        let family = if is_family { sample.name } else { family_of(sample.name) };
-        let (_, samples) = families.entry(family).or_default();
-        samples.push(sample);
+        let labels = label_text(labels);
+        lines += &self.line("_count", &labels, total);
+        lines += &self.line("_sum", &labels, as_f64(sum) / per_unit);
+        self.series.insert(labels, lines);
     }
 
-    let mut page = String::new();
-    for (family, (description, mut samples)) in families {
-        if let Some(Description { kind, help, .. }) = description {
-            write_help_line(&mut page, family, None, None, help);
-            write_type_line(&mut page, family, None, None, kind);
+    pub(super) fn write(self, text: &mut String) {
+        write_help_line(text, self.name(), None, None, &self.help);
+        write_type_line(text, self.name(), None, None, self.kind);
+        text.extend(self.series.into_values());
+    }
+
+    fn line(&self, suffix: &str, labels: &str, value: impl Display) -> String {
+        let name = &self.name;
+        if labels.is_empty() {
+            format!("{name}{suffix} {value}\n")
+        } else {
+            format!("{name}{suffix}{{{labels}}} {value}\n")
         }
-        samples.sort_unstable();
-        page.extend(samples.iter().flat_map(|sample| [sample.line, "\n"]));
     }
-    page + "# EOF\n"
 }
 
-/// Strips a suffix that OpenMetrics reserves for counters and histograms.
-fn family_of(name: &str) -> &str {
-    let suffixes = ["_total", "_bucket", "_count", "_sum"];
-    suffixes.into_iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name)
+fn label_text(labels: &[(&str, &str)]) -> String {
+    let pairs =
+        labels.iter().map(|(name, value)| format!("{name}=\"{}\"", sanitize_label_value(value)));
+    pairs.collect::<Vec<_>>().join(",")
+}
+
+/// Converts a count to a float. The result is exact up to 2^53, and a larger value is rounded by
+/// about one part in 10^16.
+#[expect(clippy::cast_precision_loss, reason = "a metric is read by its leading digits")]
+pub fn as_f64(value: u64) -> f64 {
+    value as f64
 }

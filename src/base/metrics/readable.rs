@@ -1,8 +1,7 @@
 //! Values that the program can read back, which the handles of the `metrics` crate do not allow.
 //!
 //! These types are fields of released types, and the console and the peer watch read the
-//! histograms. A histogram here has a fixed size, whereas the recorder's histogram would grow
-//! between scrapes.
+//! histograms.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;

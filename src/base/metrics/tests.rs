@@ -1,17 +1,22 @@
-//! Tests of the page that a registry renders.
+//! Tests of the page and the registry.
 
 use std::time::Duration;
 
-use super::{Latencies, Registry, publish};
+use super::publish::{Label, Page};
+use super::{Latencies, Registry};
+
+fn page_of(registry: &Registry) -> String {
+    Page::render(|page| registry.publish(page))
+}
 
 #[test]
 fn page_is_sorted_open_metrics() {
-    let page = Registry::default().render(|| {
+    let page = Page::render(|page| {
         let buckets = [(500, 1), (5_000, 0), (10_000, 2), (u64::MAX, 1)];
-        publish::histogram_of("wait_seconds", "Wait", buckets.into_iter(), 30_500, 1e3);
-        publish::gauges("lag", "Lag", [([("role", "b \"}")], f64::NAN), ([("role", "a")], 2.0)]);
-        publish::fractional_counters("cpu_seconds_total", "CPU", [([], 0.25)]);
-        publish::counters::<1>("empty_total", "No series", []);
+        page.histogram_of("wait_seconds", "Wait", buckets.into_iter(), 30_500, 1e3);
+        page.gauges("lag", "Lag", [([("role", "b \"}")], f64::NAN), ([("role", "a")], 2.0)]);
+        page.counters("cpu_seconds_total", "CPU", [([], 0.25_f64)]);
+        page.counters("empty_total", "No series", None::<([Label<'_>; 1], u64)>);
     });
     let expected = r#"# HELP cpu_seconds CPU
 # TYPE cpu_seconds counter
@@ -40,7 +45,7 @@ fn lines_of_one_histogram_stay_together() {
     let took = Latencies::default();
     took.record(Duration::from_secs(1));
     let series = ["2", "1"].map(|peer| ([("peer", peer)], &took));
-    let page = Registry::default().render(|| publish::latencies_of("took", "Latency", series));
+    let page = Page::render(|page| page.latencies_of("took", "Latency", series));
     let boundary = r#"
 took_bucket{peer="1",le="+Inf"} 1
 took_count{peer="1"} 1
@@ -55,22 +60,54 @@ fn registries_in_one_process_stay_apart() {
     let busy = Registry::default();
     let idle = Registry::default();
     let register = || metrics::counter!(description: "Calls", "calls_total");
-    metrics::with_local_recorder(&busy, register).increment(3);
-    let _unused = metrics::with_local_recorder(&idle, register);
-    assert!(busy.render(|| ()).contains("# TYPE calls counter\ncalls_total 3\n"));
-    assert!(idle.render(|| ()).contains("# TYPE calls counter\ncalls_total 0\n"));
+    busy.register(register).increment(3);
+    let _unused = idle.register(register);
+    assert!(page_of(&busy).contains("# TYPE calls counter\ncalls_total 3\n"));
+    assert!(page_of(&idle).contains("# TYPE calls counter\ncalls_total 0\n"));
 }
 
 #[test]
 fn published_series_lasts_for_one_page() {
-    let registry = Registry::default();
-    let page = |peer| registry.render(|| publish::gauges("up", "Up", [([("peer", peer)], true)]));
+    let page = |peer| Page::render(|page| page.gauges("up", "Up", [([("peer", peer)], true)]));
     assert!(page("old").contains("old"));
     assert!(!page("new").contains("old"));
 }
 
 #[test]
 fn gauge_keeps_the_suffix_of_its_name() {
-    let page = Registry::default().render(|| publish::gauge("peer_count", "Peers", 2.0));
+    let page = Page::render(|page| page.gauge("peer_count", "Peers", 2.0));
     assert!(page.contains("# TYPE peer_count gauge\npeer_count 2\n"), "{page}");
+}
+
+#[test]
+fn histogram_handle_has_the_buckets_of_latencies() {
+    let registry = Registry::default();
+    let handle = registry.register(|| metrics::histogram!(description: "Latency", "took"));
+    let expected = Latencies::default();
+
+    for bound_us in crate::limits::LATENCY_BOUNDS_US {
+        for duration in [bound_us, bound_us + 1].map(Duration::from_micros) {
+            handle.record(duration);
+            expected.record(duration);
+        }
+    }
+
+    assert_eq!(
+        page_of(&registry),
+        Page::render(|page| page.latencies("took", "Latency", &expected))
+    );
+}
+
+#[test]
+fn removed_series_leaves_its_family_and_the_other_series() {
+    let registry = Registry::default();
+    for peer in ["a", "b"] {
+        registry.register(|| metrics::gauge!(description: "Up", "up", "peer" => peer)).set(0.5_f64);
+    }
+
+    registry.remove("peer", "a");
+    assert!(page_of(&registry).ends_with("gauge\nup{peer=\"b\"} 0.5\n# EOF\n"));
+
+    registry.remove("peer", "b");
+    assert_eq!(page_of(&registry), "# HELP up Up\n# TYPE up gauge\n# EOF\n");
 }

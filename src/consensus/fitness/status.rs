@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use stampede_base::metrics::publish;
+use stampede_base::metrics::publish::Page;
 
 use super::Throttle;
 
@@ -95,9 +95,9 @@ pub struct FitnessStatus {
 }
 
 impl FitnessStatus {
-    pub fn publish(&self) {
+    pub fn publish(&self, page: &mut Page) {
         let delays = Step::ALL.into_iter().zip(self.delays);
-        publish::gauges(
+        page.gauges(
             "stampede_fitness_delay_seconds",
             "Present delay of each step of a request on this node",
             delays.map(|(step, delay)| ([("step", step.name())], delay.as_secs_f64())),
@@ -105,19 +105,19 @@ impl FitnessStatus {
 
         let steps = Step::ALL.map(|step| (step.name(), self.slow == Some(step)));
         let causes = steps.into_iter().chain([("backup_target", self.lacks_target)]);
-        publish::gauges(
+        page.gauges(
             "stampede_unfit",
             "1 while this node is unfit to serve or to lead, by cause",
             causes.map(|(cause, is_unfit)| ([("cause", cause)], is_unfit)),
         );
 
-        publish::gauge(
+        page.gauge(
             "stampede_flow_control_backlog_bytes",
             "Size of the entries that this node has committed, but not applied",
             self.backlog_bytes,
         );
         let classes = [("batch", Throttle::Batches), ("new_order", Throttle::BatchesAndOrders)];
-        publish::gauges(
+        page.gauges(
             "stampede_flow_control_slowed",
             "1 while this node slows a class of requests, so that voters can catch up",
             classes.map(|(class, from)| ([("class", class)], self.throttle >= from)),

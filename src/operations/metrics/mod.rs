@@ -22,7 +22,7 @@ use std::time::Instant;
 use stampede_backup::schedule::BackupStats;
 use stampede_base::clock;
 use stampede_base::metrics::Histogram;
-use stampede_base::metrics::publish::{self, US_PER_SECOND};
+use stampede_base::metrics::publish::{Page, US_PER_SECOND};
 use stampede_consensus::NodeStatus;
 use stampede_consensus::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
@@ -142,14 +142,14 @@ impl<O: Observed> Metrics<O> {
         let status = self.observed.status();
         let repairs = self.observed.repairs();
         let now = LedgerTime(clock::unix_ms());
-        let page = self.lifecycle.tasks.registry.render(|| {
-            publish_ledger(&stats, &unpaid, &survey, now);
-            self.publish_node(&status, &repairs);
-            self.publish_consensus(&status, &repairs);
-            self.publish_storage(&status, now);
-            self.publish_ports();
-            self.publish_tasks(&stats, &survey);
-            self.publish_process();
+        let page = Page::render(|page| {
+            publish_ledger(page, &stats, &unpaid, &survey, now);
+            self.publish_node(page, &status, &repairs);
+            self.publish_consensus(page, &status, &repairs);
+            self.publish_storage(page, &status, now);
+            self.publish_ports(page);
+            self.publish_tasks(page, &stats, &survey);
+            self.publish_process(page);
         });
         self.scrape_us.record_us(begun.elapsed());
         Ok(page)
@@ -167,86 +167,92 @@ impl<O: Observed> Metrics<O> {
         checks
     }
 
-    fn publish_node(&self, status: &NodeStatus, repairs: &RepairReport) {
+    fn publish_node(&self, page: &mut Page, status: &NodeStatus, repairs: &RepairReport) {
         let checks = self.checks_of(status, repairs);
-        self.observed.fitness_status().publish();
-        publish_identity(&(self.names)(), &self.features, &checks);
-        publish::gauge(
+        self.observed.fitness_status().publish(page);
+        publish_identity(page, &(self.names)(), &self.features, &checks);
+        page.gauge(
             "stampede_draining",
             "1 while new calls should go to other nodes",
             status.draining,
         );
     }
 
-    fn publish_consensus(&self, status: &NodeStatus, repairs: &RepairReport) {
+    fn publish_consensus(&self, page: &mut Page, status: &NodeStatus, repairs: &RepairReport) {
         let others = self.seen.peers(status);
-        stampede_consensus::metrics::publish(self.observed.counters());
-        stampede_consensus::status_metrics::publish_state(status, self.observed.unheard_voters());
-        stampede_consensus::status_metrics::publish_members(status, &others);
-        stampede_consensus::repair::metrics::publish(repairs);
-        waits::publish(&others, repairs);
-        stampede_transport::peers::publish_calls(&others, &self.peers);
-        peers::publish_timing(&others, &self.findings.lock());
-        publish::counter(
+        stampede_consensus::metrics::publish(page, self.observed.counters());
+        stampede_consensus::status_metrics::publish_state(
+            page,
+            status,
+            self.observed.unheard_voters(),
+        );
+        stampede_consensus::status_metrics::publish_members(page, status, &others);
+        stampede_consensus::repair::metrics::publish(page, repairs);
+        waits::publish(page, &others, repairs);
+        stampede_transport::peers::publish_calls(page, &others, &self.peers);
+        peers::publish_timing(page, &others, &self.findings.lock());
+        page.counter(
             "stampede_raft_leader_changes_seen_total",
             "Leader changes seen by this node",
             self.seen.leader_changes(),
         );
     }
 
-    fn publish_storage(&self, status: &NodeStatus, now: LedgerTime) {
-        stampede_storage::metrics::publish_log(&self.log_times);
-        stampede_storage::metrics::publish_api_keys(&self.observed.access(), now);
-        storage::publish_disk(self, status);
-        storage::publish(&self.figures);
+    fn publish_storage(&self, page: &mut Page, status: &NodeStatus, now: LedgerTime) {
+        stampede_storage::metrics::publish_log(page, &self.log_times);
+        stampede_storage::metrics::publish_api_keys(page, &self.observed.access(), now);
+        storage::publish_disk(page, self, status);
+        storage::publish(page, &self.figures);
     }
 
-    fn publish_ports(&self) {
-        stampede_transport::metrics::publish(&self.calls);
-        stampede_transport::security::publish_denials(&self.security.denials);
-        stampede_gateways::metrics::publish(&self.notices);
-        security::publish(&self.security);
+    fn publish_ports(&self, page: &mut Page) {
+        stampede_transport::metrics::publish(page, &self.calls);
+        stampede_transport::security::publish_denials(page, &self.security.denials);
+        stampede_gateways::metrics::publish(page, &self.notices);
+        security::publish(page, &self.security);
     }
 
-    fn publish_tasks(&self, stats: &LedgerStats, survey: &RefundSurvey) {
+    fn publish_tasks(&self, page: &mut Page, stats: &LedgerStats, survey: &RefundSurvey) {
         let tasks = &self.lifecycle.tasks;
         let problems = self.lifecycle.backup_problems();
-        stampede_backup::schedule::metrics::publish(&self.backups, &problems);
-        stampede_backup::leases::metrics::publish(&tasks.leases, &stats.totals, &stats.series);
-        stampede_refunds::ledger_metrics::publish_survey_time(survey);
-        stampede_webhooks::metrics::publish(&tasks.deliveries);
+        tasks.registry.publish(page);
+        stampede_backup::schedule::metrics::publish(page, &self.backups, &problems);
+        stampede_backup::leases::metrics::publish(
+            page,
+            &tasks.leases,
+            &stats.totals,
+            &stats.series,
+        );
+        stampede_refunds::ledger_metrics::publish_survey_time(page, survey);
+        stampede_webhooks::metrics::publish(page, &tasks.deliveries);
     }
 
-    fn publish_process(&self) {
-        publish::histogram(
+    fn publish_process(&self, page: &mut Page) {
+        page.histogram(
             "stampede_scrape_duration_seconds",
             "Time to render this page, excluding the current scrape",
             &self.scrape_us,
             US_PER_SECOND,
         );
-        publish::counter(
-            "stampede_log_lines_dropped_total",
-            "Log lines lost because standard error was not read or could not be written",
-            super::telemetry::dropped_lines(),
-        );
-        publish::gauge(
+        super::telemetry::publish(page);
+        page.gauge(
             "stampede_unclean_start",
             "1 if this node's previous run ended in a crash, a kill or a fatal error",
             self.lifecycle.tasks.is_unclean_start.load(Relaxed),
         );
-        self.runtimes.publish();
-        process::publish(self.started_at_ms);
+        self.runtimes.publish(page);
+        process::publish(page, self.started_at_ms);
     }
 }
 
-fn publish_identity(names: &NodeLabels, features: &str, checks: &[Check]) {
+fn publish_identity(page: &mut Page, names: &NodeLabels, features: &str, checks: &[Check]) {
     let build = [
         ("version", env!("CARGO_PKG_VERSION")),
         ("revision", stampede_base::build_info::revision()),
         ("profile", if cfg!(debug_assertions) { "dev" } else { "release" }),
         ("features", features),
     ];
-    publish::gauges(
+    page.gauges(
         "stampede_build_info",
         "Version, revision, profile and features of this binary",
         [(build, 1_u64)],
@@ -257,8 +263,8 @@ fn publish_identity(names: &NodeLabels, features: &str, checks: &[Check]) {
         ("cluster_id", names.cluster_id.as_str()),
         ("cluster_name", names.cluster_name.as_str()),
     ];
-    publish::gauges("stampede_node_info", "Identity of this node and its cluster", [(node, 1_u64)]);
-    publish::gauges(
+    page.gauges("stampede_node_info", "Identity of this node and its cluster", [(node, 1_u64)]);
+    page.gauges(
         "stampede_healthcheck",
         "Checks of /readyz: 1 passes, 0 fails",
         checks.iter().map(|check| ([("name", check.name)], check.is_ok)),
@@ -267,14 +273,15 @@ fn publish_identity(names: &NodeLabels, features: &str, checks: &[Check]) {
 
 /// Publishes the metrics that are equal on all nodes.
 fn publish_ledger(
+    page: &mut Page,
     stats: &LedgerStats,
     unpaid: &portals::Unpaid,
     survey: &RefundSurvey,
     now: LedgerTime,
 ) {
-    ledger::publish(stats);
-    portals::publish_unpaid(unpaid);
-    stampede_refunds::ledger_metrics::publish(&stats.totals, survey, now);
+    ledger::publish(page, stats);
+    portals::publish_unpaid(page, unpaid);
+    stampede_refunds::ledger_metrics::publish(page, &stats.totals, survey, now);
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use stampede_base::metrics::publish;
+use stampede_base::metrics::publish::Page;
 use stampede_domain::portal::{Limit, PortalName, QuotaHolder};
 use stampede_storage::StorageError;
 use stampede_transport::methods::by_portal::{OTHER, OrderCounts, PortalCounters};
@@ -25,7 +25,7 @@ impl Unpaid {
         observed: &impl Observed,
         counters: &PortalCounters,
     ) -> Result<Self, StorageError> {
-        let known: Vec<_> = counters.get().labelled.into_keys().collect();
+        let known = counters.labelled();
         let mut default = Limit::Inherited;
         let mut quotas = BTreeMap::new();
         for quota in observed.quotas(&known)? {
@@ -44,26 +44,26 @@ impl Unpaid {
             let (unpaid, own) = quotas.remove(&portal).unwrap_or_default();
             (portal, unpaid, own.or(default))
         };
-        let labelled = counters.get().labelled.into_keys().map(with_quota).collect();
+        let labelled = counters.labelled().into_iter().map(with_quota).collect();
         Ok(Self { labelled, other: quotas.values().map(|(unpaid, _)| unpaid).sum() })
     }
 }
 
-pub(super) fn publish_unpaid(unpaid: &Unpaid) {
+pub(super) fn publish_unpaid(page: &mut Page, unpaid: &Unpaid) {
     let all = || {
         unpaid
             .labelled
             .iter()
             .map(|(portal, stamps, limit)| ([("portal", portal.as_str())], *stamps, *limit))
     };
-    publish::gauges(
+    page.gauges(
         "stampede_portal_unpaid_stamps",
         "Stamps that a portal's unpaid orders reserve",
         all()
             .map(|(labels, stamps, _)| (labels, stamps))
             .chain([([("portal", OTHER)], unpaid.other)]),
     );
-    publish::gauges(
+    page.gauges(
         "stampede_portal_unpaid_stamps_limit",
         "Maximum number of unpaid stamps that a portal may have; absent without a limit",
         all().filter_map(|(labels, _, limit)| Some((labels, limit?))),

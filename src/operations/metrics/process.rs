@@ -1,21 +1,17 @@
 //! Process metrics, under the names that Prometheus client libraries share. A value that the
 //! operating system does not report is left out.
 
-use stampede_base::metrics::publish::{self, as_f64};
+use stampede_base::metrics::publish::{Page, as_f64};
 
-pub fn publish(started_at_ms: u64) {
-    publish::gauge(
+pub fn publish(page: &mut Page, started_at_ms: u64) {
+    page.gauge(
         "process_start_time_seconds",
         "Unix time at which the process started",
         as_f64(started_at_ms) / 1e3,
     );
     let process = metrics_process::collector::collect();
     if let Some(seconds) = process.cpu_seconds_total {
-        publish::fractional_counters(
-            "process_cpu_seconds_total",
-            "User and system CPU time",
-            [([], seconds)],
-        );
+        page.counters("process_cpu_seconds_total", "User and system CPU time", [([], seconds)]);
     }
     let gauges = [
         ("process_resident_memory_bytes", "Resident memory", process.resident_memory_bytes),
@@ -32,7 +28,7 @@ pub fn publish(started_at_ms: u64) {
     ];
     for (name, help, value) in gauges {
         if let Some(value) = value {
-            publish::gauge(name, help, value);
+            page.gauge(name, help, value);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwap;
-use stampede_base::metrics::publish::{self, as_f64};
+use stampede_base::metrics::publish::{Page, as_f64};
 use stampede_transport::security::{Denials, HttpsCertificate, Tls, Validity};
 
 /// Files that a node reloads together.
@@ -59,24 +59,24 @@ impl SecurityStats {
     }
 }
 
-pub(super) fn publish(stats: &SecurityStats) {
+pub(super) fn publish(page: &mut Page, stats: &SecurityStats) {
     let periods = stats
         .validity_periods()
         .map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
-    publish::gauges(
+    page.gauges(
         "stampede_certificate_expiry_timestamp_seconds",
         "Unix time at which a certificate in use expires, or the first of several; 0 if there is \
          none",
         periods.map(|(labels, period)| (labels, as_f64(period.not_after))),
     );
-    publish::gauges(
+    page.gauges(
         "stampede_certificate_lifetime_seconds",
         "Time from the start to the end of that certificate's validity; 0 if there is none",
         periods.map(|(labels, period)| {
             (labels, as_f64(period.not_after.saturating_sub(period.not_before)))
         }),
     );
-    publish::gauges(
+    page.gauges(
         "stampede_reload_failing",
         "1 while changed files are refused, and their previous version stays in use",
         Reloaded::ALL.map(|files| {

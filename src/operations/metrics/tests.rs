@@ -4,7 +4,6 @@ mod outages;
 
 use std::sync::Arc;
 
-use stampede_base::metrics::Registry;
 use stampede_domain::Rupiah;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::obstacle::Obstacle;
@@ -108,9 +107,9 @@ fn render_with(
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     // A fixture with a series also has a portal's webhook endpoint.
     let lifecycle = Arc::<Lifecycle>::default();
-    lifecycle.tasks.deliveries.0.lock().extend(
-        ledger.iter().flat_map(|it| &it.series).map(|_| (PortalName::NONE, Default::default())),
-    );
+    if ledger.as_ref().is_ok_and(|stats| !stats.series.is_empty()) {
+        lifecycle.tasks.deliveries.register(PortalName::NONE);
+    }
     let metrics = Metrics {
         observed: Fresh { counters: stampede_consensus::Metrics::default(), ledger, repairs },
         names: Box::new(move || names.clone()),
@@ -224,7 +223,7 @@ fn awaited_member_is_exported() {
     let mut report = in_repair(true, false);
     report.current.as_mut().unwrap().waits_for = vec![3];
     let others = [2, 3].map(|node_id: u64| (node_id, node_id.to_string()));
-    let page = Registry::default().render(|| waits::publish(&others, &report));
+    let page = Page::render(|page| waits::publish(page, &others, &report));
     assert!(page.contains("stampede_repair_waits_for{peer=\"2\"} 0\n"), "{page}");
     assert!(page.contains("stampede_repair_waits_for{peer=\"3\"} 1\n"), "{page}");
 }
@@ -480,7 +479,7 @@ fn a_series() -> Series {
 /// Renders only the ledger's metrics, with the ledger's time as the current time.
 fn ledger_page(stats: LedgerStats, survey: RefundSurvey) -> String {
     let unpaid = portals::Unpaid::default();
-    Registry::default().render(|| publish_ledger(&stats, &unpaid, &survey, LedgerTime(0)))
+    Page::render(|page| publish_ledger(page, &stats, &unpaid, &survey, LedgerTime(0)))
 }
 
 /// Returns the unit that a metric's name implies.

@@ -23,11 +23,12 @@ mod queue;
 mod recent;
 mod released_targets;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 use std::{fmt, io};
 
 use stampede_base::clock;
+use stampede_base::metrics::publish::Page;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
@@ -47,7 +48,7 @@ use super::config::{Log, LogFormat};
 use crate::limits::LOG_FLUSH_TIMEOUT;
 
 /// A process has one standard error, so it has one queue.
-static QUEUE: LineQueue = LineQueue::new();
+static QUEUE: LazyLock<LineQueue> = LazyLock::new(LineQueue::new);
 /// Whether the writer thread runs. If it cannot be started, lines are written directly.
 static HAS_WRITER: OnceLock<bool> = OnceLock::new();
 
@@ -103,9 +104,9 @@ pub fn flush() {
     QUEUE.flush(LOG_FLUSH_TIMEOUT);
 }
 
-/// Returns the number of lines that never reached standard error.
-pub(super) fn dropped_lines() -> u64 {
-    QUEUE.dropped()
+/// Publishes the number of lines that never reached standard error.
+pub(super) fn publish(page: &mut Page) {
+    QUEUE.registry.publish(page);
 }
 
 /// Writes each line to standard error and to the in-memory buffer.

@@ -7,11 +7,11 @@
 
 use std::collections::VecDeque;
 use std::io::Write;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use metrics::{Counter, counter};
 use parking_lot::{Condvar, Mutex};
+use stampede_base::metrics::Registry;
 
 use crate::limits::LOG_QUEUE_BYTES_MAX;
 
@@ -20,7 +20,8 @@ pub(super) struct LineQueue {
     state: Mutex<State>,
     has_lines: Condvar,
     is_written: Condvar,
-    dropped: AtomicU64,
+    dropped: Counter,
+    pub(super) registry: Registry,
 }
 
 #[derive(Debug)]
@@ -34,13 +35,23 @@ struct State {
 }
 
 impl LineQueue {
-    pub(super) const fn new() -> Self {
+    pub(super) fn new() -> Self {
+        let registry = Registry::default();
+        let dropped = registry.register(|| {
+            counter!(
+                description: "Log lines lost because standard error was not read or could not be \
+                              written",
+                "stampede_log_lines_dropped_total",
+            )
+        });
+
         let state = State { lines: VecDeque::new(), bytes: 0, is_writing: false, unreported: 0 };
         Self {
             state: Mutex::new(state),
             has_lines: Condvar::new(),
             is_written: Condvar::new(),
-            dropped: AtomicU64::new(0),
+            dropped,
+            registry,
         }
     }
 
@@ -51,16 +62,11 @@ impl LineQueue {
             let Some(oldest) = state.lines.pop_front() else { break };
             state.bytes -= oldest.len();
             state.unreported += 1;
-            self.dropped.fetch_add(1, Relaxed);
+            self.dropped.increment(1);
         }
         state.bytes += line.len();
         state.lines.push_back(line.into());
         self.has_lines.notify_one();
-    }
-
-    /// Returns the number of lines that did not fit in the queue or could not be written.
-    pub(super) fn dropped(&self) -> u64 {
-        self.dropped.load(Relaxed)
     }
 
     /// Waits until every line is written. Returns false if that takes longer than `within`.
@@ -83,7 +89,7 @@ impl LineQueue {
         state.is_writing = true;
         drop(state);
         if to.write_all(&line).is_err() {
-            self.dropped.fetch_add(1, Relaxed);
+            self.dropped.increment(1);
         }
         let mut state = self.state.lock();
         state.is_writing = false;
@@ -97,7 +103,14 @@ impl LineQueue {
 
 #[cfg(test)]
 mod tests {
+    use stampede_base::metrics::publish::Page;
+
     use super::*;
+
+    fn assert_dropped(queue: &LineQueue, lines: u64) {
+        let page = Page::render(|page| queue.registry.publish(page));
+        assert!(page.contains(&format!("dropped_total {lines}\n")), "{page}");
+    }
 
     #[test]
     fn full_queue_keeps_the_newest_lines_and_reports_the_rest_once() {
@@ -109,7 +122,7 @@ mod tests {
         assert_eq!([queue.write_next(&mut written), queue.write_next(&mut written)], [0, 3]);
         assert!(written == [line(4), line(5)].concat());
         assert!(queue.flush(Duration::ZERO));
-        assert_eq!(queue.dropped(), 3);
+        assert_dropped(&queue, 3);
     }
 
     #[test]
@@ -117,6 +130,7 @@ mod tests {
         let queue = LineQueue::new();
         queue.push(b"line\n");
         let mut full: &mut [u8] = &mut [];
-        assert_eq!((queue.write_next(&mut full), queue.dropped()), (0, 1));
+        assert_eq!(queue.write_next(&mut full), 0);
+        assert_dropped(&queue, 1);
     }
 }

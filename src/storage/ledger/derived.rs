@@ -4,9 +4,11 @@
 //! them therefore loses no data: the ledger's thread builds them again (`worker/rebuild.rs`), and
 //! needs no peer.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
 
+use metrics::{Counter, counter};
+use stampede_base::metrics::Registry;
 use stampede_base::planted;
 
 use crate::StorageError;
@@ -51,8 +53,16 @@ pub(crate) enum DerivedData {
 
 /// How often each kind of data was discarded. The counters are global, because data may be
 /// discarded while a ledger is still opening.
-static DISCARDED: [AtomicU64; DerivedData::ALL.len()] =
-    [const { AtomicU64::new(0) }; DerivedData::ALL.len()];
+pub(crate) static DISCARDED: LazyLock<Discarded> = LazyLock::new(|| {
+    let registry = Registry::default();
+    let counts = registry.register(|| DerivedData::ALL.map(DerivedData::register));
+    Discarded { registry, counts }
+});
+
+pub(crate) struct Discarded {
+    pub(crate) registry: Registry,
+    counts: [Counter; DerivedData::ALL.len()],
+}
 
 impl DerivedData {
     pub(crate) const ALL: [Self; 3] = [Self::Books, Self::Indexes, Self::Snapshot];
@@ -65,12 +75,17 @@ impl DerivedData {
         }
     }
 
-    pub(crate) fn times_discarded(self) -> u64 {
-        DISCARDED[self as usize].load(Ordering::Relaxed)
+    fn register(self) -> Counter {
+        counter!(
+            description: "Times that faulty or missing derived data was discarded, to be built \
+                          again",
+            "stampede_storage_derived_data_discarded_total",
+            "data" => self.name(),
+        )
     }
 
     pub(super) fn report_discarded(self, cause: &str) {
-        DISCARDED[self as usize].fetch_add(1, Ordering::Relaxed);
+        DISCARDED.counts[self as usize].increment(1);
         tracing::warn!(
             event = "derived_data_discarded",
             data = self.name(),

@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use metrics::{Counter, counter};
 use parking_lot::Mutex;
-use stampede_base::metrics::publish;
+use stampede_base::metrics::Registry;
 use stampede_domain::portal::PortalName;
 
 use crate::limits;
@@ -14,6 +15,7 @@ use crate::limits;
 /// The label value shared by all portals that do not have their own.
 pub const OTHER: &str = "_other";
 
+/// The new orders of one request, by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct OrderCounts {
     /// Orders that reached the ledger, whatever it decided.
@@ -23,20 +25,57 @@ pub struct OrderCounts {
     pub over_account_limit: u64,
 }
 
-#[derive(Debug, Clone)]
-pub struct CountsByPortal {
-    /// Always has [`PortalName::NONE`].
-    pub labelled: BTreeMap<PortalName, OrderCounts>,
-    pub other: OrderCounts,
+#[derive(Debug)]
+struct OrderCounters {
+    admitted: Counter,
+    shed: Counter,
+    over_portal_limit: Counter,
+    over_account_limit: Counter,
+}
+
+impl OrderCounters {
+    fn register(registry: &Registry, portal: &str) -> Self {
+        let refusals = |limit: &'static str| {
+            counter!(
+                description: "New orders that a quota refused, by its limit",
+                "stampede_portal_quota_refusals_total",
+                "portal" => portal.to_owned(),
+                "limit" => limit,
+            )
+        };
+
+        registry.register(|| Self {
+            admitted: counter!(
+                description: "New orders that reached the ledger, in calls, batches and streams",
+                "stampede_portal_orders_admitted_total",
+                "portal" => portal.to_owned(),
+            ),
+            shed: counter!(
+                description: "New orders shed because of overload; a portal's batch that is shed \
+                              unread counts as one",
+                "stampede_portal_orders_shed_total",
+                "portal" => portal.to_owned(),
+            ),
+            over_portal_limit: refusals("portal"),
+            over_account_limit: refusals("account"),
+        })
+    }
 }
 
 #[derive(Debug)]
-pub struct PortalCounters(Mutex<CountsByPortal>);
+pub struct PortalCounters {
+    pub(crate) registry: Registry,
+    /// Always has [`PortalName::NONE`].
+    labelled: Mutex<BTreeMap<PortalName, OrderCounters>>,
+    other: OrderCounters,
+}
 
 impl Default for PortalCounters {
     fn default() -> Self {
-        let labelled = [(PortalName::NONE, OrderCounts::default())].into();
-        Self(Mutex::new(CountsByPortal { labelled, other: OrderCounts::default() }))
+        let registry = Registry::default();
+        let unnamed = OrderCounters::register(&registry, PortalName::NONE.as_str());
+        let other = OrderCounters::register(&registry, OTHER);
+        Self { registry, labelled: Mutex::new([(PortalName::NONE, unnamed)].into()), other }
     }
 }
 
@@ -45,51 +84,30 @@ impl PortalCounters {
     /// reached.
     pub fn add(&self, portal: Option<PortalName>, more: OrderCounts) {
         let portal = portal.unwrap_or(PortalName::NONE);
-        let CountsByPortal { labelled, other } = &mut *self.0.lock();
+        let mut labelled = self.labelled.lock();
         // The comparison is `<=` because the entry `_none` does not count towards the limit.
         let has_label =
             labelled.len() <= limits::PORTAL_LABELS_MAX || labelled.contains_key(&portal);
-        let counts = if has_label { labelled.entry(portal).or_default() } else { other };
-        counts.admitted += more.admitted;
-        counts.shed += more.shed;
-        counts.over_portal_limit += more.over_portal_limit;
-        counts.over_account_limit += more.over_account_limit;
+        let register = || OrderCounters::register(&self.registry, portal.as_str());
+        let counters: &OrderCounters =
+            if has_label { labelled.entry(portal).or_insert_with(register) } else { &self.other };
+
+        counters.admitted.increment(more.admitted);
+        counters.shed.increment(more.shed);
+        counters.over_portal_limit.increment(more.over_portal_limit);
+        counters.over_account_limit.increment(more.over_account_limit);
     }
 
-    pub fn get(&self) -> CountsByPortal {
-        self.0.lock().clone()
+    /// Returns the portals that have their own label value.
+    pub fn labelled(&self) -> Vec<PortalName> {
+        self.labelled.lock().keys().copied().collect()
     }
-}
-
-pub(crate) fn publish_orders(counts: &CountsByPortal) {
-    let labelled =
-        || counts.labelled.iter().map(|(portal, counts)| (("portal", portal.as_str()), counts));
-    let all = || labelled().chain([(("portal", OTHER), &counts.other)]);
-    publish::counters(
-        "stampede_portal_orders_admitted_total",
-        "New orders that reached the ledger, in calls, batches and streams",
-        all().map(|(portal, counts)| ([portal], counts.admitted)),
-    );
-    publish::counters(
-        "stampede_portal_orders_shed_total",
-        "New orders shed because of overload; a portal's batch that is shed unread counts as one",
-        all().map(|(portal, counts)| ([portal], counts.shed)),
-    );
-    let refusals = all().flat_map(|(portal, counts)| {
-        [
-            ([portal, ("limit", "portal")], counts.over_portal_limit),
-            ([portal, ("limit", "account")], counts.over_account_limit),
-        ]
-    });
-    publish::counters(
-        "stampede_portal_quota_refusals_total",
-        "New orders that a quota refused, by its limit",
-        refusals,
-    );
 }
 
 #[cfg(test)]
 mod tests {
+    use stampede_base::metrics::publish::Page;
+
     use super::*;
 
     #[test]
@@ -101,11 +119,12 @@ mod tests {
             .chain([0])
             .for_each(|number| counters.add(Some(portal(number)), one));
         counters.add(None, one);
-        let CountsByPortal { labelled, other } = counters.get();
-        assert_eq!(labelled.len(), limits::PORTAL_LABELS_MAX + 1);
-        assert_eq!(
-            [labelled[&portal(0)].shed, labelled[&PortalName::NONE].shed, other.shed],
-            [2, 1, 5]
-        );
+
+        assert_eq!(counters.labelled().len(), limits::PORTAL_LABELS_MAX + 1);
+        let page = Page::render(|page| counters.registry.publish(page));
+        for (portal, shed) in [("p0", 2), ("_none", 1), (OTHER, 5)] {
+            let line = format!("shed_total{{portal=\"{portal}\"}} {shed}\n");
+            assert!(page.contains(&line), "{page}");
+        }
     }
 }

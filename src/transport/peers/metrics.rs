@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use stampede_base::metrics::publish;
+use stampede_base::metrics::publish::Page;
 use stampede_base::metrics::{Counter, Latencies};
 use stampede_consensus::LinkError;
 
@@ -56,7 +56,7 @@ impl PeerCalls {
 }
 
 /// Publishes the metrics of `peers`, each of which is an id with its label.
-pub fn publish_calls(peers: &[(u64, String)], metrics: &PeerMetrics) {
+pub fn publish_calls(page: &mut Page, peers: &[(u64, String)], metrics: &PeerMetrics) {
     let peers: Vec<_> = peers
         .iter()
         .map(|(node_id, name)| (("peer", name.as_str()), metrics.of(*node_id)))
@@ -64,13 +64,13 @@ pub fn publish_calls(peers: &[(u64, String)], metrics: &PeerMetrics) {
     let ended = peers.iter().flat_map(|(peer, calls)| {
         calls.outcomes().map(|(outcome, count)| ([*peer, ("outcome", outcome)], count))
     });
-    publish::counters(
+    page.counters(
         "stampede_raft_peer_calls_total",
         "Calls to a peer, counting each stream message, by outcome: answered; refused or \
          unreachable (no effect); no_answer",
         ended,
     );
-    publish::latencies_of(
+    page.latencies_of(
         "stampede_raft_replication_duration_seconds",
         "Leader only: time from sending entries to a peer until they were durable there",
         peers.iter().map(|(peer, calls)| ([*peer], &calls.synced)),

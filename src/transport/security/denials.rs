@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use stampede_base::metrics::{Counter, publish};
+use stampede_base::metrics::publish::Page;
+use stampede_base::metrics::{Counter, Registry};
 
 use crate::errors::repeats::Repeats;
 use crate::errors::{Failure, Reason};
@@ -34,19 +35,43 @@ impl Denial {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Denials {
     counts: [Counter; Denial::ALL.len()],
     /// Calls that were served although they would be denied if TLS and roles were required.
     pub unprotected_calls: Counter,
     /// Exports that were served although the audit trail could not record them.
-    pub(crate) unrecorded_exports: Counter,
+    pub(crate) unrecorded_exports: metrics::Counter,
+    registry: Registry,
     /// The budget of log lines for callers with unknown credentials. Valid credentials have a
     /// separate budget, and so do revoked or expired credentials, so that one kind cannot crowd out
     /// another.
     unknown: Allowance,
     known: Allowance,
     ended: Allowance,
+}
+
+impl Default for Denials {
+    fn default() -> Self {
+        let registry = Registry::default();
+        let unrecorded_exports = registry.register(|| {
+            metrics::counter!(
+                description: "Exports and backups that were served although no leader recorded \
+                              them in the audit trail",
+                "stampede_exports_not_recorded_total",
+            )
+        });
+
+        Self {
+            counts: Default::default(),
+            unprotected_calls: Counter::default(),
+            unrecorded_exports,
+            registry,
+            unknown: Allowance::default(),
+            known: Allowance::default(),
+            ended: Allowance::default(),
+        }
+    }
 }
 
 /// Bounds the log lines, however many callers are denied.
@@ -115,20 +140,16 @@ impl Denials {
     }
 }
 
-pub fn publish_denials(denials: &Denials) {
-    publish::counters(
+pub fn publish_denials(page: &mut Page, denials: &Denials) {
+    page.counters(
         "stampede_access_denied_total",
         "Calls that were denied, and TLS handshakes that failed",
         Denial::ALL.map(|denial| ([("reason", denial.name())], denials.count(denial))),
     );
-    publish::counter(
+    page.counter(
         "stampede_unprotected_calls_total",
         "gRPC calls that were served in plaintext or without credentials",
         denials.unprotected_calls.get(),
     );
-    publish::counter(
-        "stampede_exports_not_recorded_total",
-        "Exports and backups that were served although no leader recorded them in the audit trail",
-        denials.unrecorded_exports.get(),
-    );
+    denials.registry.publish(page);
 }

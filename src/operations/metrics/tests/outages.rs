@@ -11,7 +11,7 @@ fn new_leader_reports_no_lag_for_a_peer_that_has_not_responded() {
         let peer = stampede_consensus::MemberStatus { matched, heard: Some(heard), ..member(3) };
         let status =
             NodeStatus { role: stampede_consensus::Role::Leader, members: vec![peer], ..healthy() };
-        let page = Registry::default().render(|| publish_members(&status, &[(3, "3".to_owned())]));
+        let page = Page::render(|page| publish_members(page, &status, &[(3, "3".to_owned())]));
         series(&page, "stampede_raft_replication_lag_entries").concat()
     };
     let lags = [lag(None, false), lag(Some(7), false), lag(None, true)];
@@ -29,7 +29,7 @@ fn drill_metrics_count_only_the_unary_client_calls_of_drills() {
     calls.of_drills().scan_ledger.start().end(tonic::Code::Ok);
     calls.of_drills().place_order.start().end(tonic::Code::Unavailable);
     calls.of_drills().record_payment.start().end(tonic::Code::Unavailable);
-    let page = Registry::default().render(|| stampede_transport::metrics::publish(&calls));
+    let page = Page::render(|page| stampede_transport::metrics::publish(page, &calls));
     let mut handled = series(&page, "stampede_drill_ledger_handled_total");
     handled.retain(|line| !line.ends_with(" 0"));
     assert_eq!(handled, [r#"{grpc_code="Unavailable"} 2"#]);
