@@ -4,6 +4,7 @@
 
 pub mod hash;
 pub mod limits;
+pub mod manual;
 pub mod metrics_text;
 pub mod plain;
 mod print;

@@ -241,19 +241,7 @@ mod tests {
 
     #[test]
     fn table_in_the_manual_is_up_to_date() {
-        let page = std::fs::read_to_string(PAGE).unwrap();
-        let (before, rest) = page.split_once(BEGIN).expect("the page has the opening marker");
-        let (table, after) = rest.split_once(END).expect("the page has the closing marker");
-        let expected = markdown_table();
-
-        if std::env::var_os("UPDATE_DOCS").is_some_and(|value| value == "1") {
-            std::fs::write(PAGE, [before, BEGIN, &expected, END, after].concat()).unwrap();
-        } else {
-            assert_eq!(
-                table, expected,
-                "docs/drills/scenarios.md is out of date: run this test with UPDATE_DOCS=1"
-            );
-        }
+        stampede_chaos_util::manual::assert_table_is_current(PAGE, BEGIN, END, &markdown_table());
     }
 
     #[test]
