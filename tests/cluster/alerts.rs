@@ -3,9 +3,9 @@
 //! overview has the value and the colour that the outage calls for.
 //!
 //! Prometheus loads copies of the rules in which every `for:` is [`FOR`], and scrapes and evaluates
-//! several times a second. The expressions are unchanged, so alerts over long windows (error
+//! once every second. The expressions are unchanged, so alerts over long windows (error
 //! budgets, stock) cannot fire in a short test; promtool tests those. Needs Debian's `prometheus`
-//! (`make prometheus`).
+//! (`make test-tools`).
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -97,7 +97,7 @@ fn appearance(tile: &Value, value: &str) -> String {
 /// Returns whether Prometheus is installed. If not, the test is skipped, or fails with `CI=true`.
 pub(crate) fn has_prometheus() -> bool {
     let Err(error) = Command::new("prometheus").arg("--version").output() else { return true };
-    skip(&format!("prometheus (`make prometheus` installs it): {error}"));
+    skip(&format!("prometheus (`make test-tools` installs it): {error}"));
     false
 }
 
@@ -132,8 +132,8 @@ impl Prometheus {
             .unwrap();
         }
         let config = format!(
-            "global: {{scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: \
-             500ms}}\nrule_files: [rules.yml, alerts.yml]\nscrape_configs:\n  - job_name: \
+            "global: {{scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: \
+             1s}}\nrule_files: [rules.yml, alerts.yml]\nscrape_configs:\n  - job_name: \
              stampede\n    static_configs:\n      - {{targets: {targets:?}, labels: {{cluster: \
              test}}}}\n"
         );
@@ -295,6 +295,7 @@ fn only_a_start_after_a_crash_is_unclean() {
 
 #[test]
 fn alerts_and_overview_follow_killed_and_restarted_nodes() {
+    stampede_test_support::machine::reserve();
     if !has_prometheus() {
         return;
     }

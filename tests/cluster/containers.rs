@@ -115,7 +115,7 @@ impl Containers {
         let search = format!("PATH=$PATH:/usr/sbin; command -v {program}");
         let found = Command::new("sh").args(["-c", &search]).output().unwrap();
         if !found.status.success() {
-            return;
+            return skip(&format!("{program}, for the checks of the service `{service}`"));
         }
 
         let dockerfile = tempfile::NamedTempFile::new().unwrap();
@@ -284,6 +284,7 @@ fn stamp_letter(all: &Containers, admin: &Path, [service, port]: [&str; 2]) -> V
 
 #[test]
 fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
+    stampede_test_support::machine::reserve();
     let Some(compose) = compose() else {
         return skip("a running Docker engine with Compose");
     };

@@ -6,7 +6,7 @@ use std::process::Command;
 use stampede_chaos_checks::verdict::{Objectives, Ruling, Verdict};
 use stampede_chaos_scenario::{Scenario, Span};
 
-use crate::support::{TOOL, node_program};
+use crate::support::{TOOL, machine, node_program};
 
 /// Appends `tables` to the scenario. Returns the verdict, and what the tool printed.
 fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
@@ -40,6 +40,7 @@ fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verd
 
 #[test]
 fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
+    machine::reserve();
     let (verdict, printed) = drill(2_003, "[calls]\nstamp_bulk = true", |scenario| {
         scenario.traffic.stamps_per_order_min = 2;
         scenario.traffic.stamps_per_order_max = 2;
@@ -65,6 +66,7 @@ fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
 
 #[test]
 fn load_that_outlasts_the_fault_phase_is_inconclusive() {
+    machine::reserve();
     let (verdict, printed) = drill(3_963_832, "", |scenario| {
         scenario.phases.faults = Span::from_millis(1_000);
         scenario.faults.at.truncate(1);

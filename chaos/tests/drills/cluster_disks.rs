@@ -18,7 +18,7 @@ use stampede_chaos_scenario::Scenario;
 use tokio::io::AsyncReadExt;
 
 use crate::support::requires::has_disks;
-use crate::support::{HealedAtTheEnd, stub_node};
+use crate::support::{HealedAtTheEnd, machine, stub_node};
 
 /// A cluster of stub nodes, each with a disk.
 async fn cluster_with_disks(folder: &Path) -> (Cluster, HistoryWriter) {
@@ -36,6 +36,7 @@ fn can_write(disk: &Disk) -> bool {
 
 #[tokio::test]
 async fn heal_restores_dead_and_full_disks_and_restarts_nodes() {
+    machine::reserve();
     if !has_disks() {
         return;
     }
@@ -84,6 +85,7 @@ async fn container(directory: &Path) -> tokio::process::Child {
 /// restarts on it.
 #[tokio::test]
 async fn foreign_mount_namespace_blocks_revival_only_if_it_uses_the_disk() {
+    machine::reserve();
     if !has_disks() {
         return;
     }
@@ -133,6 +135,7 @@ fn record(nth: u64) -> Vec<u8> {
 /// about one time in eight. A fault that allowed this would lose acknowledged writes.
 #[tokio::test]
 async fn synced_records_survive_a_disk_failure() {
+    machine::reserve();
     if !has_disks() {
         return;
     }
@@ -169,6 +172,7 @@ async fn synced_records_survive_a_disk_failure() {
 
 #[tokio::test]
 async fn busy_disk_does_not_block_unmounting_the_others() {
+    machine::reserve();
     if !has_disks() {
         return;
     }

@@ -4,6 +4,8 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::Command;
 
+use crate::support::machine;
+
 const EXAMPLES: [&str; 3] = [
     include_str!("../../clusters/ssh.toml"),
     include_str!("../../clusters/docker.toml"),
@@ -46,6 +48,8 @@ fn install_stand_ins(folder: &Path) {
 
 #[test]
 fn undo_commands_are_idempotent_and_report_failure() {
+    // A new script cannot be executed while a child of another thread has it open for writing.
+    machine::reserve();
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path();
     install_stand_ins(root);

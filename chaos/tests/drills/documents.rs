@@ -9,8 +9,8 @@ use serde_json::Value;
 use stampede_chaos_scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
-use crate::support::TOOL;
 use crate::support::coverage::assert_covers;
+use crate::support::{TOOL, machine};
 
 fn verdict(run: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap()
@@ -24,6 +24,7 @@ fn recheck(run: &Path) -> (Option<i32>, String) {
 
 #[test]
 fn documents_are_stamped_once_through_kills_on_a_secure_cluster() {
+    machine::reserve();
     let mut built_in: toml::Table =
         toml::from_str(&Scenario::load("stamp-documents").unwrap().1).unwrap();
     built_in.retain(|key, _| key == "documents");

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use crate::support::requires::has_program;
 use crate::support::{Killed, TOOL, until};
 
 /// Stub nodes. The first never responds, and exits when its standard input closes. The second exits
@@ -86,6 +87,9 @@ fn in_a_terminal(folder: &Path, program: &str, flags: &str, (shown, key): (&str,
 
 #[test]
 fn q_and_ctrl_c_end_the_run_and_restore_the_terminal() {
+    if !has_program("script") {
+        return;
+    }
     for key in [&b"q"[..], b"\x03"] {
         let folder = tempfile::tempdir().unwrap();
         // The footer is drawn last, so the picture is complete.
@@ -106,6 +110,9 @@ fn q_and_ctrl_c_end_the_run_and_restore_the_terminal() {
 
 #[test]
 fn closed_terminal_interrupts_the_run() {
+    if !has_program("script") {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let mut script = terminal(folder.path(), SILENT, "");
     let mut screen = script.stdout.take().unwrap();
@@ -126,6 +133,9 @@ fn closed_terminal_interrupts_the_run() {
 
 #[test]
 fn error_is_printed_on_the_normal_screen() {
+    if !has_program("script") {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     // The view ignores this key.
     let Seen { screen, modes } = in_a_terminal(folder.path(), ENDS, "", ("ends the run", b"x"));
@@ -136,6 +146,9 @@ fn error_is_printed_on_the_normal_screen() {
 
 #[test]
 fn plain_flag_disables_the_view() {
+    if !has_program("script") {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let Seen { screen, modes } =
         in_a_terminal(folder.path(), SILENT, "--plain", ("run run:", b"\x03"));

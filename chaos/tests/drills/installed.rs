@@ -14,7 +14,8 @@ use nix::unistd::Pid;
 use stampede_chaos_scenario::BUILT_IN;
 
 use crate::scenarios_hold::base;
-use crate::support::{Killed, TOOL, node_program, until};
+use crate::support::requires::has_program;
+use crate::support::{Killed, TOOL, machine, node_program, until};
 
 const PROGRAMS: [&str; 2] = ["stampede", "stampede-chaos"];
 
@@ -155,6 +156,10 @@ fn smoke(scratch: &Path) -> PathBuf {
 
 #[test]
 fn archive_is_complete_and_runs_demo_and_drill() {
+    machine::reserve();
+    if !has_program("strip") {
+        return;
+    }
     let scratch = tempfile::tempdir().unwrap();
     let empty = tempfile::tempdir().unwrap();
     let prefix = install(scratch.path());

@@ -10,10 +10,10 @@ use crate::scenarios_hold::{base, history, run_scenario};
 use crate::support::scenario::ScenarioBuilder;
 
 /// Without snapshots, a purge cannot move the entries to lose out of the log's tail.
-fn with_fault(kind: &str, lasts: &str) -> ScenarioBuilder {
+fn with_fault(kind: &str, lasts: &str, length: &str) -> ScenarioBuilder {
     base()
         .with("cluster.config.raft.snapshot_after_entries = 100000")
-        .phases("1s", "8s", "3s")
+        .phases("1s", length, "3s")
         .required_fault(kind, "100ms", lasts)
 }
 
@@ -35,7 +35,7 @@ fn has_finished(cause: &str) -> impl Fn(&RepairSample) -> bool {
 
 #[test]
 fn node_with_a_lost_tail_waits_for_the_only_intact_copy() {
-    let (_folder, run) = run_scenario(&with_fault("lose-tail-in-outage", "3s"));
+    let (_folder, run) = run_scenario(&with_fault("lose-tail-in-outage", "3s", "8s"));
     let repaired = nodes_with(&run, has_finished("lost_writes"));
     assert_eq!(repaired.len(), 1);
     assert!(nodes_with(&run, |sample| sample.waits_for.len() == 1).is_superset(&repaired));
@@ -44,7 +44,7 @@ fn node_with_a_lost_tail_waits_for_the_only_intact_copy() {
 #[test]
 fn node_on_an_old_disk_waits_if_restarts_are_distrusted() {
     let (_folder, run) = run_scenario(
-        &with_fault("old-disk-in-outage", "3s")
+        &with_fault("old-disk-in-outage", "3s", "8s")
             .with("cluster.config.repair.distrust_restarts = true"),
     );
     assert!(
@@ -55,14 +55,15 @@ fn node_on_an_old_disk_waits_if_restarts_are_distrusted() {
 
 #[test]
 fn cluster_comes_back_after_a_torn_write_on_every_node() {
-    let (_folder, run) = run_scenario(&with_fault("tear-page-all", "200ms"));
+    let (_folder, run) = run_scenario(&with_fault("tear-page-all", "200ms", "5s"));
     assert_eq!(nodes_with(&run, has_finished("torn_write")), [1, 2, 3].into());
 }
 
 #[test]
 fn node_exits_on_a_lost_tail_without_automatic_repair() {
     let (_folder, run) = run_scenario(
-        &with_fault("lose-tail-follower", "200ms").with("cluster.config.repair.automatic = false"),
+        &with_fault("lose-tail-follower", "200ms", "5s")
+            .with("cluster.config.repair.automatic = false"),
     );
     let is_refusal = |record: &Record| {
         matches!(

@@ -1,7 +1,8 @@
 //! End-to-end tests of the drill tool, with real processes, disks, networks and control groups.
 //!
-//! The tests need the `stampede` program next to the tool, where `make test` builds it. Run them
-//! with cargo-nextest: `.config/nextest.toml` lists those that need the machine to themselves.
+//! The tests need the `stampede` program next to the tool, where a test of the whole workspace
+//! builds it. A test that must not be disturbed calls `support::machine::reserve`, and is listed in
+//! `.config/nextest.toml`.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 #![allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
 

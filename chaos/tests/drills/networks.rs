@@ -17,7 +17,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 use tokio::time::timeout;
 
 use crate::support::requires::has_network;
-use crate::support::{HANG_TIMEOUT, Killed, drill_links};
+use crate::support::{HANG_TIMEOUT, Killed, drill_links, machine};
 
 const PORT: u16 = 7_701;
 
@@ -225,6 +225,7 @@ fn open_network_handles() -> Vec<String> {
 
 #[test]
 fn scan_finds_process_in_namespace_and_release_frees_everything() {
+    machine::reserve();
     for back_end in [BackEnd::Switch, BackEnd::Nftables] {
         if !has_network(back_end) {
             continue;

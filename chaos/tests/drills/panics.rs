@@ -5,11 +5,14 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::scenarios_hold::base;
-use crate::support::{TOOL, node_program};
+use crate::support::TOOL;
+use crate::support::requires::has_drill_controls;
 
 #[test]
 fn first_sentence_quotes_a_panic() {
-    node_program();
+    if !has_drill_controls() {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let scenario = base().phases("1s", "10s", "2s");
     std::fs::write(folder.path().join("short.toml"), scenario.to_string()).unwrap();

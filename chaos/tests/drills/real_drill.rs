@@ -20,7 +20,7 @@ use stampede_chaos_host::undo::{is_mounted, scan};
 use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{Killed, TOOL, node_program, until, verdict};
+use crate::support::{Killed, TOOL, machine, node_program, until, verdict};
 
 /// Seven seconds of light traffic, without faults.
 fn without_faults() -> ScenarioBuilder {
@@ -154,8 +154,8 @@ fn is_gone(pid: i32) -> bool {
 }
 
 #[test]
-fn short_drill_holds_and_recheck_agrees() {
-    let mut drill = Drill::start(&short());
+fn short_drill_holds_against_the_failures_of_2024_and_recheck_agrees() {
+    let mut drill = Drill::start(&provoking());
     let printed = drill.has_held();
     let verdict = drill.verdict();
     let run = &drill.run;
@@ -165,7 +165,10 @@ fn short_drill_holds_and_recheck_agrees() {
     );
     assert!(verdict["orders_issued"].as_u64().unwrap() > 0, "{verdict:#}");
     assert!(verdict["orders_per_s"].as_f64().unwrap() > 0.0);
-    assert_eq!(verdict["faults"], serde_json::json!({"kill-leader": 1, "stop-leader": 1}));
+    assert_eq!(
+        verdict["faults"],
+        serde_json::json!({"kill-leader": 1, "pause-leader": 1, "stop-leader": 1})
+    );
     assert_eq!(verdict["leader_kills"].as_u64().map(|kills| kills >= 1), Some(true));
     assert!(
         verdict["write_pause_ms"]["max"].as_f64().unwrap()
@@ -193,7 +196,23 @@ fn short_drill_holds_and_recheck_agrees() {
     let pids = drill.node_pids();
     assert!(pids.len() >= 5, "two were started again: {pids:?}");
     assert!(pids.iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
+
+    assert_failures_of_2024_were_provoked(&verdict);
     assert_recheck_gives_the_same_verdict(&drill);
+}
+
+fn assert_failures_of_2024_were_provoked(verdict: &serde_json::Value) {
+    let failures = verdict["failures_2024"].as_array().unwrap();
+    let names: Vec<&str> =
+        failures.iter().map(|failure| failure["name"].as_str().unwrap()).collect();
+    assert_eq!(
+        names,
+        ["paid-but-no-quota", "paid-twice", "burned-stamp", "unreachable", "unknown"]
+    );
+    // Whether a write gets through during a short outage depends on the speed of the election.
+    for failure in failures.iter().filter(|failure| failure["name"] != "unreachable") {
+        assert!(failure["checked"].as_u64().unwrap() > 0, "{failure:#}");
+    }
 }
 
 fn assert_recheck_gives_the_same_verdict(drill: &Drill) {
@@ -245,34 +264,15 @@ fn wiped_follower_rejoins_as_a_new_voter() {
     assert!(stderr.contains(&way_back), "started as before, it says how it comes back: {stderr}");
 }
 
-#[test]
-fn failures_of_2024_are_provoked_and_do_not_recur() {
-    let mut drill = Drill::start(&provoking());
-    drill.has_held();
-    let verdict = drill.verdict();
-    let failures = verdict["failures_2024"].as_array().unwrap();
-    let names: Vec<&str> =
-        failures.iter().map(|failure| failure["name"].as_str().unwrap()).collect();
-    assert_eq!(
-        names,
-        ["paid-but-no-quota", "paid-twice", "burned-stamp", "unreachable", "unknown"]
-    );
-    // Whether a write gets through during a short outage depends on the speed of the election.
-    for failure in failures.iter().filter(|failure| failure["name"] != "unreachable") {
-        assert!(failure["checked"].as_u64().unwrap() > 0, "{failure:#}");
-    }
-}
-
 /// One fault lasts for several scrapes, the other hardly for one.
 #[test]
 fn prometheus_sees_the_faults_that_dashboards_mark() {
     let port = crate::support::ports::free_port();
     let Some(prometheus) = Prometheus::start(port) else { return };
-    prometheus.wait_for("it is there", "vector(1)", |series| series.len() == 1);
-    // Give Prometheus time to start: it sees no increase for a fault that fired before its first
-    // scrape.
+    // Prometheus sees no increase for a fault that fired before its first scrape.
+    prometheus.wait_for("it tries to scrape", "up", |series| series.len() == 1);
     let unhurried = without_faults()
-        .with("phases.warm_up = '8s'")
+        .with("phases.warm_up = '4s'")
         .required_fault("kill-leader", "100ms", "1500ms")
         .required_fault("stop-leader", "2500ms", "200ms");
     let mut drill = Drill::start_with(&unhurried, &["--metrics", &format!("127.0.0.1:{port}")]);
@@ -383,6 +383,7 @@ fn quorum_margin_guard_blocks_the_fault_and_exits_4() {
 
 #[test]
 fn failed_injection_exits_3_after_a_check() {
+    machine::reserve();
     if !has_disks() {
         return;
     }

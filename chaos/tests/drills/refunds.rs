@@ -9,9 +9,9 @@ use serde_json::Value;
 use stampede_chaos_scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
-use crate::support::TOOL;
 use crate::support::coverage::assert_covers;
 use crate::support::scenario::ScenarioBuilder;
+use crate::support::{TOOL, machine};
 
 /// A built-in scenario without its faults and bounds, and with time for unoptimised nodes.
 fn shortened(name: &str) -> ScenarioBuilder {
@@ -41,6 +41,7 @@ fn all_paid(run: &Path) -> Value {
 
 #[test]
 fn refunds_are_paid_once_through_a_kill_and_a_partition() {
+    machine::reserve();
     // So that even these few refunds meet every mishap.
     let mishaps = "
         traffic.orders = '8/s'
@@ -81,6 +82,7 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
 
 #[test]
 fn restore_in_the_middle_of_payouts_pays_none_twice() {
+    machine::reserve();
     // On a busy machine the backup takes long, and the traffic must last until the target is cut
     // off.
     let scenario = shortened("refund-restore").with("disaster.at = '2s'").phases("3s", "18s", "2s");

@@ -7,7 +7,7 @@ use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::{RunFacts, RunFolder};
 
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, node_program};
+use crate::support::{TOOL, machine, node_program};
 
 /// No machine serves this upper limit, and no election meets this bound on the first write.
 fn scenario() -> ScenarioBuilder {
@@ -32,6 +32,7 @@ fn scenario() -> ScenarioBuilder {
 
 #[test]
 fn load_scales_to_capacity_and_missed_objectives_exit_0() {
+    machine::reserve();
     node_program();
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("sized.toml"), scenario().to_string()).unwrap();

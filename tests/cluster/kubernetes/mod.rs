@@ -38,6 +38,8 @@ fn find_program(name: &str) -> Option<PathBuf> {
 
 /// Whether all of `programs` are installed. If not, it reports that the test is skipped.
 fn has(programs: &[&str]) -> bool {
+    stampede_test_support::machine::share();
+
     let missing = programs.iter().find(|program| find_program(program).is_none());
     missing.inspect(|program| crate::support::skip(program)).is_none()
 }

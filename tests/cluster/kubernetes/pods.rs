@@ -392,6 +392,7 @@ fn backup_is_restored(release: &Release) {
 
 #[test]
 fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
+    stampede_test_support::machine::reserve();
     let Some(node) = OneNode::start() else { return };
     let mut release = Release { node, count: 3, codes: Vec::new() };
     release.enforce("restricted");

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use stampede_chaos_host::undo::{pending, scan};
 
 use crate::support::requires::has_disks;
-use crate::support::{Killed, TOOL, until, until_some, watchdog_of};
+use crate::support::{Killed, TOOL, machine, until, until_some, watchdog_of};
 
 #[test]
 fn watchdog_cleans_up_after_a_killed_doctor() {
@@ -29,6 +29,7 @@ fn watchdog_cleans_up_after_a_killed_doctor() {
 
 #[test]
 fn doctor_cleans_up_its_probes() {
+    machine::share();
     let folder = tempfile::tempdir().unwrap();
     let doctor = Command::new(TOOL).arg("doctor").current_dir(folder.path()).output().unwrap();
     assert!(doctor.status.code().is_some_and(|code| code == 0 || code == 2), "{doctor:?}");

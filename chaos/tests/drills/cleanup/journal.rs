@@ -12,7 +12,7 @@ use stampede_chaos_host::undo::{
 };
 
 use crate::support::requires::has_disks;
-use crate::support::{HealedAtTheEnd, Killed, TOOL, until};
+use crate::support::{HealedAtTheEnd, Killed, TOOL, machine, until};
 
 /// Starts a watchdog and waits until it is armed.
 fn watchdog(run: &Path) -> Killed {
@@ -70,6 +70,7 @@ fn watchdog_kills_orphans_when_its_pipe_closes() {
 
 #[test]
 fn watchdog_thaws_a_disk_after_its_deadline() {
+    machine::reserve();
     if !has_disks() {
         return;
     }

@@ -9,6 +9,7 @@ use stampede_chaos_checks::liveness::alerts::AlertHistory;
 use super::live::{scenario, verdict_of};
 use super::*;
 use crate::support::prometheus::Prometheus;
+use crate::support::requires::has_program;
 
 const DOWN: &str = "StampedeMembersDown";
 const EXPECTING: &str = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '9s' \
@@ -99,6 +100,9 @@ fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
 
 #[test]
 fn named_alert_stops_the_run_and_the_result_is_pushed() {
+    if !has_program("promtool") {
+        return;
+    }
     let Some((found, prometheus)) = watched_cluster() else { return };
     let long_kill = scenario(
         "100s",

@@ -28,7 +28,7 @@ fn at_a_terminal(mut command: Command, answer: &str) -> Output {
 
 #[test]
 fn run_starts_only_on_a_healthy_cluster_whose_name_was_given() {
-    let live = LiveCluster::start(node_program().to_str().unwrap());
+    let live = LiveCluster::without_orders(node_program().to_str().unwrap());
     let run = |flags: &[&str]| {
         let mut command = live.0.run_scenario(&scenario("1s", ""), "run");
         command.args(flags);
@@ -127,7 +127,7 @@ fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(l
 
 #[test]
 fn majority_is_taken_only_if_allowed_and_is_given_back_when_customers_suffer() {
-    let live = LiveCluster::start(node_program().to_str().unwrap());
+    let live = LiveCluster::without_orders(node_program().to_str().unwrap());
     let run = |name: &str, flags: &[&str]| {
         live.0
             .run_scenario(&scenario("55s", MAJORITY), name)

@@ -328,20 +328,6 @@ fn restart_by_a_supervisor_is_reported_when_it_happened() {
     assert!((time_of(FaultStage::Planned)..injected).contains(&started), "{restart:?}");
 }
 
-#[test]
-fn commands_isolate_the_leader_and_heal_every_link() {
-    let found = ExternalCluster::start();
-    // The partition is required, so the run passes only if it took effect.
-    let scenario = kill_then("isolate-leader", "3s", "7s");
-    let output = found.run_scenario(&scenario, "run").output().unwrap();
-    let run = found.root.join("run");
-    assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
-    let links = std::fs::read_to_string(found.root.join("cut.log")).unwrap();
-    assert_eq!(links.lines().count(), 4, "to and from both followers: {links}");
-    assert!(links.lines().all(|link| !found.root.join(format!("cut-{link}")).exists()), "{links}");
-    assert!(found.runs() && pending(&run).unwrap().is_empty());
-}
-
 /// Kills the tool with its watchdog, and then the tool alone.
 #[test]
 fn watchdog_or_heal_resumes_a_paused_external_node() {

@@ -12,6 +12,7 @@ pub struct Killed(Child);
 
 impl Killed {
     pub fn spawn(command: &mut Command) -> Self {
+        super::machine::share();
         Self(command.spawn().expect("the program starts"))
     }
 }

@@ -2,13 +2,12 @@
 
 pub mod coverage;
 mod guards;
-#[path = "../../../../tests/support/ports.rs"]
+pub mod machine;
 pub mod ports;
 pub mod prometheus;
 pub mod proxy;
 pub mod requires;
 pub mod scenario;
-#[path = "../../../../tests/support/skip.rs"]
 mod skip;
 pub mod stub_node;
 pub mod verdict;
@@ -28,6 +27,8 @@ const POLL: Duration = Duration::from_millis(5);
 
 /// The `stampede` program, where the tool looks for it.
 pub fn node_program() -> PathBuf {
+    machine::share();
+
     let node = Path::new(TOOL).with_file_name("stampede");
     assert!(
         node.is_file(),

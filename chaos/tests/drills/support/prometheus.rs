@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use super::requires::has_prometheus;
+use super::requires::has_program;
 use super::{HANG_TIMEOUT, Killed};
 
 pub struct Prometheus {
@@ -71,7 +71,7 @@ impl Prometheus {
     }
 
     fn launch(folder: tempfile::TempDir, config: &str) -> Option<Self> {
-        if !has_prometheus() {
+        if !has_program("prometheus") {
             return None;
         }
         fs::write(folder.path().join("prometheus.yml"), config).unwrap();

@@ -3,15 +3,17 @@
 use std::path::Path;
 use std::process::Command;
 
-use stampede_chaos_cluster::find_balancer;
+use stampede_chaos_cluster::{DRILL_CONTROLS, find_balancer};
 use stampede_chaos_host::{disk, resources};
 use stampede_chaos_network as network;
 use stampede_chaos_scenario::{BackEnd, BalancerProgram};
 
-use super::TOOL;
 use super::skip::skip;
+use super::{TOOL, machine, node_program};
 
 fn has(what: &str, probe: impl FnOnce(&Path) -> anyhow::Result<()>) -> bool {
+    machine::share();
+
     let folder = tempfile::tempdir().unwrap();
     probe(folder.path()).inspect_err(|error| skip(&format!("{what}: {error:#}"))).is_ok()
 }
@@ -35,9 +37,17 @@ pub fn has_balancer(program: BalancerProgram) -> bool {
     has(program.name(), |_| find_balancer(program).map(drop))
 }
 
-pub fn has_prometheus() -> bool {
-    has("prometheus (`make prometheus` installs it)", |_| {
-        Ok(Command::new("prometheus").arg("--version").output().map(drop)?)
+pub fn has_program(name: &str) -> bool {
+    has(name, |_| Ok(Command::new(name).arg("--version").output().map(drop)?))
+}
+
+/// Needs a node with crash points and a cap on its feature level.
+pub fn has_drill_controls() -> bool {
+    has("drill controls in the node", |_| {
+        let version = Command::new(node_program()).arg("version").output()?;
+        let has_controls = String::from_utf8_lossy(&version.stdout).contains(DRILL_CONTROLS);
+        anyhow::ensure!(has_controls, "pass `--features drill-controls`, as `make test` does");
+        Ok(())
     })
 }
 

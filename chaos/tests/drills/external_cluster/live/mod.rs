@@ -11,6 +11,7 @@ use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::{EarlierRun, LedgerTotals};
 
 use super::*;
+use crate::support::requires::has_drill_controls;
 
 /// The log is purged every few seconds, and a node that was down needs a snapshot.
 const SHORT_LOG: &str = "snapshot_after_entries = 100\nentries_kept_after_snapshot = 10\n";
@@ -18,11 +19,18 @@ const TLS: &str = "[security]\ntls_dir = \"certs/localhost\"\n";
 /// Purchases before the first drill: enough for a snapshot.
 const OLD_PURCHASES: u64 = 60;
 
-/// A formed cluster with TLS, roles and real orders, and a cluster file without any of its secrets.
+/// A formed cluster with TLS and roles, and a cluster file without any of its secrets.
 pub(super) struct LiveCluster(pub(super) ExternalCluster);
 
 impl LiveCluster {
-    pub(super) fn start(program: &str) -> Self {
+    /// Starts a cluster whose log has been purged.
+    fn start(program: &str) -> Self {
+        let live = Self::without_orders(program);
+        (0..OLD_PURCHASES).for_each(|_| live.buy());
+        live
+    }
+
+    pub(super) fn without_orders(program: &str) -> Self {
         let live = Self(ExternalCluster::configure(program, &format!("{SHORT_LOG}{TLS}")));
         for arguments in [
             "create-ca found",
@@ -54,7 +62,7 @@ impl LiveCluster {
         until("the nodes listen", || (1..=3).all(|node| log(node).contains("node_ready")));
         live.cli("init");
         live.cli("series open EM1 --capacity 100000");
-        (0..OLD_PURCHASES).for_each(|_| live.buy());
+        live.cli("health --wait");
         live
     }
 
@@ -182,6 +190,13 @@ fn assert_has_none_of(secrets: &[&str], folder: &Path) {
     }
 }
 
+fn assert_leader_was_isolated_and_every_link_healed(found: &ExternalCluster, run: &Path) {
+    let links = std::fs::read_to_string(found.root.join("cut.log")).unwrap();
+    assert_eq!(links.lines().count(), 4, "to and from both followers: {links}");
+    assert!(links.lines().all(|link| !found.root.join(format!("cut-{link}")).exists()), "{links}");
+    assert!(found.runs() && pending(run).unwrap().is_empty());
+}
+
 #[test]
 fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     let live = LiveCluster::start(node_program().to_str().unwrap());
@@ -191,11 +206,12 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
         [
             first,
             live.drill_safely(
-                &(kill_then("isolate-leader", "2s", "7s") + "[calls]\naccount_buyers = '1/s'"),
+                &(kill_then("isolate-leader", "3s", "7s") + "[calls]\naccount_buyers = '1/s'"),
                 "second",
             ),
         ]
     });
+    assert_leader_was_isolated_and_every_link_healed(&live.0, &second);
     crate::support::coverage::assert_covers("weekly", &second);
     let first_sample = records(&first)
         .find_map(|record| if let Record::Status(sample) = record { Some(sample) } else { None });
@@ -257,6 +273,9 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
 
 #[test]
 fn cluster_without_drill_ledgers_is_refused_before_any_write() {
+    if !has_drill_controls() {
+        return;
+    }
     let found = ExternalCluster::configure(
         &format!("env STAMPEDE_LEVEL_CAP=0 {}", node_program().display()),
         "",

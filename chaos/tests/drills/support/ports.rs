@@ -1,0 +1,28 @@
+//! Ports for the servers that tests start.
+//!
+//! The product's tests run at the same time, and reserve their ports in the same way.
+
+use std::net::{Ipv4Addr, TcpListener, UdpSocket};
+use std::ops::Range;
+
+/// Below the ephemeral range and outside the drills' range, so that a port stays free while its
+/// server is down.
+const PORTS: Range<u16> = 10_000..20_000;
+
+/// Returns a TCP port that no other test gets while this process runs.
+///
+/// Tests run in separate processes. Each reserves a port by holding the UDP port of the same number.
+pub(crate) fn free_port() -> u16 {
+    // Processes start at different ports, so that a port is seldom used again at once.
+    let first = std::process::id() as usize * 97 % PORTS.len();
+    for port in PORTS.cycle().skip(first).take(PORTS.len()) {
+        let address = (Ipv4Addr::LOCALHOST, port);
+        if let Ok(reservation) = UdpSocket::bind(address)
+            && TcpListener::bind(address).is_ok()
+        {
+            std::mem::forget(reservation);
+            return port;
+        }
+    }
+    panic!("no port in {PORTS:?} is free");
+}
