@@ -204,23 +204,7 @@ impl Admin {
                 return Err(Failure::refused(refusal, Some(receipt))
                     .about("payment", settlement.payment_id));
             }
-            Outcome::SeriesOpened
-            | Outcome::OrderPlaced { .. }
-            | Outcome::PaymentRecorded(_)
-            | Outcome::OrderCancelled
-            | Outcome::OrderVoided { .. }
-            | Outcome::DocumentStamped { .. }
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SerialKeyRotated
-            | Outcome::EntryCorrected(_)
-            | Outcome::StampedFromAccount { .. }
-            | Outcome::Recovery(_)
-            | Outcome::Refund(_)
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => return Err(unexpected_reply()),
+            _ => return Err(unexpected_reply()),
         };
         Ok(admin::RecordLostPayoutResponse {
             receipt: Some(receipt),

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use stampede_base::metrics::publish::{self, US_PER_SECOND};
+use stampede_base::metrics::publish::{Page, US_PER_SECOND};
 pub use stampede_base::metrics::{Counter, Gauge, Histogram, Latencies};
 use stampede_domain::{Outcome, PaymentOutcome, Reply};
 
@@ -87,19 +87,9 @@ impl Metrics {
                 }
                 Outcome::RefundSettled => &self.replayed_settlements,
                 Outcome::PolicySet => &self.replayed_policies,
-                // These outcomes have no counter of replays. A refusal is never replayed, a seal is
+                // Other outcomes have no counter of replays. A refusal is never replayed, a seal is
                 // repeated only with its stamping, and the other commands are rare.
-                Outcome::OrdersExpired { .. }
-                | Outcome::RestoreRecorded
-                | Outcome::SerialsSkipped(_)
-                | Outcome::SerialKeyRotated
-                | Outcome::Refused(_)
-                | Outcome::PaymentReversed(_)
-                | Outcome::EntryCorrected(_)
-                | Outcome::Recovery(_)
-                | Outcome::Refund(_)
-                | Outcome::SealRecorded { .. }
-                | Outcome::PortalUpdated => continue,
+                _ => continue,
             };
             if reply.replayed {
                 replayed.add(1);
@@ -111,15 +101,15 @@ impl Metrics {
     }
 }
 
-pub fn publish(metrics: &Metrics) {
-    publish_client_results(metrics);
-    publish_work(metrics);
-    publish_latencies(metrics);
+pub fn publish(page: &mut Page, metrics: &Metrics) {
+    publish_client_results(page, metrics);
+    publish_work(page, metrics);
+    publish_latencies(page, metrics);
 }
 
 /// Publishes the results for this node's own clients.
-fn publish_client_results(metrics: &Metrics) {
-    publish::counters(
+fn publish_client_results(page: &mut Page, metrics: &Metrics) {
+    page.counters(
         "stampede_duplicates_suppressed_total",
         "Duplicate commands that got the stored result",
         [
@@ -133,15 +123,15 @@ fn publish_client_results(metrics: &Metrics) {
             ([("kind", "set_policy")], metrics.replayed_policies.get()),
         ],
     );
-    publish::latencies(
+    page.latencies(
         "stampede_issue_latency_seconds",
         "Time from a payment's arrival until its stamps were issued",
         &metrics.issued_after,
     );
 }
 
-fn publish_work(metrics: &Metrics) {
-    publish::counters(
+fn publish_work(page: &mut Page, metrics: &Metrics) {
+    page.counters(
         "stampede_raft_proposals_total",
         "Write calls by outcome: committed; retry (no effect); overloaded (no effect); unknown",
         [
@@ -151,80 +141,80 @@ fn publish_work(metrics: &Metrics) {
             ([("outcome", "unknown")], metrics.submits_unknown.get()),
         ],
     );
-    publish::counters(
+    page.counters(
         "stampede_admission_shed_total",
         "Calls shed because the queue or concurrency limit of their priority class was reached",
         PriorityClass::ALL.map(|class| ([("class", class.name())], metrics.shed.of(class).get())),
     );
-    publish::counters(
+    page.counters(
         "stampede_admission_not_in_time_total",
         "Calls admitted but not proposed before their deadline",
         PriorityClass::ALL
             .map(|class| ([("class", class.name())], metrics.not_in_time.of(class).get())),
     );
-    publish::counter(
+    page.counter(
         "stampede_admission_disk_low_total",
         "Calls with new orders rejected because too few voters have enough disk space",
         metrics.refused_disk_low.get(),
     );
-    publish::gauges(
+    page.gauges(
         "stampede_admission_queue_commands_max",
         "Total queue length up to which a priority class is admitted",
         PriorityClass::ALL.map(|class| ([("class", class.name())], class.queue_commands_max())),
     );
-    publish::gauges(
+    page.gauges(
         "stampede_admission_queued_commands",
         "Commands waiting to be proposed, by priority class; a stream's commands queue behind its \
          earlier ones",
         PriorityClass::ALL
             .map(|class| ([("class", class.name())], metrics.queued_commands.of(class))),
     );
-    publish::counter(
+    page.counter(
         "stampede_raft_appends_damaged_total",
         "Appends that this node refused because of a wrong checksum",
         metrics.appends_damaged.get(),
     );
-    publish::counter(
+    page.counter(
         "stampede_raft_commands_answered_total",
         "Commands that got a reply",
         metrics.commands_answered.get(),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_proposals_queued_commands",
         "Commands waiting to be proposed",
         metrics.queued_commands.get(),
     );
-    publish::gauge(
+    page.gauge(
         "stampede_raft_proposals_pending",
         "Entries and forwarded batches in flight",
         metrics.entries_in_flight.get(),
     );
-    publish::counter(
+    page.counter(
         "stampede_raft_entries_proposed_total",
         "Entries that this node proposed as leader",
         metrics.entries_proposed.get(),
     );
-    publish::counter(
+    page.counter(
         "stampede_raft_forwarded_batches_total",
         "Batches forwarded to the leader",
         metrics.batches_forwarded.get(),
     );
-    publish::counter(
+    page.counter(
         "stampede_raft_repeated_batches_total",
         "Batches proposed again after an unknown outcome",
         metrics.batches_repeated.get(),
     );
-    publish::counter(
+    page.counter(
         "stampede_raft_disk_stall_step_downs_total",
         "Times that this node, as leader, stepped down because its disk stalled",
         metrics.disk_stall_step_downs.get(),
     );
-    publish::counter(
+    page.counter(
         "stampede_raft_disk_low_step_downs_total",
         "Times that this node transferred its leadership because of low disk space",
         metrics.disk_low_step_downs.get(),
     );
-    publish::counters(
+    page.counters(
         "stampede_raft_reads_total",
         "Reads by outcome",
         [
@@ -232,7 +222,7 @@ fn publish_work(metrics: &Metrics) {
             ([("outcome", "retry")], metrics.reads_retry.get()),
         ],
     );
-    publish::counter(
+    page.counter(
         "stampede_raft_read_rounds_total",
         "Rounds that confirmed leadership for reads",
         metrics.read_rounds.get(),
@@ -240,44 +230,44 @@ fn publish_work(metrics: &Metrics) {
 }
 
 /// Publishes the latency of each stage of a write, and of snapshots.
-fn publish_latencies(metrics: &Metrics) {
-    publish::histogram(
+fn publish_latencies(page: &mut Page, metrics: &Metrics) {
+    page.histogram(
         "stampede_raft_batch_commands",
         "Commands in one entry or forwarded batch",
         &metrics.batch_commands,
         1.0,
     );
-    publish::histogram(
+    page.histogram(
         "stampede_raft_proposal_queue_duration_seconds",
         "Time from a call's arrival until its entry was proposed",
         &metrics.queue_us,
         US_PER_SECOND,
     );
-    publish::histogram(
+    page.histogram(
         "stampede_raft_proposal_commit_duration_seconds",
         "Time from the proposal until the replies: replication, fsync and apply",
         &metrics.commit_us,
         US_PER_SECOND,
     );
-    publish::histogram(
+    page.histogram(
         "stampede_raft_apply_duration_seconds",
         "Time of one write to the ledger",
         &metrics.apply_us,
         US_PER_SECOND,
     );
-    publish::histogram(
+    page.histogram(
         "stampede_raft_apply_batch_entries",
         "Entries in one write to the ledger",
         &metrics.apply_entries,
         1.0,
     );
-    publish::histogram(
+    page.histogram(
         "stampede_raft_snapshot_build_duration_seconds",
         "Time to build a snapshot",
         &metrics.snapshot_build_us,
         US_PER_SECOND,
     );
-    publish::histogram(
+    page.histogram(
         "stampede_raft_snapshot_install_duration_seconds",
         "Time to install a snapshot after it was received",
         &metrics.snapshot_install_us,

@@ -129,6 +129,47 @@ pub enum Outcome {
     PortalUpdated,
 }
 
+impl Outcome {
+    /// Returns the series of the stamps that were issued or put on a document, and the number after
+    /// the last of them. A restore that discards this outcome must skip to that number.
+    pub fn issued_end(&self) -> Option<(SeriesCode, u64)> {
+        let payment = match self {
+            // A stamping may have taken a replacement serial.
+            Self::DocumentStamped { series, number }
+            | Self::StampedFromAccount { series, number, .. } => {
+                return Some((*series, number.get() + 1));
+            }
+            Self::PaymentRecorded(payment) => payment,
+            Self::Recovery(outcome) => match &**outcome {
+                RecoveryOutcome::Sold(sale) => {
+                    let (.., payment) = sale.recorded.as_ref()?;
+                    payment
+                }
+                RecoveryOutcome::Done | RecoveryOutcome::VoidedAndSettled { .. } => return None,
+            },
+            Self::SeriesOpened
+            | Self::OrderPlaced { .. }
+            | Self::OrderCancelled
+            | Self::OrderVoided { .. }
+            | Self::RefundSettled
+            | Self::PolicySet
+            | Self::OrdersExpired { .. }
+            | Self::RestoreRecorded
+            | Self::SerialsSkipped(_)
+            | Self::SerialKeyRotated
+            | Self::Refused(_)
+            | Self::PaymentReversed(_)
+            | Self::EntryCorrected(_)
+            | Self::Refund(_)
+            | Self::SealRecorded { .. }
+            | Self::PortalUpdated => return None,
+        };
+
+        let range = payment.serials()?;
+        Some((range.series, range.first.get() + u64::from(range.quantity.get())))
+    }
+}
+
 impl From<RefundOutcome> for Outcome {
     fn from(outcome: RefundOutcome) -> Self {
         Self::Refund(Box::new(outcome))

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 
 use super::command::Command;
 use super::decision::Outcome;
+use super::description::Effect;
 use super::names::{LedgerTime, SeriesCode, StampNumber};
-use super::payment::PaymentOutcome;
-use super::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome};
-use super::series::{KeyCheck, SerialGap, SerialRange, Series, SeriesTerms};
+use super::recovery::{LostStamping, RecoveryOutcome};
+use super::series::{KeyCheck, SerialGap, Series, SeriesTerms};
 use super::stamping::StampSource;
 use super::totals::Totals;
 
@@ -36,9 +36,6 @@ impl Discarded {
         }
         self.payments += u64::from(matches!(outcome, Outcome::PaymentRecorded(_)));
         let command = command.action();
-        let end_of = |range: SerialRange| {
-            (range.series, range.first.get() + u64::from(range.quantity.get()))
-        };
         let (series, next) = match outcome {
             Outcome::SeriesOpened => {
                 let Command::OpenSeries(terms) = command else { return };
@@ -50,42 +47,18 @@ impl Discarded {
                 let Command::SkipSerials { series, .. } = command else { return };
                 (*series, gap.end)
             }
-            Outcome::PaymentRecorded(outcome) => {
-                let Some(range) = outcome.serials() else { return };
-                end_of(range)
+            Outcome::Recovery(recovery) if matches!(**recovery, RecoveryOutcome::Done) => {
+                let Effect::RestoredStamping(stamping) = command.describe().effect else { return };
+                (stamping.series, stamping.number.get() + 1)
             }
-            // A stamping may have taken a replacement serial.
-            Outcome::DocumentStamped { series, number }
-            | Outcome::StampedFromAccount { series, number, .. } => (*series, number.get() + 1),
-            Outcome::Recovery(outcome) => match &**outcome {
-                RecoveryOutcome::Sold(sale) => {
-                    let Some((.., PaymentOutcome::Applied(range))) = sale.recorded else { return };
-                    end_of(range)
-                }
-                RecoveryOutcome::Done => {
-                    let Command::Recovery(command) = command else { return };
-                    let RecoveryCommand::RestoreStamping(stamping) = &**command else { return };
-                    (stamping.series, stamping.number.get() + 1)
-                }
-                RecoveryOutcome::VoidedAndSettled { .. } => return,
-            },
             Outcome::SerialKeyRotated => {
                 let Command::RotateSerialKey { to, .. } = command else { return };
                 return self.keys.push(*to);
             }
-            Outcome::OrderPlaced { .. }
-            | Outcome::OrderCancelled
-            | Outcome::OrderVoided { .. }
-            | Outcome::RefundSettled
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::Refused(_)
-            | Outcome::PaymentReversed(_)
-            | Outcome::EntryCorrected(_)
-            | Outcome::Refund(_)
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => return,
+            _ => {
+                let Some(end) = outcome.issued_end() else { return };
+                end
+            }
         };
         let highest = self.next_numbers.entry(series).or_default();
         *highest = next.max(*highest);
@@ -222,27 +195,7 @@ pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap
     commands.sort_by_key(|command| match command {
         Command::RotateSerialKey { to, .. } => position(*to),
         Command::OpenSeries(terms) => position(terms.key_check()),
-        Command::PlaceOrder { .. }
-        | Command::RecordPayment { .. }
-        | Command::CancelOrder { .. }
-        | Command::VoidOrder { .. }
-        | Command::StampDocument { .. }
-        | Command::SettleRefund { .. }
-        | Command::SetPolicy(_)
-        | Command::ExpireOrders { .. }
-        | Command::RecordRestore { .. }
-        | Command::SkipSerials { .. }
-        | Command::Attributed(_)
-        | Command::RecordDetailedPayment { .. }
-        | Command::ReversePayment { .. }
-        | Command::CorrectEntry { .. }
-        | Command::VoidForSellerFault { .. }
-        | Command::StampFromAccount { .. }
-        | Command::Drill(_)
-        | Command::Recovery(_)
-        | Command::Refund(_)
-        | Command::Document(_)
-        | Command::Portal(_) => 0,
+        _ => 0,
     });
     commands
 }

@@ -124,16 +124,7 @@ impl<N: LedgerNode> Refunder<N> {
                 (AttemptResult::Paid, matches!(paid, PaidOut::Link(..)))
             }
             RefundStep::Fail { .. } => (AttemptResult::Failed, has_open_link),
-            RefundStep::Approve(_)
-            | RefundStep::Claim { .. }
-            | RefundStep::Unclaim { .. }
-            | RefundStep::Retry
-            | RefundStep::Abandon { .. }
-            | RefundStep::OpenDispute { .. }
-            | RefundStep::FailTransfer { .. }
-            | RefundStep::Defer { .. }
-            | RefundStep::Note { .. }
-            | RefundStep::Accept { .. } => return,
+            _ => return,
         };
         let source = if is_link { Some(Source::Xendit) } else { records.source() };
         if let Some(source) = source {

@@ -11,9 +11,10 @@ use std::path::{Path, PathBuf};
 
 use stampede_audit::render_line;
 use stampede_base::exit::{Code, Failure};
+use stampede_domain::description::Effect;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::payment::{PaymentDetails, Undone};
-use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryOutcome};
+use stampede_domain::recovery::{LostSale, LostStamping, RecoveryOutcome};
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::stamping::SealedFile;
 use stampede_domain::{
@@ -159,11 +160,14 @@ impl DiscardedWrites {
     }
 
     fn add_receipt(&mut self, command: &Command, outcome: &Outcome, at: LedgerTime) {
-        match command {
-            Command::PlaceOrder { order, account, .. } => {
-                self.accounts.insert(*order, account.clone());
+        let description = command.describe();
+        match description.effect {
+            Effect::Order { .. } => {
+                let Some(order) = description.order else { return };
+                let Some(account) = description.account else { return };
+                self.accounts.insert(order, account.clone());
             }
-            Command::RecordPayment { .. } | Command::RecordDetailedPayment { .. } => {
+            Effect::Payment { .. } => {
                 if let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = outcome
                     && let Some((payment, order, amount, details)) = command.as_payment()
                 {
@@ -171,57 +175,32 @@ impl DiscardedWrites {
                     self.add_paid(order, *serials, payment, amount, details);
                 }
             }
-            Command::StampDocument { .. }
-            | Command::StampFromAccount { .. }
-            | Command::Document(_) => {
+            Effect::Stamping { .. } => {
                 if let Some(stamping) = LostStamping::made_by(command, outcome, at) {
                     self.add_stamping(stamping);
-                } else if let Some(seal) = command.as_seal() {
-                    self.add_seal(*seal);
                 }
             }
-            Command::Recovery(command) => match &**command {
-                RecoveryCommand::RestoreSale(sale) => self.add_sale(sale.clone()),
-                RecoveryCommand::RestoreStamping(stamping) => self.add_stamping(*stamping),
-                RecoveryCommand::RestoreSeal(seal) => self.add_seal(*seal),
-                RecoveryCommand::ReapplyPayment { .. } => {
-                    if let Outcome::Recovery(outcome) = outcome
-                        && let RecoveryOutcome::Sold(sale) = &**outcome
-                        && let Some((payment, amount, fee, recorded)) = &sale.recorded
-                        && let Some(serials) = recorded.serials()
-                    {
-                        let details = PaymentDetails { fee: *fee, ..Default::default() };
-                        self.add_paid(sale.order, serials, payment, *amount, details);
-                    }
+            Effect::Seal(seal) => self.add_seal(*seal),
+            Effect::RestoredSale(sale) => self.add_sale(sale.clone()),
+            Effect::RestoredStamping(stamping) => self.add_stamping(*stamping),
+            Effect::ReappliedPayment => {
+                if let Outcome::Recovery(outcome) = outcome
+                    && let RecoveryOutcome::Sold(sale) = &**outcome
+                    && let Some((payment, amount, fee, recorded)) = &sale.recorded
+                    && let Some(serials) = recorded.serials()
+                {
+                    let details = PaymentDetails { fee: *fee, ..Default::default() };
+                    self.add_paid(sale.order, serials, payment, *amount, details);
                 }
-                RecoveryCommand::Begin(_)
-                | RecoveryCommand::Resume
-                | RecoveryCommand::Finish
-                | RecoveryCommand::RecordLostPayout { .. }
-                | RecoveryCommand::SetLeases(_) => {}
-            },
-            Command::CorrectEntry { .. } => {
+            }
+            Effect::Correction { .. } => {
                 if let Outcome::EntryCorrected(correction) = outcome
                     && let Undone::Payment(PaymentOutcome::Applied(_)) = correction.undone
                 {
                     self.corrected_sales.extend(self.latest_sales.get(&correction.order));
                 }
             }
-            Command::OpenSeries(_)
-            | Command::CancelOrder { .. }
-            | Command::VoidOrder { .. }
-            | Command::SettleRefund { .. }
-            | Command::SetPolicy(_)
-            | Command::ExpireOrders { .. }
-            | Command::RecordRestore { .. }
-            | Command::SkipSerials { .. }
-            | Command::RotateSerialKey { .. }
-            | Command::Attributed(_)
-            | Command::ReversePayment { .. }
-            | Command::VoidForSellerFault { .. }
-            | Command::Drill(_)
-            | Command::Refund(_)
-            | Command::Portal(_) => {}
+            _ => {}
         }
     }
 

@@ -6,8 +6,9 @@
 use std::collections::{BTreeSet, HashSet};
 
 use stampede_base::exit::{Code, Failure};
+use stampede_domain::description::{Description, Effect};
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
-use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::restore::Discarded;
 use stampede_domain::{Command, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference};
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
@@ -225,23 +226,8 @@ impl Evidence {
         let has_issued = match outcome {
             // These raise the next serial number without issuing a stamp.
             Outcome::SeriesOpened | Outcome::SerialsSkipped(_) => return,
-            Outcome::PaymentRecorded(outcome) => outcome.serials().is_some(),
-            Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => true,
-            Outcome::OrderPlaced { .. }
-            | Outcome::OrderCancelled
-            | Outcome::OrderVoided { .. }
-            | Outcome::RefundSettled
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialKeyRotated
-            | Outcome::Refused(_)
-            | Outcome::PaymentReversed(_)
-            | Outcome::EntryCorrected(_)
-            | Outcome::Recovery(_)
-            | Outcome::Refund(_)
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => false,
+            Outcome::Recovery(_) => false,
+            _ => outcome.issued_end().is_some(),
         };
         self.issued.note(command, outcome);
         self.has_issued_since_restore |= has_issued && command.in_ledger().0.is_none();
@@ -262,27 +248,7 @@ impl Evidence {
                     self.restores.push(terms);
                 }
             }
-            Command::OpenSeries(_)
-            | Command::PlaceOrder { .. }
-            | Command::RecordPayment { .. }
-            | Command::CancelOrder { .. }
-            | Command::VoidOrder { .. }
-            | Command::StampDocument { .. }
-            | Command::SettleRefund { .. }
-            | Command::SetPolicy(_)
-            | Command::ExpireOrders { .. }
-            | Command::SkipSerials { .. }
-            | Command::RotateSerialKey { .. }
-            | Command::Attributed(_)
-            | Command::RecordDetailedPayment { .. }
-            | Command::ReversePayment { .. }
-            | Command::CorrectEntry { .. }
-            | Command::VoidForSellerFault { .. }
-            | Command::StampFromAccount { .. }
-            | Command::Drill(_)
-            | Command::Refund(_)
-            | Command::Document(_)
-            | Command::Portal(_) => {}
+            _ => {}
         }
     }
 
@@ -306,82 +272,36 @@ impl Evidence {
             self.payouts.retain(is_other_transfer);
             self.failures.push(returned(&failed.payment, &failed.failure.reference, None));
         }
-        match command {
-            Command::ReversePayment { reference, .. } => {
+
+        let Description { effect, payment, reference, .. } = command.describe();
+        match (effect, payment.zip(reference)) {
+            (Effect::Reversal { .. }, Some((_, reference))) => {
                 if let Outcome::PaymentReversed(reversed) = outcome {
                     self.reversals.push(returned(&reversed.payment, reference, None));
                 }
             }
-            Command::SettleRefund { payment, amount, reference } => {
+            (Effect::Settlement(amount), Some((payment, reference))) => {
                 let payout = RecoveryCommand::RecordLostPayout {
                     payment: payment.clone(),
-                    amount: *amount,
+                    amount,
                     reference: reference.clone(),
                 };
                 self.payouts.push(DiscardedTransfer {
                     command: payout.into(),
-                    ..returned(payment, reference, Some(*amount))
+                    ..returned(payment, reference, Some(amount))
                 });
             }
-            Command::Recovery(recovery) => match &**recovery {
-                RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
-                    self.payouts.push(returned(payment, reference, Some(*amount)));
-                }
-                RecoveryCommand::Begin(_)
-                | RecoveryCommand::Resume
-                | RecoveryCommand::Finish
-                | RecoveryCommand::RestoreSale(_)
-                | RecoveryCommand::RestoreStamping(_)
-                | RecoveryCommand::RestoreSeal(_)
-                | RecoveryCommand::ReapplyPayment { .. }
-                | RecoveryCommand::SetLeases(_) => {}
-            },
-            Command::Refund(refund) => match &**refund {
-                RefundCommand::Of(payment, step) => match step {
-                    RefundStep::RecordPayout { reference, .. } => {
-                        self.payouts.push(returned(payment, reference, None));
-                    }
-                    RefundStep::Approve(_)
-                    | RefundStep::Claim { .. }
-                    | RefundStep::Unclaim { .. }
-                    | RefundStep::Retry
-                    | RefundStep::Abandon { .. }
-                    | RefundStep::OpenDispute { .. }
-                    | RefundStep::FailTransfer { .. }
-                    | RefundStep::Defer { .. }
-                    | RefundStep::Start { .. }
-                    | RefundStep::Resend { .. }
-                    | RefundStep::Accept { .. }
-                    | RefundStep::Note { .. }
-                    | RefundStep::Fail { .. } => {}
-                },
-                RefundCommand::SetPolicy(_) => {}
-            },
-            Command::CorrectEntry { .. } => {
+            (Effect::Payout(_), Some((payment, reference))) => {
+                self.payouts.push(returned(payment, reference, None));
+            }
+            (Effect::Correction { .. }, _) => {
                 if let Outcome::EntryCorrected(correction) = outcome
                     && correction.reopens_refund()
                 {
                     self.payouts.retain(|payout| payout.payment != correction.payment);
                 }
             }
-            Command::OpenSeries(_)
-            | Command::PlaceOrder { .. }
-            | Command::RecordPayment { .. }
-            | Command::CancelOrder { .. }
-            | Command::VoidOrder { .. }
-            | Command::StampDocument { .. }
-            | Command::SetPolicy(_)
-            | Command::ExpireOrders { .. }
-            | Command::RecordRestore { .. }
-            | Command::SkipSerials { .. }
-            | Command::RotateSerialKey { .. }
-            | Command::Attributed(_)
-            | Command::RecordDetailedPayment { .. }
-            | Command::VoidForSellerFault { .. }
-            | Command::StampFromAccount { .. }
-            | Command::Drill(_)
-            | Command::Document(_)
-            | Command::Portal(_) => {}
+            _ => {}
         }
     }
 
@@ -431,17 +351,12 @@ pub(super) fn is_executed(audited: &AuditedCommand) -> bool {
 
 fn redeems_receipt(command: &Command) -> bool {
     let Command::Recovery(command) = command.action() else { return false };
-    match **command {
+    matches!(
+        **command,
         RecoveryCommand::RestoreSale(_)
-        | RecoveryCommand::RestoreStamping(_)
-        | RecoveryCommand::RestoreSeal(_) => true,
-        RecoveryCommand::Begin(_)
-        | RecoveryCommand::Resume
-        | RecoveryCommand::Finish
-        | RecoveryCommand::RecordLostPayout { .. }
-        | RecoveryCommand::ReapplyPayment { .. }
-        | RecoveryCommand::SetLeases(_) => false,
-    }
+            | RecoveryCommand::RestoreStamping(_)
+            | RecoveryCommand::RestoreSeal(_)
+    )
 }
 
 const fn is_revocation(command: &ClusterCommand) -> bool {
@@ -456,7 +371,7 @@ const fn is_revocation(command: &ClusterCommand) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use stampede_domain::refund::command::PaidOut;
+    use stampede_domain::refund::command::{PaidOut, RefundStep};
     use stampede_domain::{Gateway, PaymentId, Place, Reply};
 
     use super::*;

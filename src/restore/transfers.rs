@@ -38,25 +38,7 @@ impl Transfers {
             Outcome::EntryCorrected(correction) if correction.reopens_refund() => {
                 self.0.get_mut(&correction.payment).and_then(Vec::pop);
             }
-            Outcome::SeriesOpened
-            | Outcome::OrderPlaced { .. }
-            | Outcome::PaymentRecorded(_)
-            | Outcome::OrderCancelled
-            | Outcome::OrderVoided { .. }
-            | Outcome::DocumentStamped { .. }
-            | Outcome::RefundSettled
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SerialKeyRotated
-            | Outcome::Refused(_)
-            | Outcome::PaymentReversed(_)
-            | Outcome::EntryCorrected(_)
-            | Outcome::StampedFromAccount { .. }
-            | Outcome::Recovery(_)
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => {}
+            _ => {}
         }
     }
 

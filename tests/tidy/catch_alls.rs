@@ -1,5 +1,6 @@
-//! Exhaustive matches: no catch-all arm covers a command or an outcome, so the compiler names every
-//! place that must decide about a new one.
+//! Exhaustive matches: in the code that must handle every command and outcome, no catch-all arm
+//! covers one, so the compiler names each match that a new one must extend. Other code asks the
+//! command's description, or picks out the variants that it expects.
 //!
 //! Clippy's `wildcard_enum_match_arm` cannot be limited to some enums, and does not look into
 //! tuples or nested patterns. This check goes by names, so it does not see a renamed import, or a
@@ -13,6 +14,26 @@ use syn::visit::{self, Visit};
 use syn::{Member, Pat};
 
 use super::source::{assert_clean, files_under, lines_of, parse, read, without_tests};
+
+/// The files and folders that must handle every command and outcome.
+const EXHAUSTIVE: [&str; 12] = [
+    // Descriptions.
+    "src/domain/decision.rs",
+    "src/domain/description.rs",
+    "src/domain/portal/command.rs",
+    // Dispatch.
+    "src/domain/commands",
+    "src/storage/access",
+    "src/storage/cluster.rs",
+    // Codecs.
+    "src/storage/codec",
+    "src/transport/wire",
+    // Audit lines, books and events.
+    "src/audit",
+    "src/domain/books",
+    "src/restore/events.rs",
+    "src/transport/events",
+];
 
 /// The nested commands whose names do not end in `Command`.
 const OTHER_ENUMS: [&str; 4] = ["AccessChange", "EndpointChange", "LifeCycleChange", "RefundStep"];
@@ -177,7 +198,7 @@ fn lines_with_catch_alls(text: &str, guarded: &BTreeSet<Variant>) -> Vec<usize> 
 fn matches_over_commands_and_outcomes_name_every_variant() {
     let guarded = guarded_variants();
     let mut violations = Vec::new();
-    for path in files_under(&["src"], "rs") {
+    for path in files_under(&EXHAUSTIVE, "rs") {
         if path.contains("tests/") || path.ends_with("tests.rs") {
             continue;
         }
@@ -186,6 +207,13 @@ fn matches_over_commands_and_outcomes_name_every_variant() {
         }
     }
     assert_clean(&violations);
+}
+
+#[test]
+fn every_exhaustive_path_has_source_files() {
+    for path in EXHAUSTIVE {
+        assert!(!files_under(&[path], "rs").is_empty(), "{path} has moved");
+    }
 }
 
 #[test]

@@ -6,8 +6,9 @@ use std::sync::atomic::Ordering;
 
 use stampede_admin::limits::LEASE_TICK;
 use stampede_base::exit::Failure;
+use stampede_domain::description::Effect;
 use stampede_domain::recovery::SerialLeases;
-use stampede_domain::{Command, FeatureLevel, LedgerView as _, OrderId, Series, SeriesCode};
+use stampede_domain::{FeatureLevel, LedgerView as _, OrderId, Series, SeriesCode};
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use tokio::time::{Instant, sleep};
 
@@ -83,35 +84,17 @@ impl<'a> Keeper<'a> {
 
     fn update_demands(&mut self, view: &RocksView, now: Instant) -> Result<(), StorageError> {
         for command in self.task.node.take_beyond_lease() {
-            let (order, series, quantity) = match command.action() {
-                Command::PlaceOrder { order, series, quantity, .. } => (*order, *series, *quantity),
-                Command::RecordPayment { order, .. }
-                | Command::RecordDetailedPayment { order, .. } => {
-                    let Some(placed) = view.order(*order)? else { continue };
-                    (*order, placed.series, placed.quantity)
+            let description = command.action().describe();
+            let Some(order) = description.order else { continue };
+            let (series, quantity) = match description.effect {
+                Effect::Order { series, quantity } => (series, quantity),
+                Effect::Payment { .. } => {
+                    let Some(placed) = view.order(order)? else { continue };
+                    (placed.series, placed.quantity)
                 }
                 // Other commands need at most one serial, for a replacement code. Any renewal
                 // provides that much.
-                Command::OpenSeries(_)
-                | Command::CancelOrder { .. }
-                | Command::VoidOrder { .. }
-                | Command::StampDocument { .. }
-                | Command::SettleRefund { .. }
-                | Command::SetPolicy(_)
-                | Command::ExpireOrders { .. }
-                | Command::RecordRestore { .. }
-                | Command::SkipSerials { .. }
-                | Command::RotateSerialKey { .. }
-                | Command::Attributed(_)
-                | Command::ReversePayment { .. }
-                | Command::CorrectEntry { .. }
-                | Command::VoidForSellerFault { .. }
-                | Command::StampFromAccount { .. }
-                | Command::Drill(_)
-                | Command::Recovery(_)
-                | Command::Refund(_)
-                | Command::Document(_)
-                | Command::Portal(_) => continue,
+                _ => continue,
             };
             let demand = Demand { order, quantity: quantity.get().into(), at: now };
             if self.demands.get(&series).is_none_or(|known| known.quantity <= demand.quantity) {

@@ -95,13 +95,9 @@ impl Batch {
 
     /// The feature level to which a batch that was just received raises the cluster, if it does.
     pub(crate) fn raised_level(&self) -> Option<FeatureLevel> {
-        match self.0.decoded.lock().as_ref()?.cluster? {
-            ClusterCommand::RaiseLevel { level } => Some(level),
-            ClusterCommand::IssueToken { .. }
-            | ClusterCommand::AdmitNode { .. }
-            | ClusterCommand::ChangeAccess { .. }
-            | ClusterCommand::RecordRequest { .. } => None,
-        }
+        let command = self.0.decoded.lock().as_ref()?.cluster?;
+        let ClusterCommand::RaiseLevel { level } = command else { return None };
+        Some(level)
     }
 
     /// Returns the decoded form. The first caller takes the cached one; later callers decode again.

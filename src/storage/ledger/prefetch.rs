@@ -122,49 +122,24 @@ pub(super) fn prefetch(
     let mut stamps = Vec::new();
     for (drill, command) in commands {
         let mut want = |key| wanted.add(drill, key);
-        match command.action() {
-            Command::PlaceOrder { order, account, .. } => {
-                want(Key::order(*order));
-                want(Key::account_quota(account));
-                want(Key::account_row(account));
-            }
-            Command::RecordPayment { payment, order, .. }
-            | Command::RecordDetailedPayment { payment, order, .. } => {
-                want(Key::order(*order));
-                want_payment(payment, &mut want);
-                if let Command::RecordDetailedPayment { details, .. } = command.action() {
-                    for id in details.exclusive_id.iter().chain(&details.other_ids) {
-                        want_payment(&payment.with_id(id.clone()), &mut want);
-                    }
-                }
-                paid.push((drill, *order));
-            }
-            Command::StampDocument { .. }
-            | Command::StampFromAccount { .. }
-            | Command::Document(_) => {
-                if let Some((source, document, reference)) = command.action().as_stamp() {
-                    let stamp = Stamp { source, document, reference };
-                    stamp.want_source(want);
-                    stamps.push((drill, stamp));
+        let command = command.action();
+        if let Command::PlaceOrder { order, account, .. } = command {
+            want(Key::order(*order));
+            want(Key::account_quota(account));
+            want(Key::account_row(account));
+        } else if let Some((payment, order, _, details)) = command.as_payment() {
+            want(Key::order(order));
+            want_payment(payment, &mut want);
+            if let Some(details) = details {
+                for id in details.exclusive_id.iter().chain(&details.other_ids) {
+                    want_payment(&payment.with_id(id.clone()), &mut want);
                 }
             }
-            Command::OpenSeries(_)
-            | Command::CancelOrder { .. }
-            | Command::VoidOrder { .. }
-            | Command::SettleRefund { .. }
-            | Command::SetPolicy(_)
-            | Command::ExpireOrders { .. }
-            | Command::RecordRestore { .. }
-            | Command::SkipSerials { .. }
-            | Command::RotateSerialKey { .. }
-            | Command::Attributed(_)
-            | Command::ReversePayment { .. }
-            | Command::CorrectEntry { .. }
-            | Command::VoidForSellerFault { .. }
-            | Command::Drill(_)
-            | Command::Recovery(_)
-            | Command::Refund(_)
-            | Command::Portal(_) => {}
+            paid.push((drill, order));
+        } else if let Some((source, document, reference)) = command.as_stamp() {
+            let stamp = Stamp { source, document, reference };
+            stamp.want_source(want);
+            stamps.push((drill, stamp));
         }
     }
     store.read_into_cache(&mut wanted.keys)?;

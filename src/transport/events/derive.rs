@@ -10,6 +10,7 @@
 
 use std::iter::once;
 
+use stampede_domain::description::Effect;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::payment::{Correction, Payment};
 use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
@@ -371,40 +372,10 @@ fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, Storage
         return further_ids(view, first.entry);
     }
     let (_, command) = audited.command.in_ledger();
-    let details = match command {
-        Command::RecordDetailedPayment { details, .. } => Some(&**details),
-        Command::Recovery(command) => match &**command {
-            RecoveryCommand::RestoreSale(sale) => Some(&sale.details),
-            RecoveryCommand::Begin(_)
-            | RecoveryCommand::Resume
-            | RecoveryCommand::Finish
-            | RecoveryCommand::RestoreStamping(_)
-            | RecoveryCommand::RestoreSeal(_)
-            | RecoveryCommand::ReapplyPayment { .. }
-            | RecoveryCommand::RecordLostPayout { .. }
-            | RecoveryCommand::SetLeases(_) => None,
-        },
-        Command::OpenSeries(_)
-        | Command::PlaceOrder { .. }
-        | Command::RecordPayment { .. }
-        | Command::CancelOrder { .. }
-        | Command::VoidOrder { .. }
-        | Command::StampDocument { .. }
-        | Command::SettleRefund { .. }
-        | Command::SetPolicy(_)
-        | Command::ExpireOrders { .. }
-        | Command::RecordRestore { .. }
-        | Command::SkipSerials { .. }
-        | Command::RotateSerialKey { .. }
-        | Command::Attributed(_)
-        | Command::ReversePayment { .. }
-        | Command::CorrectEntry { .. }
-        | Command::VoidForSellerFault { .. }
-        | Command::StampFromAccount { .. }
-        | Command::Drill(_)
-        | Command::Refund(_)
-        | Command::Document(_)
-        | Command::Portal(_) => None,
+    let details = match command.describe().effect {
+        Effect::Payment { details, .. } => details,
+        Effect::RestoredSale(sale) => Some(&sale.details),
+        _ => None,
     };
     Ok(details
         .into_iter()

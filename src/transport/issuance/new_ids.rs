@@ -9,8 +9,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use stampede_consensus::Consistency;
-use stampede_domain::recovery::RecoveryCommand;
-use stampede_domain::stamping::StampSource;
+use stampede_domain::description::Effect;
 use stampede_domain::{AccountId, Command, LedgerView, OrderId};
 use stampede_input::personal;
 
@@ -45,51 +44,21 @@ impl BrokenRule {
     pub(super) fn find(command: &Command, rights: &Rights) -> Option<Self> {
         let caller = rights.caller();
         let prefix = caller.as_ref().and_then(|caller| caller.accounts());
-        match command.action() {
-            Command::PlaceOrder { order, account, .. } => {
-                Self::about_account(account, prefix).or_else(|| Self::about_order(*order))
-            }
-            Command::Recovery(command) => match &**command {
-                RecoveryCommand::RestoreSale(sale) => {
-                    Self::about_account(sale.account.as_ref()?, prefix)
-                }
-                RecoveryCommand::Begin(_)
-                | RecoveryCommand::Resume
-                | RecoveryCommand::Finish
-                | RecoveryCommand::RestoreStamping(_)
-                | RecoveryCommand::RestoreSeal(_)
-                | RecoveryCommand::ReapplyPayment { .. }
-                | RecoveryCommand::RecordLostPayout { .. }
-                | RecoveryCommand::SetLeases(_) => None,
-            },
-            Command::StampDocument { .. }
-            | Command::StampFromAccount { .. }
-            | Command::Document(_) => match command.action().as_stamp()? {
-                (_, _, Some(reference)) if personal::follows_prefix(reference.as_str(), prefix) => {
-                    Some(Self { id: None, bad: BadField::new("document_ref", PERSONAL) })
-                }
-                (StampSource::Account(account), ..) => Self::about_account(&account, prefix),
-                (StampSource::Order(_), ..) => None,
-            },
-            Command::OpenSeries(_)
-            | Command::RecordPayment { .. }
-            | Command::CancelOrder { .. }
-            | Command::VoidOrder { .. }
-            | Command::SettleRefund { .. }
-            | Command::SetPolicy(_)
-            | Command::ExpireOrders { .. }
-            | Command::RecordRestore { .. }
-            | Command::SkipSerials { .. }
-            | Command::RotateSerialKey { .. }
-            | Command::Attributed(_)
-            | Command::RecordDetailedPayment { .. }
-            | Command::ReversePayment { .. }
-            | Command::CorrectEntry { .. }
-            | Command::VoidForSellerFault { .. }
-            | Command::Drill(_)
-            | Command::Refund(_)
-            | Command::Portal(_) => None,
+        let description = command.action().describe();
+
+        if let Effect::Stamping { reference: Some(reference), .. } = description.effect
+            && personal::follows_prefix(reference.as_str(), prefix)
+        {
+            return Some(Self { id: None, bad: BadField::new("document_ref", PERSONAL) });
         }
+        if let Some(account) = description.account
+            && let Some(broken) = Self::about_account(account, prefix)
+        {
+            return Some(broken);
+        }
+
+        let Effect::Order { .. } = description.effect else { return None };
+        Self::about_order(description.order?)
     }
 
     fn about_order(order: OrderId) -> Option<Self> {

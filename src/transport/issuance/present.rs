@@ -6,11 +6,9 @@
 
 use std::time::{Duration, Instant};
 
+use stampede_domain::description::{Description, Effect};
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::recovery::RecoveryCommand;
-use stampede_domain::refund::command::RefundCommand;
 use stampede_domain::refund::status::RefundContext;
-use stampede_domain::stamping::{DocumentCommand, StampSource};
 use stampede_domain::{
     Command, LedgerView, OrderId, Outcome, Payment, PaymentName, SeriesCode, StampNumber,
 };
@@ -39,75 +37,29 @@ struct Subject {
 
 impl Subject {
     fn from_executed((command, receipt, outcome): Executed<'_>) -> Self {
-        let with_order = |order: OrderId| Self { order: Some(order), ..Self::default() };
-        let with_payment =
-            |payment: &PaymentName| Self { payment: vec![payment.clone()], ..Self::default() };
-        if let Outcome::StampedFromAccount { order, series, number } = outcome {
-            return Self { stamp: Some((*series, *number)), ..with_order(*order) };
+        let Description { effect, order, payment, stamp, .. } = command.action().describe();
+
+        if let Outcome::StampedFromAccount { order, series, number } = *outcome {
+            return Self { order: Some(order), stamp: Some((series, number)), ..Self::default() };
         }
-        if let Outcome::DocumentStamped { series, number } = outcome
-            && let Some((source, ..)) = command.action().as_stamp()
-        {
-            let order = match source {
-                StampSource::Order(order) => Some(order),
-                StampSource::Account(_) => None,
-            };
-            return Self { order, stamp: Some((*series, *number)), ..Self::default() };
-        }
-        match command.action() {
-            Command::RecordPayment { payment, .. } => with_payment(payment),
-            Command::RecordDetailedPayment { payment, details, .. } => {
-                let others = details
-                    .other_ids
-                    .iter()
-                    .chain(&details.exclusive_id)
-                    .map(|id| payment.with_id(id.clone()));
-                let payment = [payment.clone()].into_iter().chain(others).collect();
-                Self { payment, recorded: receipt.position, ..Self::default() }
+
+        let mut names: Vec<_> = payment.into_iter().cloned().collect();
+        match effect {
+            Effect::Stamping { .. } => {
+                let Outcome::DocumentStamped { series, number } = *outcome else {
+                    return Self::default();
+                };
+                Self { order, stamp: Some((series, number)), ..Self::default() }
             }
-            Command::PlaceOrder { order, .. }
-            | Command::CancelOrder { order }
-            | Command::VoidOrder { order }
-            | Command::VoidForSellerFault { order } => with_order(*order),
-            Command::SettleRefund { payment, .. }
-            | Command::ReversePayment { payment, .. }
-            | Command::CorrectEntry { payment, .. } => with_payment(payment),
-            Command::Refund(command) => match &**command {
-                RefundCommand::Of(payment, _) => with_payment(payment),
-                RefundCommand::SetPolicy(_) => Self::default(),
-            },
-            Command::Document(command) => match &**command {
-                DocumentCommand::RecordSeal(seal) => {
-                    Self { stamp: Some((seal.series, seal.number)), ..Self::default() }
+            Effect::Payment { details: None, .. } => Self { payment: names, ..Self::default() },
+            Effect::Payment { details: Some(details), .. } => {
+                for id in details.other_ids.iter().chain(&details.exclusive_id) {
+                    names.extend(payment.map(|payment| payment.with_id(id.clone())));
                 }
-                DocumentCommand::Stamp { .. } => Self::default(),
-            },
-            Command::Recovery(command) => match &**command {
-                RecoveryCommand::RestoreSale(sale) => with_order(sale.order),
-                RecoveryCommand::RestoreStamping(it) => {
-                    Self { stamp: Some((it.series, it.number)), ..with_order(it.order) }
-                }
-                RecoveryCommand::RestoreSeal(seal) => {
-                    Self { stamp: Some((seal.series, seal.number)), ..Self::default() }
-                }
-                RecoveryCommand::RecordLostPayout { payment, .. } => with_payment(payment),
-                RecoveryCommand::Begin(_)
-                | RecoveryCommand::Resume
-                | RecoveryCommand::Finish
-                | RecoveryCommand::ReapplyPayment { .. }
-                | RecoveryCommand::SetLeases(_) => Self::default(),
-            },
-            Command::OpenSeries(_)
-            | Command::StampDocument { .. }
-            | Command::SetPolicy(_)
-            | Command::ExpireOrders { .. }
-            | Command::RecordRestore { .. }
-            | Command::SkipSerials { .. }
-            | Command::RotateSerialKey { .. }
-            | Command::Attributed(_)
-            | Command::StampFromAccount { .. }
-            | Command::Drill(_)
-            | Command::Portal(_) => Self::default(),
+                Self { payment: names, recorded: receipt.position, ..Self::default() }
+            }
+            Effect::ReappliedPayment => Self::default(),
+            _ => Self { order, payment: names, stamp, recorded: None },
         }
     }
 
@@ -219,19 +171,7 @@ fn state_from_outcome(outcome: &Outcome, rights: &Rights) -> PresentState {
         }
         Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => with_stamp(0),
         Outcome::SealRecorded { count } => with_stamp(*count),
-        Outcome::SeriesOpened
-        | Outcome::RefundSettled
-        | Outcome::PolicySet
-        | Outcome::OrdersExpired { .. }
-        | Outcome::RestoreRecorded
-        | Outcome::SerialsSkipped(_)
-        | Outcome::SerialKeyRotated
-        | Outcome::Refused(_)
-        | Outcome::PaymentReversed(_)
-        | Outcome::EntryCorrected(_)
-        | Outcome::Recovery(_)
-        | Outcome::Refund(_)
-        | Outcome::PortalUpdated => PresentState::default(),
+        _ => PresentState::default(),
     }
 }
 

@@ -137,29 +137,7 @@ impl Rights {
                 Command::ReversePayment { .. } | Command::Refund(_) if is_gateway => {
                     identified.deny(&format!("do this only for payments of the gateway {name}"))
                 }
-                Command::OpenSeries(_)
-                | Command::PlaceOrder { .. }
-                | Command::RecordPayment { .. }
-                | Command::CancelOrder { .. }
-                | Command::VoidOrder { .. }
-                | Command::StampDocument { .. }
-                | Command::SettleRefund { .. }
-                | Command::SetPolicy(_)
-                | Command::ExpireOrders { .. }
-                | Command::RecordRestore { .. }
-                | Command::SkipSerials { .. }
-                | Command::RotateSerialKey { .. }
-                | Command::Attributed(_)
-                | Command::RecordDetailedPayment { .. }
-                | Command::ReversePayment { .. }
-                | Command::CorrectEntry { .. }
-                | Command::VoidForSellerFault { .. }
-                | Command::StampFromAccount { .. }
-                | Command::Drill(_)
-                | Command::Recovery(_)
-                | Command::Refund(_)
-                | Command::Document(_)
-                | Command::Portal(_) => identified.deny("not give this command"),
+                _ => identified.deny("not give this command"),
             });
         }
         // Feature level 0 cannot record a caller, so the caller is normally left out there. A
@@ -214,7 +192,7 @@ impl Rights {
 
     fn log_unrecorded(&self, export: Export) {
         let Some(identified) = &self.0 else { return };
-        identified.policy.denials.unrecorded_exports.add(1);
+        identified.policy.denials.unrecorded_exports.increment(1);
         tracing::error!(
             event = "export_not_recorded",
             request = export.request(),

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use stampede_domain::recovery::RecoveryCommand;
-use stampede_domain::refund::command::{RefundCommand, RefundStep};
+use stampede_domain::description::Effect;
 use stampede_domain::stamping::StampSource;
 use stampede_domain::{
     AccountId, Command, DocumentDigest, Gateway, LedgerTime, LedgerView as _, OrderId, Outcome,
@@ -199,71 +198,20 @@ fn mention(
 }
 
 fn reference_of(command: &Command) -> Option<(MentionKind, &SettlementReference)> {
-    match command {
-        Command::ReversePayment { reference, .. } => Some((MentionKind::Reversal, reference)),
-        Command::SettleRefund { reference, .. } => Some((MentionKind::Settlement, reference)),
-        Command::Recovery(command) => match &**command {
-            RecoveryCommand::RecordLostPayout { reference, .. } => {
-                Some((MentionKind::Settlement, reference))
-            }
-            RecoveryCommand::Begin(_)
-            | RecoveryCommand::Resume
-            | RecoveryCommand::Finish
-            | RecoveryCommand::RestoreSale(_)
-            | RecoveryCommand::RestoreStamping(_)
-            | RecoveryCommand::RestoreSeal(_)
-            | RecoveryCommand::ReapplyPayment { .. }
-            | RecoveryCommand::SetLeases(_) => None,
-        },
-        Command::Refund(command) => match &**command {
-            RefundCommand::Of(_, step) => match step {
-                RefundStep::OpenDispute { reference } => Some((MentionKind::Dispute, reference)),
-                RefundStep::FailTransfer { reference }
-                | RefundStep::Accept { reference, .. }
-                | RefundStep::RecordPayout { reference, .. } => {
-                    Some((MentionKind::Transfer, reference))
-                }
-                RefundStep::Fail { reference, .. } => {
-                    Some((MentionKind::Transfer, reference.as_ref()?))
-                }
-                RefundStep::Approve(_)
-                | RefundStep::Claim { .. }
-                | RefundStep::Unclaim { .. }
-                | RefundStep::Retry
-                | RefundStep::Abandon { .. }
-                | RefundStep::Defer { .. }
-                | RefundStep::Start { .. }
-                | RefundStep::Resend { .. }
-                | RefundStep::Note { .. } => None,
-            },
-            RefundCommand::SetPolicy(_) => None,
-        },
-        Command::OpenSeries(_)
-        | Command::PlaceOrder { .. }
-        | Command::RecordPayment { .. }
-        | Command::CancelOrder { .. }
-        | Command::VoidOrder { .. }
-        | Command::StampDocument { .. }
-        | Command::SetPolicy(_)
-        | Command::ExpireOrders { .. }
-        | Command::RecordRestore { .. }
-        | Command::SkipSerials { .. }
-        | Command::RotateSerialKey { .. }
-        | Command::Attributed(_)
-        | Command::RecordDetailedPayment { .. }
-        | Command::CorrectEntry { .. }
-        | Command::VoidForSellerFault { .. }
-        | Command::StampFromAccount { .. }
-        | Command::Drill(_)
-        | Command::Document(_)
-        | Command::Portal(_) => None,
-    }
+    let description = command.describe();
+    let reference = description.reference?;
+
+    let kind = match description.effect {
+        Effect::Reversal { .. } => MentionKind::Reversal,
+        Effect::Settlement(_) => MentionKind::Settlement,
+        Effect::Dispute => MentionKind::Dispute,
+        _ => MentionKind::Transfer,
+    };
+    Some((kind, reference))
 }
 
 fn stamping_of(executed: &Executed<'_>) -> Option<(OrderId, DocumentDigest)> {
-    if let Command::Recovery(command) = executed.command
-        && let RecoveryCommand::RestoreStamping(lost) = &**command
-    {
+    if let Effect::RestoredStamping(lost) = executed.command.describe().effect {
         return Some((lost.order, lost.document));
     }
     let (source, document, _) = executed.command.as_stamp()?;

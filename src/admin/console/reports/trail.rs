@@ -2,9 +2,9 @@
 
 use std::ops::ControlFlow;
 
+use stampede_domain::description::Effect;
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::recovery::{RecoveryCommand, RecoveryOutcome};
-use stampede_domain::refund::command::RefundCommand;
+use stampede_domain::recovery::RecoveryOutcome;
 use stampede_domain::{
     Command, LedgerTime, LedgerView as _, OrderId, Outcome, Payment, PaymentName, PaymentOutcome,
     Place,
@@ -71,24 +71,7 @@ impl Executed<'_> {
                 let (name, _, _, outcome) = sale.recorded.as_ref()?;
                 (name, sale.order, outcome)
             }
-            Outcome::SeriesOpened
-            | Outcome::OrderPlaced { .. }
-            | Outcome::OrderCancelled
-            | Outcome::OrderVoided { .. }
-            | Outcome::DocumentStamped { .. }
-            | Outcome::RefundSettled
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SerialKeyRotated
-            | Outcome::Refused(_)
-            | Outcome::PaymentReversed(_)
-            | Outcome::EntryCorrected(_)
-            | Outcome::StampedFromAccount { .. }
-            | Outcome::Refund(_)
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => return None,
+            _ => return None,
         };
         Some((name, order, matches!(outcome, PaymentOutcome::Applied(_))))
     }
@@ -99,46 +82,18 @@ impl Executed<'_> {
         &self,
         view: &RocksView,
     ) -> Result<Option<Payment>, StorageError> {
-        let name = match self.command {
-            Command::VoidOrder { order } | Command::VoidForSellerFault { order } => {
-                let order = view.order(*order)?;
-                return order
-                    .as_ref()
-                    .and_then(|it| it.issue())
-                    .map_or(Ok(None), |issue| view.payment(&issue.paid_by));
+        if let Some(order) = self.command.as_void() {
+            let Some(order) = view.order(order)? else { return Ok(None) };
+            return order.issue().map_or(Ok(None), |issue| view.payment(&issue.paid_by));
+        }
+
+        let description = self.command.describe();
+        match description.effect {
+            Effect::Payment { .. } | Effect::ReappliedPayment | Effect::Correction { .. } => {
+                Ok(None)
             }
-            Command::SettleRefund { payment, .. } | Command::ReversePayment { payment, .. } => {
-                payment
-            }
-            Command::Refund(command) => {
-                let RefundCommand::Of(payment, _) = &**command else { return Ok(None) };
-                payment
-            }
-            Command::Recovery(command) => {
-                let RecoveryCommand::RecordLostPayout { payment, .. } = &**command else {
-                    return Ok(None);
-                };
-                payment
-            }
-            Command::OpenSeries(_)
-            | Command::PlaceOrder { .. }
-            | Command::RecordPayment { .. }
-            | Command::CancelOrder { .. }
-            | Command::StampDocument { .. }
-            | Command::SetPolicy(_)
-            | Command::ExpireOrders { .. }
-            | Command::RecordRestore { .. }
-            | Command::SkipSerials { .. }
-            | Command::RotateSerialKey { .. }
-            | Command::Attributed(_)
-            | Command::RecordDetailedPayment { .. }
-            | Command::CorrectEntry { .. }
-            | Command::StampFromAccount { .. }
-            | Command::Drill(_)
-            | Command::Document(_)
-            | Command::Portal(_) => return Ok(None),
-        };
-        payment_ids::find(view, name)
+            _ => description.payment.map_or(Ok(None), |name| payment_ids::find(view, name)),
+        }
     }
 
     /// If this command can void stamps or move money, returns the order concerned.
@@ -151,26 +106,7 @@ impl Executed<'_> {
         match self.outcome {
             Outcome::PaymentReversed(reversed) => Ok(Some(reversed.order)),
             Outcome::EntryCorrected(correction) => Ok(Some(correction.order)),
-            Outcome::SeriesOpened
-            | Outcome::OrderPlaced { .. }
-            | Outcome::PaymentRecorded(_)
-            | Outcome::OrderCancelled
-            | Outcome::OrderVoided { .. }
-            | Outcome::DocumentStamped { .. }
-            | Outcome::RefundSettled
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SerialKeyRotated
-            | Outcome::Refused(_)
-            | Outcome::StampedFromAccount { .. }
-            | Outcome::Recovery(_)
-            | Outcome::Refund(_)
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => {
-                Ok(self.affected_payment(view)?.map(|payment| payment.order))
-            }
+            _ => Ok(self.affected_payment(view)?.map(|payment| payment.order)),
         }
     }
 }

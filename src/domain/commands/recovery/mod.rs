@@ -10,9 +10,9 @@ use super::Step;
 use crate::caller::Caller;
 use crate::command::Command;
 use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::description::Hold;
 use crate::ledger::{LedgerView, Overlay};
 use crate::recovery::{RecoveryCommand, RecoveryOutcome};
-use crate::refund::command::{RefundCommand, RefundStep};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -46,60 +46,12 @@ pub(super) fn refusal<V: LedgerView>(
     view: &V,
     command: &Command,
 ) -> Result<Option<Refusal>, V::Error> {
-    let is_traffic = match command {
-        Command::PlaceOrder { .. }
-        | Command::RecordPayment { .. }
-        | Command::RecordDetailedPayment { .. }
-        | Command::ReversePayment { .. }
-        | Command::CancelOrder { .. }
-        | Command::VoidOrder { .. }
-        | Command::VoidForSellerFault { .. }
-        | Command::StampDocument { .. }
-        | Command::StampFromAccount { .. }
-        | Command::Document(_) => true,
-        Command::SettleRefund { .. } => false,
-        Command::Refund(command) => match &**command {
-            RefundCommand::Of(_, step) => match step {
-                RefundStep::OpenDispute { .. } | RefundStep::FailTransfer { .. } => true,
-                RefundStep::Approve(_)
-                | RefundStep::Claim { .. }
-                | RefundStep::Unclaim { .. }
-                | RefundStep::Retry
-                | RefundStep::Abandon { .. }
-                | RefundStep::Defer { .. }
-                | RefundStep::Start { .. }
-                | RefundStep::Resend { .. }
-                | RefundStep::Accept { .. }
-                | RefundStep::Note { .. }
-                | RefundStep::Fail { .. }
-                | RefundStep::RecordPayout { .. } => false,
-            },
-            RefundCommand::SetPolicy(_) => return Ok(None),
-        },
-        Command::Recovery(command) => match **command {
-            RecoveryCommand::ReapplyPayment { .. } => true,
-            RecoveryCommand::RestoreSale(_)
-            | RecoveryCommand::RestoreStamping(_)
-            | RecoveryCommand::RestoreSeal(_)
-            | RecoveryCommand::RecordLostPayout { .. } => false,
-            RecoveryCommand::Begin(_)
-            | RecoveryCommand::Resume
-            | RecoveryCommand::Finish
-            | RecoveryCommand::SetLeases(_) => {
-                return Ok(None);
-            }
-        },
-        Command::OpenSeries(_)
-        | Command::SetPolicy(_)
-        | Command::ExpireOrders { .. }
-        | Command::RecordRestore { .. }
-        | Command::SkipSerials { .. }
-        | Command::RotateSerialKey { .. }
-        | Command::CorrectEntry { .. }
-        | Command::Portal(_)
-        | Command::Attributed(_)
-        | Command::Drill(_) => return Ok(None),
+    let is_traffic = match command.describe().hold {
+        Hold::Never => return Ok(None),
+        Hold::InRehearsal => false,
+        Hold::WithTraffic => true,
     };
+
     let terms = view.recovery_terms()?;
     let held = (is_traffic && terms.holds_traffic).then_some(Refusal::TrafficHeld);
     Ok(terms.is_rehearsal.then_some(Refusal::Rehearsal).or(held))

@@ -4,7 +4,6 @@ use super::approval::ManualEntry;
 use super::failure::FailedTransferOf;
 use super::obstacle::Obstacle;
 use super::payout::{AttemptNote, Channel};
-use crate::level::FeatureLevel;
 use crate::names::{PaymentName, Rupiah, SettlementReference};
 use crate::payment::ReversedAmount;
 use crate::refund::policy::RefundPolicy;
@@ -51,36 +50,6 @@ pub enum RefundStep {
     RecordPayout { number: u32, paid: PaidOut, reference: SettlementReference },
     /// Records a fact about the open attempt, and leaves it open.
     Note { number: u32, note: AttemptNote },
-}
-
-impl RefundCommand {
-    /// The lowest feature level that has this command.
-    pub(crate) const fn level(&self) -> FeatureLevel {
-        let step = match self {
-            Self::SetPolicy(_) => return FeatureLevel::TWO,
-            Self::Of(_, step) => step,
-        };
-        match step {
-            RefundStep::Note { note: AttemptNote::Obstacle(Some(obstacle)), .. } => {
-                obstacle.level().at_least(FeatureLevel::THREE)
-            }
-            RefundStep::Note { .. } => FeatureLevel::THREE,
-            RefundStep::Defer { obstacle, .. } | RefundStep::Fail { obstacle, .. } => {
-                obstacle.level()
-            }
-            RefundStep::Approve(_)
-            | RefundStep::Claim { .. }
-            | RefundStep::Unclaim { .. }
-            | RefundStep::Retry
-            | RefundStep::Abandon { .. }
-            | RefundStep::OpenDispute { .. }
-            | RefundStep::FailTransfer { .. }
-            | RefundStep::Start { .. }
-            | RefundStep::Resend { .. }
-            | RefundStep::Accept { .. }
-            | RefundStep::RecordPayout { .. } => FeatureLevel::TWO,
-        }
-    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
