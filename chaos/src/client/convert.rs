@@ -4,7 +4,7 @@
 
 use stampede_chaos_history::{
     Consistency, Digest, OrderId, OrderList, OrderState, Outcome, PaymentList, PaymentName,
-    PaymentState, Read, ReadAnswer, Request, WriteAnswer, Written, read_requests, wire,
+    PaymentState, Read, ReadAnswer, Request, WriteAnswer, Written, wire,
 };
 use stampede_chaos_model::{order_id, order_text, series_code, series_text};
 use stampede_chaos_proto::{admin, v1};
@@ -23,18 +23,7 @@ pub(crate) fn command(request: &Request) -> v1::Command {
         Request::Document(call) => {
             v1::command::Command::StampFromAccount(super::accounts::stamp_from_account(call))
         }
-        other @ (Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::ReversePayment { .. }
-        | Request::CorrectEntry { .. }
-        | Request::VoidForSellerFault { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::RotateSerialKey { .. }
-        | read_requests!()) => unreachable!("not a batch command: {other:?}"),
+        other => unreachable!("not a batch command: {other:?}"),
     };
     v1::Command { command: Some(command) }
 }

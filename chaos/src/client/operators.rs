@@ -77,22 +77,7 @@ pub(crate) async fn call_admin(
                 payments_listed
             )
         }
-        other @ (Request::PlaceOrder { .. }
-        | Request::RecordPayment { .. }
-        | Request::ReversePayment { .. }
-        | Request::CorrectEntry { .. }
-        | Request::VoidForSellerFault { .. }
-        | Request::CancelOrder { .. }
-        | Request::VoidOrder { .. }
-        | Request::StampDocument { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::GetOrder { .. }
-        | Request::GetPayment { .. }
-        | Request::VerifySerial { .. }
-        | Request::Document(_)
-        | Request::Query(_)) => unreachable!("not an admin request: {other:?}"),
+        other => unreachable!("not an admin request: {other:?}"),
     }
 }
 

@@ -142,21 +142,7 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
                 amount: Some(Amount::AmountIdr(idr)),
                 ..
             }) => settled(payment, *idr, &reference.as_str().into()),
-            RefundStep::SetPolicy(..)
-            | RefundStep::Approve(..)
-            | RefundStep::Claim(..)
-            | RefundStep::Unclaim(..)
-            | RefundStep::Retry(..)
-            | RefundStep::Abandon(..)
-            | RefundStep::OpenDispute(..)
-            | RefundStep::FailTransfer(..)
-            | RefundStep::Defer(..)
-            | RefundStep::Start(..)
-            | RefundStep::Resend(..)
-            | RefundStep::Note(..)
-            | RefundStep::Accept(..)
-            | RefundStep::Fail(..)
-            | RefundStep::RecordPayout(..) => return None,
+            _ => return None,
         },
         (_, Answer::Corrected(correction)) => {
             Event::EntryCorrected(wire::correction_message(correction))
@@ -276,17 +262,7 @@ pub fn restore_event(command: &LoggedCommand, reply: &Reply) -> Option<Event> {
                 gap,
             }))
         }
-        (
-            LoggedCommand::Client(..)
-            | LoggedCommand::ExpireOrders { .. }
-            | LoggedCommand::SkipSerials { .. }
-            | LoggedCommand::OfOtherLedger
-            | LoggedCommand::Recovery(..)
-            | LoggedCommand::Document(..)
-            | LoggedCommand::SetQuota(..)
-            | LoggedCommand::Endpoint,
-            _,
-        ) => None,
+        _ => None,
     }
 }
 

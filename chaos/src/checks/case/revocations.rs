@@ -1,6 +1,6 @@
 //! The calls that may void stamps without naming their order: reversals and corrections.
 
-use stampede_chaos_history::{OrderId, PaymentName, Request, read_requests};
+use stampede_chaos_history::{OrderId, PaymentName, Request};
 use stampede_chaos_util::hash::{Map, Set};
 
 use crate::evidence::Op;
@@ -31,21 +31,6 @@ const fn taken_back(request: &Request) -> Option<&PaymentName> {
         Request::ReversePayment { payment, .. } | Request::CorrectEntry { payment, .. } => {
             Some(payment)
         }
-        Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::PlaceOrder { .. }
-        | Request::RecordPayment { .. }
-        | Request::VoidForSellerFault { .. }
-        | Request::CancelOrder { .. }
-        | Request::VoidOrder { .. }
-        | Request::StampDocument { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::Document(_)
-        | Request::RotateSerialKey { .. }
-        | read_requests!() => None,
+        _ => None,
     }
 }

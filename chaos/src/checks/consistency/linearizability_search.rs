@@ -12,7 +12,7 @@ mod recovery;
 use stampede_chaos_history::wire::uploads::ACCOUNT_TAG;
 use stampede_chaos_history::{
     Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Place, Purpose,
-    ReadAnswer, Request, WriteAnswer, read_requests,
+    ReadAnswer, Request, WriteAnswer,
 };
 use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, order_text};
 use stampede_chaos_util::hash::{Map, Set};
@@ -158,18 +158,7 @@ fn order_of(request: &Request) -> Option<OrderId> {
         | Request::VoidForSellerFault { order }
         | Request::StampDocument { order, .. }
         | Request::GetOrder { order, consistency: Consistency::Linearizable } => Some(*order),
-        Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::ReversePayment { .. }
-        | Request::CorrectEntry { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::Document(_)
-        | Request::RotateSerialKey { .. }
-        | read_requests!() => None,
+        _ => None,
     }
 }
 
@@ -363,22 +352,7 @@ fn step(mut state: State, call: &Call) -> Option<State> {
             },
             _ => None,
         },
-        Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::GetPayment { .. }
-        | Request::VerifySerial { .. }
-        | Request::GetPolicy
-        | Request::ListRefundsDue { .. }
-        | Request::ListOrders(_)
-        | Request::ListPayments(_)
-        | Request::Document(_)
-        | Request::Query(_)
-        | Request::RotateSerialKey { .. } => None,
+        _ => None,
     }
 }
 

@@ -9,9 +9,7 @@
 //! refuses a valid request, and it does so at a position in the log.
 
 use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, is_direct};
-use stampede_chaos_history::{
-    DocumentCall, Invoke, Outcome, Place, Purpose, RefundStep, Request, read_requests,
-};
+use stampede_chaos_history::{DocumentCall, Invoke, Outcome, Place, Purpose, RefundStep, Request};
 use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, describe};
 
 use super::receipts::{self, was_sent_before_commit};
@@ -122,21 +120,7 @@ fn concerns_automatic_refund(case: &Case, request: &Request) -> bool {
         Request::Refund { payment, step } => {
             matches!(**step, RefundStep::FailTransfer(_)) && case.transfers.is_automatic(payment)
         }
-        Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::PlaceOrder { .. }
-        | Request::RecordPayment { .. }
-        | Request::CorrectEntry { .. }
-        | Request::VoidForSellerFault { .. }
-        | Request::CancelOrder { .. }
-        | Request::VoidOrder { .. }
-        | Request::StampDocument { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::RedeemReceipt { .. }
-        | Request::Document(_)
-        | Request::RotateSerialKey { .. }
-        | read_requests!() => false,
+        _ => false,
     }
 }
 
@@ -250,19 +234,7 @@ fn is_new_work(invoke: &Invoke) -> bool {
         | Request::VoidOrder { .. }
         | Request::StampDocument { .. }
         | Request::Document(_) => invoke.batch != 0,
-        Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::RecordPayment { .. }
-        | Request::ReversePayment { .. }
-        | Request::CorrectEntry { .. }
-        | Request::VoidForSellerFault { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::RotateSerialKey { .. }
-        | read_requests!() => false,
+        _ => false,
     }
 }
 

@@ -257,17 +257,7 @@ impl<'a> Calls<'a> {
             | ReadAnswer::SerialUnconfirmed { order, .. }
             | ReadAnswer::SerialStamped { order, .. }
             | ReadAnswer::SerialVoided { order, .. } => Some(self.keys.of_order(order)),
-            ReadAnswer::Absent
-            | ReadAnswer::Order(_)
-            | ReadAnswer::Payment(_)
-            | ReadAnswer::SerialForged
-            | ReadAnswer::SerialUnknown
-            | ReadAnswer::SerialInGap
-            | ReadAnswer::Policy(_)
-            | ReadAnswer::RefundsDue { .. }
-            | ReadAnswer::Orders { .. }
-            | ReadAnswer::Payments { .. }
-            | ReadAnswer::Report(_) => None,
+            _ => None,
         }
     }
 
@@ -293,18 +283,7 @@ impl<'a> Calls<'a> {
                     self.sorter.put(shard, &piece(Page::Refund(refund.clone())));
                 }
             }
-            ReadAnswer::Absent
-            | ReadAnswer::Order(_)
-            | ReadAnswer::Payment(_)
-            | ReadAnswer::SerialForged
-            | ReadAnswer::SerialUnknown
-            | ReadAnswer::SerialInGap
-            | ReadAnswer::SerialIssued { .. }
-            | ReadAnswer::SerialUnconfirmed { .. }
-            | ReadAnswer::SerialStamped { .. }
-            | ReadAnswer::SerialVoided { .. }
-            | ReadAnswer::Policy(_)
-            | ReadAnswer::Report(_) => {}
+            _ => {}
         }
     }
 

@@ -193,28 +193,10 @@ fn bindings(case: &Case) -> Vec<Binding> {
         for answer in &op.answers {
             let seen = match (&op.invoke.request, &answer.outcome) {
                 (Request::StampDocument { order, document }, Outcome::Written(written)) => {
-                    match written.answer {
-                        WriteAnswer::Stamped { series, number, .. } => {
-                            Some(((series, number), *document, *order))
-                        }
-                        WriteAnswer::SeriesOpened
-                        | WriteAnswer::Placed { .. }
-                        | WriteAnswer::Recorded { .. }
-                        | WriteAnswer::Noticed { .. }
-                        | WriteAnswer::Cancelled
-                        | WriteAnswer::Voided { .. }
-                        | WriteAnswer::RefundSettled
-                        | WriteAnswer::PolicySet
-                        | WriteAnswer::Reversed(..)
-                        | WriteAnswer::ReversalNoticed(..)
-                        | WriteAnswer::Corrected(..)
-                        | WriteAnswer::Redeemed { .. }
-                        | WriteAnswer::StepTaken
-                        | WriteAnswer::Claimed { .. }
-                        | WriteAnswer::TransferFailed(..)
-                        | WriteAnswer::StampUsed { .. }
-                        | WriteAnswer::SealRecorded => None,
-                    }
+                    let WriteAnswer::Stamped { series, number, .. } = written.answer else {
+                        continue;
+                    };
+                    Some(((series, number), *document, *order))
                 }
                 (
                     Request::VerifySerial { code, document: Some(document), .. },

@@ -194,30 +194,7 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
                 reversed.reversal.effect == *seen
             }
             (Answer::Corrected(correction), WriteAnswer::Corrected(seen)) => correction == seen,
-            (
-                Answer::SeriesOpened
-                | Answer::Placed { .. }
-                | Answer::Recorded { .. }
-                | Answer::Cancelled
-                | Answer::Voided { .. }
-                | Answer::Stamped { .. }
-                | Answer::RefundSettled
-                | Answer::PolicySet
-                | Answer::Reversed(_)
-                | Answer::Corrected(_)
-                | Answer::StepTaken
-                | Answer::Claimed { .. }
-                | Answer::TransferFailed(_)
-                | Answer::Expired { .. }
-                | Answer::RestoreRecorded
-                | Answer::OfOtherLedger
-                | Answer::SerialsSkipped { .. }
-                | Answer::Recovered { .. }
-                | Answer::Refused { .. }
-                | Answer::StampUsed { .. }
-                | Answer::SealRecorded,
-                _,
-            ) => false,
+            _ => false,
         },
         _ => false,
     };

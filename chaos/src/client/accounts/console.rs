@@ -113,16 +113,7 @@ pub(super) async fn query(admin: Channel, query: Query, deadline: Option<Duratio
             }
             get!(ReportServiceClient, list_newest_payments, list, ListNewestResponse, payments)
         }
-        Query::GetBalance { .. }
-        | Query::GetStock { .. }
-        | Query::ListAccountOrders { .. }
-        | Query::ListAccountStamps { .. }
-        | Query::CheckStamp { .. }
-        | Query::GetStampQr { .. }
-        | Query::ListEvents { .. }
-        | Query::ListSeries
-        | Query::GetRefundPolicy
-        | Query::ListRefunds { .. } => unreachable!("matched by the caller"),
+        _ => unreachable!("matched by the caller"),
     }
 }
 

@@ -67,21 +67,7 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
             Query::GetStock { consistency } => (format!("/v1/stock{}", query(*consistency)), None),
             other => unreachable!("this read goes over gRPC: {other:?}"),
         },
-        other @ (Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::ReversePayment { .. }
-        | Request::CorrectEntry { .. }
-        | Request::VoidForSellerFault { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::GetPolicy
-        | Request::ListRefundsDue { .. }
-        | Request::ListOrders(_)
-        | Request::ListPayments(_)
-        | Request::RotateSerialKey { .. }) => {
+        other => {
             unreachable!("only calls of the public API go through REST: {other:?}")
         }
     }

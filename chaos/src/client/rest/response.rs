@@ -130,21 +130,7 @@ fn result(request: &Request, body: &[u8]) -> Result<Outcome, String> {
             accounts::balance_read(messages::balance(json)?)
         }
         Request::Query(_) => accounts::stock_read(messages::stock(json)?),
-        other @ (Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::ReversePayment { .. }
-        | Request::CorrectEntry { .. }
-        | Request::VoidForSellerFault { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::GetPolicy
-        | Request::ListRefundsDue { .. }
-        | Request::ListOrders(_)
-        | Request::ListPayments(_)
-        | Request::RotateSerialKey { .. }) => {
+        other => {
             unreachable!("only calls of the public API go through REST: {other:?}")
         }
     };

@@ -58,23 +58,7 @@ fn identity(call: &Call) -> Option<(u8, u64)> {
         {
             9
         }
-        Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::ReversePayment { .. }
-        | Request::CorrectEntry { .. }
-        | Request::VoidForSellerFault { .. }
-        | Request::SettleRefund { .. }
-        | Request::SetPolicy { .. }
-        | Request::SetRefundPolicy(_)
-        | Request::Refund { .. }
-        | Request::RedeemReceipt { .. }
-        | Request::GetPolicy
-        | Request::ListRefundsDue { .. }
-        | Request::ListOrders(_)
-        | Request::ListPayments(_)
-        | Request::Document(_)
-        | Request::Query(_)
-        | Request::RotateSerialKey { .. } => return None,
+        _ => return None,
     };
     Some((kind, call.session.into()))
 }

@@ -137,19 +137,7 @@ impl Terms {
                 Some((started, true))
             }
             Command::Resend(_) => Some((self.latest.get(&payment)?.clone(), false)),
-            Command::SetPolicy(..)
-            | Command::Approve(..)
-            | Command::Claim(..)
-            | Command::Unclaim(..)
-            | Command::Retry(..)
-            | Command::Abandon(..)
-            | Command::OpenDispute(..)
-            | Command::FailTransfer(..)
-            | Command::Defer(..)
-            | Command::Accept(..)
-            | Command::Note(..)
-            | Command::Fail(..)
-            | Command::RecordPayout(..) => None,
+            _ => None,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use stampede_chaos_history::{
     Digest, Invoke, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ProviderEvent,
-    ProviderStep, ReadAnswer, Record, Request, Return, Text, WriteAnswer, Written, read_requests,
+    ProviderStep, ReadAnswer, Record, Request, Return, Text, WriteAnswer, Written,
 };
 use stampede_chaos_util::hash::{Map, Set};
 
@@ -239,25 +239,7 @@ impl Observed {
                     amount_idr - PaymentDetails::fee_of(details.as_deref()),
                 )));
             }
-            (
-                Request::OpenSeries { .. }
-                | Request::OpenSeriesWithFloor { .. }
-                | Request::PlaceOrder { .. }
-                | Request::RecordPayment { .. }
-                | Request::CorrectEntry { .. }
-                | Request::VoidForSellerFault { .. }
-                | Request::CancelOrder { .. }
-                | Request::VoidOrder { .. }
-                | Request::StampDocument { .. }
-                | Request::SetPolicy { .. }
-                | Request::SetRefundPolicy(_)
-                | Request::Refund { .. }
-                | Request::RedeemReceipt { .. }
-                | Request::Document(_)
-                | Request::RotateSerialKey { .. }
-                | read_requests!(),
-                _,
-            ) => {}
+            _ => {}
         }
     }
 }

@@ -108,27 +108,7 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
             };
             Report::Sales { all: Some(all) }
         }
-        (
-            Query::GetBalance { .. }
-            | Query::GetStock { .. }
-            | Query::ListAccountOrders { .. }
-            | Query::ListAccountStamps { .. }
-            | Query::CheckStamp { .. }
-            | Query::GetStampQr { .. }
-            | Query::ListEvents { .. }
-            | Query::ListSeries
-            | Query::GetRefundPolicy
-            | Query::ListRefunds { .. }
-            | Query::ListNewestOrders { .. }
-            | Query::ListNewestPayments { .. }
-            | Query::ListNewestRefunds { .. }
-            | Query::FilterPayments { .. }
-            | Query::GetAccount { .. }
-            | Query::ListUsedStamps { .. }
-            | Query::Search { .. }
-            | Query::GetMoney,
-            _,
-        ) => return Some("the response is of a different kind than the request".into()),
+        _ => return Some("the response is of a different kind than the request".into()),
     };
     differs(&expected, report)
 }
