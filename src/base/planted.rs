@@ -3,6 +3,25 @@
 //! A build with the feature `planted-bugs` contains all of them, and the environment variable
 //! [`VARIABLE`] activates one by its number. In any other build [`Bug::is_active`] is always
 //! false, so the compiler removes them. See `docs/drills/validation.md`.
+//!
+//! A bug takes one line at its site. If it needs a body or an explanation, those are in a module
+//! named `planted` in the site's crate.
+
+/// Returns a value from the enclosing function if a planted bug's condition holds, or if its
+/// pattern matches.
+#[macro_export]
+macro_rules! return_if_planted {
+    (let $pattern:pat = $planted:expr, $value:expr) => {
+        if let $pattern = $planted {
+            return $value;
+        }
+    };
+    ($is_planted:expr, $value:expr) => {
+        if $is_planted {
+            return $value;
+        }
+    };
+}
 
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
@@ -248,6 +267,13 @@ impl FilterBug {
     pub fn is_active(self) -> bool {
         is(self as u8)
     }
+}
+
+/// Returns the wall clock's time if [`Bug::LocalClockInApply`] is active. The ledger's crate may
+/// not read a clock itself.
+#[inline]
+pub fn local_time_ms() -> Option<u64> {
+    Bug::LocalClockInApply.is_active().then(crate::clock::unix_ms)
 }
 
 /// Whether a [`Bug`] is active. The safeguards against disk faults are then off, because they would

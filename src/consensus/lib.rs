@@ -19,7 +19,6 @@ pub mod members;
 pub mod metrics;
 pub mod node;
 pub mod peer_link;
-#[cfg(feature = "planted-bugs")]
 mod planted;
 mod proposer;
 pub mod proto;

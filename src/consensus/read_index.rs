@@ -14,7 +14,7 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Raft, ReadPolicy};
 use parking_lot::{Mutex, MutexGuard};
-use stampede_base::planted::Bug;
+use stampede_base::return_if_planted;
 use stampede_storage::LedgerStore;
 use tokio::sync::{Notify, Semaphore, oneshot};
 
@@ -26,8 +26,8 @@ use super::peer_link::{LinkError, PeerLink, Peers};
 use super::raft::network::Links;
 use super::raft::state_machine::StateMachine;
 use super::types::TypeConfig;
-use crate::limits;
 use crate::proto::{ReadIndexRequest, read_index_response};
+use crate::{limits, planted};
 
 /// The result of a round: the index to wait for.
 type Round = Result<u64, RoundError>;
@@ -53,7 +53,7 @@ pub(super) struct ReadIndexer<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     links: Arc<Links<P>>,
     confirmations: Arc<Confirmations>,
     metrics: Arc<Metrics>,
-    applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
+    pub(super) applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
     /// Rounds that this node runs as the leader.
     local_rounds: Mutex<Rounds>,
     /// Rounds that this node requests from the leader.
@@ -87,7 +87,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         })
     }
 
-    fn leadership(&self) -> Leadership<RT> {
+    pub(super) fn leadership(&self) -> Leadership<RT> {
         Leadership::new(self.raft.server_metrics())
     }
 
@@ -238,16 +238,13 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     async fn run_local_rounds(self: Arc<Self>) {
         while let Some(waiting) = next_round(&self.local_rounds) {
             self.metrics.read_rounds.add(1);
-            if Bug::DeposedLeaderReads.is_active() && self.leadership().my_term().is_some() {
-                let applied = self.applied_end.borrow_watched().saturating_sub(1);
-                respond_all(waiting, &Ok(applied));
-                continue;
-            }
             respond_all(waiting, &self.confirm_leadership().await);
         }
     }
 
     async fn confirm_leadership(&self) -> Round {
+        return_if_planted!(let Some(index) = planted::unconfirmed_index(self), Ok(index));
+
         let round = self.confirmations.begin_round();
         loop {
             let (read, _) = self.raft.get_read_log_id(ReadPolicy::ReadIndex).await.map_err(

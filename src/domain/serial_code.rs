@@ -72,6 +72,7 @@ impl SerialKey {
         let mut stamp = [0; SERIES_CHARS + 8];
         stamp[..SERIES_CHARS].copy_from_slice(series.as_bytes());
         stamp[SERIES_CHARS..].copy_from_slice(&number.get().to_be_bytes());
+
         let [a, b, c, d, e, f, ..] = *blake3::keyed_hash(&self.0, &stamp).as_bytes();
         // Take the first 45 bits: six bytes, less their last three bits.
         base32(u64::from_be_bytes([0, 0, a, b, c, d, e, f]) >> 3)
@@ -149,6 +150,7 @@ pub fn normalize(typed: &str) -> Result<SerialCode, Forged> {
     else {
         return Err(Forged::Malformed);
     };
+
     // The check character is base 36, so it may really be O, I or L. Compute it from the other
     // characters, and accept any look-alike of the result.
     code[CHECK_AT] =
@@ -211,14 +213,15 @@ pub fn verify(key: &SerialKey, text: &str) -> Result<(SeriesCode, StampNumber), 
     if check != code[CHECK_AT] {
         return Err(Forged::Mistyped);
     }
+
     // From here on the text is ASCII.
     let series = SeriesCode::new(&text[..SERIES_CHARS]).map_err(|_| Forged::Malformed)?;
     let number = from_base32(&code[SERIES_CHARS..][..NUMBER_CHARS]).ok_or(Forged::Malformed)?;
     let number = StampNumber::new(number).map_err(|_| Forged::Malformed)?;
-    if !same_in_constant_time(
-        &key.tag(series, number),
-        &code[SERIES_CHARS + NUMBER_CHARS..CHECK_AT],
-    ) {
+
+    let tag = &code[SERIES_CHARS + NUMBER_CHARS..CHECK_AT];
+    debug_assert_eq!(tag.len(), TAG_CHARS, "the whole tag is compared");
+    if !same_in_constant_time(&key.tag(series, number), tag) {
         return Err(Forged::NotOurs);
     }
     Ok((series, number))
@@ -231,6 +234,8 @@ pub fn same_in_constant_time<const N: usize>(ours: &[u8; N], theirs: &[u8]) -> b
 
 /// Nine digits: the low 45 bits of `value`.
 fn base32(value: u64) -> [u8; 9] {
+    debug_assert!(value < (1 << 45), "nine digits hold the whole value");
+
     std::array::from_fn(|digit| {
         let shift = 5 * (8 - digit);
         CROCKFORD[usize::try_from((value >> shift) & 0x1F).expect("five bits")]
@@ -260,6 +265,7 @@ fn check_character(text: &[u8]) -> Option<u8> {
         let sum = (product + u32::from(worth)) % 36;
         product = (if sum == 0 { 36 } else { sum }) * 2 % 37;
     }
+
     // The character that brings the last sum to 1.
     let worth = (37 - product) % 36;
     char::from_digit(worth, 36).and_then(|check| u8::try_from(check.to_ascii_uppercase()).ok())

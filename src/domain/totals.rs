@@ -176,6 +176,9 @@ impl Totals {
     }
 
     /// Replaces what one payment contributes to the sums.
+    ///
+    /// The subtractions are exact only while the totals agree with the records. A ledger in which
+    /// they differ must keep running until a check reports it, so they stop at zero.
     pub(super) const fn count_balance(&mut self, before: Balance, after: Balance) {
         self.reversed = self.reversed.minus_or_zero(before.reversed).plus(after.reversed);
         self.fees = self.fees.minus_or_zero(before.fees).plus(after.fees);

@@ -1,6 +1,6 @@
 //! Submission of a notification's commands, and conversion of the ledger's replies into a response.
 
-use stampede_base::planted::Bug;
+use stampede_base::return_if_planted;
 use stampede_consensus::Consistency;
 use stampede_consensus::admission::PriorityClass;
 use stampede_domain as domain;
@@ -13,13 +13,12 @@ use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::ledger_node::LedgerNode;
 use stampede_transport::methods::CallKind;
 use stampede_transport::wire;
-use tokio::time::{Instant, timeout_at};
 
 use super::confirm::unavailable;
 use super::deadline::Deadline;
 use super::http::WebhookServer;
 use super::response::WebhookResponse;
-use super::{Outcome, Source};
+use super::{Outcome, Source, planted};
 
 fn payment_of(command: &Command) -> Option<&PaymentName> {
     match command {
@@ -30,25 +29,7 @@ fn payment_of(command: &Command) -> Option<&PaymentName> {
             RefundCommand::Of(payment, _) => Some(payment),
             RefundCommand::SetPolicy(_) => None,
         },
-        Command::OpenSeries(_)
-        | Command::PlaceOrder { .. }
-        | Command::CancelOrder { .. }
-        | Command::VoidOrder { .. }
-        | Command::StampDocument { .. }
-        | Command::SettleRefund { .. }
-        | Command::SetPolicy(_)
-        | Command::ExpireOrders { .. }
-        | Command::RecordRestore { .. }
-        | Command::SkipSerials { .. }
-        | Command::RotateSerialKey { .. }
-        | Command::Attributed(_)
-        | Command::CorrectEntry { .. }
-        | Command::VoidForSellerFault { .. }
-        | Command::StampFromAccount { .. }
-        | Command::Drill(_)
-        | Command::Recovery(_)
-        | Command::Document(_)
-        | Command::Portal(_) => None,
+        _ => None,
     }
 }
 
@@ -94,12 +75,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             return self.shed();
         };
         let committed = self.commit(commands, deadline);
-        if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
-            // Planted bug: respond with 2xx before the commit. Dropping the future does not cancel
-            // the proposal.
-            let unawaited = timeout_at(Instant::now(), committed).await;
-            return unawaited.unwrap_or_else(|_| WebhookResponse::new(Outcome::Recorded, None));
-        }
+        return_if_planted!(planted::skips_commit(), planted::acknowledge_early(committed).await);
         committed.await
     }
 
@@ -206,21 +182,6 @@ fn respond(reply: &Reply, term: u64) -> Option<WebhookResponse> {
             let outcome = if is_not_now { Outcome::Unavailable } else { Outcome::Conflict };
             WebhookResponse::from_failure(outcome, Failure::refused(*refusal, Some(commit_info)))
         }
-        domain::Outcome::SeriesOpened
-        | domain::Outcome::OrderPlaced { .. }
-        | domain::Outcome::OrderCancelled
-        | domain::Outcome::OrderVoided { .. }
-        | domain::Outcome::DocumentStamped { .. }
-        | domain::Outcome::RefundSettled
-        | domain::Outcome::PolicySet
-        | domain::Outcome::OrdersExpired { .. }
-        | domain::Outcome::RestoreRecorded
-        | domain::Outcome::SerialsSkipped(_)
-        | domain::Outcome::SerialKeyRotated
-        | domain::Outcome::EntryCorrected(_)
-        | domain::Outcome::StampedFromAccount { .. }
-        | domain::Outcome::Recovery(_)
-        | domain::Outcome::SealRecorded { .. }
-        | domain::Outcome::PortalUpdated => return None,
+        _ => return None,
     })
 }

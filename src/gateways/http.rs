@@ -114,6 +114,7 @@ pub async fn serve<N: LedgerNode>(
     if server.midtrans.status.is_some() || server.links.is_some() {
         bounds.response_timeout += limits::MIDTRANS_STATUS_TIMEOUT;
     }
+
     let mut router = Router::new()
         .route("/v1/webhooks/midtrans", post(midtrans_webhook::<N>))
         .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
@@ -124,6 +125,7 @@ pub async fn serve<N: LedgerNode>(
         };
         router = router.route(path, post(webhook));
     }
+
     let server = Arc::new(server);
     let router = router.fallback(unknown_path::<N>).with_state(Arc::clone(&server));
     tokio::select! {
@@ -143,6 +145,7 @@ async fn midtrans_webhook<N: LedgerNode>(
             .not_configured(Source::Midtrans, "gateways.midtrans_keys_file")
             .into_http(&headers);
     }
+
     let read = |body: &Bytes, foreign: &ForeignIds| {
         midtrans::read(body, &secrets.midtrans, foreign).map(Received::from)
     };
@@ -167,9 +170,9 @@ async fn snap_webhook<N: LedgerNode>(
     } else {
         port.handle(Source::Midtrans, body, read).await
     };
-    let now = humantime::format_rfc3339_seconds(
-        UNIX_EPOCH + Duration::from_millis(stampede_base::clock::unix_ms()),
-    );
+
+    let now = UNIX_EPOCH + Duration::from_millis(stampede_base::clock::unix_ms());
+    let now = humantime::format_rfc3339_seconds(now);
     let response = response
         .into_http_with(&headers, |status| snap::response_members(service, status, &signed));
     ([(snap::TIMESTAMP_HEADER, now.to_string())], response).into_response()
@@ -186,6 +189,7 @@ async fn xendit_webhook<N: LedgerNode>(
             .not_configured(Source::Xendit, "gateways.xendit_tokens_file")
             .into_http(&headers);
     }
+
     let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
     let read =
         |body: &Bytes, foreign: &ForeignIds| xendit::receive(token, body, &secrets.xendit, foreign);
@@ -199,11 +203,11 @@ async fn drill_webhook<N: LedgerNode>(
     headers: HeaderMap,
     body: Body,
 ) -> Response {
-    let (Some(drill), Some(source)) =
-        (DrillId::parse(&drill), Source::ALL.into_iter().find(|it| it.name() == gateway))
-    else {
+    let source = Source::ALL.into_iter().find(|it| it.name() == gateway);
+    let (Some(drill), Some(source)) = (DrillId::parse(&drill), source) else {
         return StatusCode::NOT_FOUND.into_response();
     };
+
     let secrets = drill_ledger::webhook_secrets(port.handler.presumed_original_key(), drill)
         .map(Secret::new)
         .to_vec();
@@ -222,6 +226,7 @@ async fn drill_webhook<N: LedgerNode>(
         links: None,
         metrics: Arc::default(),
     }));
+
     match source {
         Source::Midtrans => midtrans_webhook(port, headers, body).await,
         Source::Xendit => xendit_webhook(port, headers, body).await,
@@ -237,6 +242,7 @@ async fn unknown_path<N: LedgerNode>(
     if method != Method::POST {
         return StatusCode::NOT_FOUND.into_response();
     }
+
     port.metrics.elsewhere.add(1);
     let paths = "notifications are accepted at /v1/webhooks/midtrans and /v1/webhooks/xendit";
     let response = WebhookResponse::new(Outcome::NotConfigured, Some(paths.to_owned()));
@@ -258,6 +264,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             Ok(received) => received,
             Err(response) => return self.counted(source, response),
         };
+
         let (Ok(response) | Err(response)) = self.process(&mut received, key, &mut deadline).await;
         let response = if deadline.has_written() { response.after_write() } else { response };
         self.counted(source, response.about_notification(received.notification))
@@ -285,6 +292,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         deadline: &mut Deadline,
     ) -> Handled {
         let Received { notification, transfer, may_hide_fee, shared_request } = received;
+
         // Catch up first if this node may have missed a rise of the feature level. At an outdated
         // level, it would drop a payment's fee and aliases, or a reversal.
         if self.handler.node().may_have_missed(FeatureLevel::TWO) {
@@ -292,9 +300,11 @@ impl<N: LedgerNode> WebhookServer<N> {
                 self.handler.read(Consistency::Linearizable, deadline.left(), |_| Ok(()));
             caught_up.await.map_err(unavailable)?;
         }
+
         if let Some(transfer) = transfer {
             return self.handle_transfer(transfer, deadline).await;
         }
+
         // The order id may be derived from the serial key, so check the key. With the wrong key,
         // this node would derive a different id than other nodes, and the payment would be recorded
         // twice.
@@ -304,6 +314,7 @@ impl<N: LedgerNode> WebhookServer<N> {
                 .await
                 .map_err(unavailable)?;
         }
+
         self.find_extended_order(notification, deadline).await?;
         if let Some(request) = shared_request {
             self.check_shared_request(notification, request, deadline).await?;
@@ -311,6 +322,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         if *may_hide_fee {
             self.infer_fee(notification, deadline).await?;
         }
+
         match notification.told.clone() {
             ReportedStatus::Paid(command) => {
                 self.handle_paid(command, notification, deadline).await
@@ -335,24 +347,19 @@ async fn receive(
         Ok(Ok(body)) => body,
         Ok(Err(error)) if is_too_long(&error) => {
             let limit = limits::WEBHOOK_BODY_BYTES_MAX;
-            return Err(WebhookResponse::new(
-                Outcome::Oversized,
-                Some(format!("body must have at most {limit} bytes")),
-            ));
+            let why = format!("body must have at most {limit} bytes");
+            return Err(WebhookResponse::new(Outcome::Oversized, Some(why)));
         }
         Ok(Err(error)) if !is_timeout(&error) => {
-            return Err(WebhookResponse::new(
-                Outcome::Malformed,
-                Some(format!("body ended early: {error}")),
-            ));
+            let why = format!("body ended early: {error}");
+            return Err(WebhookResponse::new(Outcome::Malformed, Some(why)));
         }
         _ => {
-            return Err(WebhookResponse::new(
-                Outcome::Unavailable,
-                Some("body was not received in time".to_owned()),
-            ));
+            let why = "body was not received in time".to_owned();
+            return Err(WebhookResponse::new(Outcome::Unavailable, Some(why)));
         }
     };
+
     read(&body).map_err(|why| match why {
         Rejected::Forged(why) => WebhookResponse::new(Outcome::Forged, Some(why.to_owned())),
         Rejected::Malformed(failure) => {

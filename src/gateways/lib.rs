@@ -24,6 +24,7 @@ pub mod limits;
 pub mod link_checker;
 pub mod metrics;
 pub mod midtrans;
+mod planted;
 mod poll;
 mod response;
 mod reverse;

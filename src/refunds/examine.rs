@@ -1,7 +1,6 @@
 //! One examination of a refund by the leader: it reads the records, asks the gateway, and carries
 //! out the action that [`crate::machine`] chooses. It sends at most one request that pays.
 
-use stampede_base::planted::RefundBug;
 use stampede_consensus::Consistency;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
@@ -19,7 +18,7 @@ use crate::machine::{self, Action};
 use crate::progress::Progress;
 use crate::records::{Phase, Records};
 use crate::statement::{LookUp, RefundRequest, Sent, Statement, Transfer, TransferState};
-use crate::{Refunder, limits};
+use crate::{Refunder, limits, planted};
 
 /// Result of an examination.
 #[derive(Debug)]
@@ -118,14 +117,7 @@ impl<N: LedgerNode> Refunder<N> {
         // request, however late it ends.
         let mut is_overdue = progress.is_overdue(self.settings);
         let mut found = self.look_up(records).await?;
-        if RefundBug::SendWithoutLookUp.is_active()
-            && !matches!(records.phase(), Phase::Accepted)
-            && let LookUp::Found(statement, _) = &mut found
-        {
-            statement.returned = records.payment.reversed();
-            statement.transfers.clear();
-            is_overdue = true;
-        }
+        planted::ignore_look_up(records, &mut found, &mut is_overdue);
         let action = machine::after_look_up(records, found.shown(), is_overdue);
         let action = self.unless_an_earlier_link_pays(records, action).await?;
         match (action, &found) {

@@ -26,6 +26,7 @@ mod look_up;
 mod machine;
 mod metrics;
 mod midtrans;
+mod planted;
 mod progress;
 mod records;
 mod schedule;

@@ -12,14 +12,14 @@ use stampede_backup::{Observer, archive, catalog};
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure, counted};
 use stampede_base::planted::RestoreBug;
-use stampede_domain::series::SeriesTerms;
+use stampede_base::return_if_planted;
 
 use super::evidence::Evidence;
 use super::loss::Leases;
 use super::old_members::{OldMember, still_running};
 use super::target_history::TargetHistory;
 use super::trail::Trail;
-use super::{NewNode, Options, survivor_restores};
+use super::{NewNode, Options, planted, survivor_restores};
 use crate::limits::{RESTORE_ARCHIVE_SEGMENTS_TIMED, RESTORE_ARCHIVE_WAIT_MAX};
 
 pub(super) struct Inquiry<'a> {
@@ -344,7 +344,7 @@ impl<'a> Inquiry<'a> {
             .find_map(|restore| self.targets_with_sales.get(&restore.cluster_id).cloned());
         Leases {
             target_with_later_sales,
-            ceilings: ceilings(chain),
+            ceilings: planted::rewind_ceilings(chain.ceilings(), chain),
             doubt,
             knows_all_series: chain.knows_all_series(),
             earlier,
@@ -361,9 +361,7 @@ impl<'a> Inquiry<'a> {
                 .flat_map(|restore| OldMember::listed(&restore.cluster_id, &restore.members)),
         );
         node.probe.check_stopped(&members, self.observer).await?;
-        if RestoreBug::IgnoreLiveMembers.is_active() {
-            return Ok(());
-        }
+        return_if_planted!(RestoreBug::IgnoreLiveMembers.is_active(), Ok(()));
         self.check_archives_stopped().await?;
         self.check_heartbeats_stopped(chain).await
     }
@@ -442,18 +440,6 @@ fn absolute(location: &Location) -> Location {
         }
         Location::S3 { .. } => location.clone(),
     }
-}
-
-fn ceilings(chain: &Chain) -> Vec<(SeriesTerms, u64)> {
-    let mut ceilings = chain.ceilings();
-    if let Some(first) =
-        chain.restores().first().filter(|_| RestoreBug::IgnoreEarlierRestore.is_active())
-    {
-        ceilings.retain_mut(|(terms, ceiling)| {
-            first.floors.get(terms.code().as_str()).map(|floor| *ceiling = *floor).is_some()
-        });
-    }
-    ceilings
 }
 
 async fn archive_end(target: &Target) -> Result<Option<u64>, Failure> {

@@ -21,6 +21,7 @@ mod limits;
 mod loss;
 mod node_keys;
 mod old_members;
+mod planted;
 mod rebuild;
 mod survivor_restores;
 pub mod survivors;

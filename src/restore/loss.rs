@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use stampede_backup::leases::{Doubt, RestoreRecord};
 use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};
-use stampede_base::planted::RestoreBug;
 use stampede_domain::recovery::RecoveryTerms;
 use stampede_domain::restore::{self, Discarded, FloorError, SeriesGap};
 use stampede_domain::series::SeriesTerms;
@@ -226,8 +225,7 @@ fn leased_floors(
 ) -> Result<Floors, Failure> {
     let mut floors = given.clone();
     for SeriesGap { series, gap, .. } in full_gaps {
-        let ceiling =
-            if RestoreBug::RestoreBelowCeiling.is_active() { 0 } else { leases.ceiling(*series) };
+        let ceiling = crate::planted::drop_ceiling(leases.ceiling(*series));
         let lowest = discarded.lowest_floor(*series, gap.first).max(ceiling).min(gap.end);
         match given.get(series) {
             Some(floor) if *floor < lowest => {

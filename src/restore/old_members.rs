@@ -10,6 +10,7 @@ use stampede_backup::Observer;
 use stampede_backup::manifest::Member;
 use stampede_base::exit::{Code, Failure};
 use stampede_base::planted::RestoreBug;
+use stampede_base::return_if_planted;
 use stampede_operations::config::Config;
 use stampede_operations::tls_dir;
 use stampede_storage::proto::MemberNode;
@@ -75,9 +76,7 @@ impl MemberProbe {
         members: &BTreeSet<OldMember>,
         observer: &dyn Observer,
     ) -> Result<(), Failure> {
-        if RestoreBug::IgnoreLiveMembers.is_active() {
-            return Ok(());
-        }
+        return_if_planted!(RestoreBug::IgnoreLiveMembers.is_active(), Ok(()));
         let all_answers = join_all(members.iter().map(|member| self.ask(member))).await;
         for (member, answers) in members.iter().zip(all_answers) {
             let OldMember { cluster_id, node_id, peer_address } = member;

@@ -16,6 +16,7 @@ mod layouts;
 pub mod limits;
 mod metrics;
 mod nodes;
+mod planted;
 mod pool;
 mod problems;
 mod request;

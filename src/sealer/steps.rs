@@ -14,7 +14,6 @@ use hyper::header::{HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use ring::digest::{Context, SHA256};
-use stampede_base::planted::DocumentBug;
 use stampede_domain::FeatureLevel;
 use stampede_domain::stamping::DocumentRef;
 use stampede_pdf::{
@@ -37,7 +36,7 @@ use super::layouts::{self, Layouts};
 use super::nodes::{Failed, IfUnreachable, Party};
 use super::request::{self, ACCOUNT_ROUTE, ORDER_ROUTE, PDF, Query, Route, Source};
 use super::state::{Sealer, check_signer};
-use super::{problems, transfer};
+use super::{planted, problems, transfer};
 use crate::limits::SEALER_TRANSFER_TIMEOUT;
 
 type Headers = Vec<(&'static str, String)>;
@@ -359,13 +358,8 @@ async fn seal(
         sealed_sha256: sealed_sha256.to_vec(),
     };
     let recording = record_seal(sealer.clone(), message, stamp.is_replayed);
-    // Planted bug 45: respond before the seal is recorded.
-    let recorded = if DocumentBug::RespondBeforeSeal.is_active() {
-        tokio::spawn(recording);
-        v1::RecordSealResponse::default()
-    } else {
-        recording.await?
-    };
+    let recording = planted::detach(recording);
+    let recorded = recording.await?;
     Ok(vec![
         ("stampede-code", stamp.code),
         ("stampede-order-id", stamp.order_id),

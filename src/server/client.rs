@@ -30,6 +30,7 @@ use stampede_transport::handler::Handler;
 use stampede_transport::issuance::Issuance;
 use stampede_transport::issuance::stamps::PublicUrl;
 use stampede_transport::ledger_node::LedgerNode;
+use stampede_transport::limits::{CALL_BYTES_MAX, CLIENT_MESSAGE_BYTES_MAX};
 use stampede_transport::methods::Port;
 use stampede_transport::metrics::CallMetrics;
 use stampede_transport::rest::{self, Rest};
@@ -79,6 +80,7 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
 ) -> Result<(), ServeError> {
     let rest = Arc::new(Rest::for_client_port(&listener).map_err(ServeError::Reflection)?);
     let grpc = Arc::new(grpc_services(&listener, handler, refunder, feed, &calls, &signals)?);
+
     let in_rest = {
         let grpc = grpc.clone();
         let readiness = readiness.clone();
@@ -95,6 +97,7 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
     let sockets_max = limits::CLIENT_SOCKETS_MAX.min(share.count());
     let http1 = http1::Server::new(protocols::http1_limits(share), || (), signals.stop.clone())
         .following(readiness.clone());
+
     let count_rejected = move || calls.client_connections_turned_away.add(1);
     let incoming = connections(listener, sockets_max, count_rejected.clone());
     let incoming = protocols::split(
@@ -104,6 +107,7 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
         stampede_transport::limits::CLIENT_CONNECTIONS_MAX,
         count_rejected,
     );
+
     let in_http2 = move |request: Request<Incoming>, remote: &Remote| {
         if rest::is_grpc(&request) {
             Trace::for_call(&request, remote).end_call(grpc(request.map(Body::new), remote))
@@ -111,9 +115,20 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
             Ok(in_rest(request, remote).map(Ok).boxed())
         }
     };
+
     let http2 = http2::serve(incoming, in_http2, readiness, stopped(signals.stop));
     tokio::join!(http2, http1.drained());
     Ok(())
+}
+
+/// Puts `service` behind the node's concurrency limiter.
+fn shedding<N: LedgerNode, S>(
+    service: S,
+    handler: &Handler<N>,
+    calls: &Arc<CallMetrics>,
+) -> LoadShed<S> {
+    let callbacks = NodeCallbacks::new(handler.node().clone());
+    LoadShed::new(service, handler.limiter().clone(), calls.clone(), callbacks)
 }
 
 /// Returns the service that serves each drill from its own ledger.
@@ -144,8 +159,9 @@ fn event_service<N: LedgerNode>(
             in_flight: in_flight.clone(),
             stop: stop.clone(),
         };
-        accepting!(EventServiceServer::new(events), stampede_transport::limits::CALL_BYTES_MAX)
+        accepting!(EventServiceServer::new(events), CALL_BYTES_MAX)
     };
+
     let callbacks = || NodeCallbacks::new(handler.node().clone());
     let real = LoadShed::new(
         service_of(handler.clone(), calls),
@@ -155,6 +171,7 @@ fn event_service<N: LedgerNode>(
     );
     let drills = per_drill(handler.clone(), calls, service_of);
     let drills = LoadShed::new(drills, Arc::default(), calls.of_drills().clone(), callbacks());
+
     move |request| {
         if drill_ledger::drill_id(&request).is_some() {
             drills.call(request)
@@ -173,81 +190,55 @@ fn grpc_services<N: LedgerNode>(
     calls: &Arc<CallMetrics>,
     signals: &Signals,
 ) -> Result<impl Fn(Request<Body>, &Remote) -> CallResponse + Send + Sync + use<N>, ServeError> {
-    let limiter = handler.limiter().clone();
-    let node = handler.node().clone();
     let stop = signals.stop.clone();
-    let callbacks = || NodeCallbacks::new(node.clone());
     let events = event_service(&handler, feed, calls, signals);
+
     let stamps =
         StampServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
-    let stamps = LoadShed::new(
-        accepting!(stamps, stampede_transport::limits::CALL_BYTES_MAX),
-        limiter.clone(),
-        calls.clone(),
-        callbacks(),
-    );
+    let stamps = shedding(accepting!(stamps, CALL_BYTES_MAX), &handler, calls);
+
     let receipts =
         ReceiptServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
-    let receipts = LoadShed::new(
-        accepting!(receipts, stampede_transport::limits::CALL_BYTES_MAX),
-        limiter.clone(),
-        calls.clone(),
-        callbacks(),
-    );
+    let receipts = shedding(accepting!(receipts, CALL_BYTES_MAX), &handler, calls);
+
     let links = PayoutLinkServiceServer::new(PayoutLinks { refunder, calls: calls.clone() });
-    let links = LoadShed::new(
-        accepting!(links, stampede_transport::limits::CALL_BYTES_MAX),
-        limiter.clone(),
-        calls.clone(),
-        callbacks(),
-    );
+    let links = shedding(accepting!(links, CALL_BYTES_MAX), &handler, calls);
+
     let documents_of = {
         let stop = stop.clone();
         move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
-            accepting!(
-                DocumentServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone())),
-                stampede_transport::limits::CALL_BYTES_MAX
-            )
+            let issuance = Issuance::new(handler, calls.clone(), stop.clone());
+            accepting!(DocumentServiceServer::new(issuance), CALL_BYTES_MAX)
         }
     };
-    let documents = LoadShed::new(
-        documents_of(handler.clone(), calls),
-        limiter.clone(),
-        calls.clone(),
-        callbacks(),
-    );
+    let documents = shedding(documents_of(handler.clone(), calls), &handler, calls);
     let drill_documents = per_drill(handler.clone(), calls, documents_of);
-    let drill_documents =
-        LoadShed::new(drill_documents, limiter.clone(), calls.of_drills().clone(), callbacks());
+    let drill_documents = shedding(drill_documents, &handler, calls.of_drills());
+
     let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
         let service =
             IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone()));
-        accepting!(service, stampede_transport::limits::CLIENT_MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(stampede_transport::limits::CLIENT_MESSAGE_BYTES_MAX)
+        accepting!(service, CLIENT_MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(CLIENT_MESSAGE_BYTES_MAX)
     };
-    let real = LoadShed::new(
-        service_of(handler.clone(), calls),
-        limiter.clone(),
-        calls.clone(),
-        callbacks(),
-    );
-    let drills = LoadShed::new(
-        per_drill(handler, calls, service_of),
-        limiter,
-        calls.of_drills().clone(),
-        callbacks(),
-    );
+    let real = shedding(service_of(handler.clone(), calls), &handler, calls);
+    let drills = per_drill(handler.clone(), calls, service_of);
+    let drills = shedding(drills, &handler, calls.of_drills());
+
     let standard = standard_services(proto::CLIENT_DESCRIPTORS, signals)?.prepare();
     let access = listener.access.clone();
     let public_url = listener.public_url.as_deref().map(|url| PublicUrl::Configured(url.into()));
+
     Ok(move |mut request: Request<Body>, remote: &Remote| {
         let revocable = match access.authorize(&mut request, remote) {
             Ok(revocable) => revocable,
             Err(failure) => return real.deny(failure, request),
         };
+
         let sharer =
             Sharer::new(request.extensions().get().and_then(Rights::caller), remote.address());
         request.extensions_mut().insert(sharer);
+
         let is_drill = drill_ledger::drill_id(&request).is_some();
         let call = |request| if is_drill { drills.call(request) } else { real.call(request) };
         match request.uri().path() {

@@ -43,6 +43,7 @@ pub fn apply_entry<V: LedgerView>(
     let DecidedEntry { replies, audit, .. } = decide_entry(overlay, meta, entry)?;
     let edits = overlay.take_edits();
     let records: Vec<_> = edits.iter().map(|edit| EncodedRecord::of(&edit.after)).collect();
+
     for (edit, new) in edits.iter().zip(&records) {
         let old = edit
             .before
@@ -51,6 +52,7 @@ pub fn apply_entry<V: LedgerView>(
             .map(|before| EncodedRecord::of(before).value);
         meta.digest.replace(&new.key, old.as_deref(), &new.value);
     }
+
     Ok(AppliedEntry { replies, edits, records, audit })
 }
 
@@ -71,6 +73,7 @@ pub(super) fn decide_entry<V: LedgerView>(
     let mut expired = Vec::new();
     let mut movements = Vec::new();
     let mut cluster_outcome = None;
+
     match &entry.body {
         EntryBody::Blank => {}
         EntryBody::Commands(batch) => {
@@ -81,12 +84,15 @@ pub(super) fn decide_entry<V: LedgerView>(
                 batch,
                 &mut movements,
             )?;
+            debug_assert_eq!(replies.len(), batch.commands.len(), "each command has one reply");
+
             if replies.first().is_some_and(|reply| reply.outcome == Outcome::RestoreRecorded) {
                 // Drop the old cluster's join tokens, so that no node can join the new cluster with
                 // them.
                 meta.cluster.tokens.clear();
                 std::sync::Arc::make_mut(&mut meta.cluster.access).node_keys.forget_members();
             }
+
             if let Some(command) = &batch.cluster {
                 let now = overlay.totals()?.ledger_time;
                 cluster_outcome = Some(meta.cluster.apply(command, meta.membership.as_ref(), now));
@@ -101,6 +107,7 @@ pub(super) fn decide_entry<V: LedgerView>(
         }
     }
     meta.applied = Some(entry.position);
+
     let ledger_time = overlay.totals()?.ledger_time;
     let body = match &entry.body {
         EntryBody::Blank => AuditBodyRef::Blank,
@@ -114,6 +121,7 @@ pub(super) fn decide_entry<V: LedgerView>(
     };
     let value = encode_audit_parts(entry.position, meta.audit_head, ledger_time, body);
     let audit = EncodedRecord { key: keys::audit(entry.position.index), value };
+
     let head = AuditHash::of(&audit.value);
     meta.digest.replace_audit_head(meta.audit_head, head);
     meta.audit_head = head;
@@ -132,14 +140,17 @@ fn apply_batch<V: LedgerView>(
 ) -> Result<(Vec<Reply>, Vec<Expired>), V::Error> {
     overlay.reserve(batch.commands.len());
     let (now, clock) = domain::clamp_time(overlay, batch.proposed_at)?;
+    debug_assert!(now >= batch.proposed_at, "the ledger's time is not behind an applied entry");
     if let Some(clock) = clock {
         overlay.absorb(clock)?;
     }
+
     let mut replies = Vec::with_capacity(batch.commands.len());
     let mut all_expired = Vec::new();
     for (offset, command) in (0..).zip(&batch.commands) {
-        let decision =
-            domain::apply_at_level(overlay, level, Place { log_index, offset }, now, command)?;
+        let place = Place { log_index, offset };
+        let decision = domain::apply_at_level(overlay, level, place, now, command)?;
+
         let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired_order).collect();
         if !expired.is_empty() {
             all_expired.push((offset, expired));
@@ -148,11 +159,13 @@ fn apply_batch<V: LedgerView>(
             movements.extend(executed.routine_movement());
             movements.extend(executed.measured_movement(&*overlay, &decision.changes)?);
         }
+
         for change in decision.changes {
             overlay.absorb(change)?;
         }
         replies.push(decision.reply);
     }
+
     Ok((replies, all_expired))
 }
 

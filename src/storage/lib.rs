@@ -30,6 +30,7 @@ pub mod log;
 mod memory_budget;
 pub mod metrics;
 pub mod offline;
+mod planted;
 pub mod proto;
 mod sort;
 mod stats;

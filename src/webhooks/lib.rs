@@ -57,26 +57,34 @@ impl Deliveries {
         let mut workers = BTreeMap::<(u64, PortalName, u32), AbortHandle>::new();
         let mut ticks = interval(limits::ENDPOINT_SCAN_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         loop {
             ticks.tick().await;
             let Some((term, endpoints)) = self.survey().await else { continue };
             self.metrics.follow(&endpoints);
+
             let active = endpoints
                 .iter()
                 .filter(|(is_held, endpoint)| !is_held && endpoint.state == EndpointState::Active);
             let wanted: Vec<_> =
                 active.map(|(_, endpoint)| (term, endpoint.portal, endpoint.version)).collect();
+
             workers
                 .iter()
                 .filter(|(key, _)| !wanted.contains(key))
                 .for_each(|(_, worker)| worker.abort());
             workers.retain(|key, worker| wanted.contains(key) && !worker.is_finished());
             while tasks.try_join_next().is_some() {}
+
             for key @ (_, portal, version) in wanted {
                 workers
                     .entry(key)
                     .or_insert_with(|| tasks.spawn(worker::run(self.clone(), portal, version)));
             }
+            debug_assert!(
+                workers.keys().all(|(started_in, ..)| *started_in == term),
+                "no worker of an earlier term is kept"
+            );
         }
     }
 
@@ -87,6 +95,7 @@ impl Deliveries {
         if !status.leads() || node.level() < FeatureLevel::TWO || node.ledger_differs() {
             return Some((status.term, Vec::new()));
         }
+
         let view = node.ledger().view();
         let deadline = Instant::now() + stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
         let look_up = move || endpoints_to_serve(&view);

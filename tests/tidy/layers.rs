@@ -57,11 +57,8 @@ fn code_of(line: &str) -> &str {
 /// Returns each use of a banned name outside tests, with its line number.
 fn banned_names(text: &str, banned: &[&'static str]) -> Vec<(usize, &'static str)> {
     let mut found = Vec::new();
-    let mut planted = false;
     for (number, line) in (1..).zip(without_tests(text).lines()) {
-        // A planted bug breaks the rules on purpose, in the line after its feature gate.
-        let excused = std::mem::replace(&mut planted, line.contains("feature = \"planted-bugs\""));
-        let names = banned.iter().filter(|name| !excused && code_of(line).contains(**name));
+        let names = banned.iter().filter(|name| code_of(line).contains(**name));
         found.extend(names.map(|name| (number, *name)));
     }
     found
@@ -132,18 +129,12 @@ fn nondeterminism_is_found_in_the_domain() {
     assert_eq!(found("let now = std::time::SystemTime::now();"), ["SystemTime"]);
     assert_eq!(found("let start = std::time::Instant::now();"), ["Instant"]);
     assert_eq!(found("let dice: u8 = rand::random();"), ["rand::"]);
-    // Comments, tests and the line of a planted bug may use them.
+    assert_eq!(in_function("let at = clock::unix_ms();"), [(2, "clock::")]);
+    // Comments and tests may use them.
     assert_eq!(found("let sorted = 1; // a HashMap has no order"), Vec::<&str>::new());
     assert_eq!(
         found("#[cfg(test)]\nmod tests { use std::collections::HashMap; }"),
         Vec::<&str>::new()
-    );
-    assert_eq!(
-        in_function(
-            "#[cfg(feature = \"planted-bugs\")]\nlet at = clock::unix_ms();\nlet b = \
-             clock::unix_ms();"
-        ),
-        [(4, "clock::")]
     );
 }
 

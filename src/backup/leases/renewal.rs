@@ -47,11 +47,13 @@ impl Keeper<'_> {
             None => None,
         };
         let wanted = self.task.lease_location();
+
         if let (Some(old), Some(wanted)) = (&old, wanted) {
             let stays = Address::resolve(wanted).await.is_same(&old.address);
             let Some(ledger) = self.read_ledger(leases).await else {
                 return Ok(Progress::Unfinished);
             };
+
             let is_bounded =
                 old.damage.is_none() && old.newest.as_ref().is_some_and(|record| record.is_bounded);
             let is_in_ledger = old.last_number == leases.record;
@@ -60,6 +62,7 @@ impl Keeper<'_> {
             let names_endpoint = !old.address.is_bucket()
                 || old.newest.as_ref().is_some_and(|record| record.target == old.address);
             let is_complete = is_bounded && is_in_ledger && names_endpoint;
+
             // A lease that runs short is renewed in the old target even if it should move. Sales
             // then continue while the new target is failing.
             if self.is_short(&ledger.series) || (stays && !is_complete) {
@@ -71,6 +74,7 @@ impl Keeper<'_> {
                 return Ok(Progress::Settled);
             }
         }
+
         let new = match wanted {
             Some(location) => Some(self.task.read_own_target(location).await?),
             None => None,
@@ -78,6 +82,7 @@ impl Keeper<'_> {
         if let Some(new) = &new {
             self.check_holder(new, 0).await?;
         }
+
         let Some(ledger) = self.read_ledger(leases).await else { return Ok(Progress::Unfinished) };
         self.relocate(old.as_ref(), new.as_ref(), &ledger).await
     }
@@ -92,12 +97,14 @@ impl Keeper<'_> {
             );
             Failure::new(Code::Failed, message, next)
         };
+
         let leased: Address = target.parse().map_err(gone)?;
         let location = match &self.task.settings.location {
             Some(own) if Address::resolve(own).await.is_same(&leased) => own,
             _ => &leased.location,
         };
         let log = Log::at(location).await.map_err(|failure| gone(failure.message))?;
+
         let is_elsewhere = !log.address.is_same(&leased);
         if is_elsewhere && leased.is_bucket() {
             // The endpoint differs, but may be another name of the same store. It counts as the
@@ -114,6 +121,7 @@ impl Keeper<'_> {
                  mounted"
             )));
         }
+
         self.check_holder(&log, known).await?;
         Ok(log)
     }
@@ -122,11 +130,13 @@ impl Keeper<'_> {
     /// `log` that the ledger knows, or 0.
     async fn check_holder(&self, log: &Log, known: u64) -> Result<(), Failure> {
         self.task.halt_if_restored(log)?;
+
         if let Some(damage) = log.damage.clone().filter(|_| log.last_number > known) {
             let next = "it may be a restore record: make sure that no restore took place, and then \
                         remove that object";
             return Err(Failure::new(Code::VerificationFailed, damage, next));
         }
+
         // Refuse a target that belongs to an unrelated cluster. Skip this check if the ledger has a
         // lease here but the log has lost its records. Only the owner file is then left, and after
         // a restore that file may name this cluster's predecessor.
@@ -137,6 +147,7 @@ impl Keeper<'_> {
             let message = format!("{} belongs to cluster {other}", log.address.location);
             return Err(Failure::new(Code::RefusedForSafety, message, OTHER_CLUSTER_ADVICE));
         }
+
         self.task.check_record(log).await
     }
 
@@ -147,12 +158,14 @@ impl Keeper<'_> {
         let totals = read.view.totals().ok()?;
         let mut series = read.view.all_series().ok()?;
         series.sort_by_key(|series| series.opened);
+
         let point = HistoryPoint {
             log_index: read.index,
             audit_head: read.view.meta().audit_head.to_string(),
         };
         let knows_all_series = !totals.is_restored() || totals.recovery.terms.knows_all_series;
         let ledger = Ledger { leases: totals.recovery.leases, series, knows_all_series, point };
+
         (ledger.leases == *expected && self.task.node.leader_term().is_some()).then_some(ledger)
     }
 
@@ -162,12 +175,19 @@ impl Keeper<'_> {
         ledger: &Ledger,
         is_bounded: bool,
     ) -> Result<Progress, Failure> {
+        debug_assert!(
+            !is_bounded
+                || log.last_number == ledger.leases.record
+                || log.newest.as_ref().is_some_and(|previous| previous.is_bounded),
+            "a bounded record follows one that is bounded or is in the ledger"
+        );
+
         require_conditional_writes(log).await?;
         let (record, ceilings) = self.record(log, None, ledger);
-        let appended = log
-            .append(Record { is_bounded, ..record }, ledger.leases.record, Writes::Conditional)
-            .await?;
+        let record = Record { is_bounded, ..record };
+        let appended = log.append(record, ledger.leases.record, Writes::Conditional).await?;
         let Some(number) = appended else { return Ok(Progress::Unfinished) };
+
         self.commit(ledger, Some((&log.address, number)), ceilings).await
     }
 
@@ -183,26 +203,29 @@ impl Keeper<'_> {
             Some(old) => Some((old, old.probe().await?)),
             None => None,
         };
+
         let mut target = None;
         let mut ceilings = Vec::new();
         if let Some(new) = new {
             require_conditional_writes(new).await?;
             let record;
             (record, ceilings) = self.record(new, old, ledger);
+            debug_assert!(!record.is_bounded, "a target bounds nothing until the ledger names it");
             let Some(number) = new.append(record, 0, Writes::Conditional).await? else {
                 return Ok(Progress::Unfinished);
             };
             target = Some((&new.address, number));
         }
+
         if let Some((old, writes)) = old_writes {
-            let record = Record {
-                continued_in: new.map(|new| new.address.clone()),
-                ..self.record(old, None, ledger).0
-            };
+            let (mut record, _) = self.record(old, None, ledger);
+            record.continued_in = new.map(|new| new.address.clone());
+            debug_assert!(!record.is_bounded, "the last record of a target promises nothing");
             if old.append(record, ledger.leases.record, writes).await?.is_none() {
                 return Ok(Progress::Unfinished);
             }
         }
+
         self.commit(ledger, target, ceilings).await
     }
 
@@ -220,16 +243,20 @@ impl Keeper<'_> {
             history: Some(ledger.point.clone()),
             ..Record::new(&self.task.cluster_id(), &log.address)
         };
+
         for before in earlier.into_iter().chain([log]).filter_map(|log| log.newest.as_ref()) {
             record::raise(&mut record.series, before.series.iter().cloned());
             record::add_restores(&mut record.restores, &before.restores);
         }
-        let leased = |series: &Series| LeasedSeries {
-            terms: terms_of(series),
-            ceiling: self.next_ceiling(series),
-        };
-        let ceilings: Vec<_> = ledger.series.iter().map(leased).collect();
+
+        let mut ceilings = Vec::new();
+        for series in &ledger.series {
+            let ceiling = self.next_ceiling(series);
+            debug_assert!(ceiling >= series.recovery.ceiling, "a renewal lowers no ceiling");
+            ceilings.push(LeasedSeries { terms: terms_of(series), ceiling });
+        }
         record::raise(&mut record.series, ceilings.iter().cloned());
+
         (record, ceilings)
     }
 
@@ -239,6 +266,11 @@ impl Keeper<'_> {
         target: Option<(&Address, u64)>,
         ceilings: Vec<LeasedSeries>,
     ) -> Result<Progress, Failure> {
+        debug_assert!(
+            target.is_some() || ceilings.is_empty(),
+            "a ceiling is recorded in a target before the ledger takes it"
+        );
+
         let change = LeaseChange {
             revision: ledger.leases.revision,
             target: target.map(|(address, _)| address.to_string().into()),
@@ -247,14 +279,13 @@ impl Keeper<'_> {
         };
         let location = change.target.clone().unwrap_or_default();
         let record = change.record;
-        let submitted =
-            self.task.node.set_leases(change, CALL_DEADLINE_DEFAULT).await.map_err(|error| {
-                Failure::new(
-                    Code::Failed,
-                    format!("the ledger did not take the lease: {error}"),
-                    "see `stampede status`",
-                )
-            })?;
+
+        let submitted = self.task.node.set_leases(change, CALL_DEADLINE_DEFAULT).await;
+        let submitted = submitted.map_err(|error| {
+            let message = format!("the ledger did not take the lease: {error}");
+            Failure::new(Code::Failed, message, "see `stampede status`")
+        })?;
+
         if submitted.replies.iter().all(|reply| matches!(reply.outcome, Outcome::Recovery(_))) {
             tracing::info!(
                 event = "lease_changed",
@@ -288,6 +319,7 @@ async fn require_conditional_writes(log: &Log) -> Result<(), Failure> {
     if log.probe().await? == Writes::Conditional {
         return Ok(());
     }
+
     let message = format!("{} has no conditional writes, which leases need", log.address.location);
     Err(Failure::new(
         Code::Configuration,

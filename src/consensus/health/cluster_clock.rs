@@ -26,6 +26,7 @@ use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant};
 use parking_lot::Mutex;
 use stampede_base::planted::Bug;
+use stampede_base::return_if_planted;
 use stampede_domain::LedgerTime;
 
 use crate::api::Clock;
@@ -82,9 +83,7 @@ impl<RT: AsyncRuntime> ClusterClock<RT> {
     }
 
     pub(crate) fn now(&self) -> LedgerTime {
-        if Bug::TrustLeaderClock.is_active() {
-            return LedgerTime(self.local_ms());
-        }
+        return_if_planted!(Bug::TrustLeaderClock.is_active(), LedgerTime(self.local_ms()));
         let (clocks, voters) = self.clocks();
         LedgerTime(quorum_time(clocks.into_values().collect(), voters))
     }

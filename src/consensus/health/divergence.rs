@@ -67,7 +67,6 @@ impl DivergenceState {
     /// leader counts too, because a leader must be able to repair a member even if no other
     /// responds.
     pub(crate) fn has_compared(&self) -> bool {
-        // Some planted bugs disable the comparisons, so do not wait for a round then.
         self.lock().has_compared || planted::disables_repair()
     }
 

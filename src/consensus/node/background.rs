@@ -56,7 +56,6 @@ where
         drop(TypeConfig::<RT>::spawn(repair::watch_peers(self.clone())));
         drop(TypeConfig::<RT>::spawn(repair::record_progress(self.clone())));
         drop(TypeConfig::<RT>::spawn(self.clone().finish_giving_up()));
-        // With a planted bug, leave divergence for the drill and simulation checkers to find.
         if !planted::disables_repair() {
             drop(TypeConfig::<RT>::spawn(divergence::run(self.clone())));
         }

@@ -27,8 +27,6 @@ use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Config, Instant as _, Raft};
 use parking_lot::Mutex;
-#[cfg(feature = "planted-bugs")]
-use stampede_base::planted::Bug;
 use stampede_domain::Command;
 use stampede_storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
 use tokio::sync::Semaphore;
@@ -49,8 +47,7 @@ use super::health::isolation::IsolationDetector;
 use super::health::leadership::LeaderContact;
 use super::metrics::Metrics;
 use super::peer_link::{PeerLink, Peers};
-#[cfg(feature = "planted-bugs")]
-use super::planted::local_refund;
+use super::planted;
 use super::proposer::Proposer;
 use super::proposer::priority_queue::StreamOrder;
 use super::proposer::raft_target::RaftTarget;
@@ -327,13 +324,9 @@ where
         self.require_level_of(&commands, within).await?;
         let called_at = TypeConfig::<RT>::now();
         let is_real = commands.iter().all(|command| command.in_ledger().0.is_none());
-        #[cfg(feature = "planted-bugs")]
-        let refunds = Bug::RefundOutsideLog
-            .is_active()
-            .then(|| local_refund::local_refunds(&self.inner.ledger.view(), &commands));
+        let refunds = planted::local_refunds(&self.inner.ledger, &commands);
         let submitted = self.inner.proposer.submit(commands, within, sender).await?;
-        #[cfg(feature = "planted-bugs")]
-        let submitted = local_refund::override_replies(submitted, refunds.unwrap_or_default());
+        let submitted = planted::override_replies(submitted, refunds);
         if is_real {
             self.inner.metrics.answered(&submitted.replies, called_at.elapsed());
         }

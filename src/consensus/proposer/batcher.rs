@@ -95,10 +95,12 @@ impl<RT: AsyncRuntime> Batcher<RT> {
         if self.stopped.is_some() {
             return Err(RetryReason::Draining);
         }
+
         let is_shed = request.class.is_shed_with_reads() && reads_are_shed;
         if is_shed || !self.lanes.has_room_for(&request) {
             return Err(RetryReason::Overloaded);
         }
+
         self.lanes.push(request, stream);
         Ok(())
     }
@@ -121,6 +123,7 @@ impl<RT: AsyncRuntime> Batcher<RT> {
         if self.paused_until.is_some_and(|until| until > now) || is_local && self.is_held {
             return taken;
         }
+
         let batch = &mut taken.batch;
         let mut eligible =
             self.in_flight_batches.eligibility(leader_term, is_local, entries_in_flight_max);
@@ -129,6 +132,7 @@ impl<RT: AsyncRuntime> Batcher<RT> {
             batch.requests.is_empty()
                 || batch.commands + request.count <= limits::BATCH_COMMANDS_MAX
         };
+
         while let Some(request) = self.lanes.pop_eligible(eligible, |request| fits(batch, request))
         {
             if request.deadline <= now {
@@ -139,6 +143,7 @@ impl<RT: AsyncRuntime> Batcher<RT> {
                 continue;
             }
             waited(now.saturating_duration_since(request.queued_at));
+
             if !is_local {
                 eligible = eligible.only(request.lane());
             }
@@ -152,21 +157,34 @@ impl<RT: AsyncRuntime> Batcher<RT> {
             batch.commands += request.count;
             batch.requests.push(request);
         }
-        batch
-            .requests
-            .iter_mut()
-            .filter_map(|request| request.slot.as_mut())
-            .for_each(StreamSlot::mark_in_flight);
-        if let Some(first) = batch.requests.first() {
-            let in_flight = InFlightBatch {
-                leader_term,
-                is_local,
-                lane: first.lane(),
-                has_stream_requests: batch.has_stream_requests(),
-            };
-            self.in_flight_batches.start(in_flight);
-            taken.in_flight = Some(in_flight);
-        }
+
+        taken.in_flight = self.start_batch(batch, leader_term, is_local);
         taken
+    }
+
+    /// Counts the batch and its streams as in flight. Returns `None` if the batch is empty.
+    fn start_batch(
+        &mut self,
+        batch: &mut RequestBatch<RT>,
+        leader_term: LeaderTerm,
+        is_local: bool,
+    ) -> Option<InFlightBatch> {
+        let lane = batch.requests.first()?.lane();
+        debug_assert!(
+            batch.commands <= limits::BATCH_COMMANDS_MAX || batch.requests.len() == 1,
+            "requests are combined only up to the limit of an entry"
+        );
+        debug_assert!(
+            is_local || batch.requests.iter().all(|request| request.lane() == lane),
+            "a forwarded batch comes from one lane"
+        );
+
+        let slots = batch.requests.iter_mut().filter_map(|request| request.slot.as_mut());
+        slots.for_each(StreamSlot::mark_in_flight);
+
+        let has_stream_requests = batch.has_stream_requests();
+        let in_flight = InFlightBatch { leader_term, is_local, lane, has_stream_requests };
+        self.in_flight_batches.start(in_flight);
+        Some(in_flight)
     }
 }

@@ -81,6 +81,8 @@ impl StreamSlot {
     }
 
     pub(crate) fn mark_in_flight(&mut self) {
+        debug_assert!(!self.is_in_flight, "a stream's batch is in one proposal at a time");
+
         self.is_in_flight = true;
         self.stream.0.in_flight.fetch_add(1, Ordering::AcqRel);
     }
@@ -197,6 +199,12 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
     /// below its fair share.
     pub(crate) fn has_room_for(&self, request: &Request<RT>) -> bool {
         let queued = self.commands();
+        debug_assert_eq!(
+            queued,
+            self.waiting[PriorityClass::Confirmation as usize] + self.shares.total(),
+            "every queued command is in the payments' lane or in a portal's share"
+        );
+
         let limit = request.class.queue_commands_max();
         let left = limit.saturating_sub(queued - self.shares.total());
         let has_share = || {
@@ -212,16 +220,27 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
         request.slot = stream.map(|stream| stream.assign_slot(request.class));
         self.arrivals += 1;
         request.arrival = self.arrivals;
+
         self.count_in(&request);
         self.queue_of(&request).push_back(request);
     }
 
     /// Re-queues a request at its original position after a failed attempt.
     pub(crate) fn requeue(&mut self, mut request: Request<RT>) {
+        debug_assert!(
+            (1..=self.arrivals).contains(&request.arrival),
+            "only an admitted request is queued again"
+        );
+
         request.slot.iter_mut().for_each(StreamSlot::mark_returned);
         self.count_in(&request);
+
         let lane = self.queue_of(&request);
         let at = lane.partition_point(|other| other.arrival < request.arrival);
+        debug_assert!(
+            lane.get(at).is_none_or(|next| next.arrival > request.arrival),
+            "a request is in its lane only once"
+        );
         lane.insert(at, request);
     }
 
@@ -236,6 +255,8 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
             Some(position) => self.confirmations.take_if(position, fits)?,
             None => self.pop_in_turn(eligible, fits)?,
         };
+        debug_assert!(eligible.lanes[request.lane() as usize], "a closed lane is not served");
+
         self.count_out(&request);
         Some(request)
     }
@@ -250,25 +271,24 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
             self.portals.iter_mut().filter_map(|portal| Some((portal.first(eligible)?, portal)));
         let ((lane, position), portal) = ready.min_by_key(|(_, portal)| portal.turn)?;
         let request = portal.lanes[lane].take_if(position, fits)?;
+
         // Count the portal's next turn from the current virtual time, so that a portal gains no
         // extra turns from a period in which its requests were not eligible.
         self.turn = self.turn.max(portal.turn);
         portal.turn = self.turn + request.count as u64;
+
         let now = self.turn;
         self.portals.retain(|portal| portal.turn > now || !portal.lanes.iter().all(Lane::is_empty));
         Some(request)
     }
 
     fn lanes_of(&mut self, portal: PortalName) -> &mut PortalLanes<RT> {
-        let at =
-            self.portals.iter().position(|queued| queued.portal == portal).unwrap_or_else(|| {
-                self.portals.push(PortalLanes {
-                    portal,
-                    lanes: std::array::from_fn(|_| Lane::new()),
-                    turn: self.turn,
-                });
-                self.portals.len() - 1
-            });
+        let known = self.portals.iter().position(|queued| queued.portal == portal);
+        let at = known.unwrap_or_else(|| {
+            let lanes = std::array::from_fn(|_| Lane::new());
+            self.portals.push(PortalLanes { portal, lanes, turn: self.turn });
+            self.portals.len() - 1
+        });
         &mut self.portals[at]
     }
 
@@ -288,11 +308,14 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
                 out.extend(taken);
             }
         }
+
         out.iter().for_each(|request| self.count_out(request));
         out
     }
 
     fn count_in(&mut self, request: &Request<RT>) {
+        debug_assert!(request.lane() >= request.class, "no request is queued above its priority");
+
         self.waiting[request.lane() as usize] += request.count;
         self.from_peers += usize::from(request.from_peer);
         self.shares.add(request.portal, shared_commands(request));
@@ -356,7 +379,7 @@ impl<RT: AsyncRuntime> Lane<RT> {
             Position::FirstUnary => (&mut self.unary, 0),
             Position::Streamed(at) => (&mut self.streamed, at),
         };
-        requests.get(at).is_some_and(fits).then(|| requests.remove(at))?
+        if requests.get(at).is_some_and(fits) { requests.remove(at) } else { None }
     }
 
     fn first_streamed(&self, streams: EligibleStreams) -> Option<usize> {
@@ -372,6 +395,7 @@ impl<RT: AsyncRuntime> Lane<RT> {
                     if skipped.iter().any(|stream| Arc::ptr_eq(&stream.0, &slot.stream.0)) {
                         return false;
                     }
+
                     let is_first = slot.is_next_in_stream();
                     if !is_first {
                         skipped.push(&slot.stream);

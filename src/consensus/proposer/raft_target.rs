@@ -11,8 +11,7 @@ use openraft::impls::OneshotResponder;
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, Raft};
 use parking_lot::Mutex;
-#[cfg(feature = "planted-bugs")]
-use stampede_base::planted::Bug;
+use stampede_base::return_if_planted;
 use stampede_domain::{Command, LedgerTime, Outcome, Refusal, Reply};
 use stampede_storage::codec::command_to_proto;
 use stampede_storage::{CommandBatch, LedgerStore};
@@ -24,8 +23,7 @@ use crate::health::cluster_clock::ClusterClock;
 use crate::health::leadership::{Leadership, has_quorum_contact};
 use crate::limits;
 use crate::peer_link::{LinkError, PeerLink, Peers};
-#[cfg(feature = "planted-bugs")]
-use crate::planted::early_reply;
+use crate::planted::ProposalBugs;
 use crate::proto::{ProposeRequest, ProposeResponse, propose_response};
 use crate::raft::network::Links;
 use crate::raft::state_machine::StateMachine;
@@ -40,20 +38,16 @@ pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     pub(crate) lease: Duration,
     /// Commands that the ledger refused for lack of a serial lease, which the leader can extend.
     pub(crate) beyond_lease: Mutex<Vec<Command>>,
-    #[cfg(feature = "planted-bugs")]
-    pub(crate) ledger: S,
-    #[cfg(feature = "planted-bugs")]
-    pub(crate) blocks: crate::planted::unfenced_block::Blocks,
+    planted: ProposalBugs<S>,
 }
 
 impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
-    /// Only a planted bug needs the ledger.
     pub(crate) fn new(
         raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
         links: Arc<Links<P>>,
         time: Arc<ClusterClock<RT>>,
         lease: Duration,
-        _ledger: &S,
+        ledger: &S,
     ) -> Self {
         Self {
             raft,
@@ -62,10 +56,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
             last_timestamp: AtomicU64::new(0),
             lease,
             beyond_lease: Mutex::default(),
-            #[cfg(feature = "planted-bugs")]
-            ledger: _ledger.clone(),
-            #[cfg(feature = "planted-bugs")]
-            blocks: Default::default(),
+            planted: ProposalBugs::new(ledger),
         }
     }
 
@@ -73,7 +64,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
     /// timestamps of earlier leaders.
     fn next_timestamp(&self) -> LedgerTime {
         let LedgerTime(now) = self.time.now();
-        LedgerTime(self.last_timestamp.fetch_max(now, Ordering::Relaxed).max(now))
+        let previous = self.last_timestamp.fetch_max(now, Ordering::Relaxed);
+        LedgerTime(previous.max(now))
     }
 
     fn note_beyond_lease(&self, batch: &Batch, replies: &[Reply]) {
@@ -106,20 +98,15 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         commands: Vec<Command>,
         sent: oneshot::Sender<()>,
     ) -> (Attempt, ReturnedCommands) {
-        #[cfg(feature = "planted-bugs")]
-        let early = Bug::RespondBeforeCommit
-            .is_active()
-            .then(|| early_reply::before_commit(&self.ledger, self.next_timestamp(), &commands));
+        let early = self.planted.early_replies(&commands, || self.next_timestamp());
         let batch = Batch::proposed(CommandBatch::new(self.next_timestamp(), commands));
         let (responder, outcome) = OneshotResponder::new_pair();
         if let Err(fatal) = self.raft.client_write_ff(batch.clone(), Some(responder)).await {
             return (Attempt::Stopped(fatal.to_string()), None);
         }
         drop(sent);
-        #[cfg(feature = "planted-bugs")]
-        if let Some(replies) = early.flatten() {
-            return (Attempt::Done { term, replies }, None);
-        }
+        return_if_planted!(let Some(replies) = early, (Attempt::Done { term, replies }, None));
+
         // A write has no timeout of its own, and can hang on a leader without a quorum. So also
         // stop waiting when this node loses leadership.
         let lost = self.leadership().wait_until_lost(*self.raft.node_id(), term);
@@ -128,12 +115,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
                 let term = written.log_id.leader_id.term;
                 let replies = written.data;
                 self.note_beyond_lease(&batch, &replies);
-                #[cfg(feature = "planted-bugs")]
-                let replies = if Bug::UnfencedSerialBlock.is_active() {
-                    self.blocks.allocate(term, replies)
-                } else {
-                    replies
-                };
+                let replies = self.planted.renumber(term, replies);
                 return (Attempt::Done { term, replies }, None);
             }
             Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => {
@@ -145,6 +127,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
                 return (Attempt::Stopped("consensus has stopped".into()), None);
             }
         };
+
         match batch.take_decoded() {
             Ok(batch) => (attempt, Some(batch.commands)),
             Err(error) => (Attempt::Stopped(error.to_string()), None),
@@ -162,19 +145,18 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         let Some(member) = leadership.member(leader) else {
             return Attempt::NotDone(RetryReason::NoLeader);
         };
+
         let request = ProposeRequest {
             commands: commands.iter().map(command_to_proto).collect(),
             record: None,
         };
         let link = self.links.get(leader, &member);
+
         // A paused leader does not close the connection, so also stop waiting when the leader
         // changes.
-        match TypeConfig::<RT>::select2(
-            link.propose(request, within),
-            leadership.wait_until_lost(leader, term),
-        )
-        .await
-        {
+        let response = link.propose(request, within);
+        let lost = leadership.wait_until_lost(leader, term);
+        match TypeConfig::<RT>::select2(response, lost).await {
             Select2::First(Ok(response)) => attempt_from_response(response),
             Select2::First(Err(LinkError::Unreachable(_) | LinkError::Refused(_))) => {
                 Attempt::NotDone(RetryReason::LeaderUnreachable)

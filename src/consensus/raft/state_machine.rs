@@ -58,10 +58,12 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
         mut log: RaftLog<L>,
     ) -> impl Future<Output = io::Result<()>> + use<RT, S, L> {
         self.replay = replay.clone();
+
         let ledger = self.ledger.clone();
         let metrics = self.metrics.clone();
         let failure = self.failure.clone();
         let this = Self { ledger, metrics, failure, applied_end: self.applied_end.clone(), replay };
+
         async move {
             let range = applied_end(&this.ledger.meta())..this.replay.end;
             let entries = RaftLogReader::<TypeConfig<RT>>::entries_stream(&mut log, range).await;
@@ -87,12 +89,14 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
         while let Some(first) = entries.next().await {
             let mut group = Group::new();
             group.push(first?).map_err(|error| self.failure.record(error))?;
+
             // Add the entries that are ready. One that needs a disk read starts the next group.
             while !group.is_full()
                 && let Some(Some(next)) = entries.next().now_or_never()
             {
                 group.push(next?).map_err(|error| self.failure.record(error))?;
             }
+
             self.apply_group(group).await?;
         }
         Ok(())
@@ -106,17 +110,22 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
     async fn apply_group(&self, group: Group<RT>) -> io::Result<()> {
         let Group { entries, responders, .. } = group;
         let count = entries.len();
+        debug_assert!(count > 0, "a group has at least one entry");
+        debug_assert_eq!(responders.len(), count, "entries and responders are paired by position");
+
         let started = TypeConfig::<RT>::now();
         let replies =
             self.ledger.apply(entries).await.map_err(|error| self.failure.record(error))?;
         self.metrics.apply_us.record_us(started.elapsed());
         self.metrics.apply_entries.record(count as u64);
+
         if replies.len() != count {
             return Err(io::Error::other(format!(
                 "applied {count} entries but got replies for {}",
                 replies.len()
             )));
         }
+
         self.publish_applied();
         for (responder, replies) in responders.into_iter().zip(replies) {
             if let Some(responder) = responder {
@@ -152,10 +161,13 @@ impl<RT: AsyncRuntime> Group<RT> {
         &mut self,
         (entry, responder): EntryResponder<TypeConfig<RT>>,
     ) -> Result<(), StorageError> {
+        debug_assert!(!self.is_full(), "a full group takes no further entry");
+
         let entry = committed_entry(entry)?;
         if let EntryBody::Commands(batch) = &entry.body {
             self.commands += batch.commands.len();
         }
+
         self.entries.push(entry);
         self.responders.push(responder);
         Ok(())
@@ -202,6 +214,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
         else {
             return Ok(());
         };
+
         self.replayed().await?;
         self.apply_all(stream::iter([Ok(first)]).chain(entries)).await
     }
@@ -210,6 +223,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
         // Wait for the replay. A snapshot taken during the replay would be valid, but the remaining
         // entries would make another snapshot due at once.
         self.replay.completes(&self.ledger).await;
+
         let ledger = self.ledger.clone();
         let mut building: Building<S> = async move { ledger.build_snapshot().await }.boxed();
         // The ledger captures its position on the first poll. Poll now, between two applies, rather
@@ -218,6 +232,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
             Poll::Ready(result) => std::future::ready(result).boxed(),
             Poll::Pending => building,
         };
+
         SnapshotBuilder {
             building: Mutex::new(Some(building)),
             metrics: self.metrics.clone(),
@@ -231,16 +246,19 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
         snapshot: S::Snapshot,
     ) -> Result<(), io::Error> {
         self.replayed().await?;
+
         let started = TypeConfig::<RT>::now();
         let installed =
             self.ledger.install_snapshot(snapshot).await.and_then(|installed| meta_of(&installed));
         let installed = installed.map_err(|error| self.failure.record(error))?;
+
         // The contents must match the metadata on which openraft based its decision.
         if installed != *meta {
             return Err(io::Error::other(format!(
                 "snapshot was announced as {meta} but contains {installed}"
             )));
         }
+
         self.metrics.snapshot_install_us.record_us(started.elapsed());
         self.metrics
             .installed_snapshot_index
@@ -275,6 +293,7 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftSnapshotBuilder<TypeConfig<RT>> for S
         let building = self.building.get_mut().take();
         let building =
             building.ok_or_else(|| io::Error::other("a snapshot builder can be used only once"))?;
+
         let started = TypeConfig::<RT>::now();
         let built = building
             .await

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use parking_lot::Mutex;
 use stampede_base::planted::{self, DiskBug};
+use stampede_base::return_if_planted;
 use stampede_storage::proto::{Fork, MemberMark, Repair, RepairCause};
 use tokio::sync::Semaphore;
 
@@ -125,6 +126,7 @@ impl Gate {
             is_history_lost: false,
         };
         state.merge(&MemberMark { node_id: run.node_id, entries: 0, start: run.start() });
+
         Self { run, repair, has_entries, starting: Semaphore::new(0), state: Mutex::new(state) }
     }
 
@@ -186,8 +188,10 @@ impl Gate {
     /// Returns the highest term that has passed this check.
     pub(crate) fn check_follow(&self, leader: u64, term: u64) -> Result<u64, PeerError> {
         self.check_peer(leader)?;
+
         let mut state = self.state.lock();
         state.check(DiskBug::AcknowledgeWhileWaiting)?;
+
         state.leader_term = state.leader_term.max(term);
         Ok(state.leader_term)
     }
@@ -196,6 +200,7 @@ impl Gate {
     pub(crate) fn check_vote(&self, last: Option<LogId>) -> Result<(), PeerError> {
         let state = self.state.lock();
         state.check(DiskBug::VoteWhileWaiting)?;
+
         match state.phase {
             Phase::CatchingUp(minimum)
                 if last < Some(minimum) && !DiskBug::VoteBelowFloor.is_active() =>
@@ -210,6 +215,7 @@ impl Gate {
     pub(crate) fn check_lead(&self) -> Result<(), PeerError> {
         let state = self.state.lock();
         state.check(DiskBug::CampaignInRepair)?;
+
         if state.phase == Phase::Trusted || DiskBug::CampaignInRepair.is_active() {
             return Ok(());
         }
@@ -221,13 +227,18 @@ impl Gate {
     pub(crate) fn start_catching_up(&self, position: LogId) {
         let mut state = self.state.lock();
         if state.phase != Phase::Trusted {
+            debug_assert!(self.repair.is_some(), "only a run that began with a repair catches up");
             state.phase = Phase::CatchingUp(position);
             state.is_history_lost = false;
         }
     }
 
     pub(crate) fn finish_repair(&self) {
-        self.state.lock().phase = Phase::Trusted;
+        let mut state = self.state.lock();
+        debug_assert!(self.repair.is_some(), "only a run that began with a repair finishes one");
+        debug_assert!(state.phase != Phase::Waiting, "a repair ends only after a minimum vote");
+
+        state.phase = Phase::Trusted;
     }
 
     pub(crate) fn set_waits_for(&self, members: Vec<u64>) {
@@ -272,9 +283,8 @@ impl Gate {
 
     /// Closes the gate permanently.
     pub(crate) fn record_fork(&self, fork: Fork) -> Result<(), PeerError> {
-        if DiskBug::IgnoreFork.is_active() || planted::disables_repair() {
-            return Ok(());
-        }
+        return_if_planted!(DiskBug::IgnoreFork.is_active() || planted::disables_repair(), Ok(()));
+
         self.state.lock().fork.get_or_insert(fork);
         refused("the cluster's history has forked")
     }
@@ -299,10 +309,12 @@ impl Gate {
     pub(crate) fn record_follower(&self, node_id: u64, start: u64, is_in_repair: bool) {
         let mut state = self.state.lock();
         state.merge(&MemberMark { node_id, entries: 0, start });
-        let _changed = match is_in_repair {
-            true => state.followers_in_repair.insert(node_id),
-            false => state.followers_in_repair.remove(&node_id),
-        };
+
+        if is_in_repair {
+            state.followers_in_repair.insert(node_id);
+        } else {
+            state.followers_in_repair.remove(&node_id);
+        }
     }
 
     pub(crate) fn is_follower_in_repair(&self, node_id: u64) -> bool {
@@ -326,8 +338,14 @@ impl Gate {
                 if self.phase() == Phase::Trusted {
                     return Err(self.demand_repair(RepairCause::OldCopy, detail));
                 }
+
+                debug_assert!(
+                    self.repair.as_ref().map(Repair::cause) == Some(RepairCause::Restart),
+                    "every other repair already assumes a loss"
+                );
                 self.state.lock().old_copy.get_or_insert(detail);
             }
+
             self.merge_member_record(record);
         }
         Ok(())
@@ -335,34 +353,37 @@ impl Gate {
 
     /// Describes what this node has lost according to a peer's progress record, if anything.
     fn evidence_of_loss(&self, record: &MemberMark) -> Option<String> {
+        return_if_planted!(DiskBug::IgnoreMemberMarks.is_active(), None);
+
         let node_id = self.run.node_id;
-        if record.node_id != node_id
-            || DiskBug::IgnoreMemberMarks.is_active()
-            || planted::disables_repair()
-        {
+        if record.node_id != node_id || planted::disables_repair() {
             return None;
         }
-        // Before it installs a snapshot, openraft may truncate entries that this node had
-        // acknowledged. Its own progress record still counts those entries, so their absence is
-        // no evidence of a loss.
+
         let own = self.member_record(node_id).unwrap_or_default();
         let is_in_repair = self.phase() != Phase::Trusted;
         let cause = self.repair.as_ref().map(Repair::cause);
+        debug_assert!(!is_in_repair || cause.is_some(), "a run without a repair stays trusted");
         if is_in_repair && cause != Some(RepairCause::Restart) {
-            None
-        } else if record.entries > own.entries && !(self.has_entries)(record.entries) {
-            Some(format!(
-                "this node acknowledged the log up to index {} but lacks that entry",
-                record.entries - 1
-            ))
-        } else {
-            // If this run has finished a repair, a forgotten start is harmless: the repair has
-            // covered whatever earlier runs promised.
-            let is_forgotten =
-                (is_in_repair || cause.is_none()) && self.run.has_forgotten(record.start);
-            is_forgotten
-                .then(|| "a peer knows of a start of this node that it has no record of".to_owned())
+            return None;
         }
+
+        // Before it installs a snapshot, openraft may truncate entries that this node had
+        // acknowledged. Its own progress record still counts those entries, so their absence is
+        // no evidence of a loss.
+        if record.entries > own.entries && !(self.has_entries)(record.entries) {
+            let last = record.entries - 1;
+            return Some(format!(
+                "this node acknowledged the log up to index {last} but lacks that entry"
+            ));
+        }
+
+        // If this run has finished a repair, a forgotten start is harmless: the repair has
+        // covered whatever earlier runs promised.
+        let is_forgotten =
+            (is_in_repair || cause.is_none()) && self.run.has_forgotten(record.start);
+        is_forgotten
+            .then(|| "a peer knows of a start of this node that it has no record of".to_owned())
     }
 }
 

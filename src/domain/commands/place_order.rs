@@ -26,12 +26,14 @@ pub(super) fn decide<V: LedgerView>(
             None => Decision::replayed(placed.placed, placed_outcome(&placed)),
         });
     }
+
     let Some(mut series) = view.series(series)? else {
         return Ok(Decision::refused(step.place, Refusal::SeriesUnknown));
     };
     if series.free() < u64::from(quantity.get()) {
         return Ok(Decision::refused(step.place, Refusal::StockExhausted));
     }
+
     let order = Order {
         id,
         account: account.clone(),
@@ -45,6 +47,8 @@ pub(super) fn decide<V: LedgerView>(
         revoked: None,
         portal: (step.level >= FeatureLevel::TWO).then(|| PortalName::for_order(caller, account)),
     };
+    debug_assert!(order.expires_at >= order.placed_at, "no order expires before it is placed");
+
     let charges = match order.portal {
         Some(portal) => match quota::charge(view, portal, &order)? {
             Ok(quotas) => Some(quotas),
@@ -52,6 +56,7 @@ pub(super) fn decide<V: LedgerView>(
         },
         None => None,
     };
+
     let mut totals = view.totals()?;
     // The serial lease must cover all reserved stamps too, so that a buyer who pays never has to
     // wait for a new lease.
@@ -61,7 +66,12 @@ pub(super) fn decide<V: LedgerView>(
 
     series.reserve(quantity);
     assert!(series.reserved <= series.remaining(), "a new reservation is covered by stock");
+    debug_assert!(
+        totals.recovery.lease_covers(&series, series.reserved),
+        "the serial lease covers every reservation"
+    );
     totals.count_order(None, &order);
+
     let outcome = placed_outcome(&order);
     let mut changes = Vec::with_capacity(5);
     changes.push(Change::Series(series));

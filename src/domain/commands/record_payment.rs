@@ -4,8 +4,6 @@
 //!
 //! An unpaid order past its expiry stays payable until `ExpireOrders` releases its reservation.
 
-#[cfg(feature = "planted-bugs")]
-use stampede_base::{clock::unix_ms, planted::Bug};
 use std::iter::once;
 
 use super::portal::quota;
@@ -16,6 +14,7 @@ use crate::level::FeatureLevel;
 use crate::names::{OrderId, PaymentId, PaymentName, Quantity, Rupiah};
 use crate::order::{Issue, Order, OrderState};
 use crate::payment::{Payment, PaymentDetails, PaymentOutcome};
+use crate::planted;
 use crate::recovery::Recovery;
 use crate::refund::{Refund, RefundReason};
 use crate::series::{SerialRange, Series};
@@ -37,6 +36,7 @@ pub(super) fn decide<V: LedgerView>(
     let Some(known) = find_recorded(view, step, report)? else {
         return record_new(view, step, report, None);
     };
+
     if let Some(field) = first_difference(&known, report.order, report.amount, report.details.fee) {
         return Ok(Decision::refused(step.place, Refusal::PaymentIdReused { field }));
     }
@@ -52,11 +52,7 @@ pub(super) fn record_new<V: LedgerView>(
     lost: Option<SerialRange>,
 ) -> Result<Decision, V::Error> {
     let Report { name, order, amount, details } = *report;
-    // Planted bug 9: each node's own clock decides.
-    #[cfg(feature = "planted-bugs")]
-    let now = if Bug::LocalClockInApply.is_active() { unix_ms() } else { step.now.0 };
-    #[cfg(feature = "planted-bugs")]
-    let step = Step { now: crate::LedgerTime(now), ..step };
+    let step = Step { now: planted::payment_time(step.now), ..step };
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(6);
@@ -69,10 +65,17 @@ pub(super) fn record_new<V: LedgerView>(
         PaymentDecision::Issue { mut order, mut series } => {
             assert!(order.issue().is_none(), "an order is issued once");
             assert!(price == order.amount, "stamps are issued only for their exact price");
+            debug_assert!(
+                lost.is_some()
+                    || totals.recovery.lease_covers(&series, u64::from(order.quantity.get())),
+                "the serial lease covers new serials"
+            );
+
             let serials = take_serials(&mut series, order.quantity, lost);
             if order.is_awaiting_payment() {
                 quota::release(view, std::slice::from_ref(&order), &mut changes)?;
             }
+
             let issue = Issue {
                 first: serials.first,
                 paid_by: name.clone(),
@@ -87,6 +90,7 @@ pub(super) fn record_new<V: LedgerView>(
             PaymentOutcome::Applied(serials)
         }
     };
+
     let payment = Payment {
         name: name.clone(),
         order,
@@ -103,12 +107,20 @@ pub(super) fn record_new<V: LedgerView>(
         failures: Vec::new(),
         paid_links: Vec::new(),
     };
+    debug_assert!(!payment.aliases.contains(&name.payment_id), "a payment is not its own alias");
     totals.count_payment(&payment);
-    if let Some(reason) = RefundReason::of(&payment.outcome) {
+
+    let refund_reason = RefundReason::of(&payment.outcome);
+    debug_assert!(
+        refund_reason.is_some() != matches!(outcome, PaymentOutcome::Applied(_)),
+        "a payment either issues stamps or is refunded"
+    );
+    if let Some(reason) = refund_reason {
         let refund = Refund::new(&payment, reason, amount, step.place, step.now);
         totals.count_refund(&refund);
         changes.push(Change::Refund(refund));
     }
+
     changes.push(Change::Payment(payment));
     changes.push(Change::Totals(totals));
     Ok(Decision::done(step.place, Outcome::PaymentRecorded(outcome), changes))
@@ -119,6 +131,7 @@ fn take_serials(series: &mut Series, quantity: Quantity, lost: Option<SerialRang
         series.restore(serials);
         return serials;
     }
+
     let needed = u64::from(quantity.get());
     assert!(series.remaining() >= needed, "stamps are issued from within their series");
     series.issue(quantity)
@@ -134,17 +147,18 @@ pub(super) fn find_recorded<V: LedgerView>(
     if let Some(recorded) = find_payment(view, step, name)? {
         return Ok(Some(recorded));
     }
+
     if let Some(id) = &details.exclusive_id
         && let Some(recorded) = payment_ids::find(view, &name.with_id(id.clone()))?
     {
         return Ok(Some(recorded));
     }
+
     // Two payments may share one of the `other_ids`. So such an id identifies a payment only if the
     // payment was recorded under that id, and for the same order.
     for id in &details.other_ids {
-        if let Some(recorded) = payment_ids::recorded_as(view, &name.with_id(id.clone()))?
-            .filter(|recorded| recorded.order == order)
-        {
+        let recorded = payment_ids::recorded_as(view, &name.with_id(id.clone()))?;
+        if let Some(recorded) = recorded.filter(|recorded| recorded.order == order) {
             return Ok(Some(recorded));
         }
     }
@@ -165,6 +179,7 @@ fn unused_ids<V: LedgerView>(
         .chain(given())
         .filter(|_| is_level_one)
         .filter_map(|id| payment_ids::implied_alias(name, id));
+
     for id in given().cloned().chain(implied) {
         if id != name.payment_id
             && !unused.contains(&id)
@@ -216,11 +231,13 @@ fn classify<V: LedgerView>(
         }
         OrderState::AwaitingPayment | OrderState::Expired { .. } => {}
     }
+
     // An overpayment is wrong too: an order is paid exactly or not at all, and the whole payment is
     // refunded.
     if price != order.amount {
         return Ok(PaymentDecision::RefundDue(PaymentOutcome::WrongAmount));
     }
+
     let mut series = series_of_order(view, order.series)?;
     let mut needed = u64::from(order.quantity.get());
     if order.is_awaiting_payment() {
@@ -230,6 +247,7 @@ fn classify<V: LedgerView>(
     } else {
         needed += series.reserved;
     }
+
     if !has_serials && series.remaining() < needed {
         return Ok(PaymentDecision::RefundDue(PaymentOutcome::NoStock));
     }

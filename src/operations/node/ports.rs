@@ -29,7 +29,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
-use super::protection::SocketFile;
+use super::protection::{Protection, SocketFile};
 use super::{RunningNode, Secrets, observe};
 use crate::config::{Config, LoadedConfig, Size};
 use crate::disk_floor::DiskFloor;
@@ -57,6 +57,34 @@ pub(super) struct Ports {
     _local_socket: Option<SocketFile>,
 }
 
+/// The bound sockets of the outer ports that every node has.
+struct Listeners {
+    client: Listener,
+    admin: Listener,
+    metrics: Listener,
+    socket_file: Option<SocketFile>,
+}
+
+impl Listeners {
+    async fn bind(
+        config: &Config,
+        protection: &Protection,
+        node: &ClusterNode,
+    ) -> Result<Self, Failure> {
+        let listen = &config.listen;
+        let client = bind("client", listen.client).await?;
+        let admin = bind("admin", listen.admin).await?;
+        let (socket_file, local) = config.local_socket().map(SocketFile::bind).transpose()?.unzip();
+
+        let public_url = Some(config.serials.public_url.clone()).filter(|url| !url.is_empty());
+        let client = Listener { public_url, ..protection.grpc(client, Port::Grpc, config, node) };
+        let admin = Listener { local, ..protection.grpc(admin, Port::Grpc, config, node) };
+
+        let metrics = protection.metrics(bind("metrics", listen.metrics).await?, config);
+        Ok(Self { client, admin, metrics, socket_file })
+    }
+}
+
 impl Ports {
     /// `clients` is the runtime for the ports whose load comes from outside: client and webhook.
     pub(super) async fn open(
@@ -70,7 +98,7 @@ impl Ports {
         let config = &loaded.config;
         let listen = &loaded.config.listen;
         let protection = &secrets.protection;
-        let grpc = |tcp, port| protection.grpc(tcp, port, config, &running.node);
+
         let calls = CallMetrics::new();
         let notices = Arc::<WebhookMetrics>::default();
         let metrics = observe::node_metrics(
@@ -83,6 +111,7 @@ impl Ports {
             clients,
         );
         let metrics = Arc::new(metrics);
+
         let close_outer = watch::Sender::new(false);
         let close_peers = watch::Sender::new(false);
         let is_ready = super::readiness::watch(metrics.clone());
@@ -93,52 +122,25 @@ impl Ports {
         };
 
         let internals = node_internals(running, loaded, log, metrics.clone());
-        let peers = serve_peers(
-            grpc(bind("peer", listen.peer).await?, Port::Peer),
-            running,
-            &calls,
-            &internals,
-            &close_peers,
-        );
-        // During the replay, the node already votes and appends through the peer port. The other
-        // ports must wait until the ledger is back at its state before the restart.
-        if !running.node.replayed().await {
-            return Err(running.fatal(&running.node.status()));
-        }
-        if let Err(error) = running.node.ledger().warm_up().await {
-            running.on_storage_error()(&error);
-        }
+        let peer = bind("peer", listen.peer).await?;
+        let peer = protection.grpc(peer, Port::Peer, config, &running.node);
+        let peers = serve_peers(peer, running, &calls, &internals, &close_peers);
+        wait_for_ledger(running).await?;
 
         let apis = super::refunds::apis(&secrets);
         let edge = start_handler(running, secrets.serial_keys).await?;
         let edge = edge.with_legacy_stamping(loaded.additions.compatibility.legacy_stamping);
-        start_watchers(config, running, &edge, &metrics, &close_outer);
-        tokio::spawn(super::readiness::time_ledger_reads(
-            edge.clone(),
-            clients.clone(),
-            wait_for(close_outer.subscribe()),
-        ));
+        start_watchers(config, running, &edge, &metrics, clients, &close_outer);
         protection.lock_out_removed_nodes(running, wait_for(close_peers.subscribe()));
-        let refunder = super::refunds::start(
-            config,
-            running,
-            edge.clone(),
-            apis,
-            clients,
-            wait_for(close_outer.subscribe()),
-        );
+        let closed = wait_for(close_outer.subscribe());
+        let refunder = super::refunds::start(config, running, edge.clone(), apis, clients, closed);
 
         let mut outer = JoinSet::new();
-        let client = bind("client", listen.client).await?;
-        let admin = bind("admin", listen.admin).await?;
-        let (socket_file, local) = config.local_socket().map(SocketFile::bind).transpose()?.unzip();
-        let public_url = Some(config.serials.public_url.clone()).filter(|url| !url.is_empty());
-        let client = Listener { public_url, ..grpc(client, Port::Grpc) };
-        let admin = Listener { local, ..grpc(admin, Port::Grpc) };
-        let metrics_listener = protection.metrics(bind("metrics", listen.metrics).await?, config);
+        let listeners = Listeners::bind(config, protection, &running.node).await?;
+
         let feed = start_deliveries(&edge, running, clients, close_outer.subscribe());
         let served = production::serve_clients(
-            client,
+            listeners.client,
             edge.clone(),
             refunder.clone(),
             feed,
@@ -146,10 +148,8 @@ impl Ports {
             signals(&close_outer),
             readiness.clone(),
         );
-        outer.spawn_on(
-            async { ("client", served.await.map_err(|error| error.to_string())) },
-            clients,
-        );
+        outer.spawn_on(served.map(ended("client")), clients);
+
         if config.gateways.has_webhooks() {
             let listener = protection.webhook(bind("webhook", listen.webhook).await?, config);
             let server = WebhookServer {
@@ -161,58 +161,33 @@ impl Ports {
                 links: Some(refunder),
                 metrics: notices,
             };
-            let served = production::serve_gateways(
-                listener,
-                server,
-                readiness.clone(),
-                close_outer.subscribe(),
-            );
+            let stop = close_outer.subscribe();
+            let served = production::serve_gateways(listener, server, readiness.clone(), stop);
             outer.spawn_on(served.map(|()| ("webhook", Ok(()))), clients);
         }
-        let service = Admin::new(
-            edge,
-            running.identity.clone(),
-            super::members(config),
-            calls,
-            running.started,
-            close_outer.subscribe(),
+
+        let admin = start_admin(config, running, edge, calls, &metrics, &close_outer)?;
+        let served = serve_admin(listeners.admin, admin, internals, signals(&close_outer));
+        outer.spawn(served.map(ended("admin")));
+
+        let status_watcher = metrics.seen.clone();
+        let served = http::serve(listeners.metrics, metrics, wait_for(close_outer.subscribe()));
+        outer.spawn(served.map(ended("metrics")));
+
+        debug_assert_eq!(
+            outer.len(),
+            3 + usize::from(config.gateways.has_webhooks()),
+            "each outer port has a task whose failure stops the node"
         );
-        let service = service
-            .with_peers(running.peers.clone())
-            .encrypting_backups(!config.backup.recipients.is_empty());
-        let service = service.completing_status(observe::complete_status(
-            config,
-            metrics.findings.clone(),
-            running,
-        ));
-        let service = super::leases::start(config, running, service, close_outer.subscribe())?;
-        super::backups::start(
-            config,
-            running,
-            &service,
-            metrics.backups.clone(),
-            close_outer.subscribe(),
-        )?;
-        let served = serve_admin(admin, service, internals, signals(&close_outer));
-        outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });
-        let seen = metrics.seen.clone();
-        let closed = wait_for(close_outer.subscribe());
-        outer.spawn(async {
-            (
-                "metrics",
-                http::serve(metrics_listener, metrics, closed)
-                    .await
-                    .map_err(|error| error.to_string()),
-            )
-        });
+        let _local_socket = listeners.socket_file;
         Ok(Self {
             outer,
             peers,
             close_outer,
             close_peers,
-            status_watcher: seen,
+            status_watcher,
             readiness,
-            _local_socket: socket_file,
+            _local_socket,
         })
     }
 
@@ -244,6 +219,11 @@ impl Ports {
     }
 }
 
+/// Returns the function that labels the result of the port `name`.
+fn ended<E: ToString>(name: &'static str) -> impl FnOnce(Result<(), E>) -> Ended {
+    move |result| (name, result.map_err(|error| error.to_string()))
+}
+
 fn serve_peers(
     listener: Listener,
     running: &RunningNode,
@@ -260,7 +240,41 @@ fn serve_peers(
         service.with_diagnostics(internals.clone()),
         close.subscribe(),
     );
-    JoinSet::from_iter([async { ("peer", served.await.map_err(|error| error.to_string())) }])
+    JoinSet::from_iter([served.map(ended("peer"))])
+}
+
+/// Waits until the ledger is back at its state before the restart, as the outer ports require.
+/// During the replay, the node already votes and appends through the peer port.
+async fn wait_for_ledger(running: &RunningNode) -> Result<(), Failure> {
+    if !running.node.replayed().await {
+        return Err(running.fatal(&running.node.status()));
+    }
+
+    if let Err(error) = running.node.ledger().warm_up().await {
+        running.on_storage_error()(&error);
+    }
+    Ok(())
+}
+
+/// Builds the admin service, and starts the tasks for serial leases and backups.
+fn start_admin(
+    config: &Config,
+    running: &RunningNode,
+    edge: Handler<ClusterNode>,
+    calls: Arc<CallMetrics>,
+    metrics: &Metrics<ClusterNode>,
+    close: &watch::Sender<bool>,
+) -> Result<Admin, Failure> {
+    let identity = running.identity.clone();
+    let members = super::members(config);
+    let admin = Admin::new(edge, identity, members, calls, running.started, close.subscribe())
+        .with_peers(running.peers.clone())
+        .encrypting_backups(!config.backup.recipients.is_empty())
+        .completing_status(observe::complete_status(config, metrics.findings.clone(), running));
+
+    let admin = super::leases::start(config, running, admin, close.subscribe())?;
+    super::backups::start(config, running, &admin, metrics.backups.clone(), close.subscribe())?;
+    Ok(admin)
 }
 
 async fn start_handler(
@@ -323,6 +337,7 @@ fn start_watchers(
     running: &RunningNode,
     edge: &Handler<ClusterNode>,
     metrics: &Metrics<ClusterNode>,
+    clients: &Handle,
     close_outer: &watch::Sender<bool>,
 ) {
     tokio::spawn(watch_serial_key(
@@ -352,6 +367,11 @@ fn start_watchers(
     tokio::spawn(super::early_payments::run(node, running.on_storage_error(), closed));
     super::addresses::start(config, running, wait_for(close_outer.subscribe()));
     tokio::spawn(watch_peers(config, running, metrics.findings.clone(), close_outer.subscribe()));
+    tokio::spawn(super::readiness::time_ledger_reads(
+        edge.clone(),
+        clients.clone(),
+        wait_for(close_outer.subscribe()),
+    ));
 }
 
 /// Collects the state that the support service exposes.

@@ -37,6 +37,7 @@ pub(super) fn rule_out_doubts<'a>(
     if books_differ {
         return Err(Obstacle::BooksDiffer);
     }
+
     // If a transfer failed as a duplicate, another transfer has probably paid the buyer. Send
     // nothing until a clerk has checked and released the refund.
     if count_failures(statement, Obstacle::is_doubt) > 0 && !records.refund.payout.is_released {
@@ -45,6 +46,7 @@ pub(super) fn rule_out_doubts<'a>(
     if may_have_paid_for_a_lost_sale(records) && !records.refund.payout.is_released {
         return Err(Obstacle::BooksDiffer);
     }
+
     if may_have_unseen_request(records) || may_have_unseen_cause(records) {
         return Err(Obstacle::StatusLagging);
     }
@@ -132,12 +134,14 @@ pub(super) fn why_api_cannot_pay(records: &Records, statement: &Statement) -> Op
     if statement.obstacle.is_some() {
         return statement.obstacle;
     }
+
     // Count the failures at the gateway too. A history that a restore lost may have reached the
     // limit, and then paid the refund by a link.
     let failures = count_failures(statement, |cause| !is_temporary(cause));
     if failures >= REFUND_FAILURES_MAX && !records.refund.payout.is_released {
         return Some(Obstacle::TooManyFailures);
     }
+
     let is_partial = records.refund.amount != records.payment.amount;
     match method(records, statement)?.refund_support(&records.payment.name.gateway) {
         RefundSupport::Never => Some(Obstacle::MethodNotRefundable),
@@ -154,6 +158,7 @@ pub(super) fn is_backing_off(records: &Records, statement: &Statement) -> bool {
     if latest.reference.is_none() || !records.refund.payout.obstacle.is_some_and(is_temporary) {
         return false;
     }
+
     let doublings = count_failures(statement, is_temporary).saturating_sub(1);
     let factor = 2u32.saturating_pow(doublings).min(limits::FAILED_TRANSFER_BACKOFF_FACTOR_MAX);
     records.time_since(latest.sent_at) < records.rules.settings.retry_interval * factor
@@ -172,6 +177,7 @@ pub(super) fn cause_of_refusal(
     let payment = &records.payment;
     let deadline = method(records, statement)
         .and_then(|method| method.refund_deadline(&payment.name.gateway, payment.recorded_at));
+
     let is_closed = match (refusal, deadline) {
         (Obstacle::GatewayRejected | Obstacle::TemporarilyRefused, Some(deadline)) => {
             records.context.now > deadline

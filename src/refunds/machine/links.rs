@@ -22,10 +22,12 @@ pub(crate) fn when_requested(records: &Records, shown: Shown<'_>) -> Action {
     {
         return Action::Record(step);
     }
+
     let statement = match checks::rule_out_doubts(records, shown) {
         Ok(statement) => statement,
         Err(doubt) => return Action::Explain(doubt),
     };
+
     let next_link = Channel::Link(records.refund.payout.links.saturating_add(1));
     Action::Send(match records.open_attempt() {
         Some(attempt) => Request::repeat(attempt),
@@ -47,6 +49,7 @@ pub(crate) fn after_refusal(
         _ if refusal.is_doubt() => refusal,
         _ => Obstacle::LinkRejected,
     };
+
     if !request.is_repeat() {
         return Some(request.fail(records, cause, None));
     }
@@ -62,11 +65,14 @@ pub(crate) fn after_refusal(
 /// Chooses the action when Xendit does not show the open link. The link may still exist, because
 /// Xendit finds an unclaimed link only by its id, which the ledger may lack.
 pub(crate) fn when_not_shown(records: &Records, attempt: &Attempt) -> Action {
+    debug_assert!(attempt.channel != Channel::Refund, "the attempt pays by link");
+
     let settings = records.rules.settings;
     let shows_within = match attempt.reference {
         Some(_) => settings.request_timeout + settings.status_lag,
         None => settings.request_timeout,
     };
+
     if records.time_since(attempt.sent_at) < shows_within {
         return Action::Wait;
     }
@@ -82,9 +88,11 @@ pub(crate) fn when_shown(records: &Records, link: &Link) -> Action {
     if known_id.is_some_and(|id| *id != link.reference) {
         return Action::Wait;
     }
+
     if link.state == TransferState::Failed && is_recorded_as_paid(records, link) {
         return Action::Record(RefundStep::FailTransfer { reference: link.reference.clone() });
     }
+
     match records.open_attempt() {
         Some(attempt) if attempt.channel == channel => follow_attempt(records, attempt, link),
         _ => adopt(records, link, latest.map_or(NO_ATTEMPT, |attempt| attempt.number)),
@@ -93,11 +101,18 @@ pub(crate) fn when_shown(records: &Records, link: &Link) -> Action {
 
 /// Records the state of the open attempt's link.
 fn follow_attempt(records: &Records, attempt: &Attempt, link: &Link) -> Action {
+    debug_assert_eq!(attempt.channel, Channel::Link(link.number), "the link is the attempt's");
+    debug_assert!(
+        attempt.reference.as_ref().is_none_or(|id| *id == link.reference),
+        "a link is recorded under only one of its ids"
+    );
+
     let reference = &link.reference;
     let end = |cause| Action::Record(steps::fail(records, attempt, cause, Some(reference.clone())));
     if link.state == TransferState::Failed {
         return end(Obstacle::TransferFailed);
     }
+
     let is_paid = link.state == TransferState::Paid;
     if let Some(failure) = records.payment.failure(reference) {
         if records.is_within_lag(failure.at) {
@@ -105,6 +120,7 @@ fn follow_attempt(records: &Records, attempt: &Attempt, link: &Link) -> Action {
         }
         return if is_paid { end(Obstacle::BooksDiffer) } else { stay_in_doubt(records) };
     }
+
     if let Some(step) = steps::accept(attempt, reference.clone()) {
         return Action::Record(step);
     }
@@ -117,6 +133,7 @@ fn adopt(records: &Records, link: &Link, attempt_number: u32) -> Action {
     let reference = link.reference.clone();
     let failure = records.payment.failure(&reference);
     let was_paid = records.payment.paid_links.contains(&reference);
+
     match (link.state, failure) {
         (TransferState::Failed, Some(_)) => Action::Wait,
         (TransferState::Failed, None) => Action::Record(RefundStep::FailTransfer { reference }),
@@ -146,6 +163,8 @@ fn is_recorded_as_paid(records: &Records, link: &Link) -> bool {
 }
 
 fn payout(link: &Link, number: u32) -> Action {
+    debug_assert_eq!(link.state, TransferState::Paid, "only a paid link is a payout");
+
     let paid = PaidOut::Link(link.number, link.amount);
     Action::Record(RefundStep::RecordPayout { number, paid, reference: link.reference.clone() })
 }

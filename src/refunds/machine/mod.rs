@@ -52,9 +52,11 @@ pub(crate) fn after_look_up(records: &Records, shown: Shown<'_>, is_overdue: boo
             return Action::Record(step);
         }
     }
+
     if records.context.is_recovery_open {
         return Action::Wait;
     }
+
     match records.phase() {
         Phase::Due => when_due(records, shown),
         Phase::Sent(attempt) => when_sent(records, attempt, shown, is_overdue),
@@ -74,10 +76,14 @@ pub(crate) fn after_failed_look_ups(records: &Records) -> Action {
 }
 
 fn when_due(records: &Records, shown: Shown<'_>) -> Action {
+    debug_assert!(!records.context.is_recovery_open, "no refund starts during a recovery");
+    debug_assert!(records.refund.settled.is_none(), "a settled refund is not paid again");
+
     let statement = match checks::rule_out_doubts(records, shown) {
         Ok(statement) => statement,
         Err(doubt) => return Action::Explain(doubt),
     };
+
     if let Some(obstacle) = checks::why_api_cannot_pay(records, statement) {
         return Action::Explain(obstacle);
     }
@@ -87,12 +93,16 @@ fn when_due(records: &Records, shown: Shown<'_>) -> Action {
     if checks::is_backing_off(records, statement) {
         return Action::Wait;
     }
+
     Action::Send(Request::first(records, statement, Channel::Refund))
 }
 
 /// Chooses the action for an attempt whose outcome is unknown. The attempt stays open for as long
 /// as its request can be repeated, so that every repeat has the same idempotency key.
 fn when_sent(records: &Records, attempt: &Attempt, shown: Shown<'_>, is_overdue: bool) -> Action {
+    debug_assert!(!records.context.is_recovery_open, "no request is repeated during a recovery");
+    debug_assert!(attempt.reference.is_none(), "an accepted request is not repeated");
+
     let Ok(statement) = shown else { return stay_in_doubt(records) };
     if !is_overdue || transfers::started_by_open_attempt(records, statement).is_some() {
         return stay_in_doubt(records);
@@ -104,11 +114,13 @@ fn when_sent(records: &Records, attempt: &Attempt, shown: Shown<'_>, is_overdue:
     if statement.transfers.iter().any(|transfer| transfer.number > attempt.number) {
         return end(Obstacle::NotReceived);
     }
+
     match checks::rule_out_doubts(records, shown) {
         Ok(_) => {}
         Err(Obstacle::StatusLagging) => return stay_in_doubt(records),
         Err(doubt) => return end(doubt),
     }
+
     // An idempotency key is tied to one amount, so a different amount needs a new attempt.
     if records.refund.owed() != attempt.amount {
         return end(Obstacle::NotReceived);
@@ -116,6 +128,7 @@ fn when_sent(records: &Records, attempt: &Attempt, shown: Shown<'_>, is_overdue:
     if records.time_since(attempt.started_at) > limits::REFUND_REPEAT_PERIOD {
         return Action::Explain(Obstacle::OutcomeUnknown);
     }
+
     Action::Send(Request::repeat(attempt))
 }
 
@@ -146,6 +159,8 @@ fn stay_in_doubt(records: &Records) -> Action {
 /// Waits for a transfer that the gateway shows. The open attempt then has no obstacle, unless the
 /// transfer's status is not recognised.
 fn await_transfer(records: &Records, state: TransferState) -> Action {
+    debug_assert!(records.open_attempt().is_some(), "only an open attempt awaits a transfer");
+
     if state == TransferState::Unrecognised {
         return Action::Explain(Obstacle::StatusUnknown);
     }

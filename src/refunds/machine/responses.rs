@@ -4,7 +4,7 @@ use stampede_domain::ReversedAmount;
 use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::key::refund_key;
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
-use stampede_domain::refund::payout::AttemptNote;
+use stampede_domain::refund::payout::{AttemptNote, Channel};
 
 use super::checks;
 use super::steps::Request;
@@ -18,6 +18,8 @@ pub(crate) fn after_response(
     request: Request,
     response: &Sent<Transfer>,
 ) -> Vec<RefundStep> {
+    debug_assert_eq!(request.channel, Channel::Refund, "the request went to a refund API");
+
     let keep_open = |cause| request.note(records, AttemptNote::Obstacle(Some(cause)));
     let mut steps = Vec::new();
     match response {
@@ -81,6 +83,7 @@ fn accepted(
             RefundStep::RecordPayout { number: request.number, paid, reference }
         }
         TransferState::Failed => {
+            debug_assert!(!request.is_repeat(), "a failed repeat leaves its attempt open");
             let cause = checks::cause_of_refusal(records, statement, transfer.cause);
             request.fail(records, cause, Some(reference))
         }

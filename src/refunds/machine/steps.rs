@@ -23,12 +23,20 @@ impl Request {
     /// Returns the first request of a new attempt. The attempt's number is higher than any that the
     /// ledger or the gateway knows, so its key is unused.
     pub(super) fn first(records: &Records, statement: &Statement, channel: Channel) -> Self {
+        debug_assert!(records.open_attempt().is_none(), "a refund has one open attempt at a time");
+        debug_assert!(
+            statement.received == Some(records.payment.amount),
+            "only money that the gateway has received is returned"
+        );
+
         let at_gateway = statement.transfers.iter().map(|transfer| transfer.number);
         let highest = at_gateway.fold(records.refund.payout.attempts(), u32::max);
         Self { number: highest.saturating_add(1), sends: 1, channel, amount: records.refund.amount }
     }
 
     pub(super) const fn repeat(attempt: &Attempt) -> Self {
+        debug_assert!(matches!(attempt.state, AttemptState::Open), "only an open attempt resends");
+
         let &Attempt { number, channel, amount, .. } = attempt;
         Self { number, sends: attempt.sends.saturating_add(1), channel, amount }
     }
@@ -91,6 +99,8 @@ pub(super) fn fail(
     obstacle: Obstacle,
     transfer: Option<SettlementReference>,
 ) -> RefundStep {
+    debug_assert!(attempt.state == AttemptState::Open, "only an open attempt fails");
+
     // The step must name the reference that the ledger stored. After the answer "duplicate", that
     // reference is our own key rather than the gateway's id.
     let reference = attempt.reference.clone().or(transfer);
@@ -99,6 +109,8 @@ pub(super) fn fail(
 
 /// Returns `None` if the attempt is already accepted.
 pub(super) fn accept(attempt: &Attempt, reference: SettlementReference) -> Option<RefundStep> {
+    debug_assert!(attempt.state == AttemptState::Open, "only an open attempt is accepted");
+
     attempt.reference.is_none().then(|| Request::latest(attempt).accept(reference))
 }
 
@@ -112,6 +124,7 @@ pub(super) fn reopen(
     reference: SettlementReference,
 ) -> Option<RefundStep> {
     let Phase::Due = records.phase() else { return None };
+
     let was_given_up = records.latest_attempt().is_some_and(|latest| {
         latest.number == number && latest.channel == channel && latest.state != AttemptState::Paid
     });
@@ -130,11 +143,14 @@ pub(crate) fn explain(records: &Records, obstacle: Obstacle) -> Option<RefundSte
 }
 
 fn defer(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
+    debug_assert!(records.open_attempt().is_none(), "a refund in flight is not deferred");
+
     let obstacle = match obstacle {
         _ if obstacle.level() <= records.rules.level => obstacle,
         Obstacle::NotTraceable => Obstacle::NotConfirmed,
         _ => return None,
     };
+
     let payout = &records.refund.payout;
     // Once an obstacle has handed the refund to a portal or a clerk, do not replace it by an
     // obstacle that the leader retries. That would take the refund back from them.
@@ -142,6 +158,7 @@ fn defer(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
     if payout.obstacle == Some(obstacle) || (is_handed_over && obstacle.remedy() == Remedy::Retry) {
         return None;
     }
+
     Some(RefundStep::Defer { attempts: payout.attempts(), obstacle })
 }
 
@@ -152,5 +169,6 @@ pub(super) fn note_obstacle(records: &Records, obstacle: Option<Obstacle>) -> Op
     if records.refund.payout.notes.obstacle == obstacle {
         return None;
     }
+
     Request::latest(records.open_attempt()?).note(records, AttemptNote::Obstacle(obstacle))
 }

@@ -19,10 +19,11 @@ pub(super) fn first_unrecorded(records: &Records, statement: &Statement) -> Opti
     statement.transfers.iter().find_map(|transfer| {
         let has_bounced = transfer.state == TransferState::Failed
             && records.payment.has_reversal(&transfer.reference);
+        if has_bounced {
+            return Some(RefundStep::FailTransfer { reference: transfer.reference.clone() });
+        }
+
         match records.open_attempt() {
-            _ if has_bounced => {
-                Some(RefundStep::FailTransfer { reference: transfer.reference.clone() })
-            }
             Some(attempt) if in_flight == Some(transfer) => {
                 follow_attempt(records, statement, attempt, transfer)
             }
@@ -43,6 +44,7 @@ pub(super) fn started_by_open_attempt<'a>(
         Some(gateway_id) if *gateway_id != key => *gateway_id == transfer.reference,
         _ => attempt.number == transfer.number,
     };
+
     statement
         .transfers
         .iter()
@@ -57,6 +59,8 @@ fn follow_attempt(
     attempt: &Attempt,
     transfer: &Transfer,
 ) -> Option<RefundStep> {
+    debug_assert_eq!(attempt.channel, Channel::Refund, "a link's attempt starts no API transfer");
+
     let reference = &transfer.reference;
     let end = |obstacle| steps::fail(records, attempt, obstacle, Some(reference.clone()));
     match (transfer.state, records.payment.failure(reference)) {
@@ -79,6 +83,7 @@ fn adopt(records: &Records, statement: &Statement, transfer: &Transfer) -> Optio
     if has_failed || recorded_amount(records, statement, transfer).is_some() {
         return None;
     }
+
     let &Transfer { number, amount, .. } = transfer;
     let key = refund_key(&records.payment.name, number);
     match transfer.state {
@@ -106,6 +111,8 @@ fn payout(
     transfer: &Transfer,
     number: u32,
 ) -> RefundStep {
+    debug_assert_eq!(transfer.state, TransferState::Paid, "only a paid transfer is a payout");
+
     let as_notified = match transfer.total {
         Some(total) => ReversedAmount::Total(total),
         None => ReversedAmount::Part(transfer.amount),
@@ -126,6 +133,7 @@ fn recorded_amount(
     if let Some(known) = reversals.find(|reversal| reversal.reference == transfer.reference) {
         return Some(ReversedAmount::Part(known.amount));
     }
+
     // The ledger may have the transfer under another reference, for example from a statement file.
     let total = match transfer.total {
         Some(total) => total,

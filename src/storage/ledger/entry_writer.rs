@@ -23,6 +23,7 @@ pub(super) fn write_entry(
     refunds_due: &mut RefundsDue,
 ) -> Result<(), StorageError> {
     crash_point::reach("ledger.apply.before_write");
+
     let buffer = store.buffer();
     let mut record = EncodedRecord::default();
     let mut deferred = Vec::new();
@@ -30,26 +31,10 @@ pub(super) fn write_entry(
     let mut secondary = IndexWriter::default();
     overlay.finish(|edit| {
         record.encode(&edit.after);
-        let EncodedRecord { key, value } = &record;
-        // Remove the stored bytes from the digest, instead of encoding the old record again.
-        // Another version of the program may have encoded that record differently.
-        if edit.before.is_some()
-            && let Err(error) = store.find(key, |old| digest.remove(key, old))
-        {
+        if let Err(error) = write_record(store, &edit, &record, digest) {
             result = Err(error);
         }
-        if value.is_empty() {
-            buffer.delete(key);
-        } else {
-            digest.add(key, value);
-            // Most new account quotas are deleted before the next flush. With `insert`, they then
-            // never reach the disk.
-            if edit.before.is_none() && matches!(edit.after.in_ledger().1, Change::Quota(_)) {
-                buffer.insert(key, value);
-            } else {
-                buffer.put(key, value);
-            }
-        }
+
         if let Some(Change::Refund(before)) = &edit.before {
             refunds_due.remove(before);
         }
@@ -64,11 +49,45 @@ pub(super) fn write_entry(
             // if the command found the order through an index.
             store.take_decoded_order(drill, order.id);
         }
+
         update_indexes(buffer, &edit, &mut deferred);
         secondary.edit(buffer, &edit);
     });
+
     deferred.iter().chain([audit]).for_each(|record| buffer.put(&record.key, &record.value));
     result.and_then(|()| secondary.finish(store))
+}
+
+/// Writes `record`, the stored form of `edit.after`, and replaces the old record in `digest`.
+fn write_record(
+    store: &WriteBehind,
+    edit: &Edit,
+    record: &EncodedRecord,
+    digest: &mut StateDigest,
+) -> Result<(), StorageError> {
+    let EncodedRecord { key, value } = record;
+
+    // Remove the stored bytes from the digest, instead of encoding the old record again.
+    // Another version of the program may have encoded that record differently.
+    let removed = match edit.before {
+        Some(_) => store.find(key, |old| digest.remove(key, old)).map(drop),
+        None => Ok(()),
+    };
+
+    let buffer = store.buffer();
+    if value.is_empty() {
+        buffer.delete(key);
+    } else {
+        digest.add(key, value);
+        // Most new account quotas are deleted before the next flush. With `insert`, they then
+        // never reach the disk.
+        if edit.before.is_none() && matches!(edit.after.in_ledger().1, Change::Quota(_)) {
+            buffer.insert(key, value);
+        } else {
+            buffer.put(key, value);
+        }
+    }
+    removed
 }
 
 /// Updates the indexes for one edit. The caller must write the rows in `deferred` after all edits,
@@ -77,6 +96,7 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, deferred: &mut Vec<EncodedR
     let before = edit.before.as_ref().map(|change| change.in_ledger().1);
     let (drill, after) = edit.after.in_ledger();
     let here = |key: Key| key.in_ledger(drill);
+
     match before {
         Some(Change::Refund(refund)) if refund.settled.is_none() => {
             buffer.delete(&keys::in_ledger(drill, keys::refund_due(refund.due)))
@@ -86,6 +106,7 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, deferred: &mut Vec<EncodedR
         }
         _ => {}
     }
+
     match after {
         Change::Order(order) => {
             let waited =
@@ -95,6 +116,7 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, deferred: &mut Vec<EncodedR
                 (true, false) => buffer.delete(&here(Key::expiry(order.expires_at, order.id))),
                 _ => {}
             }
+
             let had_stamps =
                 matches!(before, Some(Change::Order(before)) if before.issue().is_some());
             if let Some(issue) = order.issue().filter(|_| !had_stamps) {

@@ -16,7 +16,6 @@ use std::thread::JoinHandle;
 use fastbloom::AtomicBloomFilter;
 use hashbrown::DefaultHashBuilder;
 use rocksdb::DB;
-use stampede_base::planted::FilterBug;
 
 use super::buffer::WriteBuffer;
 use super::generation::Generation;
@@ -24,7 +23,7 @@ use super::source::Records;
 use super::write_behind::spawn;
 use crate::files::rocks;
 use crate::keys::Table;
-use crate::{StorageError, StoreStats, limits};
+use crate::{StorageError, StoreStats, limits, planted};
 
 const TABLES: [Table; 4] = [Table::Payments, Table::Aliases, Table::Quotas, Table::AccountRows];
 
@@ -68,10 +67,7 @@ impl KeyFilter {
 
     /// Adds the keys that a flush of `buffer` stores.
     pub(super) fn add_flushed(&self, buffer: &WriteBuffer) {
-        for table in TABLES {
-            if FilterBug::FlushOmitsPayments.is_active() && table == Table::Payments {
-                continue;
-            }
+        for table in TABLES.into_iter().filter(|table| !planted::filter_omits(*table)) {
             buffer.for_each_live_key(table as u8, |key| {
                 self.keys.insert(key);
             });

@@ -34,8 +34,7 @@ mod index_scrub;
 mod indexes;
 mod key_filter;
 mod list;
-#[cfg(feature = "planted-bugs")]
-mod planted_losses;
+mod planted;
 mod prefetch;
 mod recovery;
 mod refunds_due;

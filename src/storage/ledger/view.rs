@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use rocksdb::{DB, DBRawIterator, ReadOptions};
-use stampede_base::planted::Bug;
 use stampede_domain::ledger::DrillView;
 use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
 use stampede_domain::refund::approval::Approval;
@@ -26,7 +25,7 @@ use crate::codec::{
 };
 use crate::files::rocks;
 use crate::keys::{self, Key, Table};
-use crate::{LedgerMeta, LedgerState, StorageError};
+use crate::{LedgerMeta, LedgerState, StorageError, planted};
 
 /// The state after an apply. New readers see it until the next apply is published.
 pub(super) struct PublishedState {
@@ -452,10 +451,7 @@ pub(super) fn refunds_due(
         && let Some(key) = cursor.value()
     {
         let record = source.read(key, decode_refund)?;
-        // Planted bug 3 makes a forgotten payment fall due twice. The node must not detect that
-        // before the drill does.
-        let due = record
-            .filter(|refund| refund.settled.is_none() || Bug::ForgetPaymentsOnRestart.is_active());
+        let due = record.filter(|it| it.settled.is_none() || planted::hides_lost_payments());
         found.push(due.ok_or_else(|| {
             corrupt("index of refunds due", "refers to a refund that is not due")
         })?);

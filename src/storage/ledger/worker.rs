@@ -25,8 +25,7 @@ use super::books::{self, BookKeeper, backfill};
 use super::derived::{RebuildRequests, is_faulty_row};
 use super::entry_writer::write_entry;
 use super::indexes::{self, read_for_sale};
-#[cfg(feature = "planted-bugs")]
-use super::planted_losses;
+use super::planted;
 use super::prefetch::prefetch;
 use super::source::Records;
 use super::view::{self, PublishedState, RocksView, Watermarks};
@@ -75,31 +74,7 @@ impl SharedWorker {
         };
         // Only these commands are safe to apply inline: they read no ranges, and change nothing
         // that must be flushed at once.
-        let is_sale = |command: &Command| match command.in_ledger().1 {
-            Command::PlaceOrder { .. }
-            | Command::RecordPayment { .. }
-            | Command::RecordDetailedPayment { .. } => true,
-            Command::OpenSeries(_)
-            | Command::CancelOrder { .. }
-            | Command::VoidOrder { .. }
-            | Command::StampDocument { .. }
-            | Command::SettleRefund { .. }
-            | Command::SetPolicy(_)
-            | Command::ExpireOrders { .. }
-            | Command::RecordRestore { .. }
-            | Command::SkipSerials { .. }
-            | Command::RotateSerialKey { .. }
-            | Command::Attributed(_)
-            | Command::ReversePayment { .. }
-            | Command::CorrectEntry { .. }
-            | Command::VoidForSellerFault { .. }
-            | Command::StampFromAccount { .. }
-            | Command::Drill(_)
-            | Command::Recovery(_)
-            | Command::Refund(_)
-            | Command::Document(_)
-            | Command::Portal(_) => false,
-        };
+        let is_sale = |command: &Command| command.in_ledger().1.is_sale();
         let is_short = (1..=limits::INLINE_APPLY_COMMANDS_MAX).contains(&batch.commands.len())
             && batch.commands.iter().all(is_sale);
         if !is_short
@@ -167,8 +142,7 @@ impl Worker {
         recent_digests: &RecentDigests,
         snapshots: &Arc<Snapshots>,
     ) -> Result<Self, StorageError> {
-        #[cfg(feature = "planted-bugs")]
-        planted_losses::on_restart(&generation)?;
+        planted::on_restart(&generation)?;
         let Loaded { store, books, state } = load_or_rebuild(generation, ledger_dir, snapshots)?;
         reset_digests(recent_digests, &state.meta);
         let worker = Self {
@@ -329,10 +303,8 @@ impl Worker {
             || self.meta.cluster != before.meta.cluster;
         if must_be_on_disk || self.store.is_full() {
             self.store.start_flush(&self.meta, |_, flushed| flushed)?;
-        } else if Bug::AppliedIndexWrittenSeparately.is_active() && !self.store.is_flushing() {
-            // Planted bug 10: records reach the disk before their applied position.
-            self.store.start_flush(&before.meta, |_, flushed| flushed)?;
         }
+        planted::flush_early(&mut self.store, &before.meta)?;
         if must_be_on_disk {
             self.store.finish_flush()?;
         }
@@ -429,8 +401,7 @@ impl Worker {
     ) -> Result<(), StorageError> {
         let meta = self.meta.clone();
         let snapshots = Arc::clone(&self.snapshots);
-        #[cfg(feature = "planted-bugs")]
-        indexes::rebuild::mark_complete(self.store.buffer(), &meta);
+        planted::on_checkpoint(&self.store, &meta);
         self.store.start_flush(&self.meta, move |db, flushed| {
             let link = |()| {
                 Checkpoint::new(db)
@@ -520,8 +491,7 @@ impl Worker {
                 cause,
             });
         }
-        #[cfg(feature = "planted-bugs")]
-        planted_losses::on_install(&generation)?;
+        planted::on_install(&generation)?;
         Ok(generation)
     }
 }

@@ -1,6 +1,6 @@
 //! The writer thread's view of a ledger, which includes the entries that are not yet published.
 
-use stampede_base::planted::{Bug, RepeatBug};
+use stampede_base::return_if_planted;
 use stampede_domain::ledger::DrillView;
 use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
 use stampede_domain::refund::approval::Approval;
@@ -12,25 +12,17 @@ use stampede_domain::{
 };
 
 use super::indexes::{self, cross_check};
-use super::source::{ReadSource, Records};
+use super::planted;
+use super::source::Records;
 use super::view::{self, Watermarks};
 use super::write_behind::WriteBehind;
-use crate::{StorageError, keys};
+use crate::StorageError;
 
 pub(super) struct WriterView<'a> {
     pub(super) records: Records<'a, WriteBehind>,
     /// The real ledger's watermarks. Without them, a range read starts at the beginning of its
     /// index, which is cheap in a drill's small ledger.
     pub(super) watermarks: Option<&'a Watermarks>,
-}
-
-impl WriterView<'_> {
-    /// Whether `key` is absent from the active write buffer. Only planted bugs use this.
-    fn is_flushed(&self, key: Vec<u8>) -> bool {
-        self.records.source.buffers()[0]
-            .find(&keys::in_ledger(self.records.drill, key), |_| ())
-            .is_none()
-    }
 }
 
 impl LedgerView for WriterView<'_> {
@@ -56,21 +48,13 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        if Bug::ForgetUncachedPayments.is_active() && self.is_flushed(keys::payment(name)) {
-            return Ok(None);
-        }
+        return_if_planted!(planted::forgets_payment(&self.records, name), Ok(None));
         view::payment(&self.records, name)
     }
 
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        if RepeatBug::ForgetUncachedSettlements.is_active()
-            && self.is_flushed(keys::refund(payment))
-        {
-            return Ok(
-                view::refund(&self.records, payment)?.filter(|refund| refund.settled.is_none())
-            );
-        }
-        view::refund(&self.records, payment)
+        let refund = view::refund(&self.records, payment)?;
+        Ok(refund.filter(|refund| !planted::forgets_refund(&self.records, refund)))
     }
 
     fn stamping(
@@ -78,11 +62,7 @@ impl LedgerView for WriterView<'_> {
         order: OrderId,
         document: DocumentDigest,
     ) -> Result<Option<Stamping>, StorageError> {
-        if RepeatBug::ForgetUncachedStampings.is_active()
-            && self.is_flushed(keys::stamping(order, document))
-        {
-            return Ok(None);
-        }
+        return_if_planted!(planted::forgets_stamping(&self.records, order, document), Ok(None));
         view::stamping(&self.records, order, document)
     }
 

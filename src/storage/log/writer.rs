@@ -25,6 +25,7 @@ use crate::files::rocks;
 use crate::proto::LogEntry;
 use crate::{
     LogPosition, LogState, LogWrite, StorageError, WriteCallback, crash_point, keys, limits,
+    planted,
 };
 
 pub(super) struct QueuedWrite {
@@ -71,32 +72,13 @@ impl Writer {
 
     pub(super) fn run(mut self, jobs: &Receiver<QueuedWrite>) {
         while let Ok(first) = jobs.recv() {
-            let mut group_bytes = size_bytes(&first.write);
-            let mut group = vec![first];
-            while group_bytes < limits::LOG_GROUP_BYTES_MAX
-                && let Ok(next) = jobs.try_recv()
-            {
-                group_bytes += size_bytes(&next.write);
-                group.push(next);
-            }
+            let group = take_group(first, jobs);
             if self.failed.is_none() {
                 self.failed = self.write(&group).err();
             }
-            let result = self.failed.clone().map_or(Ok(()), Err);
-            for queued in group {
-                match (&result, &queued.write) {
-                    (Ok(()), LogWrite::Append(_)) => {
-                        self.times.persist_us.record_us(queued.queued_at.elapsed())
-                    }
-                    // A compaction would flush the vote that this planted bug keeps in memory.
-                    (Ok(()), LogWrite::Purge { through }) if !Bug::SkipVoteFsync.is_active() => {
-                        self.sweeper.purged(through.index)
-                    }
-                    _ => {}
-                }
-                (queued.done)(result.clone());
-            }
+            self.complete(group);
         }
+
         if self.failed.is_none() && self.committed != self.stored_committed {
             // Save the commit position in the database too, for older releases that do not read the
             // log mark. A failure is harmless, because a stale position is still correct.
@@ -104,14 +86,42 @@ impl Writer {
         }
     }
 
+    /// Runs the callbacks of a group that was written or has failed.
+    fn complete(&self, group: Vec<QueuedWrite>) {
+        let result = self.failed.clone().map_or(Ok(()), Err);
+        for queued in group {
+            match (&result, &queued.write) {
+                (Ok(()), LogWrite::Append(_)) => {
+                    self.times.persist_us.record_us(queued.queued_at.elapsed())
+                }
+                (Ok(()), LogWrite::Purge { through }) if !planted::skips_log_compaction() => {
+                    self.sweeper.purged(through.index)
+                }
+                _ => {}
+            }
+            (queued.done)(result.clone());
+        }
+    }
+
     fn write(&mut self, group: &[QueuedWrite]) -> Result<(), StorageError> {
+        debug_assert!(self.failed.is_none(), "nothing is written after a failure");
+
         let mut batch = WriteBatch::default();
         for queued in group {
             self.add(&mut batch, &queued.write)?;
         }
-        if group.iter().any(|queued| !matches!(queued.write, LogWrite::SaveCommitted(_))) {
+
+        let needs_sync =
+            group.iter().any(|queued| !matches!(queued.write, LogWrite::SaveCommitted(_)));
+        debug_assert!(needs_sync || batch.is_empty(), "every change to the database is synced");
+        if needs_sync {
             self.write_batch(batch, group)?;
+            debug_assert!(
+                self.stored_committed == self.committed,
+                "a synced batch carries the commit position"
+            );
         }
+
         self.advance_mark(group)
     }
 
@@ -149,6 +159,7 @@ impl Writer {
                 LogWrite::Purge { .. } | LogWrite::SaveCommitted(_) => {}
             }
         }
+
         self.mark.with(|mark| {
             mark.term = term;
             mark.synced = synced;
@@ -170,10 +181,12 @@ impl Writer {
                 None => batch.delete(keys::LOG_COMMITTED),
             }
         }
+
         let has = |wanted: fn(&LogWrite) -> bool| group.iter().any(|queued| wanted(&queued.write));
         let appends = has(|write| matches!(write, LogWrite::Append(_)));
         let truncates = has(|write| matches!(write, LogWrite::Truncate { .. }));
         let purges = has(|write| matches!(write, LogWrite::Purge { .. }));
+
         let mut durably = WriteOptions::default();
         durably.set_sync(!(Bug::SkipLogFsync.is_active() && appends));
         if appends {
@@ -185,9 +198,11 @@ impl Writer {
         if purges {
             crash_point::reach("log.purge.before_write");
         }
+
         let begun = Instant::now();
         self.db.write_opt(batch, &durably).map_err(rocks("write the log"))?;
         self.times.sync_us.record_us(begun.elapsed());
+
         if appends {
             crash_point::reach("log.append.before_done");
         }
@@ -230,18 +245,25 @@ impl Writer {
                 // After a snapshot install, the purge can go beyond the last record.
                 self.next = self.next.max(through.index + 1);
             }
-            LogWrite::SaveVote(vote) if Bug::SkipVoteFsync.is_active() => {
-                let mut in_memory = WriteOptions::default();
-                in_memory.disable_wal(true);
-                self.db
-                    .put_opt(keys::LOG_VOTE, vote.encode_to_vec(), &in_memory)
-                    .map_err(rocks("write the log"))?;
-            }
+            LogWrite::SaveVote(vote) if planted::keep_vote_in_memory(&self.db, vote)? => {}
             LogWrite::SaveVote(vote) => batch.put(keys::LOG_VOTE, vote.encode_to_vec()),
             LogWrite::SaveCommitted(committed) => self.committed = *committed,
         }
         Ok(())
     }
+}
+
+/// Returns `first` and the writes that are queued behind it, up to the size limit of a group.
+fn take_group(first: QueuedWrite, jobs: &Receiver<QueuedWrite>) -> Vec<QueuedWrite> {
+    let mut group_bytes = size_bytes(&first.write);
+    let mut group = vec![first];
+    while group_bytes < limits::LOG_GROUP_BYTES_MAX
+        && let Ok(next) = jobs.try_recv()
+    {
+        group_bytes += size_bytes(&next.write);
+        group.push(next);
+    }
+    group
 }
 
 fn size_bytes(write: &LogWrite) -> usize {

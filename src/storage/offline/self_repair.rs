@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use stampede_base::clock;
 use stampede_base::planted::{self, DiskBug};
+use stampede_base::return_if_planted;
 
 use super::kept_files::KeptFiles;
 use super::listing::Listing;
@@ -275,13 +276,12 @@ impl SelfRepair {
 
     /// Cuts `tail` from the log after recording any loss, or leaves it for RocksDB to drop.
     fn cut(&self, tail: &BadTail, mark: &LogMark) -> Result<(), OpenError> {
-        if DiskBug::IgnoreLostTail.is_active() {
-            return Ok(wal::truncate(&tail.file, tail.offset)?);
-        }
+        let truncate = || wal::truncate(&tail.file, tail.offset);
+        return_if_planted!(DiskBug::IgnoreLostTail.is_active(), Ok(truncate()?));
         if self.data.is_unacknowledged(tail)? {
             // Keep no copy of the tail. A full disk is its likely cause, so a copy might not fit.
             recovery::warn_of_drop(tail);
-            return Ok(wal::truncate(&tail.file, tail.offset)?);
+            return Ok(truncate()?);
         }
         let lost = match tail.check_is_last_write() {
             Ok(()) => mark.missing_from(&recovery::state_without_tail(&self.data.log_path())?),

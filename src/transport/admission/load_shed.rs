@@ -105,6 +105,7 @@ impl<S> LoadShed<S> {
         let order_refusals =
             limits::NEW_ORDER_RETRY_DELAYS.map(|delay| refusal(CallKind::NewOrder, delay));
         let disk_low = SubmitError::Retry { leader: None, reason: RetryReason::DiskLow };
+
         let shared = Shared {
             limiter,
             shed_responses: refusals,
@@ -150,6 +151,7 @@ impl Shared {
         if let Some(class) = kind.class() {
             (self.callbacks.shed)(class);
         }
+
         if kind == CallKind::NewOrder {
             let turn =
                 self.orders_shed.fetch_add(1, Ordering::Relaxed) % self.order_shed_responses.len();
@@ -186,6 +188,7 @@ where
     {
         let path = request.uri().path();
         let kind = kind_of(path);
+
         if let Err(failure) = deadline::check(request.headers()) {
             self.shared.calls.find(path).inspect(|calls| calls.start().end(failure.reason.code()));
             return self.deny(failure, request);
@@ -193,6 +196,7 @@ where
         if kind == CallKind::NewOrder && (self.shared.callbacks.refuses_new_orders)() {
             return self.reject(self.shared.reject_disk_low(path), request.into_body());
         }
+
         let sharer = Sharer::from_extensions(request.extensions());
         let Some(permit) = self.shared.admit(sharer, kind) else {
             let headers = self.shared.shed(sharer, kind, path);
@@ -203,14 +207,13 @@ where
                 self.reject(headers, request.into_body())
             };
         };
+
         let mut request = request.map(Body::new);
         if kind == CallKind::Batch {
-            return Ok(self
-                .clone()
-                .call_batch(request, permit)
-                .map_ok(of_library::explain)
-                .boxed());
+            let served = self.clone().call_batch(request, permit);
+            return Ok(served.map_ok(of_library::explain).boxed());
         }
+
         let mut inner = self.inner.clone();
         if kind == CallKind::Stream {
             // A stream outlives the start of its response, so the body holds the permit.
@@ -218,6 +221,7 @@ where
                 inner.call(request.map(|body| LimitedBody::streaming(body, permit).boxed()));
             return Ok(served.map_ok(of_library::explain).boxed());
         }
+
         let within = deadline::body_timeout(request.headers());
         let decoder = Decoder::take_from(&mut request);
         let served = inner.call(request.map(|body| {
@@ -227,6 +231,7 @@ where
                 None => body,
             }
         }));
+
         let permit = permit.timed(within);
         Ok(async move {
             let Ok(response) = sharer.scope(served).await;
@@ -258,6 +263,8 @@ where
         mut request: Request<Body>,
         mut permit: Permit,
     ) -> Result<Response<Body>, Infallible> {
+        debug_assert!(kind_of(request.uri().path()) == CallKind::Batch, "only a batch is buffered");
+
         let decoder = Decoder::take_from(&mut request);
         let (head, body) = request.into_parts();
         let sharer = Sharer::from_extensions(&head.extensions);
@@ -266,6 +273,7 @@ where
             limits::CLIENT_MESSAGE_BYTES_MAX,
             deadline::body_timeout(&head.headers),
         );
+
         let mut whole = Vec::new();
         while let Some(frame) = body.frame().await {
             let piece = match frame {
@@ -283,6 +291,7 @@ where
             }
             whole.extend_from_slice(&piece);
         }
+
         let received_bytes = whole.len();
         let mut whole = Bytes::from(whole);
         if let Some(decoder) = decoder {
@@ -291,13 +300,11 @@ where
                 Err(failure) => return Ok(failure.status().into_http()),
             };
             if !permit.try_grow_to(whole.len().max(received_bytes)) {
-                return Ok(headers_only_response(self.shared.shed(
-                    sharer,
-                    CallKind::Batch,
-                    head.uri.path(),
-                )));
+                let headers = self.shared.shed(sharer, CallKind::Batch, head.uri.path());
+                return Ok(headers_only_response(headers));
             }
         }
+
         self.inner.call(Request::from_parts(head, Body::new(Full::new(whole)))).await
     }
 
@@ -315,6 +322,7 @@ where
         let Ok(slot) = self.shared.draining_bodies.clone().try_acquire_owned() else {
             return Err(headers);
         };
+
         let mut rest = LimitedBody::unary(
             Body::new(body),
             limits::CLIENT_MESSAGE_BYTES_MAX,

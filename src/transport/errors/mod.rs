@@ -74,7 +74,6 @@ macro_rules! reasons {
             #[must_use]
             pub fn effect(self) -> Effect {
                 let effect = match self { $( Self::$reason => Effect::$effect, )* };
-                // Planted bug 11: report an unknown outcome as a rejection.
                 if Bug::TimeoutAsRejection.is_active() && effect == Effect::Unknown { Effect::None } else { effect }
             }
         }

@@ -23,7 +23,8 @@ impl<N: LedgerNode> Handler<N> {
         within: Duration,
     ) -> Result<Submitted, Failure> {
         let orders = orders_in(&commands);
-        self.counted(orders, self.propose(None, commands, within).await)
+        let submitted = self.propose(None, commands, within).await;
+        self.counted(orders, submitted)
     }
 
     /// Submits a client's batch. If the batch arrived on a stream, `stream` keeps that stream's
@@ -37,12 +38,14 @@ impl<N: LedgerNode> Handler<N> {
         let class = PriorityClass::for_commands(&commands);
         let orders = orders_in(&commands);
         let sharer = self.caller.as_ref().map_or(Sharer::Others, |(sharer, _)| *sharer);
+
         // Every command except a confirmation counts towards the caller's share, because a
         // cancellation or a stamping costs the log as much as an order.
         let charged = commands.iter().filter(|command| !command.is_confirmation()).count();
         let has_payments = charged < commands.len();
         let acquire = || self.inner.limiter.try_acquire_orders(sharer, charged, has_payments);
         let permit = class.is_shed_with_reads().then(acquire);
+
         let submitted = match &permit {
             Some(None) => Err(self.shed(
                 class,
@@ -61,6 +64,7 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<Submitted, Failure> {
         let commands: Vec<_> =
             commands.into_iter().map(|command| command.in_drill(self.drill)).collect();
+
         let class = PriorityClass::for_commands(&commands);
         if class.is_shed_with_reads() && self.inner.reads.is_full() {
             return Err(self.shed(class, "reads are being shed, so new orders are shed too"));
@@ -69,6 +73,7 @@ impl<N: LedgerNode> Handler<N> {
             return Err(self
                 .shed(class, "webhook notifications are being shed, so new orders are shed too"));
         }
+
         let submitted = match stream {
             Some(stream) => self.inner.node.submit_on(stream, commands, within).await,
             None => self.inner.node.submit(commands, within).await,
@@ -83,6 +88,8 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     fn shed(&self, class: PriorityClass, message: &str) -> Failure {
+        debug_assert!(class != PriorityClass::Confirmation, "the highest class is not shed here");
+
         self.inner.node.shed(class);
         Failure::new(Reason::Overloaded, message)
     }
@@ -96,6 +103,7 @@ impl<N: LedgerNode> Handler<N> {
         let Some((sharer, calls)) = self.caller.as_ref().filter(|_| orders > 0) else {
             return submitted;
         };
+
         let mut counts = OrderCounts::default();
         match &submitted {
             Ok(Submitted { replies, .. }) => {
@@ -110,6 +118,7 @@ impl<N: LedgerNode> Handler<N> {
             Err(failure) if failure.reason == Reason::Overloaded => counts.shed = orders,
             Err(_) => {}
         }
+
         calls.portals.add(sharer.portal(), counts);
         submitted
     }

@@ -66,6 +66,7 @@ impl<N: LedgerNode> Issuance<N> {
         let within = deadline::budget(request.metadata());
         let command = validate(request.get_ref()).map_err(Failure::from)?;
         let lacks_reference = matches!(command.as_stamp(), Some((_, _, None)));
+
         let deadline = Instant::now() + within;
         let handler = self.handler.for_caller(&request, &self.calls);
         let metadata = request.metadata();
@@ -73,9 +74,10 @@ impl<N: LedgerNode> Issuance<N> {
             let command = idempotency_key::attach(command, metadata, &self.handler, within).await?;
             let command = rights.attribute(command)?;
             self.handler.check_new_ids(&command, &rights, deadline).await?;
-            let (receipt, outcome) = handler
-                .execute(command.clone(), deadline.saturating_duration_since(Instant::now()))
-                .await?;
+
+            let left = deadline.saturating_duration_since(Instant::now());
+            let (receipt, outcome) = handler.execute(command.clone(), left).await?;
+
             let executed = (&command, receipt, &outcome);
             let present = self.handler.present_state(executed, &rights, deadline).await?;
             let records = self.handler.call_records(&[executed], &rights, deadline).await;
@@ -86,24 +88,31 @@ impl<N: LedgerNode> Issuance<N> {
                 .await?;
             Ok((responded, receipt))
         };
+
         let (responded, receipt) = responded.await.map_err(|mut failure: Failure| {
-            if failure.reason == Reason::StockExhausted {
-                self.calls.stock_exhausted.add(1);
-            } else if matches!(
-                failure.reason,
-                Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded
-            ) {
-                self.calls.quota_exceeded.add(1);
-            }
+            self.count_refusal(&failure);
             if failure.reason == Reason::DocumentRefReused && lacks_reference {
                 idempotency_key::reword_refusal(&mut failure);
             }
             let (kind, name) = about(request.get_ref());
             failure.about(kind, name)
         })?;
+
         let mut response = Response::new(response(responded).ok_or_else(unexpected_reply)?);
         response.extensions_mut().insert(LogIndex(receipt.position.unwrap_or_default().log_index));
         Ok(response)
+    }
+
+    fn count_refusal(&self, failure: &Failure) {
+        match failure.reason {
+            Reason::StockExhausted => {
+                self.calls.stock_exhausted.add(1);
+            }
+            Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded => {
+                self.calls.quota_exceeded.increment(1);
+            }
+            _ => {}
+        }
     }
 }
 
@@ -121,6 +130,7 @@ impl<N: LedgerNode> Handler<N> {
         // response.
         let executed = |failure: Failure| failure.of_executed(receipt);
         let present = Some(present);
+
         match *outcome {
             Outcome::OrderPlaced { amount, expires_at } => {
                 Ok(CommandResponse::PlaceOrder(v1::PlaceOrderResponse {
@@ -137,6 +147,7 @@ impl<N: LedgerNode> Handler<N> {
                     ..Default::default()
                 };
                 response.set_outcome(wire::payment_outcome(outcome));
+
                 if let PaymentOutcome::Applied(range) = *outcome {
                     let serials =
                         self.range_with_codes(&range, deadline, budget).await.map_err(executed)?;
@@ -177,33 +188,17 @@ impl<N: LedgerNode> Handler<N> {
                     present,
                 }))
             }
-            Outcome::StampedFromAccount { series, number, .. } => self
-                .stamped((series, number), receipt, records, deadline)
-                .await
-                .map(|stamped| {
-                    CommandResponse::StampFromAccount(v1::StampFromAccountResponse {
-                        present,
-                        ..stamped
-                    })
-                })
-                .map_err(executed),
+            Outcome::StampedFromAccount { series, number, .. } => {
+                let stamped = self.stamped((series, number), receipt, records, deadline).await;
+                let stamped = stamped.map_err(executed)?;
+                let response = v1::StampFromAccountResponse { present, ..stamped };
+                Ok(CommandResponse::StampFromAccount(response))
+            }
             Outcome::Refused(
                 refusal @ (Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded),
             ) => Err(quota::failure(command, refusal, receipt, records)),
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
-            Outcome::SeriesOpened
-            | Outcome::RefundSettled
-            | Outcome::PolicySet
-            | Outcome::OrdersExpired { .. }
-            | Outcome::RestoreRecorded
-            | Outcome::SerialsSkipped(_)
-            | Outcome::SerialKeyRotated
-            | Outcome::PaymentReversed(_)
-            | Outcome::EntryCorrected(_)
-            | Outcome::Recovery(_)
-            | Outcome::Refund(_)
-            | Outcome::SealRecorded { .. }
-            | Outcome::PortalUpdated => Err(unexpected_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
@@ -220,6 +215,7 @@ impl<N: LedgerNode> Handler<N> {
         let Some(Records::Stamp(records)) = records.map_err(Failure::clone)? else {
             return Err(unexpected_reply());
         };
+
         Ok(v1::StampFromAccountResponse {
             receipt: Some(receipt),
             order_id: records.stamping.order.to_string(),
@@ -239,9 +235,8 @@ impl<N: LedgerNode> Handler<N> {
         number: StampNumber,
         deadline: Instant,
     ) -> Result<String, Failure> {
-        Ok(serial_code::encode(self.key_of_series(series, deadline).await?, series, number)
-            .as_str()
-            .to_owned())
+        let key = self.key_of_series(series, deadline).await?;
+        Ok(serial_code::encode(key, series, number).as_str().to_owned())
     }
 }
 
@@ -422,6 +417,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
                 let rights = Rights::from_request(&request);
                 let batch = request.into_inner();
                 validate::batch_size(batch.commands.len()).map_err(Failure::from)?;
+
                 let batch = handler.check_batch(batch, &rights, within).await;
                 Ok(Response::new(handler.submit_batch(batch, &rights, None).await))
             })

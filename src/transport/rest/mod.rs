@@ -109,6 +109,7 @@ impl Rest {
         let (request, unread) =
             discard::rest_of_body_on_drop(request, limits::HTTP1_DISCARD_TIMEOUT);
         let dispatched = self.dispatch(request, remote, &mut envelope, call);
+
         async move {
             let responded = match dispatched {
                 Ok(Dispatch::Page(page)) => Ok(page),
@@ -117,11 +118,13 @@ impl Rest {
                 }
                 Err(problem) => Err(problem),
             };
+
             // Wait for the rest of the body only after a final refusal. A call that was shed or
             // timed out is answered at once, so that the client can retry.
             if responded.as_ref().is_err_and(Problem::is_refusal) {
                 unread.discard().await;
             }
+
             let response = envelope.close(responded);
             if is_head { response.map(|_| Body::empty()) } else { response }
         }
@@ -137,6 +140,7 @@ impl Rest {
     ) -> Result<Dispatch<F>, Problem> {
         envelope::check_host(&request)?;
         self.access.check_encryption(remote)?;
+
         let method = if request.method() == Method::HEAD { &Method::GET } else { request.method() };
         let path = request.uri().path();
         let Some((operations, path_fields)) = self.router.find(path) else {
@@ -148,18 +152,18 @@ impl Rest {
                 Err(Problem::wrong_method(&["GET"]))
             };
         };
+
         let Some(&operation) =
             operations.iter().find(|operation| operation.route.method == method.as_str())
         else {
-            return Err(Problem::wrong_method(
-                &operations.iter().map(|operation| operation.route.method).collect::<Vec<_>>(),
-            ));
+            let allowed: Vec<_> =
+                operations.iter().map(|operation| operation.route.method).collect();
+            return Err(Problem::wrong_method(&allowed));
         };
+
         envelope.name(operation.name);
-        Ok(Dispatch::Call(
-            operation.clone(),
-            call(request::to_call(operation, path_fields, request)?),
-        ))
+        let request = request::to_call(operation, path_fields, request)?;
+        Ok(Dispatch::Call(operation.clone(), call(request)))
     }
 }
 
@@ -195,9 +199,11 @@ async fn transcode(
     if status.code() != Code::Ok {
         return Err(status.into());
     }
+
     let body = body.to_bytes();
     let output = operation.rpc.output();
     let message = to_json::Json(&output, body.get(PREFIX_BYTES..).ok_or_else(unreadable)?);
+
     if operation.route.output == Output::Image {
         let kind =
             to_json::bytes_of(&message, "content_type").and_then(|kind| str::from_utf8(kind).ok());
@@ -206,6 +212,7 @@ async fn transcode(
             .map(|(kind, image)| response(kind, body.slice_ref(image)))
             .ok_or_else(|| unreadable().into());
     }
+
     let mut json = serde_json::to_vec(&message).map_err(|_| unreadable())?;
     json.push(b'\n');
     let mut response = response(JSON, json.into());

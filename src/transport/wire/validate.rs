@@ -106,25 +106,23 @@ pub fn record_payment(request: &v1::RecordPaymentRequest) -> Result<Command, Bad
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     let order = order_id(&request.order_id)?;
     let amount = Rupiah::payment(request.amount_idr).field("amount_idr")?;
-    let negative = |_| BadField { field: "fee_idr", limit: Limit::Text("must not be negative") };
-    let exclusive_id =
-        (!request.exclusive_id.is_empty()).then(|| PaymentId::new(&request.exclusive_id));
-    let details = PaymentDetails {
-        fee: Rupiah::from_idr(request.fee_idr.try_into().map_err(negative)?),
-        other_ids: request
-            .other_ids
-            .iter()
-            .map(|id| PaymentId::new(id))
-            .collect::<Result<_, _>>()
-            .field("other_ids")?,
-        exclusive_id: exclusive_id.transpose().field("exclusive_id")?,
-        method: (!request.method.is_empty())
-            .then(|| payment_method(&request.method))
-            .transpose()?,
+
+    let fee_idr = u64::try_from(request.fee_idr)
+        .map_err(|_| BadField::new("fee_idr", "must not be negative"))?;
+    let other_ids = request.other_ids.iter().map(|id| PaymentId::new(id));
+    let other_ids = other_ids.collect::<Result<_, _>>().field("other_ids")?;
+    let exclusive_id = optional(&request.exclusive_id, PaymentId::new).field("exclusive_id")?;
+    let method = match request.method.as_str() {
+        "" => None,
+        name => Some(payment_method(name)?),
     };
+
+    let details =
+        PaymentDetails { fee: Rupiah::from_idr(fee_idr), other_ids, exclusive_id, method };
     details
         .check(amount)
         .map_err(|(field, limit)| BadField { field, limit: Limit::Value(limit) })?;
+
     Ok(Command::record_payment(payment, order, amount, details))
 }
 
@@ -212,6 +210,7 @@ fn stamp(
                      allow_placeholder)";
         return Err(BadField::new("document_sha256", limit));
     }
+
     Ok(Command::stamp(source, document, new_document_ref(reference)?))
 }
 
@@ -292,6 +291,7 @@ pub fn batch_size(commands: usize) -> Result<(), BadField> {
     if (1..=stampede_domain::limits::BATCH_COMMANDS_MAX).contains(&commands) {
         return Ok(());
     }
+
     let limit = InvalidValue::Range {
         min: 1,
         max: stampede_domain::limits::BATCH_COMMANDS_MAX as u64,
@@ -335,6 +335,7 @@ pub fn open_series(
     let capacity = request.capacity;
     let face_value_idr = request.face_value_idr;
     let window_ms = request.payment_window_ms;
+
     let terms =
         SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
     let terms = terms.and_then(|terms| terms.with_floor(request.floor));
@@ -387,6 +388,7 @@ fn period(from: i64, until: i64, names: [&'static str; 2]) -> Result<Period, Bad
             Err(BadField { field, limit: Limit::Text("must be 0 or a Unix time in milliseconds") })
         }
     };
+
     let period =
         Period { from: bound(from, 0, names[0])?, until: bound(until, u64::MAX, names[1])? };
     if period.from >= period.until {
@@ -458,6 +460,7 @@ pub fn page_after(token: &str) -> Result<Option<Place>, BadField> {
     if token.is_empty() {
         return Ok(None);
     }
+
     let place = token.split_once('.').and_then(|(log_index, offset)| {
         Some(Place { log_index: log_index.parse().ok()?, offset: offset.parse().ok()? })
     });
@@ -513,6 +516,7 @@ fn duration_in_range(
         .ok()
         .map(Duration::from_millis)
         .filter(|given| (min..=max).contains(given));
+
     let min_ms = min.as_millis();
     let max_ms = max.as_millis();
     given.ok_or_else(|| {

@@ -12,15 +12,16 @@ use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
 use stampede_base::planted::DiskBug;
+use stampede_base::return_if_planted;
 use stampede_storage::{LedgerStore, LogPosition, LogStore, StorageError};
 
 use crate::health::leadership::has_recent_ack;
-use crate::limits;
 use crate::node::Node;
 use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
 use crate::repair::survey::{RepairDecision, Survey};
 use crate::types::{Member, TypeConfig, wire};
+use crate::{limits, planted};
 
 /// A member's response.
 pub(crate) struct Inspected {
@@ -180,9 +181,8 @@ where
 
     /// On the leader: commits a blank entry in its own term, and returns the position.
     pub(super) async fn commit_barrier(&self) -> Option<LogPosition> {
-        if DiskBug::GrantWithoutCommit.is_active() {
-            return self.inner.log.committed_and_last().0.as_ref().map(wire::position);
-        }
+        return_if_planted!(planted::skips_barrier(), planted::last_commit(&self.inner.log));
+
         let within = self.inner.settings.scaled(limits::APPEND_TIMEOUT);
         let in_time =
             TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank()).await.ok()?;

@@ -87,7 +87,7 @@ pub(super) fn decide<V: LedgerView>(
                 && is_waiting(view, &payment)?
                 && has_sale_amount(&payment, sale, price) =>
         {
-            let fee = payment.amount.minus_or_zero(price);
+            let fee = payment.amount.minus_exact(price);
             let recorded = record_again(&mut draft, step, &payment, fee, serials, &mut effects)?;
             // The payment still issues no stamps, which means that the order was placed again on
             // other terms. Discard the draft, so that the refund stays as it is.

@@ -5,7 +5,8 @@
 //! document still verifies, and the stamp counts as a loss. If the document has been stamped again,
 //! it has already used a stamp, and keeps both codes.
 
-use stampede_base::planted::{ReadBackBug, RestoreBug};
+use stampede_base::planted::RestoreBug::IgnoreReceipts;
+use stampede_base::return_if_planted;
 
 use super::restore_sale::{SerialUse, serial_use};
 use super::{Step, done};
@@ -15,6 +16,7 @@ use crate::decision::{Change, Decision, Refusal};
 use crate::ledger::LedgerView;
 use crate::limits;
 use crate::order::{Order, OrderState};
+use crate::planted;
 use crate::recovery::{LostStamping, RecoveryCounts};
 use crate::series::SerialRange;
 use crate::stamping::reference::stamping_key;
@@ -53,9 +55,7 @@ pub(super) fn decide<V: LedgerView>(
     if !totals.recovery.has_begun() || !is_free || is_other {
         return refused(Refusal::ReceiptConflict);
     }
-    if RestoreBug::IgnoreReceipts.is_active() {
-        return Ok(Decision::replayed(step.place, done()));
-    }
+    return_if_planted!(IgnoreReceipts.is_active(), Ok(Decision::replayed(step.place, done())));
 
     let mut changes = Vec::new();
     let stamping = if let Some(mut earlier) = earlier {
@@ -103,9 +103,7 @@ pub(super) fn restore_seal<V: LedgerView>(
     // Put a missing seal back only if the ledger was restored. No other ledger can have lost a
     // seal, so there the receipt is refused as a conflict.
     let is_put_back = !decision.changes.is_empty() && view.totals()?.recovery.has_begun();
-    if is_put_back && ReadBackBug::IgnoreSealReceipts.is_active() {
-        return Ok(Decision { changes: Vec::new(), ..decision });
-    }
+    let decision = planted::drop_seal(decision);
     Ok(if decision.reply.replayed || is_put_back {
         decision
     } else {

@@ -123,7 +123,7 @@ fn remove_transfer(
         reversal,
         amount: reversed.max(settled),
         refund_part: refunded.max(settled),
-        withdrawn: reversed.minus_or_zero(refunded),
+        withdrawn: reversed.minus_exact(refunded),
     })
 }
 
@@ -181,7 +181,7 @@ fn pay_from_reversals(payment: &mut Payment, wanted: Rupiah) -> Rupiah {
     let parts_before = payment.refund_parts();
     let mut left = wanted;
     for reversal in payment.reversals.iter_mut().rev() {
-        let withdrawn = reversal.amount.minus_or_zero(reversal.refund_part);
+        let withdrawn = reversal.amount.minus_exact(reversal.refund_part);
         let part = withdrawn.min(left);
         reversal.refund_part = reversal.refund_part.plus(part);
         left = left.minus_exact(part);

@@ -6,13 +6,14 @@
 //! stamp is never voided, so that reply stays true. If the request has a reference, the account and
 //! the reference identify it instead. A known reference with a different document is refused.
 
-use stampede_base::planted::{DocumentBug, RepeatBug};
+use stampede_base::planted::RepeatBug;
 
 use super::next_stamp::use_next_stamp;
 use crate::commands::Step;
 use crate::decision::{Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
 use crate::names::{AccountId, DocumentDigest};
+use crate::planted;
 use crate::stamping::reference::stamping_key;
 use crate::stamping::{DocumentRef, Stamping};
 
@@ -31,9 +32,8 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     let key = reference.map_or(document, DocumentRef::index_key);
     let earlier = view.account_stamping(account, key)?;
     let earlier = earlier.filter(|_| !RepeatBug::StampFromAccountAgain.is_active());
-    if let Some(earlier) = earlier.filter(|earlier| {
-        earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()
-    }) {
+    let earlier = earlier.filter(|earlier| !planted::ignores_reference(earlier.document, document));
+    if let Some(earlier) = earlier {
         // After a restore, one reference can be on two documents: the caller reused it, and a
         // receipt then put the lost stamping back. So before refusing, look for a stamping with
         // both this reference and this document.

@@ -5,8 +5,6 @@
 //! reference uses a stamp even if the document is already stamped. A known reference never uses
 //! another stamp.
 
-use stampede_base::planted::DocumentBug;
-
 use super::next_stamp::use_next_stamp;
 use crate::commands::{Step, first_unequal};
 use crate::decision::{Decision, Outcome, Refusal};
@@ -14,6 +12,7 @@ use crate::ledger::LedgerView;
 use crate::level::FeatureLevel;
 use crate::names::{DocumentDigest, OrderId};
 use crate::order::{Order, OrderState};
+use crate::planted;
 use crate::stamping::reference::{order_index_key, stamping_key};
 use crate::stamping::{DocumentRef, Stamping};
 
@@ -62,9 +61,7 @@ fn earlier_stamping<V: LedgerView>(
         (Some(same), _) => Ok(Some(same)),
         (None, Some(reference)) => {
             let earlier = view.account_stamping(&order.account, reference.index_key())?;
-            Ok(earlier.filter(|earlier| {
-                earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()
-            }))
+            Ok(earlier.filter(|earlier| !planted::ignores_reference(earlier.document, document)))
         }
         // The request may be a retry that omits its reference, and must not use a second stamp. So
         // look for this order's stamping of the document under any reference.

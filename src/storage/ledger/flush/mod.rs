@@ -18,13 +18,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use rocksdb::{DB, IngestExternalFileOptions, LiveFile, SstFileWriter};
-use stampede_base::planted::ReadBackBug;
+use stampede_base::return_if_planted;
 
 use super::buffer::WriteBuffer;
 use super::generation::{Generation, file_options};
 use crate::files::{io, rocks};
 use crate::keys::{self, Table};
-use crate::{StorageError, StoreStats, crash_point, limits};
+use crate::{StorageError, StoreStats, crash_point, limits, planted};
 
 /// Adds the buffer's changes to the database. Blocks until they are on disk.
 pub(super) fn flush(generation: &Generation, buffer: &WriteBuffer) -> Result<(), StorageError> {
@@ -76,12 +76,9 @@ fn write_file(
     let has_look_ups = keys::has_look_ups(*tables.start());
     let mut opened = None::<SstFileWriter<'_>>;
     for table in tables {
-        let mut drops_entry =
-            ReadBackBug::FlushDropsIndexEntry.is_active() && table == Table::OrderPages as u8;
+        let mut drops_entry = planted::flush_drops_entry(table);
         let written = buffer.for_each_change(table, |key, value| {
-            if std::mem::take(&mut drops_entry) {
-                return Ok(());
-            }
+            return_if_planted!(std::mem::take(&mut drops_entry), Ok(()));
             let is_first = opened.is_none();
             let writer = opened.get_or_insert_with(|| {
                 SstFileWriter::create(file_options(has_look_ups, compresses(key)))

@@ -16,8 +16,6 @@ use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view;
 use crate::{StorageError, limits};
 
-/// The checks are off for some planted bugs, so that the drill detects the damage before the node
-/// repairs it.
 pub(in crate::ledger) fn is_enabled() -> bool {
     !DiskBug::SkipIndexCheck.is_active() && !planted::disables_repair()
 }

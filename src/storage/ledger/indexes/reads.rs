@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use stampede_base::planted::Bug;
 use stampede_domain::{
     AccountId, DocumentDigest, LedgerView, Order, OrderId, Payment, Place, Refund, SeriesCode,
     Stamping,
@@ -14,7 +13,7 @@ use crate::files::rocks;
 use crate::keys::Key;
 use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view::{self, RocksView};
-use crate::{StorageError, keys, limits};
+use crate::{StorageError, keys, limits, planted};
 
 /// The payments that name one order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -106,9 +105,7 @@ impl RocksView {
         {
             match records.read(key, decode_payment)?.filter(|payment| payment.order == id) {
                 Some(payment) => found.push(payment),
-                // Planted bug 3 forgets payments. Ignore the loss here, so that the drill detects
-                // it.
-                None if Bug::ForgetPaymentsOnRestart.is_active() => {}
+                None if planted::hides_lost_payments() => {}
                 None => {
                     return Err(corrupt(
                         "index of payments by order",

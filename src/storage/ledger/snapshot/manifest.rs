@@ -4,17 +4,17 @@
 //! a damaged table of the ledger. The checksum is encoded as a protobuf field that earlier releases
 //! skip. The manifests that those releases wrote have no checksum.
 
-use std::fs;
 use std::path::Path;
 
 use prost::Message as _;
-use stampede_base::planted::Bug;
+use stampede_base::return_if_planted;
 
 use super::MANIFEST;
 use crate::StorageError;
 use crate::codec::corrupt;
-use crate::files::{io, read_file, replace_file};
+use crate::files::{read_file, replace_file};
 use crate::format::FORMAT_VERSION_READ_MIN;
+use crate::planted;
 use crate::proto::SnapshotManifest;
 
 /// The protobuf tag of field 15, whose four bytes are the CRC-32C of the rest of the file.
@@ -25,10 +25,7 @@ const WHAT: &str = "snapshot manifest";
 
 pub(super) fn write(dir: &Path, manifest: &SnapshotManifest) -> Result<(), StorageError> {
     let bytes = encode(manifest);
-    // Planted bug 14. The manifest is the only file of a snapshot that RocksDB does not sync.
-    if Bug::PurgeBeforeSnapshotDurable.is_active() {
-        return fs::write(dir.join(MANIFEST), bytes).map_err(io("write a file"));
-    }
+    return_if_planted!(planted::write_unsynced(dir, MANIFEST, &bytes)?, Ok(()));
     replace_file(dir, MANIFEST, &bytes, || ())
 }
 
