@@ -4,9 +4,9 @@ use std::fs;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use stampede_test_support::gateways::{Gateways, midtrans};
 use tempfile::TempDir;
 
-use super::gateways::{Gateways, midtrans};
 use super::receiver::Receiver;
 use super::refunds::Refunds;
 use crate::compare::nodes::set_quotas;

@@ -2,9 +2,6 @@
 //! their latency at fixed arrival rates. docs/reference/benchmarks.md has the method.
 
 mod deployment;
-#[path = "../../tests/cluster/operating/refunds/gateways/mod.rs"]
-#[expect(dead_code, reason = "the benchmark uses only part of the mock")]
-mod gateways;
 mod receiver;
 mod refunds;
 mod report;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use stampede_proto::v1;
+use stampede_test_support::gateways::Gateways;
+use stampede_test_support::gateways::books::{Charge, Product};
 
-use super::gateways::Gateways;
-use super::gateways::books::{Charge, Product};
 use crate::compare::system::eventually;
 use crate::load::buyers::Buyers;
 use crate::load::{Window, orders};

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use stampede_proto::admin::TriggerSnapshotRequest;
+use stampede_test_support::harness::CLUSTER_NAME;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tonic::Code;
 
@@ -135,7 +136,7 @@ async fn replace(cluster: &mut Cluster, node: u64) -> Result<(), BenchError> {
         "--with",
         &cluster.peer_address(node),
         "--confirm",
-        "bench",
+        CLUSTER_NAME,
     ];
     let mut command = tokio::process::Command::from(command(cluster, &arguments));
     let mut child =

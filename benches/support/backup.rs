@@ -53,10 +53,11 @@ pub async fn backup_and_restore() -> Result<(), BenchError> {
     );
 
     cluster.nodes().for_each(|node| cluster.lose_disk(node));
+    let shared = cluster.path("shared.toml");
     let config = cluster.path("node-1.toml");
     println!(
         "restore: {:.0?}",
-        run(&["backup", "restore", &target, "--config", &config]).await?.took
+        run(&["backup", "restore", &target, "--config", &shared, "--config", &config]).await?.took
     );
     let begun = Instant::now();
     cluster.form().await;

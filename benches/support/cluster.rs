@@ -1,10 +1,9 @@
-//! Three `stampede node` processes with a data directory each. They are killed when this is
-//! dropped.
+//! Asynchronous clients and waits for a cluster of three nodes, which the tests' harness launches.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
@@ -13,13 +12,13 @@ use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{
     GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, OpenSeriesRequest,
 };
+use stampede_test_support::harness::{self, CLUSTER_NAME};
 use stampede_transport::security::{Connector, Dialer, KeyPair, read_certificates};
-use tempfile::TempDir;
 use tonic::transport::{Channel, Endpoint};
 
 use super::failed::BenchError;
 use super::scrape::get;
-use super::{machine, process, settings};
+use super::{process, settings};
 use crate::load::buyers::Buyers;
 use crate::load::grpc::Connection;
 
@@ -29,19 +28,8 @@ const WAIT_MAX: Duration = Duration::from_secs(900);
 const POLL_MIN: Duration = Duration::from_millis(5);
 const POLLS_PER_WAIT: u32 = 100;
 
-#[derive(Clone, Copy)]
-struct Ports {
-    client: u16,
-    peer: u16,
-    admin: u16,
-    metrics: u16,
-    webhook: u16,
-}
-
 pub struct Cluster {
-    folder: TempDir,
-    ports: Vec<Ports>,
-    processes: Vec<Option<Child>>,
+    launcher: harness::Cluster,
     /// The dialer of each role. Empty without TLS.
     dialers: BTreeMap<&'static str, Dialer>,
 }
@@ -53,13 +41,13 @@ impl Cluster {
 
     /// Appends `sections` to each node's configuration.
     pub async fn start_with(sections: &str) -> Self {
-        Self::start_in(TempDir::new().expect("temporary folder"), sections, BTreeMap::new()).await
+        Self::start_in(harness::Cluster::new(3), sections, BTreeMap::new()).await
     }
 
     /// Requires TLS on every port, and enforces roles. Each role's name is `bench`.
     pub async fn start_with_tls(sections: &str) -> Self {
-        let folder = TempDir::new().expect("temporary folder");
-        let certs = folder.path().join("certs");
+        let launcher = harness::Cluster::new(3);
+        let certs = launcher.path("certs");
         let cert = |arguments: &[&str]| {
             let mut command = settings::stampede();
             command.arg("cert").args(arguments).arg("--dir").arg(&certs);
@@ -68,7 +56,7 @@ impl Cluster {
                 "cert {arguments:?}"
             );
         };
-        cert(&["create-ca", "bench"]);
+        cert(&["create-ca", CLUSTER_NAME]);
         cert(&["create-node", "localhost"]);
         let dialers = ["portal", "clerk", "admin"].map(|role| {
             cert(&["create-client", role, "bench"]);
@@ -85,21 +73,18 @@ impl Cluster {
         });
         let sections =
             format!("{sections}[security]\ntls_dir = \"{}/localhost\"\n", certs.display());
-        Self::start_in(folder, &sections, dialers.into()).await
+        Self::start_in(launcher, &sections, dialers.into()).await
     }
 
     async fn start_in(
-        folder: TempDir,
+        mut launcher: harness::Cluster,
         sections: &str,
         dialers: BTreeMap<&'static str, Dialer>,
     ) -> Self {
-        fs::write(folder.path().join("serials.key"), "07".repeat(32)).expect("key file");
-        let mut cluster =
-            Self { folder, ports: free_ports(), processes: vec![None, None, None], dialers };
-        for node in cluster.nodes() {
-            fs::write(cluster.config_file(node), cluster.config(node) + sections)
-                .expect("configuration file");
-        }
+        launcher.program = settings::program();
+        launcher.write_shared_config(sections);
+
+        let mut cluster = Self { launcher, dialers };
         cluster.form().await;
         let leader = cluster.leader().await;
         let series = OpenSeriesRequest {
@@ -119,100 +104,60 @@ impl Cluster {
         for node in self.nodes() {
             self.restart(node).await;
         }
-        self.admin(1).init(InitRequest { cluster_name: "bench".into() }).await.expect("init");
+        self.admin(1).init(InitRequest { cluster_name: CLUSTER_NAME.into() }).await.expect("init");
     }
 
     pub fn lose_disk(&mut self, node: u64) {
         self.kill(node);
-        fs::remove_dir_all(self.data_dir(node)).expect("a data directory");
+        self.launcher.wipe_disk(node);
     }
 
     /// Starts a new member in the place of a node that lost its disk. It gets a new id, but is
     /// still `node` here.
     pub fn join(&mut self, node: u64, token: &str) {
-        let config = fs::read_to_string(self.config_file(node)).expect("configuration file");
-        fs::write(self.config_file(node), config.replace(&format!("\nid = {node}\n"), "\n"))
-            .expect("configuration file");
+        self.launcher.forget_id(node);
         self.spawn(node, &["--join", token]);
     }
 
     pub fn data_dir(&self, node: u64) -> String {
-        self.path(&format!("data-{node}"))
+        self.launcher.data_dir(node).display().to_string()
     }
 
     pub fn log_file(&self, node: u64) -> String {
-        self.path(&format!("node-{node}.log"))
+        self.launcher.log_file(node).display().to_string()
     }
 
     /// Returns the path of a file in the cluster's folder.
     pub fn path(&self, name: &str) -> String {
-        self.folder.path().join(name).display().to_string()
+        self.launcher.path(name).display().to_string()
     }
 
     pub fn admin_address(&self, node: u64) -> String {
-        format!("127.0.0.1:{}", self.ports(node).admin)
+        self.launcher.admin_address(node)
     }
 
     pub fn nodes(&self) -> std::ops::RangeInclusive<u64> {
         1..=3
     }
 
-    fn ports(&self, node: u64) -> Ports {
-        self.ports[index(node)]
-    }
-
     pub fn client_address(&self, node: u64) -> String {
-        format!("127.0.0.1:{}", self.ports(node).client)
+        self.launcher.client_address(node)
     }
 
     pub fn peer_address(&self, node: u64) -> String {
-        format!("127.0.0.1:{}", self.ports(node).peer)
+        self.launcher.peer_address(node)
     }
 
     pub fn metrics_address(&self, node: u64) -> String {
-        format!("127.0.0.1:{}", self.ports(node).metrics)
-    }
-
-    fn config_file(&self, node: u64) -> std::path::PathBuf {
-        self.folder.path().join(format!("node-{node}.toml"))
-    }
-
-    fn config(&self, node: u64) -> String {
-        let members: Vec<String> = self
-            .nodes()
-            .map(|id| {
-                let Ports { client, peer, admin, .. } = self.ports(id);
-                format!(
-                    "{{ id = {id}, client = \"127.0.0.1:{client}\", peer = \"127.0.0.1:{peer}\", \
-                     admin = \"127.0.0.1:{admin}\" }}"
-                )
-            })
-            .collect();
-        let Ports { client, peer, admin, metrics, webhook } = self.ports(node);
-        let folder = self.folder.path().display();
-        format!(
-            "[node]\nid = {node}\ndata_dir = \"{folder}/data-{node}\"\n\n[cluster]\nname = \
-             \"bench\"\nmembers = [{}]\n\n[listen]\nclient = \"127.0.0.1:{client}\"\npeer = \
-             \"127.0.0.1:{peer}\"\nadmin = \"127.0.0.1:{admin}\"\nmetrics = \
-             \"127.0.0.1:{metrics}\"\nwebhook = \"127.0.0.1:{webhook}\"\n\n[serials]\nkey_file = \
-             \"{folder}/serials.key\"\n",
-            members.join(", ")
-        )
+        self.launcher.metrics_address(node)
     }
 
     fn spawn(&mut self, node: u64, arguments: &[&str]) {
-        let log = fs::OpenOptions::new().create(true).append(true).open(self.log_file(node));
-        let child = settings::stampede()
-            .args(["node", "--config"])
-            .arg(self.config_file(node))
-            .args(arguments)
-            // The same setting as in the systemd unit and the container image.
-            .env("MIMALLOC_PURGE_DELAY", "60000")
-            .stdout(Stdio::null())
-            .stderr(log.expect("log file"))
-            .spawn()
-            .expect("start node");
-        self.processes[index(node)] = Some(child);
+        let mut command = self.launcher.command(node);
+        command.args(arguments);
+        // The same setting as in the systemd unit and the container image.
+        command.env("MIMALLOC_PURGE_DELAY", "60000");
+        self.launcher.start_as(node, command);
     }
 
     /// With TLS, the dialer presents the certificate of `role`.
@@ -289,7 +234,7 @@ impl Cluster {
     }
 
     pub async fn status(&self, node: u64) -> Option<GetStatusResponse> {
-        self.processes[index(node)].as_ref()?;
+        self.launcher.pid(node)?;
         self.admin(node).get_status(GetStatusRequest {}).await.ok().map(tonic::Response::into_inner)
     }
 
@@ -303,7 +248,7 @@ impl Cluster {
     /// # Panics
     /// A node has exited by itself.
     pub fn assert_running(&self) {
-        for node in self.nodes().filter(|node| self.processes[index(*node)].is_some()) {
+        for node in self.nodes().filter(|node| self.launcher.pid(*node).is_some()) {
             assert!(
                 !process::has_exited(self.pid(node)),
                 "node {node} has exited:\n{}",
@@ -351,7 +296,7 @@ impl Cluster {
             .await
             .map_or(0, |status| status.committed_index.max(status.applied_index));
         for node in self.nodes() {
-            assert!(self.processes[index(node)].is_some(), "node {node} is stopped");
+            assert!(self.launcher.pid(node).is_some(), "node {node} is stopped");
             let caught_up = async || {
                 self.status(node).await.is_some_and(|status| status.applied_index >= target)
             };
@@ -360,16 +305,17 @@ impl Cluster {
     }
 
     pub fn kill(&mut self, node: u64) {
-        if let Some(mut child) = self.processes[index(node)].take() {
-            child.kill().expect("kill");
-            child.wait().expect("wait");
+        if self.launcher.pid(node).is_some() {
+            self.launcher.kill(node);
         }
     }
 
     /// SIGTERM, and waits until the process has ended by itself.
     pub async fn terminate(&mut self, node: u64) {
-        let Some(mut child) = self.processes[index(node)].take() else { return };
-        assert!(process::signal(child.id(), "TERM"), "node {node} got no signal");
+        let Some(pid) = self.launcher.pid(node) else { return };
+        assert!(process::signal(pid, "TERM"), "node {node} got no signal");
+
+        let mut child = self.launcher.take_process(node);
         let status =
             tokio::task::spawn_blocking(move || child.wait()).await.expect("join").expect("wait");
         assert!(status.success(), "node {node} exited with {status}");
@@ -390,36 +336,10 @@ impl Cluster {
     /// # Panics
     /// It does not run.
     pub fn pid(&self, node: u64) -> u32 {
-        self.processes[index(node)].as_ref().expect("it runs").id()
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        for node in self.nodes() {
-            self.kill(node);
-        }
+        self.launcher.pid(node).expect("it runs")
     }
 }
 
 pub async fn version() -> Result<String, BenchError> {
     process::version(settings::stampede(), "BENCH_PROGRAM").await
-}
-
-fn index(node: u64) -> usize {
-    usize::try_from(node - 1).expect("three nodes")
-}
-
-fn free_ports() -> Vec<Ports> {
-    let ports = machine::free_ports(3 * 5);
-    ports
-        .chunks(5)
-        .map(|five| Ports {
-            client: five[0],
-            peer: five[1],
-            admin: five[2],
-            metrics: five[3],
-            webhook: five[4],
-        })
-        .collect()
 }

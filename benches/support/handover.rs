@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use stampede_proto::v1;
+use stampede_test_support::unsent::was_never_sent;
 
 use super::cluster::Cluster;
-use super::unsent::was_never_sent;
 use crate::load::orders;
 
 const HANDOVERS: usize = 10;

@@ -1,9 +1,9 @@
 //! The machine: its description, its free ports, and the bytes written to its disks.
 
 use std::fs;
-use std::net::TcpListener;
 
 use serde::Serialize;
+use stampede_test_support::harness::free_port;
 
 #[derive(Serialize)]
 pub struct Machine {
@@ -61,8 +61,5 @@ pub fn bytes_written() -> u64 {
 }
 
 pub fn free_ports(count: usize) -> Vec<u16> {
-    // All are bound at once, so that they differ; they are free again when the listeners drop.
-    let listeners: Vec<_> =
-        (0..count).map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port")).collect();
-    listeners.iter().map(|listener| listener.local_addr().expect("bound").port()).collect()
+    std::iter::repeat_with(free_port).take(count).collect()
 }

@@ -14,5 +14,3 @@ pub mod rush;
 pub mod scrape;
 pub mod settings;
 pub mod tls;
-#[path = "../../tests/cluster/unsent.rs"]
-pub mod unsent;

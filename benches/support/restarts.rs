@@ -14,13 +14,13 @@ use futures_util::future::join;
 use stampede_proto::admin::TransferLeaderRequest;
 use stampede_proto::v1::ReadConsistency;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_test_support::unsent::was_never_sent;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep_until};
 use tonic::transport::Channel;
 
 use super::cluster::Cluster;
 use super::failed::BenchError;
-use super::unsent::was_never_sent;
 use crate::load::Plan;
 use crate::load::buyers::Buyers;
 use crate::load::orders::{self, Ids};

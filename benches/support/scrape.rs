@@ -2,8 +2,7 @@
 
 use std::time::Instant;
 
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use stampede_test_support::http::Request;
 
 use super::cluster::Cluster;
 
@@ -30,10 +29,6 @@ pub async fn scrape(cluster: &Cluster) {
 
 /// Returns the body of the response if its status is 200.
 pub async fn get(address: &str, path: &str) -> Option<String> {
-    let mut stream = TcpStream::connect(address).await.ok()?;
-    // 1.0: the answer ends with its connection.
-    stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).await.ok()?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.ok()?;
-    Some(answer.strip_prefix("HTTP/1.0 200")?.split_once("\r\n\r\n")?.1.to_owned())
+    let reply = Request::get(address, path).send_async().await.ok()?;
+    (reply.status == 200).then(|| reply.text())
 }

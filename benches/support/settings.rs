@@ -53,11 +53,14 @@ pub fn path(name: &str) -> Option<PathBuf> {
     text(name).map(PathBuf::from)
 }
 
+/// Returns the path of the program under test.
+pub fn program() -> PathBuf {
+    path("BENCH_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_stampede").into())
+}
+
 /// Returns a command for the program under test.
 pub fn stampede() -> Command {
-    let mut command = Command::new(
-        path("BENCH_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_stampede").into()),
-    );
+    let mut command = Command::new(program());
     command.env("STAMPEDE_CONTEXT", "none").stdin(Stdio::null());
     command
 }

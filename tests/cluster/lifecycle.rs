@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use stampede_proto::v1::PlaceOrderRequest;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_test_support::sales::order_request;
+use stampede_test_support::unsent::was_never_sent;
 use tonic::transport::Endpoint;
 
 use crate::harness::{Cluster, until};
-use crate::unsent::was_never_sent;
 
 /// Buyers at each node.
 const BUYERS_PER_NODE: usize = 4;
@@ -31,12 +31,7 @@ async fn buy(address: String, sales: Arc<Sales>) -> Result<(), tonic::Status> {
     let mut client = Client::new(channel);
     while !sales.is_over.load(Relaxed) {
         let order_id = uuid::Uuid::now_v7().to_string();
-        let request = PlaceOrderRequest {
-            order_id,
-            account_id: "load".into(),
-            series_code: "CPN".into(),
-            quantity: 1,
-        };
+        let request = order_request(&order_id, "load", "CPN", 1);
         match client.place_order(request).await {
             Ok(_) => drop(sales.acknowledged.fetch_add(1, Relaxed)),
             // No connection: nothing was sent, and this node has gone. Its clients go elsewhere.

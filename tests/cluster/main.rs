@@ -1,7 +1,6 @@
 //! Cluster tests: real node processes on loopback, with real disks.
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
-mod harness;
 mod support;
 
 mod alerts;
@@ -21,6 +20,6 @@ mod security;
 mod september_2024;
 mod start;
 mod supervised;
-mod unsent;
-#[cfg(feature = "drill-controls")]
 mod upgrade;
+
+use stampede_test_support::harness;

@@ -7,6 +7,7 @@ use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client
 
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_order;
+use crate::support::drill_controls::arm_crash_point;
 
 /// Places orders at `address` while `work` runs, retrying each until it is acknowledged. Returns
 /// their number.
@@ -176,6 +177,7 @@ fn change_that_would_lose_quorum_is_rejected() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn interrupted_replacement_resumes_at_every_step() {
     let mut cluster = Cluster::running();
     let old = 3;
@@ -235,7 +237,7 @@ fn interrupted_replacement_resumes_at_every_step() {
         assert!(cluster.stampede(&["leader", "transfer", "--to", "1"]).status.success());
     }
     let leader = cluster.until_leader();
-    cluster.arm_crash_point(leader, "ledger.apply.joint");
+    arm_crash_point(&cluster, leader, "ledger.apply.joint");
     cluster.start_joining(fourth, &token);
     let begun = cluster.spawn_command(&replace);
     begun.until_printed("step 3 of 3");

@@ -3,8 +3,8 @@
 
 use std::time::Instant;
 
-use stampede_proto::v1::PlaceOrderRequest;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_test_support::sales::order_request;
 use tonic::transport::Channel;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
@@ -32,12 +32,7 @@ pub(crate) fn place_orders(address: String, orders: u64) {
 /// Retries an order under the same id until it is acknowledged, because the leader may change.
 pub(crate) async fn place_order(client: &mut Client<Channel>) {
     let order_id = uuid::Uuid::now_v7().to_string();
-    let order = PlaceOrderRequest {
-        order_id,
-        account_id: "load".into(),
-        series_code: "CPN".into(),
-        quantity: 1,
-    };
+    let order = order_request(&order_id, "load", "CPN", 1);
     let begun = Instant::now();
     while let Err(status) = client.place_order(order.clone()).await {
         assert!(begun.elapsed() < WAIT_TIMEOUT, "no order is taken any more: {status}");

@@ -5,15 +5,6 @@ use serde_json::Value;
 
 use crate::harness::{Cluster, until};
 
-fn place(cluster: &Cluster, stamps: &str) -> String {
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", stamps]);
-    placed["order_id"].as_str().unwrap().to_owned()
-}
-
-fn pay(cluster: &Cluster, order: &str, payment: &str) -> Value {
-    cluster.json(None, &["order", "pay", order, "--gateway", "midtrans", "--payment-id", payment])
-}
-
 fn refunds_due(cluster: &Cluster) -> Vec<(String, String)> {
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let due = cluster.json(None, &["refund", "list"]);
@@ -27,8 +18,8 @@ fn refunds_due(cluster: &Cluster) -> Vec<(String, String)> {
 #[test]
 fn paid_but_no_quota_payment_and_serials_are_atomic() {
     let mut cluster = Cluster::running();
-    let order = place(&cluster, "2");
-    let paid = pay(&cluster, &order, "p-1");
+    let order = cluster.place(2);
+    let paid = cluster.pay_through("midtrans", &order, "p-1");
     let leader = cluster.until_leader();
     cluster.kill(leader);
     until("another leads", || cluster.leader().is_some());
@@ -36,7 +27,7 @@ fn paid_but_no_quota_payment_and_serials_are_atomic() {
     assert_eq!((&found["state"], &found["codes"]), (&"issued".into(), &paid["codes"]));
     // A payment that buys no stamps becomes a refund due in the same step, and is listed without a
     // search.
-    let cancelled = place(&cluster, "1");
+    let cancelled = cluster.place(1);
     cluster.json(None, &["order", "cancel", &cancelled]);
     assert_eq!(
         cluster.json(
@@ -51,13 +42,16 @@ fn paid_but_no_quota_payment_and_serials_are_atomic() {
 #[test]
 fn paid_twice_second_payment_is_a_full_refund_due() {
     let cluster = Cluster::running();
-    let order = place(&cluster, "1");
-    let first = pay(&cluster, &order, "p-1");
+    let order = cluster.place(1);
+    let first = cluster.pay_through("midtrans", &order, "p-1");
     assert_eq!(first["outcome"], "applied");
     // A repeated notification is the same payment. A second payment for the order is a different
     // one.
-    assert_eq!(pay(&cluster, &order, "p-1")["replayed"], true);
-    assert_eq!(pay(&cluster, &order, "p-2")["outcome"], "refund_due_already_paid");
+    assert_eq!(cluster.pay_through("midtrans", &order, "p-1")["replayed"], true);
+    assert_eq!(
+        cluster.pay_through("midtrans", &order, "p-2")["outcome"],
+        "refund_due_already_paid"
+    );
     let due = cluster.json(None, &["refund", "list"]);
     assert_eq!(
         (&due[0]["payment"], &due[0]["amount_idr"]),
@@ -70,8 +64,8 @@ fn paid_twice_second_payment_is_a_full_refund_due() {
 #[test]
 fn burned_stamp_retried_document_keeps_its_stamp() {
     let mut cluster = Cluster::running();
-    let order = place(&cluster, "2");
-    pay(&cluster, &order, "p-1");
+    let order = cluster.place(2);
+    cluster.pay_through("midtrans", &order, "p-1");
     let document = "5a".repeat(32);
     let stamped = cluster.json(None, &["stamp", "apply", &order, "--sha256", &document]);
     // The connection broke and the leader died, so the client retries at another node.
@@ -99,8 +93,11 @@ fn unreachable_purchases_survive_loss_of_any_node() {
     for node in cluster.nodes() {
         cluster.kill(node);
         until("another leads", || cluster.leader().is_some_and(|leader| leader != node));
-        let order = place(&cluster, "1");
-        assert_eq!(pay(&cluster, &order, &format!("p-{node}"))["outcome"], "applied");
+        let order = cluster.place(1);
+        assert_eq!(
+            cluster.pay_through("midtrans", &order, &format!("p-{node}"))["outcome"],
+            "applied"
+        );
         cluster.start(node);
         until("all hold the same", || cluster.same_digest());
     }
@@ -109,14 +106,14 @@ fn unreachable_purchases_survive_loss_of_any_node() {
 #[test]
 fn unknown_one_query_lists_payments_without_stamps() {
     let cluster = Cluster::running();
-    let bought = place(&cluster, "1");
-    pay(&cluster, &bought, "with-stamps");
-    pay(&cluster, &bought, "twice");
-    let cancelled = place(&cluster, "1");
+    let bought = cluster.place(1);
+    cluster.pay_through("midtrans", &bought, "with-stamps");
+    cluster.pay_through("midtrans", &bought, "twice");
+    let cancelled = cluster.place(1);
     cluster.json(None, &["order", "cancel", &cancelled]);
-    pay(&cluster, &cancelled, "after-cancel");
-    let voided = place(&cluster, "1");
-    pay(&cluster, &voided, "voided");
+    cluster.pay_through("midtrans", &cancelled, "after-cancel");
+    let voided = cluster.place(1);
+    cluster.pay_through("midtrans", &voided, "voided");
     cluster.json(None, &["order", "void", &voided, "--yes"]);
     let nobody = "0192f0c1-2345-7abc-8def-0123456789ab";
     cluster.json(

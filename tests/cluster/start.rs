@@ -141,8 +141,7 @@ fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
     assert!(cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]).status.success());
     until("it is ready", || cluster.http(1, "/readyz").is_some_and(|(code, _)| code == 200));
     let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
-    let paid = cluster
-        .json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    let paid = cluster.pay(placed["order_id"].as_str().unwrap());
     cluster.kill(1);
 
     cluster.write_key("08");

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use stampede_storage::DataDir;
 
 use crate::harness::{Cluster, until};
+use crate::support::drill_controls::arm_crash_point;
 
 const CAP: &str = "STAMPEDE_LEVEL_CAP";
 
@@ -31,23 +32,6 @@ fn restart(cluster: &mut Cluster, node: u64, start: fn(&mut Cluster, u64)) {
     start(cluster, node);
     cluster.until_started(node);
     until("every member responds", || column(cluster, "supported_level").iter().all(Value::is_u64));
-}
-
-fn sell(cluster: &Cluster) {
-    let placed = cluster
-        .json(None, &["order", "place", "--series", "CPN", "--quantity", "2", "--timeout", "60s"]);
-    cluster.json(
-        None,
-        &[
-            "order",
-            "pay",
-            placed["order_id"].as_str().unwrap(),
-            "--gateway",
-            "manual",
-            "--timeout",
-            "60s",
-        ],
-    );
 }
 
 fn status(cluster: &Cluster) -> Value {
@@ -93,14 +77,15 @@ fn assert_old_program_refuses(cluster: &mut Cluster, node: u64) {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
     let mut cluster = cluster_with_old(&[1, 2, 3], &[]);
     for node in cluster.nodes() {
-        sell(&cluster);
+        cluster.buy(2);
         restart(&mut cluster, node, Cluster::start);
     }
     restart(&mut cluster, 2, start_old);
-    sell(&cluster);
+    cluster.buy(2);
     until("the mixed cluster agrees", || cluster.same_digest());
     assert_eq!(column(&cluster, "supported_level"), [4, 3, 4]);
     assert_eq!(status(&cluster)["can_finalize"], false);
@@ -118,7 +103,7 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
     assert_eq!(finalize(&cluster), json!({"previous_level": 3, "level": 4}));
     assert_eq!(finalize(&cluster), json!({"previous_level": 4, "level": 4}));
     assert_eq!(column(&cluster, "data_level"), [4, 4, 4]);
-    sell(&cluster);
+    cluster.buy(2);
     until("all are at level 4", || {
         cluster.nodes().into_iter().all(|node| gauges(node) == [Some(4); 2])
     });
@@ -137,6 +122,7 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback() {
     let mut cluster = cluster_with_old(&[3], &[]);
     assert_eq!(
@@ -153,7 +139,7 @@ fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback
 
     restart(&mut cluster, learner, Cluster::start);
     until("it has applied everything", || cluster.same_digest());
-    cluster.arm_crash_point(learner, "log.append.before_write");
+    arm_crash_point(&cluster, learner, "log.append.before_write");
     assert_eq!(finalize(&cluster)["level"], 4);
     assert!(!cluster.wait(learner).success());
     assert_old_program_refuses(&mut cluster, learner);
@@ -164,6 +150,7 @@ fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     let mut cluster = cluster_with_old(
         &[],
@@ -194,7 +181,9 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     assert_eq!(format_of(&cluster, by_log), 8);
 
     until("the leader has purged its log", || {
-        (0..10).for_each(|_| sell(&cluster));
+        for _ in 0..10 {
+            cluster.buy(2);
+        }
         cluster.metric(cluster.until_leader(), "stampede_raft_purged_index") > Some(0)
     });
     let token = cluster.token();

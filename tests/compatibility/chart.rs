@@ -89,7 +89,7 @@ fn alternatives(default: &Value) -> Value {
 fn has_helm() -> bool {
     let found = Command::new("helm").arg("version").output().is_ok();
     if !found {
-        crate::skip::skip("helm");
+        stampede_test_support::skip("helm");
     }
     found
 }

@@ -4,8 +4,8 @@
 use std::fs;
 
 use serde_json::json;
+use stampede_test_support::gateways::Gateways;
 
-use crate::gateways::Gateways;
 use crate::harness::{Cluster, XENDIT_TOKEN};
 use crate::support::json;
 use crate::workload::{
@@ -127,7 +127,9 @@ fn run_secure_cluster() -> Client {
     client
 }
 
+/// `version` has the released key `features[]` only in a build with a feature.
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn released_keys_are_printed() {
     let mut cluster = Cluster::new(3);
     cluster.nodes().into_iter().for_each(|node| cluster.start(node));

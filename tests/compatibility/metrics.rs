@@ -3,8 +3,9 @@
 
 use std::time::{Duration, Instant};
 
+use stampede_test_support::gateways::Gateways;
+
 use crate::api::request;
-use crate::gateways::Gateways;
 use crate::harness::{Cluster, WAIT_TIMEOUT};
 use crate::support::contract::{self, Facts};
 use crate::support::metrics_page;
@@ -81,7 +82,7 @@ fn released_metrics_are_served() {
         &format!("--account {} --file documents/letter.pdf", level_two::ACCOUNT),
         "stamped.pdf",
     );
-    let page = request(&sealer.metrics_address, "GET", "/metrics", "Accept: */*", "").text;
+    let page = request(&sealer.metrics_address, "GET", "/metrics", "Accept: */*", "").text();
     contract::check("sealer-metrics.txt", &metrics_page::facts(&page, &OPEN_LABELS));
 
     let today = scrape_all(&[Cluster::running(), client.cluster]);

@@ -3,10 +3,9 @@
 //! The tests are the Python files beside this one. They stamp through a real node and sealers.
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
-#[path = "../support/skip.rs"]
-mod skip;
-
 use std::process::Command;
+
+use stampede_test_support::skip;
 
 #[test]
 fn other_programs_accept_stamped_files() {
@@ -20,7 +19,7 @@ fn other_programs_accept_stamped_files() {
     if !tools.into_iter().all(|(program, args)| {
         Command::new(program).args(args).output().is_ok_and(|it| it.status.success())
     }) {
-        return skip::skip(
+        return skip(
             "poppler-utils, qpdf, openssl, or the Python packages of tests/requirements.txt",
         );
     }

@@ -25,7 +25,9 @@ fn run_child(ci: &str, list: &Path) -> Output {
 fn each_skip_is_listed_with_its_test_and_reason() {
     let list = tempfile::NamedTempFile::new().unwrap();
     for _ in 0..2 {
-        assert!(run_child("", list.path()).status.success());
+        let output = run_child("", list.path());
+        assert!(output.status.success());
+        assert!(said(&output).contains("skipped packaging skips::child: needs a tool"));
     }
     assert_eq!(
         std::fs::read_to_string(list).unwrap(),

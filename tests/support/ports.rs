@@ -1,6 +1,4 @@
 //! Ports for the servers that tests start.
-//!
-//! The tests of both packages include this file with `#[path]`.
 
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::ops::Range;
@@ -12,7 +10,7 @@ const PORTS: Range<u16> = 10_000..20_000;
 /// Returns a TCP port that no other test gets while this process runs.
 ///
 /// Tests run in separate processes. Each reserves a port by holding the UDP port of the same number.
-pub(crate) fn free_port() -> u16 {
+pub fn free_port() -> u16 {
     // Processes start at different ports, so that a port is seldom used again at once.
     let first = std::process::id() as usize * 97 % PORTS.len();
     for port in PORTS.cycle().skip(first).take(PORTS.len()) {

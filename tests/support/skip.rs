@@ -1,9 +1,8 @@
 //! Reporting of skipped tests, which the test runner would show as passed.
-//!
-//! The tests of both packages include this file with `#[path]`, so it uses neither.
 
 use std::fs::File;
 use std::io::Write as _;
+use std::process::Command;
 
 /// Names the file of skipped tests, which `make test` prints at its end. The variable has no
 /// `STAMPEDE_` prefix, because nodes inherit it and refuse unknown ones.
@@ -15,17 +14,17 @@ const LIST_VARIABLE: &str = "SKIPPED_TESTS_FILE";
 /// # Panics
 /// With `CI=true`, where every test must run.
 #[track_caller]
-pub(crate) fn skip(reason: &str) {
+pub fn skip(reason: &str) {
     assert!(
         std::env::var_os("CI").is_none_or(|ci| ci != "true"),
         "CI=true, but this machine lacks {reason}"
     );
-    eprintln!("skipped: this machine lacks {reason}");
+
+    let line = format!("{}: needs {}\n", test_name(), reason.replace('\n', " "));
+    // `cargo test` would capture `eprintln!`, and hide it because the test passes.
+    std::io::stderr().write_all(format!("skipped {line}").as_bytes()).unwrap();
+
     if let Some(path) = std::env::var_os(LIST_VARIABLE) {
-        let thread = std::thread::current();
-        let test = thread.name().unwrap_or("an unnamed thread");
-        let line =
-            format!("{} {test}: needs {}\n", env!("CARGO_CRATE_NAME"), reason.replace('\n', " "));
         // One appending write, so that the lines of concurrent tests do not interleave.
         let written = File::options()
             .create(true)
@@ -34,4 +33,25 @@ pub(crate) fn skip(reason: &str) {
             .and_then(|mut list| list.write_all(line.as_bytes()));
         written.expect("the list of skipped tests is writable");
     }
+}
+
+/// Returns whether `program --version` succeeds. If not, it reports the test as skipped.
+#[track_caller]
+pub fn has_program(program: &str) -> bool {
+    let output = Command::new(program).arg("--version").output();
+    let is_installed = output.is_ok_and(|output| output.status.success());
+    if !is_installed {
+        skip(program);
+    }
+    is_installed
+}
+
+/// Returns the current test's target and name. Cargo names a test's program `TARGET-HASH`.
+fn test_name() -> String {
+    let program = std::env::current_exe().unwrap();
+    let file = program.file_name().unwrap().to_string_lossy();
+    let target = file.split('-').next().unwrap();
+
+    let thread = std::thread::current();
+    format!("{target} {}", thread.name().unwrap_or("an unnamed thread"))
 }

@@ -11,6 +11,7 @@ use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_test_support::sales::{order_id, order_request, payment_request};
 use stampede_transport::limits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -24,25 +25,11 @@ use tonic::{Code, Status};
 use crate::support::{TEST_TIMEOUT, channel, info, series, start_with_series};
 
 fn order(series: &str, number: u32) -> v1::PlaceOrderRequest {
-    let order_id = format!("0192f0c1-2345-7abc-8def-{number:012}");
-    v1::PlaceOrderRequest {
-        order_id,
-        account_id: "portal-1".into(),
-        series_code: series.into(),
-        quantity: 1,
-    }
+    order_request(&order_id(number), "portal-1", series, 1)
 }
 
 fn payment(number: u32) -> v1::RecordPaymentRequest {
-    let payment_id = format!("p-{number}");
-    let order_id = order("AAA", number).order_id;
-    v1::RecordPaymentRequest {
-        gateway: "midtrans".into(),
-        payment_id,
-        order_id,
-        amount_idr: 10_000,
-        ..Default::default()
-    }
+    payment_request("midtrans", &format!("p-{number}"), &order_id(number), 10_000)
 }
 
 fn command(command: Command) -> v1::Command {

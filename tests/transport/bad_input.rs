@@ -5,6 +5,7 @@ use stampede_proto::admin::{
     SettleRefundRequest, Totals,
 };
 use stampede_proto::v1;
+use stampede_test_support::sales::{order_request, payment_request};
 use stampede_transport::limits;
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
@@ -14,22 +15,11 @@ use crate::support::{TestNode, effect, info, series, start_with_series};
 const ID: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
 
 fn order() -> v1::PlaceOrderRequest {
-    v1::PlaceOrderRequest {
-        order_id: ID.into(),
-        account_id: "portal-1".into(),
-        series_code: "AAA".into(),
-        quantity: 1,
-    }
+    order_request(ID, "portal-1", "AAA", 1)
 }
 
 fn payment() -> v1::RecordPaymentRequest {
-    v1::RecordPaymentRequest {
-        gateway: "midtrans".into(),
-        payment_id: "p-1".into(),
-        order_id: ID.into(),
-        amount_idr: 10_000,
-        ..Default::default()
-    }
+    payment_request("midtrans", "p-1", ID, 10_000)
 }
 
 fn command(order: v1::PlaceOrderRequest) -> v1::Command {

@@ -11,6 +11,7 @@ use stampede_proto::admin::{
 use stampede_proto::v1::{
     GetOrderRequest, PlaceOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest,
 };
+use stampede_test_support::sales::{order_request, payment_request};
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Request};
 
@@ -31,24 +32,11 @@ fn of<T>(drill: &str, message: T) -> Request<T> {
 }
 
 fn order(account: &str) -> PlaceOrderRequest {
-    PlaceOrderRequest {
-        order_id: ORDER.into(),
-        account_id: account.into(),
-        series_code: "AAA".into(),
-        quantity: 2,
-    }
+    order_request(ORDER, account, "AAA", 2)
 }
 
 fn payment(id: &str) -> RecordPaymentRequest {
-    let gateway = "bank".into();
-    let order_id = ORDER.into();
-    RecordPaymentRequest {
-        gateway,
-        payment_id: id.into(),
-        order_id,
-        amount_idr: 20_000,
-        ..RecordPaymentRequest::default()
-    }
+    payment_request("bank", id, ORDER, 20_000)
 }
 
 /// A node with one unpaid order in the real ledger, and one with the same id in the drill's.

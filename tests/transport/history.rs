@@ -15,34 +15,20 @@ use stampede_proto::v1::{
     PaymentOutcome, PlaceOrderRequest, RecordPaymentRequest, StampDocumentRequest, VoidOrderRequest,
 };
 use stampede_storage::audit::Replay;
+use stampede_test_support::sales::{order_id as id, order_request, payment_request};
 use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
 use crate::support::{TEST_TIMEOUT, TestNode, info, series, start_with_series};
 
-fn id(number: u32) -> String {
-    format!("0192f0c1-2345-7abc-8def-{number:012}")
-}
-
 /// Of two stamps.
 fn order(number: u32) -> PlaceOrderRequest {
-    PlaceOrderRequest {
-        order_id: id(number),
-        account_id: "portal-1".into(),
-        series_code: "AAA".into(),
-        quantity: 2,
-    }
+    order_request(&id(number), "portal-1", "AAA", 2)
 }
 
 fn payment(name: &str, order: u32) -> RecordPaymentRequest {
-    RecordPaymentRequest {
-        gateway: "midtrans".into(),
-        payment_id: name.into(),
-        order_id: id(order),
-        amount_idr: 20_000,
-        ..Default::default()
-    }
+    payment_request("midtrans", name, &id(order), 20_000)
 }
 
 async fn watch(

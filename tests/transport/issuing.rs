@@ -3,29 +3,17 @@
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_test_support::sales::{order_id, order_request, payment_request};
 use tonic::Code;
 
 use crate::support::{info, start_with_series};
 
 fn order(number: u32) -> v1::PlaceOrderRequest {
-    let order_id = format!("0192f0c1-2345-7abc-8def-{number:012}");
-    v1::PlaceOrderRequest {
-        order_id,
-        account_id: "portal-1".into(),
-        series_code: "AAA".into(),
-        quantity: 2,
-    }
+    order_request(&order_id(number), "portal-1", "AAA", 2)
 }
 
 fn payment(number: u32) -> v1::RecordPaymentRequest {
-    let payment_id = format!("p-{number}");
-    v1::RecordPaymentRequest {
-        gateway: "midtrans".into(),
-        payment_id,
-        order_id: order(number).order_id,
-        amount_idr: 20_000,
-        ..Default::default()
-    }
+    payment_request("midtrans", &format!("p-{number}"), &order_id(number), 20_000)
 }
 
 #[tokio::test]

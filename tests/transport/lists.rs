@@ -7,7 +7,8 @@ use stampede_proto::admin::{
     ListOrdersRequest, ListOrdersResponse, ListPaymentsRequest, ListPaymentsResponse, PaymentState,
     SettleRefundRequest,
 };
-use stampede_proto::v1::{CancelOrderRequest, OrderState, PlaceOrderRequest, RecordPaymentRequest};
+use stampede_proto::v1::{CancelOrderRequest, OrderState};
+use stampede_test_support::sales::{order_request, payment_request};
 use tonic::{Code, Status};
 
 use crate::support::{TestNode, info, start_with_series};
@@ -17,23 +18,11 @@ fn order_id(number: u32) -> String {
 }
 
 async fn place(node: &mut TestNode, number: u32, account: &str) {
-    let order = PlaceOrderRequest {
-        order_id: order_id(number),
-        account_id: account.to_owned(),
-        series_code: "AAA".to_owned(),
-        quantity: 1,
-    };
-    node.client.place_order(order).await.unwrap();
+    node.client.place_order(order_request(&order_id(number), account, "AAA", 1)).await.unwrap();
 }
 
 async fn pay(node: &mut TestNode, number: u32, gateway: &str, amount_idr: i64) {
-    let payment = RecordPaymentRequest {
-        gateway: gateway.to_owned(),
-        payment_id: format!("p{number}"),
-        order_id: order_id(number),
-        amount_idr,
-        ..Default::default()
-    };
+    let payment = payment_request(gateway, &format!("p{number}"), &order_id(number), amount_idr);
     node.client.record_payment(payment).await.unwrap();
 }
 

@@ -21,6 +21,7 @@ use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_server::client::serve_client;
 use stampede_storage::StorageError;
+use stampede_test_support::sales::payment_request;
 use stampede_transport::{CallMetrics, Handler, LedgerNode, Signals};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -222,13 +223,7 @@ async fn serve(node: ScriptedNode) -> (IssuanceServiceClient<Channel>, watch::Se
 const ID: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
 
 fn payment() -> v1::RecordPaymentRequest {
-    v1::RecordPaymentRequest {
-        gateway: "midtrans".into(),
-        payment_id: "p-1".into(),
-        order_id: ID.into(),
-        amount_idr: 10_000,
-        ..Default::default()
-    }
+    payment_request("midtrans", "p-1", ID, 10_000)
 }
 
 fn batch(batch_id: u64, commands: usize) -> v1::SubmitBatchRequest {

@@ -3,27 +3,21 @@
 use stampede_base::clock;
 use stampede_domain::LedgerTime;
 use stampede_input::typed::time::Zone;
-use stampede_proto::drill::SetClockRequest;
-use stampede_proto::drill::drill_service_client::DrillServiceClient;
 
+use super::Folder;
 use super::restored::NewCluster;
-use super::{Folder, sell};
 use crate::harness::{Cluster, until};
+use crate::support::drill_controls::set_clock;
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
 
-fn set_clock(cluster: &Cluster, unix_ms: i64) {
-    let ahead_ms = unix_ms - clock::unix_ms().cast_signed();
-    let address = format!("http://{}", cluster.admin_address(1));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
-        let mut drill = DrillServiceClient::connect(address).await.unwrap();
-        drill.set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 }).await.unwrap();
-    });
+fn set_time(cluster: &Cluster, unix_ms: i64) {
+    set_clock(cluster, 1, unix_ms - clock::unix_ms().cast_signed());
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn restore_is_booked_on_its_own_day_and_keeps_the_recovery_point() {
     // Noon in Jakarta, some days ago.
     let last_sale_ms = (clock::unix_ms().cast_signed() / DAY_MS - 4) * DAY_MS + 5 * HOUR_MS;
@@ -32,13 +26,13 @@ fn restore_is_booked_on_its_own_day_and_keeps_the_recovery_point() {
     let mut old = Cluster::new(1);
     old.start(1);
     old.until_started(1);
-    set_clock(&old, last_sale_ms);
+    set_time(&old, last_sale_ms);
     old.form();
-    sell(&old);
+    old.buy(2);
     let folder = Folder::new();
     folder.json(&old, "create", &[]);
 
-    set_clock(&old, last_sale_ms + DAY_MS);
+    set_time(&old, last_sale_ms + DAY_MS);
     until("the day has ended", || books(&old)[0]["ended"] == true);
     let closed = books(&old);
     assert_eq!(closed.as_array().unwrap().last().unwrap()["stock"], 999_998);

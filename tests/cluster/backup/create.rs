@@ -8,7 +8,7 @@ use stampede_proto::admin::backup_service_client::BackupServiceClient;
 use stampede_proto::admin::read_backup_request::Request;
 use stampede_proto::admin::{BackupRange, OpenBackup, ReadBackupRequest};
 
-use super::{Folder, assert_refused, id_of, one_node, sell};
+use super::{Folder, assert_refused, id_of, one_node};
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_orders;
 
@@ -26,7 +26,7 @@ fn follower_backs_up_every_acknowledged_order_under_load() {
     let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     let address = cluster.client_address(leader);
     let admin = cluster.admin_address(follower);
-    sell(&cluster);
+    cluster.buy(2);
     place_orders(address.clone(), 49);
     let created = std::thread::scope(|scope| {
         scope.spawn(|| place_orders(address, 150));
@@ -88,7 +88,7 @@ fn second_backup_sends_only_new_files_and_no_key() {
     let (_, table) = target.newest_table(id_of(&first));
     let stored = fs::metadata(&table).unwrap();
 
-    sell(&cluster);
+    cluster.buy(2);
     let second = target.json(&cluster, "create", &[]);
     let bytes = |backup: &Value, key: &str| backup[key].as_u64().unwrap();
     assert!(bytes(&second, "sent_bytes") < bytes(&first, "sent_bytes"), "{first} {second}");
@@ -122,7 +122,7 @@ fn second_backup_sends_only_new_files_and_no_key() {
 fn killed_backup_counts_for_nothing_and_can_be_repeated() {
     let mut cluster = one_node();
     let target = Folder::new();
-    sell(&cluster);
+    cluster.buy(2);
     place_orders(cluster.client_address(1), 20);
     let running = target.start_slow_backup(&cluster, "2KiB");
     until("a file is stored", || !target.names("files").is_empty());
@@ -261,6 +261,6 @@ fn read_outside_the_pinned_files_is_invalid() {
         });
         assert_eq!(ended.unwrap_err().code(), tonic::Code::InvalidArgument, "{requests:?}");
     }
-    sell(&cluster);
+    cluster.buy(2);
     until_unpinned(&cluster);
 }

@@ -11,7 +11,7 @@ use stampede_storage::codec::{decode_meta, encode_meta};
 use stampede_storage::keys::{META, Table};
 
 use super::restored::NewCluster;
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
 
 /// Stores a manifest under the id that fits it, as a faulty writer would.
 fn store(target: &Folder, manifest: &Manifest) -> String {
@@ -26,7 +26,7 @@ fn damaged_file_or_manifest_is_refused_and_can_be_repaired() {
     let cluster = one_node();
     let target = Folder::new();
     let work = Folder::new();
-    sell(&cluster);
+    cluster.buy(2);
     let created = target.json(&cluster, "create", &[]);
     let id = id_of(&created);
     let (name, table) = target.newest_table(id);
@@ -66,7 +66,7 @@ fn damaged_file_or_manifest_is_refused_and_can_be_repaired() {
 fn manifest_that_contradicts_its_files_is_refused() {
     let cluster = one_node();
     let target = Folder::new();
-    sell(&cluster);
+    cluster.buy(2);
     let genuine = target.manifest(id_of(&target.json(&cluster, "create", &[])));
     type Edit = fn(&mut Manifest);
     let edits: [(Edit, i32, &str); 8] = [
@@ -136,7 +136,7 @@ fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: boo
 fn wrong_ledger_with_correct_hashes_is_refused() {
     let mut cluster = one_node();
     let target = Folder::new();
-    sell(&cluster);
+    cluster.buy(2);
     target.json(&cluster, "create", &[]);
     cluster.kill(1);
     for (table, is_digest_adjusted, cause) in [

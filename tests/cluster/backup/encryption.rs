@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::restored::{NewCluster, serial_status, sold};
 use super::schedule::{scheduled_with, sell_and_archive};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
 use crate::harness::{Cluster, until};
 
 const ACCOUNT: &str = "account-in-the-clear";
@@ -25,13 +25,6 @@ fn keygen(cluster: &Cluster, name: &str, more: &[&str]) -> Key {
     Key { recipient: made["recipient"].as_str().unwrap().to_owned(), file }
 }
 
-fn place(cluster: &Cluster) {
-    cluster.json(
-        None,
-        &["order", "place", "--series", "CPN", "--quantity", "1", "--account", ACCOUNT],
-    );
-}
-
 fn shows(target: &Folder, text: &str) -> bool {
     target
         .contents()
@@ -44,13 +37,13 @@ fn encrypted_backup_is_incremental_and_needs_an_identity() {
     let cluster = one_node();
     let target = Folder::new();
     let [ours, escrow, other] = ["ours", "escrow", "other"].map(|name| keygen(&cluster, name, &[]));
-    place(&cluster);
+    cluster.place_for(ACCOUNT, 1);
     let first = target.json(
         &cluster,
         "create",
         &["--recipient", &ours.recipient, "--recipient", &escrow.recipient],
     );
-    sell(&cluster);
+    cluster.buy(2);
     let second = target.json(
         &cluster,
         "create",
@@ -108,7 +101,7 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
     let target = Folder::new();
     let mut cluster = scheduled_with(1, target.arg(), &["backup.check_interval=200ms"]);
     let keys = [keygen(&cluster, "first", &[]), keygen(&cluster, "second", &["--post-quantum"])];
-    place(&cluster);
+    cluster.place_for(ACCOUNT, 1);
     sell_and_archive(&cluster);
     assert!(shows(&target, ACCOUNT));
     for (orders, key) in [(4, &keys[0]), (6, &keys[1])] {
@@ -116,7 +109,7 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
         cluster.start_with(1, &[&format!("backup.recipients={}", key.recipient)]);
         cluster.until_leader();
         sell_and_archive(&cluster);
-        place(&cluster);
+        cluster.place_for(ACCOUNT, 1);
         let is_restorable = || {
             let output = target.run(&cluster, "verify", &["--identity", &key.file, "-o", "json"]);
             serde_json::from_slice::<Value>(&output.stdout)
@@ -147,7 +140,7 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
     let before = target.contents();
     cluster.start(1);
     cluster.until_leader();
-    place(&cluster);
+    cluster.place_for(ACCOUNT, 1);
     until("a node without recipients says so", || {
         String::from_utf8_lossy(&cluster.stampede(&["status"]).stderr)
             .contains("is encrypted, but no recipient is given")
@@ -165,7 +158,7 @@ fn encrypted_backup_and_archive_are_restored_with_an_identity() {
         scheduled_with(1, target.arg(), &[&format!("backup.recipients={}", key.recipient)]);
     sell_and_archive(&old);
     let order = sold(&old, "CPN");
-    place(&old);
+    old.place_for(ACCOUNT, 1);
     sell_and_archive(&old);
     assert_refused(
         &Folder::new().run(&old, "create", &[]),

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::schedule::{ARCHIVED_AT, BACKUP_AT, scheduled_with, sell_and_archive};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
 use crate::harness::{Cluster, until};
 
 const OFTEN: &str = "backup.check_interval=200ms";
@@ -160,7 +160,7 @@ fn node_makes_no_new_target_under_a_bare_mount_point() {
     fs::create_dir(&point).unwrap();
     cluster.start(1);
     until_reported(&cluster, 1, &["may not be mounted"]);
-    sell(&cluster);
+    cluster.buy(2);
     assert_eq!(machine.names("mnt"), [""; 0]);
 
     fs::rename(&disk, &point).unwrap();
@@ -272,7 +272,7 @@ fn node_that_made_the_last_backup_makes_the_next_until_it_is_gone() {
     let maker = newest(&cluster).node_id;
     let leader = cluster.nodes().into_iter().find(|node| *node != maker).unwrap();
     cluster.json(None, &["leader", "transfer", "--to", &leader.to_string()]);
-    sell(&cluster);
+    cluster.buy(2);
     let sold_at_ms = stampede_base::clock::unix_ms();
     until("the follower takes a backup", || {
         let ids = target.ids(&cluster).into_iter();

@@ -7,7 +7,7 @@ use std::process::Command;
 use serde_json::json;
 
 use super::schedule::{BACKUP_AT, scheduled_with, sell_and_archive};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
 use crate::harness::{Cluster, until};
 
 const NOT_CONTINUED: &str = "does not continue the one in";
@@ -56,13 +56,15 @@ fn reverted_node_adds_nothing_to_the_target() {
         5,
         &[NOT_CONTINUED, "it ends at log index"],
     );
-    sell(&cluster);
+    cluster.buy(2);
     assert_refused(
         &target.run(&cluster, "create", &["--stale"]),
         5,
         &[NOT_CONTINUED, "has another record"],
     );
-    (0..3).for_each(|_| sell(&cluster));
+    for _ in 0..3 {
+        cluster.buy(2);
+    }
     assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "has another record"]);
     fs::remove_file(target.path("cluster.json")).unwrap();
     assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "has another record"]);
@@ -86,7 +88,9 @@ fn target_with_two_histories_is_neither_verified_nor_pruned() {
     let (cluster, target) = reverted();
     // An earlier release added such backups: one within the archive's indexes, and one beyond them.
     for sales in [1, 3] {
-        (0..sales).for_each(|_| sell(&cluster));
+        for _ in 0..sales {
+            cluster.buy(2);
+        }
         let other = Folder::new();
         let created = other.json(&cluster, "create", &[]);
         for (key, content) in other.contents() {

@@ -1,7 +1,6 @@
 //! Backups of real nodes: taking, verifying, pruning and restoring them, and `recover`.
 
 mod after_restore;
-#[cfg(feature = "drill-controls")]
 mod books;
 mod create;
 mod damage;
@@ -38,13 +37,6 @@ fn one_node() -> Cluster {
     cluster.until_started(1);
     cluster.form();
     cluster
-}
-
-/// Places an order and pays it.
-fn sell(cluster: &Cluster) {
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
-    cluster
-        .json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
 }
 
 #[track_caller]

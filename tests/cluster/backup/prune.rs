@@ -8,11 +8,11 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::json;
 
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
 use crate::harness::{Cluster, until};
 
 fn sell_and_back_up(cluster: &Cluster, target: &Folder) -> String {
-    sell(cluster);
+    cluster.buy(2);
     id_of(&target.json(cluster, "create", &[])).to_owned()
 }
 
@@ -74,7 +74,7 @@ fn keeps_the_last_good_backup() {
 fn spares_a_backup_in_progress_until_it_is_abandoned() {
     let cluster = one_node();
     let target = Folder::new();
-    sell(&cluster);
+    cluster.buy(2);
     let running = target.start_slow_backup(&cluster, "1KiB");
     until("a file is stored", || !target.names("files").is_empty());
     // To a prune, a killed backup looks like a running one, and the test needs no race.

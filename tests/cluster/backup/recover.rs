@@ -8,6 +8,7 @@ use stampede_domain::FeatureLevel;
 use super::restored::{NewCluster, code_of, serial_status, sold};
 use super::{assert_refused, one_node};
 use crate::harness::{Cluster, until};
+use crate::support::drill_controls::arm_crash_point;
 
 fn dir_of(cluster: &Cluster, node: u64) -> String {
     cluster.data_dir(node).to_str().unwrap().to_owned()
@@ -77,6 +78,7 @@ fn survivor_that_lags_becomes_a_cluster_that_sells_no_serial_again() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn uncommitted_entry_is_not_kept_but_raises_the_lowest_floor() {
     let mut old = Cluster::running();
     let placed = old.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
@@ -85,7 +87,7 @@ fn uncommitted_entry_is_not_kept_but_raises_the_lowest_floor() {
     let applied = old.statuses()[0]["applied"].clone();
     // Each follower dies as it receives the payment, so only the leader's log has it.
     let followers: Vec<u64> = old.nodes().into_iter().filter(|node| *node != leader).collect();
-    followers.iter().for_each(|node| old.arm_crash_point(*node, "log.append.before_write"));
+    followers.iter().for_each(|node| arm_crash_point(&old, *node, "log.append.before_write"));
     let id = placed["order_id"].as_str().unwrap();
     let server = old.client_address(leader);
     let paid = old.stampede(&[
@@ -178,6 +180,7 @@ fn directories_of_two_clusters_or_of_none_are_refused() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn history_of_level_zero_is_recovered_at_the_latest_level_without_its_join_tokens() {
     let mut old = Cluster::new(1);
     old.start_in(1, &[("STAMPEDE_LEVEL_CAP", "0".as_ref())]);

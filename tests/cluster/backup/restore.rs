@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::restored::{NewCluster, code_of, serial_status, sold};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
 use crate::harness::{Cluster, until};
 
 #[test]
@@ -52,8 +52,7 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
         1,
         &["STOCK_EXHAUSTED"],
     );
-    let paid = new
-        .json(None, &["order", "pay", unpaid["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    let paid = new.pay(unpaid["order_id"].as_str().unwrap());
     assert_eq!(paid["outcome"], "refund_due_no_stock");
     assert_refused(
         &new.stampede(&["series", "open", "NEW", "--capacity", "10"]),
@@ -136,7 +135,7 @@ fn archived_sales() -> (Cluster, Folder, Vec<Value>) {
     old.form();
     until("the first backup exists", || !folder.names("backups").is_empty());
     for _ in 0..3 {
-        sell(&old);
+        old.buy(2);
         let applied = old.statuses()[0]["applied"].clone();
         until("the sale is archived", || {
             folder.json(&old, "list", &[])[0]["archived_through"] == applied
@@ -225,7 +224,7 @@ fn damaged_or_foreign_backup_is_refused_by_name_and_leaves_nothing() {
     let mut old = one_node();
     let folder = Folder::new();
     let new = NewCluster::of(1);
-    sell(&old);
+    old.buy(2);
     let backup = folder.json(&old, "create", &[]);
     old.kill(1);
     let restore = ["backup", "restore", folder.arg()];

@@ -82,7 +82,7 @@ impl Folder {
 pub(super) fn sold(cluster: &Cluster, series: &str) -> Value {
     let placed = cluster.json(None, &["order", "place", "--series", series, "--quantity", "2"]);
     let id = placed["order_id"].as_str().unwrap();
-    cluster.json(None, &["order", "pay", id, "--gateway", "manual"]);
+    cluster.pay(id);
     cluster.json(None, &["order", "get", id])
 }
 

@@ -1,7 +1,6 @@
-//! Backups in S3, against SeaweedFS on loopback (`make seaweedfs`).
+//! Backups in S3, against SeaweedFS on loopback (`make test-tools`).
 
 use std::fs::{self, File};
-use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Output, Stdio};
 
@@ -13,8 +12,9 @@ use stampede_backup::limits::BACKUP_PART_BYTES;
 use stampede_domain::limits::{ACCOUNT_ID_CHARS_MAX, BATCH_COMMANDS_MAX};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest};
+use stampede_test_support::http::Request;
 
-use super::{assert_refused, id_of, one_node, sell};
+use super::{assert_refused, id_of, one_node};
 use crate::harness::{Cluster, WAIT_TIMEOUT, free_port, until};
 use crate::support::skip;
 
@@ -112,16 +112,15 @@ impl Server {
         self.ports[3][0]
     }
 
-    pub(super) fn connect(&self) -> TcpStream {
-        TcpStream::connect(("127.0.0.1", self.port())).unwrap()
+    pub(super) fn address(&self) -> String {
+        format!("127.0.0.1:{}", self.port())
     }
 
     /// Changes a bucket through the file interface, which needs no signature.
     pub(super) fn at_filer(&self, method: &str, path: &str) -> bool {
-        let request = format!("{method} /buckets/{path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n");
-        TcpStream::connect(("127.0.0.1", self.ports[2][0]))
-            .and_then(|stream| exchange(stream, &request))
-            .is_ok_and(|(status, _)| status < 300)
+        let filer = format!("127.0.0.1:{}", self.ports[2][0]);
+        let request = Request::new(&filer, &format!("{method} /buckets/{path}"));
+        request.header("content-length", "0").send().is_ok_and(|reply| reply.status < 300)
     }
 
     pub(super) fn variables(&self, secret: &str) -> [(&'static str, String); 4] {
@@ -151,29 +150,6 @@ impl Server {
         assert_refused(&output, 0, &[]);
         serde_json::from_slice(&output.stdout).unwrap()
     }
-}
-
-/// Sends an HTTP/1.0 request, and returns the status and the body of the response.
-///
-/// SeaweedFS sometimes leaves the connection open after its response, so this does not wait for the
-/// end of the stream.
-pub(super) fn exchange(mut stream: TcpStream, request: &str) -> io::Result<(u16, String)> {
-    stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
-    stream.write_all(request.as_bytes())?;
-
-    let mut reader = BufReader::new(stream);
-    let mut head = String::new();
-    while !head.ends_with("\r\n\r\n") {
-        if reader.read_line(&mut head)? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-    }
-    let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-    let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: "));
-
-    let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
-    reader.read_exact(&mut body)?;
-    Ok((status, String::from_utf8(body).unwrap()))
 }
 
 /// Places enough orders for a table that is sent in several parts. Random ids do not compress.
@@ -214,7 +190,7 @@ fn create_list_verify_and_prune_in_s3() {
         first["size_bytes"].as_u64() > Some(BACKUP_PART_BYTES as u64),
         "a table must need several parts: {first}"
     );
-    sell(&cluster);
+    cluster.buy(2);
     let second = s3.json(&cluster, &["create", TARGET]);
     assert!(second["sent_bytes"].as_u64() < first["sent_bytes"].as_u64(), "{first} {second}");
     let listed = s3.json(&cluster, &["list", TARGET]);
@@ -276,7 +252,7 @@ fn node_backs_up_and_archives_to_s3() {
     cluster.until_started(1);
     cluster.form();
     until("a backup is taken", || cluster.log(1).contains("backup_created"));
-    sell(&cluster);
+    cluster.buy(2);
     let applied = cluster.statuses()[0]["applied"].as_u64().unwrap();
     until("the sale is archived", || {
         s3.json(&cluster, &["list", TARGET])[0]["archived_through"].as_u64() >= Some(applied)

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell, truncate};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
 use crate::harness::{Cluster, until};
 
 pub(super) const BACKUP_AT: &str = "stampede_backup_timestamp_seconds";
@@ -32,7 +32,7 @@ pub(super) fn sell_and_archive(cluster: &Cluster) {
     until("there is a backup", || {
         cluster.nodes().into_iter().any(|node| cluster.metric_as(node, BACKUP_AT) > Some(0.0))
     });
-    sell(cluster);
+    cluster.buy(2);
     let sold_at =
         std::time::Duration::from_millis(stampede_base::clock::unix_ms() + 1).as_secs_f64();
     until("the sale is archived", || {
@@ -77,7 +77,7 @@ fn leader_reports_backups_that_await_verification() {
     target.json(&cluster, "verify", &[]);
     until("no backup awaits verification", || waiting_since() == Some(0.0));
 
-    sell(&cluster);
+    cluster.buy(2);
     target.json(&cluster, "create", &[]);
     until("the next backup awaits verification", || waiting_since() > Some(0.0));
 }
@@ -144,7 +144,7 @@ fn unavailable_target_is_reported_and_backups_resume() {
         });
         until("a failure is logged", || cluster.log(1).contains(&format!("{task}_failed")));
     }
-    sell(&cluster);
+    cluster.buy(2);
     assert_eq!([BACKUP_AT, ARCHIVED_AT].map(|name| cluster.metric_as(1, name)), [Some(0.0); 2]);
 
     fs::create_dir(volume.path("mounted")).unwrap();

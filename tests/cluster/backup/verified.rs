@@ -4,14 +4,14 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, sell};
+use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
 
 #[test]
 fn replay_starts_from_the_newest_verified_backup() {
     let cluster = one_node();
     let target = Folder::new();
     let back_up = || {
-        sell(&cluster);
+        cluster.buy(2);
         id_of(&target.json(&cluster, "create", &[])).to_owned()
     };
     let verify = |flags: &[&str]| {

@@ -41,9 +41,7 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     until("all digests match", || cluster.same_digest());
     cluster.kill(leader);
     until("a new leader is elected", || cluster.leader().is_some());
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
-    cluster
-        .json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    cluster.buy(2);
     let resumed = cluster.stampede_at(lagging, &["audit", "export", file, "-o", "json"]);
     assert!(resumed.status.success(), "{}", String::from_utf8_lossy(&resumed.stderr));
     assert_eq!(
@@ -132,7 +130,7 @@ fn state_folder_resumes_across_commands_and_refuses_another_cluster() {
     assert_eq!(cluster.json(None, &check)["resumed_after"], resumed["last_index"]);
 
     // A run that fails only on --known-head leaves none of its entries behind.
-    cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
+    cluster.place(2);
     cluster.json(None, &["audit", "export", file]);
     assert_eq!(code(&cluster, &[&verify[..], &["--known-head", &"7".repeat(64)]].concat()), 12);
     assert_eq!(cluster.json(None, &verify)["resumed_after"], Value::Null);

@@ -2,10 +2,9 @@
 
 use serde_json::{Value, json};
 use stampede_base::clock;
-use stampede_proto::drill::SetClockRequest;
-use stampede_proto::drill::drill_service_client::DrillServiceClient;
 
 use crate::harness::{Cluster, until};
+use crate::support::drill_controls::set_clock;
 
 fn run(cluster: &Cluster, line: &str) -> Value {
     cluster.json(None, &line.split(' ').collect::<Vec<_>>())
@@ -22,13 +21,8 @@ fn output(cluster: &Cluster, line: &str) -> (Option<i32>, String, String) {
 fn end_period(cluster: &Cluster, period: &str, time: &str) {
     let then_ms = chrono::DateTime::parse_from_rfc3339(time).unwrap().timestamp_millis();
     let ahead_ms = then_ms - clock::unix_ms().cast_signed();
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     for node in cluster.nodes() {
-        let address = format!("http://{}", cluster.admin_address(node));
-        runtime.block_on(async {
-            let mut drill = DrillServiceClient::connect(address).await.unwrap();
-            drill.set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 }).await.unwrap();
-        });
+        set_clock(cluster, node, ahead_ms);
     }
     until("the period has ended", || run(cluster, &format!("books {period}"))[0]["ended"] == true);
 }
@@ -40,6 +34,7 @@ fn column(books: &Value, name: &str, column: &str) -> Value {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn closed_month_stays_as_it_was_signed() {
     let mut cluster = Cluster::running();
     end_period(&cluster, "2099-01-30", "2099-01-31T12:00:00+07:00");

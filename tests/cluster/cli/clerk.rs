@@ -8,11 +8,6 @@ use stampede_proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest, command};
 
 use crate::harness::Cluster;
 
-fn place(cluster: &Cluster) -> String {
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
-    placed["order_id"].as_str().unwrap().to_owned()
-}
-
 fn stderr_of(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
@@ -24,7 +19,7 @@ fn payments(cluster: &Cluster) -> usize {
 #[test]
 fn repeated_manual_payment_counts_once() {
     let cluster = Cluster::running();
-    let order = place(&cluster);
+    let order = cluster.place(1);
     let by_hand = ["order", "pay", &order, "--gateway", "manual"];
     let first = cluster.json(None, &by_hand);
     assert_eq!((&first["outcome"], &first["replayed"]), (&json!("applied"), &json!(false)));
@@ -34,7 +29,7 @@ fn repeated_manual_payment_counts_once() {
     }
     // A manual payment cannot accidentally duplicate one that a gateway reported. Money that was
     // really received twice needs its own id.
-    let order = place(&cluster);
+    let order = cluster.place(1);
     let from_gateway = ["order", "pay", &order, "--gateway", "midtrans", "--payment-id"];
     cluster.json(None, &[&from_gateway[..], &["p-1"]].concat());
     let slip = cluster.stampede(&["order", "pay", &order, "--gateway", "manual"]);
@@ -86,14 +81,14 @@ fn repeated_manual_payment_counts_once() {
 #[test]
 fn void_shows_the_loss_and_needs_confirmation() {
     let cluster = Cluster::running();
-    let order = place(&cluster);
+    let order = cluster.place(1);
     let not_paid = cluster.stampede(&["order", "void", &order, "--yes"]);
     assert!(
         not_paid.status.code() == Some(1) && stderr_of(&not_paid).contains("ORDER_NOT_ISSUED"),
         "{}",
         stderr_of(&not_paid)
     );
-    cluster.json(None, &["order", "pay", &order, "--gateway", "manual"]);
+    cluster.pay(&order);
     let void = ["order", "void", &order];
     let unasked = cluster.stampede(&void);
     assert_eq!(unasked.status.code(), Some(5), "{}", stderr_of(&unasked));
@@ -197,8 +192,8 @@ fn long_list_is_complete_and_tolerates_a_closed_pipe() {
 #[test]
 fn events_resume_only_in_the_same_history() {
     let cluster = Cluster::running();
-    place(&cluster);
-    place(&cluster);
+    cluster.place(1);
+    cluster.place(1);
     let next_of = |events: &Output| -> Vec<String> {
         let lines = String::from_utf8_lossy(&events.stdout).into_owned();
         let next = |line| {

@@ -50,7 +50,7 @@ fn peer_outage_logs_one_line_at_start_and_end() {
     until("the leader logs the outage", || !lines(&cluster, leader, "peer_gone").is_empty());
     // Many more failed messages must not add lines.
     for _ in 0..20 {
-        cluster.json(None, &["order", "place", "--series", "CPN"]);
+        cluster.place(1);
     }
     let logged = lines(&cluster, leader, "peer_gone");
     assert_eq!(logged.iter().map(|line| line["peer"].as_u64()).collect::<Vec<_>>(), [Some(gone)]);

@@ -8,9 +8,10 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
+use stampede_test_support::http::Request;
 
 use crate::harness::{Cluster, free_port, until};
-use crate::integrating::sealer::{Sealer, http};
+use crate::integrating::sealer::Sealer;
 use crate::security::secure;
 
 const LETTER: &[u8] = include_bytes!("../../../examples/letter.pdf");
@@ -97,18 +98,8 @@ fn sealed_by_hand(cluster: &Cluster, file: &[u8], code: &str) -> Vec<u8> {
     let [document, seal] = [file, &sealed].map(|bytes| hex::encode(Sha256::digest(bytes)));
     let body = json!({ "document_sha256": document, "sealed_sha256": seal }).to_string();
     let line = format!("POST /v1/stamps/{code}/seals");
-    let headers = ["Content-Type: application/json"];
-    assert_eq!(
-        http::send(
-            &cluster.client_address(cluster.until_leader()),
-            &line,
-            &headers,
-            body.as_bytes()
-        )
-        .unwrap()
-        .status,
-        200
-    );
+    let leader = cluster.client_address(cluster.until_leader());
+    assert_eq!(Request::new(&leader, &line).json(body).send().unwrap().status, 200);
     sealed
 }
 

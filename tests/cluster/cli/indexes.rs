@@ -92,7 +92,7 @@ fn all_nodes_rebuild_an_index_that_an_entry_finds_faulty() {
     let mut cluster = Cluster::running_with(&["repair.automatic=false"]);
     let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
     let order = placed["order_id"].as_str().unwrap();
-    cluster.json(None, &["order", "pay", order, "--gateway", "manual"]);
+    cluster.pay(order);
     until("all hold the order", || cluster.same_digest());
     for node in cluster.nodes() {
         stop(&mut cluster, node);

@@ -1,7 +1,6 @@
 //! The command line against running nodes.
 
 mod audit;
-#[cfg(feature = "drill-controls")]
 mod books;
 mod clerk;
 mod commands;

@@ -70,6 +70,7 @@ fn settle(
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
     let cluster = start("2", &["bank/a", "bank/b", "bank/c"]);
     let monday = [HEADER, "bank/a,20000,2912/FTSCY/WS95031,Berhasil", "bank/b,20000,,"];
@@ -125,6 +126,7 @@ fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn bounce_is_reported_while_the_cluster_cannot_record_it() {
     let cluster = start("1", &["bank/a", "bank/b"]);
     settle(&cluster, &[HEADER, "bank/a,20000,t-1,success"], &[], 0, &["settled"]);
@@ -137,6 +139,7 @@ fn bounce_is_reported_while_the_cluster_cannot_record_it() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn only_rows_that_need_the_client_port_are_refused_without_it() {
     let cluster = start("2", &["bank/a", "bank/b", "bank/c"]);
     settle(&cluster, &[HEADER, "bank/typo,20000,t-0,returned"], &[], 12, &["refused"]);
@@ -153,6 +156,7 @@ fn only_rows_that_need_the_client_port_are_refused_without_it() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn payment_is_found_by_any_id_and_in_any_layout() {
     const UUID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c000";
     let cluster = start("2", &[&format!("xendit/ewc_{UUID}"), "midtrans/p-1", "bank/a", "bank/b"]);

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
+use stampede_test_support::has_program;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
 use crate::integrating::sealer::document_with_catalog;
@@ -130,6 +131,9 @@ fn amounts_and_times_are_read_as_typed_and_shown_with_one_meaning() {
 
 #[test]
 fn irreversible_step_on_doubtful_input_needs_confirmation() {
+    if !has_program("script") {
+        return;
+    }
     let cluster = Cluster::running();
     let (order, _) = buy(&cluster, "4");
     let stamped = || cluster.json(None, &["order", "get", &order])["stamped"].clone();

@@ -1,11 +1,11 @@
 //! `reconcile`: statements with invented rows, against a running cluster.
 
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::{TcpListener, TcpStream};
 use std::process::Output;
 
 use serde_json::{Value, json};
-use sha2::{Digest as _, Sha512};
+use stampede_test_support::gateways::Gateways;
+use stampede_test_support::gateways::midtrans::signature;
+use stampede_test_support::gateways::script::Script;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
 
@@ -20,12 +20,7 @@ fn start<const N: usize>() -> (Cluster, [String; N]) {
     );
     cluster.until_started(1);
     cluster.form();
-    let place = |()| {
-        cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"])["order_id"]
-            .as_str()
-            .unwrap()
-            .to_owned()
-    };
+    let place = |()| cluster.place(2);
     let orders = [(); N].map(place);
     (cluster, orders)
 }
@@ -46,7 +41,7 @@ fn notify(cluster: &Cluster, gateway: &str, body: &Value) -> Value {
 }
 
 fn settlement(cluster: &Cluster, id: &str) -> Value {
-    let signature = hex::encode(Sha512::digest(format!("{id}20020000.00{KEY}")));
+    let signature = signature(id, "200", "20000.00", KEY);
     let body = json!({
         "order_id": id, "status_code": "200", "gross_amount": "20000.00", "signature_key": signature, "transaction_status": "settlement",
     });
@@ -85,7 +80,7 @@ fn lost_notifications_are_found_and_recorded_once() {
         ["recorded", "recorded"]
     );
     cluster.json(None, &["order", "cancel", &cancelled]);
-    cluster.json(None, &["order", "pay", &by_hand, "--gateway", "manual"]);
+    cluster.pay(&by_hand);
     let second_charge = format!("{lost}-2");
     let rows =
         [&notified, &second_charge, &cancelled, &by_hand, "shop-17"].map(|id| (id, "Settlement"));
@@ -369,49 +364,31 @@ fn second_transaction_is_recorded_once_and_a_won_chargeback_is_found() {
 #[test]
 fn order_about_to_expire_is_paid_by_its_status() {
     let mut cluster = Cluster::new(1);
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let gateways = Gateways::scripted(Script::default());
     std::fs::write(cluster.path("midtrans.keys"), KEY).unwrap();
     let keys = format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display());
-    let address = format!("gateways.midtrans_status_address={}", listener.local_addr().unwrap());
+    let address = format!("gateways.midtrans_status_address={}", gateways.midtrans);
     cluster.start_with(1, &[&keys, &address, "gateways.midtrans_polls_per_second=5"]);
     cluster.until_started(1);
     cluster.form();
     cluster.json(None, &["series", "open", "FST", "--capacity", "9", "--payment-window", "12s"]);
-    let orders = ["FST", "FST", "CPN"].map(|series| {
-        cluster.json(None, &["order", "place", "--series", series])["order_id"]
-            .as_str()
-            .unwrap()
-            .to_owned()
+
+    let orders = [(); 3].map(|()| uuid::Uuid::now_v7().to_string());
+    let settled = json!({
+        "order_id": orders[0], "status_code": "200", "gross_amount": "10000.00",
+        "transaction_status": "settlement",
     });
-    let paid = orders[0].clone();
-    let midtrans = std::thread::spawn(move || {
-        let answer = |stream: std::io::Result<TcpStream>| {
-            let mut stream = stream.unwrap();
-            let head: Vec<_> = BufReader::new(&stream)
-                .lines()
-                .map(Result::unwrap)
-                .take_while(|line| !line.is_empty())
-                .collect();
-            let settled = json!({"order_id": paid, "status_code": "200", "gross_amount": "10000.00", "transaction_status": "settlement"});
-            let body =
-                if head[0].contains(&paid) { settled } else { json!({"status_code": "404"}) }
-                    .to_string();
-            write!(
-                stream,
-                "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
-                body.len()
-            )
-            .unwrap();
-        };
-        listener.incoming().take(2).for_each(answer);
-    });
+    gateways.script().statuses.insert(orders[0].clone(), settled);
+    for (order, series) in orders.iter().zip(["FST", "FST", "CPN"]) {
+        cluster.json(None, &["order", "place", "--series", series, "--order-id", order]);
+    }
+
     let states = || {
         orders.each_ref().map(|order| cluster.json(None, &["order", "get", order])["state"].clone())
     };
     until("one order is paid and one has expired", || {
         states() == ["issued", "expired", "awaiting_payment"]
     });
-    midtrans.join().unwrap();
     let polls = |result| {
         cluster.metric(1, &format!("stampede_midtrans_polls_total{{result=\"{result}\"}}"))
     };

@@ -79,8 +79,8 @@ fn sender_of_a_wrong_record_exits_and_the_receiver_carries_on() {
     assert_eq!(cluster.metric(node, "stampede_raft_applied_index").unwrap_or(0), 0);
 }
 
-#[cfg(feature = "drill-controls")]
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn receiver_that_cannot_resume_gets_the_whole_snapshot() {
     let mut cluster = Cluster::with_settings(1, &SHORT_LOG);
     let old = ("STAMPEDE_LEVEL_CAP", "0".as_ref());

@@ -13,10 +13,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use stampede_proto::drill::SetClockRequest;
-use stampede_proto::drill::drill_service_client::DrillServiceClient;
-
 use crate::harness::{Cluster, until};
+use crate::support::drill_controls::set_clock;
 
 /// Shift of the wall clock in milliseconds, far longer than any delay on a busy machine.
 const AHEAD_MS: i64 = 60 * 60 * 1000;
@@ -71,16 +69,6 @@ impl Shim {
 )]
 fn machine_ms() -> i64 {
     i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap()
-}
-
-/// Sets an offset in the node's clock reader, on top of the wall clock that the process sees.
-fn set_clock(cluster: &Cluster, node: u64, ahead_ms: i64) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let address = format!("http://{}", cluster.admin_address(node));
-    runtime.block_on(async {
-        let mut drill = DrillServiceClient::connect(address).await.unwrap();
-        drill.set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 }).await.unwrap();
-    });
 }
 
 /// Finds the timestamps near now in a text, each with its line. They may be RFC 3339, or Unix time
@@ -161,6 +149,7 @@ fn assert_all_within(said: &[(&str, String)], expected: &Range<i64>, speakers: &
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn all_reported_times_come_from_the_clock_reader() {
     let shim = Shim::make();
     for taken_back_ms in [0, -AHEAD_MS] {
@@ -205,6 +194,7 @@ fn drop_earlier_output(said: &mut [(&str, String)]) {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn peers_see_shifted_clock_and_its_correction() {
     const OFFSET: &str = "stampede_clock_offset_seconds{node=\"3\"}";
     /// Tolerance for an offset that one process reports and another reads, in seconds.
@@ -230,6 +220,7 @@ fn peers_see_shifted_clock_and_its_correction() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn slow_clock_does_not_put_the_time_of_an_event_in_the_future() {
     let mut cluster = Cluster::new(1);
     cluster.start(1);

@@ -72,9 +72,7 @@ pub(super) fn by_role(cluster: &Cluster) -> [u64; 3] {
 /// Sells one stamp. Returns the order's id and its code.
 pub(super) fn sell(cluster: &Cluster) -> (String, Value) {
     cluster.until_leader();
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--timeout", "60s"]);
-    let order = placed["order_id"].as_str().unwrap().to_owned();
-    cluster.json(None, &["order", "pay", &order, "--gateway", "manual", "--timeout", "60s"]);
+    let order = cluster.buy(1);
     let code = code_of(cluster, &order);
     (order, code)
 }

@@ -2,8 +2,8 @@
 //! moves. Nothing is lost, and orders resume automatically once space is freed.
 
 use serde_json::Value;
-use stampede_proto::v1::PlaceOrderRequest;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_test_support::sales::order_request;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
@@ -40,12 +40,7 @@ fn disk(disks: &[OwnDisk], node: u64) -> &OwnDisk {
 fn place(cluster: &Cluster, node: u64) -> Result<String, Status> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let order_id = uuid::Uuid::now_v7().to_string();
-    let request = PlaceOrderRequest {
-        order_id: order_id.clone(),
-        account_id: "portal".into(),
-        series_code: "CPN".into(),
-        quantity: 1,
-    };
+    let request = order_request(&order_id, "portal", "CPN", 1);
     runtime.block_on(async {
         let mut client =
             Client::connect(format!("http://{}", cluster.client_address(node))).await.unwrap();

@@ -5,6 +5,7 @@ use prost::Message;
 use stampede_domain::OrderId;
 use stampede_storage::keys;
 use stampede_storage::proto::OrderRecord;
+use stampede_test_support::machine;
 
 use crate::alerts::{Prometheus, has_prometheus};
 use crate::harness::{Cluster, until};
@@ -33,6 +34,7 @@ fn failing_checks(cluster: &Cluster, node: u64) -> Vec<String> {
 
 #[test]
 fn diverged_node_is_identified_and_stops_serving() {
+    machine::reserve();
     let mut cluster = Cluster::running_with(&["repair.automatic=false"]);
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
     let order = placed["order_id"].as_str().unwrap().to_owned();

@@ -2,7 +2,7 @@
 
 mod absent_member;
 mod catch_up;
-#[cfg(all(target_os = "linux", feature = "drill-controls"))]
+#[cfg(target_os = "linux")]
 mod clock;
 mod corruption;
 pub(crate) mod damage;
@@ -13,7 +13,6 @@ mod disk_floor;
 mod divergence;
 mod lost_data;
 mod mistakes;
-#[cfg(feature = "drill-controls")]
 mod panics;
 mod rebuilds;
 mod torn_log;

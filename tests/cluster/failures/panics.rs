@@ -1,8 +1,10 @@
 //! Tests of how a node reports a panic.
 
 use crate::harness::{Cluster, until};
+use crate::support::drill_controls::arm_crash_point;
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn panic_is_reported_as_a_defect_with_its_message() {
     let sale = "order place --series CPN --timeout 2s";
     for (point, write) in [
@@ -18,7 +20,7 @@ fn panic_is_reported_as_a_defect_with_its_message() {
         cluster.until_started(1);
         cluster.form();
 
-        cluster.arm_crash_point(1, point);
+        arm_crash_point(&cluster, 1, point);
         until(&format!("the node exits after a panic at {point}"), || {
             cluster.stampede(&write.split(' ').collect::<Vec<_>>());
             !cluster.is_running(1)

@@ -33,8 +33,8 @@ fn repaired_follower_rejoins_even_if_it_had_acknowledged_the_cut_write() {
     until_repaired(&cluster, node, &["torn_write", "lost_writes"]);
 }
 
-#[cfg(feature = "drill-controls")]
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn node_below_level_2_exits_on_a_lost_tail() {
     let mut cluster = Cluster::new(3);
     for node in cluster.nodes() {

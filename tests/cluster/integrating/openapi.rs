@@ -195,10 +195,7 @@ fn qr_image_leads_to_the_verification_page() {
     for public_url in ["", "https://meterai.example/"] {
         let cluster = one_node(&[&format!("serials.public_url={public_url}")]);
         let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
-        let paid = cluster.json(
-            None,
-            &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"],
-        );
+        let paid = cluster.pay(placed["order_id"].as_str().unwrap());
         let code = paid["codes"][0].as_str().unwrap_or_else(|| panic!("{paid}"));
         download(
             &cluster,

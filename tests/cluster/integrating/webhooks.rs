@@ -1,12 +1,13 @@
 //! Tests of webhook notifications from payment gateways, which may arrive at any node.
 
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::io::Write as _;
 
 use serde_json::{Value, json};
-use sha2::{Digest as _, Sha512};
+use stampede_test_support::gateways::midtrans::signature;
+use stampede_test_support::has_program;
+use stampede_test_support::http::Request;
 
-use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
+use crate::harness::{Cluster, XENDIT_TOKEN, until};
 
 /// Posts an invoice callback to one node. Returns the command's exit code, the response and the
 /// standard error.
@@ -56,18 +57,9 @@ fn replay(
 
 /// Posts an invoice once, as a gateway does, and asserts that the node asks for a retry.
 fn assert_asked_to_retry(cluster: &Cluster, node: u64, invoice: &Value) {
-    let body = invoice.to_string();
-    let head = format!(
-        "POST /v1/webhooks/xendit HTTP/1.1\r\nHost: node\r\nX-Callback-Token: \
-         {XENDIT_TOKEN}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
-        body.len()
-    );
-    let mut stream = TcpStream::connect(cluster.webhook_address(node)).unwrap();
-    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-    stream.write_all((head + &body).as_bytes()).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    assert!(answer.starts_with("HTTP/1.1 503 "), "{answer}");
+    let request = Request::post(&cluster.webhook_address(node), "/v1/webhooks/xendit");
+    let reply = request.header("x-callback-token", XENDIT_TOKEN).json(invoice).send().unwrap();
+    assert_eq!(reply.status, 503, "{reply:?}");
 }
 
 fn invoice(id: &str, order: &Value) -> Value {
@@ -136,12 +128,9 @@ fn payment_recorded_by_runbook_matches_later_notification() {
     std::fs::write(keys.path(), KEY).unwrap();
     let cluster =
         Cluster::running_with(&[&format!("gateways.midtrans_keys_file={}", keys.path().display())]);
-    let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"]
-        .as_str()
-        .unwrap()
-        .to_owned();
+    let order = cluster.place(1);
     let tell = |fraud_status: &str| {
-        let signature = hex::encode(Sha512::digest(format!("{order}20010000.00{KEY}")));
+        let signature = signature(&order, "200", "10000.00", KEY);
         let body = json!({
             "order_id": order, "status_code": "200", "gross_amount": "10000.00", "signature_key": signature,
             "transaction_status": "settlement", "fraud_status": fraud_status,
@@ -194,7 +183,7 @@ fn replay_goes_on_after_a_stuck_line_and_lists_it() {
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let stuck = json!({
         "order_id": "shop-1", "status_code": "200", "gross_amount": "10000.00", "transaction_status": "settlement",
-        "signature_key": hex::encode(Sha512::digest(format!("shop-120010000.00{KEY}"))),
+        "signature_key": signature("shop-1", "200", "10000.00", KEY),
     });
     let saved = json!([
         {"gateway": "midtrans", "body": stuck},
@@ -219,11 +208,11 @@ fn replay_goes_on_after_a_stuck_line_and_lists_it() {
 
 #[test]
 fn terminal_asks_before_recording_money_that_issues_nothing() {
+    if !has_program("script") {
+        return;
+    }
     let cluster = Cluster::running();
-    let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"]
-        .as_str()
-        .unwrap()
-        .to_owned();
+    let order = cluster.place(1);
     let pay = |amount: &str, reply: &str| {
         let program = env!("CARGO_BIN_EXE_stampede");
         let server = cluster.client_address(1);

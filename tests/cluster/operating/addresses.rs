@@ -1,5 +1,6 @@
 //! Tests of addresses that are stale, changed or dead, and of what `status` says about them.
 
+use std::net::TcpListener;
 use std::time::Duration;
 
 use super::{proxies, restart_all, stderr, until_healthy, until_reported};
@@ -29,11 +30,36 @@ fn cluster_recovers_when_swapped_addresses_are_corrected() {
         name.point_at(cluster.peer_address(node));
     }
     until_healthy(&cluster);
-    cluster.json(None, &["order", "place", "--series", "CPN"]);
+    cluster.place(1);
     for log in cluster.nodes().into_iter().map(|node| cluster.log(node)) {
         assert!(!log.contains("copy"), "{log}");
         assert!(log.matches("\"event\":\"peer_refused\"").count() < 10, "{log}");
     }
+}
+
+#[test]
+fn joining_node_requests_admission_at_the_dial_address() {
+    let mut cluster = Cluster::new(1);
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.form();
+
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    silent.set_nonblocking(true).unwrap();
+    let (dials, members) = proxies(&cluster, Duration::ZERO);
+    dials[0].point_at(silent.local_addr().unwrap().to_string());
+    cluster.settings.push(members);
+
+    let token = cluster.token();
+    let joiner = cluster.add();
+    cluster.start_joining(joiner, &token);
+    until("the node calls the dial address", || silent.accept().is_ok());
+    cluster.kill(joiner);
+    assert_eq!(cluster.members().len(), 1, "it did not use the address in its token");
+
+    dials[0].point_at(cluster.peer_address(1));
+    cluster.start_joining(joiner, &token);
+    until("the node is admitted", || cluster.members().len() == 2);
 }
 
 #[test]

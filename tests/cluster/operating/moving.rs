@@ -10,12 +10,9 @@ use crate::harness::{Cluster, free_port, until};
 
 /// Sells two stamps, and returns the order's id and its first serial number.
 fn sell(cluster: &Cluster) -> (String, u64) {
-    let placed = cluster
-        .json(None, &["order", "place", "--series", "CPN", "--quantity", "2", "--timeout", "60s"]);
-    let order_id = placed["order_id"].as_str().unwrap();
-    let paid =
-        cluster.json(None, &["order", "pay", order_id, "--gateway", "manual", "--timeout", "60s"]);
-    (order_id.to_owned(), paid["first_number"].as_u64().unwrap())
+    let order = cluster.place(2);
+    let paid = cluster.pay(&order);
+    (order, paid["first_number"].as_u64().unwrap())
 }
 
 fn followers(cluster: &Cluster) -> Vec<u64> {
@@ -323,6 +320,7 @@ fn offline_command_on_one_node_does_not_move_it_in_a_live_cluster() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn cluster_of_level_0_moves_only_offline() {
     let mut cluster = Cluster::new(1);
     cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", OsStr::new("0"))]);

@@ -1,10 +1,11 @@
 //! Tests of the node as a process: its environment, SIGHUP and its standard error.
 
 use std::ffi::OsStr;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::io::Read as _;
 
-use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
+use stampede_test_support::http::Request;
+
+use crate::harness::{Cluster, XENDIT_TOKEN, until};
 
 const DROPPED: &str = "stampede_log_lines_dropped_total";
 
@@ -28,17 +29,9 @@ fn node_starts_among_unrelated_and_empty_variables() {
 
 /// Whether the node takes a notification with this token as authentic.
 fn accepts(cluster: &Cluster, token: &str) -> bool {
-    let mut stream = TcpStream::connect(cluster.webhook_address(1)).unwrap();
-    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-    let head =
-        "POST /v1/webhooks/xendit HTTP/1.1\r\nHost: node\r\nConnection: close\r\nContent-Length: 2";
-    stream
-        .write_all(format!("{head}\r\nX-Callback-Token: {token}\r\n\r\n{{}}").as_bytes())
-        .unwrap();
-    let mut response = String::new();
-    stream.read_to_string(&mut response).unwrap();
-    assert!(response.starts_with("HTTP/1.1 "), "{response}");
-    !response.starts_with("HTTP/1.1 401 ")
+    let request = Request::post(&cluster.webhook_address(1), "/v1/webhooks/xendit");
+    let reply = request.header("x-callback-token", token).body("{}").send().unwrap();
+    reply.status != 401
 }
 
 #[test]

@@ -12,7 +12,7 @@ use rustls::pki_types::UnixTime;
 use serde_json::json;
 
 use super::rotation::swap;
-use super::{Ca, assert_ok, assert_refused, run_as, secure, sell, watches};
+use super::{Ca, assert_ok, assert_refused, run_as, secure, watches};
 use crate::harness::{Cluster, until};
 use crate::support::skip;
 
@@ -441,7 +441,7 @@ fn expiry_of_a_ca_or_an_intermediate_ends_its_connections_while_the_node_runs() 
     until("the node logs the expiry", || {
         cluster.log(1).contains("is not trusted, because it expired")
     });
-    sell(&cluster);
+    cluster.buy(1);
     for (stream, admin) in streams.into_iter().zip(&admins) {
         let (code, said) = stream.wait();
         assert!(

@@ -4,11 +4,12 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::path::Path;
 
+use stampede_test_support::block_on;
+use stampede_test_support::http::Request;
 use stampede_transport::security::Dialer;
 
 use super::{
-    Ca, assert_ok, assert_refused, configured, denials, dialer, last_index, run_as, secure, sell,
-    start,
+    Ca, assert_ok, assert_refused, configured, denials, dialer, last_index, run_as, secure, start,
 };
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 
@@ -105,7 +106,7 @@ fn stalled_handshakes_block_nobody_and_denials_are_logged_at_a_bounded_rate() {
         .flat_map(|address| [(address, &[][..]), (address, &[0x16, 3, 1, 2])])
         .map(stall)
         .collect();
-    sell(&cluster);
+    cluster.buy(1);
     for mut stream in stalled {
         let closed = stream
             .read_to_end(&mut Vec::new())
@@ -122,28 +123,17 @@ fn stalled_handshakes_block_nobody_and_denials_are_logged_at_a_bounded_rate() {
     assert_eq!(cluster.log(1).matches("verifier kiosk").count(), 1);
 }
 
-/// Returns the response to a GET over HTTPS.
-fn https_get(trusted: &str, address: &str, path: &str) -> Result<String, String> {
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    let get = async {
+/// Returns the status of a GET over HTTPS.
+fn https_get(trusted: &str, address: &str, path: &str) -> Result<u16, String> {
+    block_on(async {
         let tcp =
             tokio::net::TcpStream::connect(address).await.map_err(|error| error.to_string())?;
-        let mut stream = dialer(trusted)
-            .secure(tcp, "localhost", false)
-            .await
-            .map_err(|error| error.to_string())?;
-        stream
-            .write_all(
-                format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-                    .as_bytes(),
-            )
-            .await
-            .unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).await.map_err(|error| error.to_string())?;
-        Ok(response)
-    };
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(get)
+        let secured = dialer(trusted).secure(tcp, "localhost", false).await;
+        let stream = secured.map_err(|error| error.to_string())?;
+
+        let sent = Request::get(address, path).send_on(stream).await;
+        sent.map(|reply| reply.status).map_err(|error| error.to_string())
+    })
 }
 
 #[test]
@@ -153,21 +143,17 @@ fn http_ports_serve_https_and_the_webhook_port_reloads_its_own_certificate() {
     let folder = public.node("localhost");
     cluster.settings[1] = format!("gateways.tls_dir={folder}");
     cluster.start(1);
-    let get = |ca: &Ca, address: String, path| {
-        https_get(&ca.anonymous(), &address, path).unwrap_or_else(|why| why)
-    };
-    until("the node has started", || {
-        get(&ca, cluster.metrics_address(1), "/startupz").starts_with("HTTP/1.1 200")
-    });
+    let get = |ca: &Ca, address: String, path| https_get(&ca.anonymous(), &address, path);
+    until("the node has started", || get(&ca, cluster.metrics_address(1), "/startupz") == Ok(200));
     assert_eq!(cluster.http(1, "/metrics"), Some((400, "This port requires HTTPS.\n".to_owned())));
-    assert!(get(&public, cluster.webhook_address(1), "/").starts_with("HTTP/1.1 404"));
-    assert!(get(&ca, cluster.webhook_address(1), "/").contains("not issued by a CA"));
+    assert_eq!(get(&public, cluster.webhook_address(1), "/"), Ok(404));
+    assert!(get(&ca, cluster.webhook_address(1), "/").unwrap_err().contains("not issued by a CA"));
     let new = renewed.node("localhost");
     for name in ["tls.crt", "tls.key"] {
         std::fs::copy(Path::new(&new).join(name), Path::new(&folder).join(name)).unwrap();
     }
     until("the new certificate is served", || {
-        get(&renewed, cluster.webhook_address(1), "/").starts_with("HTTP/1.1 404")
+        get(&renewed, cluster.webhook_address(1), "/") == Ok(404)
     });
     cluster.form();
     until("gRPC health works in plaintext", || cluster.is_serving(1));

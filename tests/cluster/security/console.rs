@@ -1,17 +1,15 @@
 //! The console's reports on a secure cluster: each role gets only what its other methods give it.
 
-use std::process::Command;
-
 use serde_json::{Value, json};
+use stampede_test_support::has_program;
 
 use super::rest::{ORDER, bearer, curl};
 use super::secure;
-use crate::support::skip;
 
 #[test]
 fn operator_sees_no_orders_clerk_no_digests_and_auditor_no_codes() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        return skip("curl");
+    if !has_program("curl") {
+        return;
     }
     let (cluster, ca) = secure(1);
     let digest = "ab".repeat(32);
@@ -19,7 +17,7 @@ fn operator_sees_no_orders_clerk_no_digests_and_auditor_no_codes() {
         None,
         &["order", "place", "--series", "CPN", "--account", "shop.ani", "--order-id", ORDER],
     );
-    cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"]);
+    cluster.pay(ORDER);
     let stamped =
         cluster.json(None, &["stamp", "apply", ORDER, "--sha256", &digest, "--ref", "INV-7"]);
     let of_ledger = [

@@ -6,15 +6,13 @@ use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 use stampede_operations::tls_dir;
-use stampede_proto::drill::SetClockRequest;
-use stampede_proto::drill::drill_service_client::DrillServiceClient;
-use stampede_transport::security::{Certificate, Connector};
+use stampede_test_support::has_program;
+use stampede_transport::security::Certificate;
 
 use super::roles::audit;
-use super::{
-    Ca, assert_ok, assert_refused, configured, denials, dialer, run_as, secure, sell, watches,
-};
+use super::{Ca, assert_ok, assert_refused, configured, denials, dialer, run_as, secure, watches};
 use crate::harness::{Cluster, until};
+use crate::support::drill_controls::set_clock;
 
 const UNKNOWN_ORDER: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
 
@@ -151,6 +149,7 @@ fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_bac
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn expired_key_is_refused_and_its_stream_ends() {
     let (cluster, _ca) = secure(1);
     for (flag, value) in
@@ -176,24 +175,13 @@ fn expired_key_is_refused_and_its_stream_ends() {
         cluster.spawn_command(&["events", "--tls-dir", &anonymous, "--api-key-file", &short.file]);
     until("the stream is open", || watches(&cluster) == 1);
 
-    set_clock(&cluster, 2 * 60 * 60 * 1_000);
+    set_clock(&cluster, 1, 2 * 60 * 60 * 1_000);
     let (code, ended) = stream.wait();
     assert!(code == Some(4) && ended.contains("expired at"), "{code:?}: {ended}");
     let cause = format!("the API key {} of auditor books expired at", short.id);
     assert_refused(&run_with(&cluster, &short, &["series", "list"]), 4, &cause);
     assert_ok(&run_with(&cluster, &lasting, &["series", "list"]));
     assert!(!has_metric(&short) && has_metric(&lasting));
-}
-
-/// Sets the clock of node 1, but not the one by which it checks certificates.
-fn set_clock(cluster: &Cluster, ahead_ms: i64) {
-    let connector = Connector::Local(cluster.data_dir(1).join("admin.sock"));
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
-        let endpoint = tonic::transport::Endpoint::from_static("http://localhost");
-        let mut client =
-            DrillServiceClient::new(endpoint.connect_with_connector(connector).await.unwrap());
-        client.set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 }).await.unwrap();
-    });
 }
 
 #[test]
@@ -284,14 +272,15 @@ fn keys_of_one_name_are_one_person_whom_one_command_revokes() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn name_is_usable_again_for_a_certificate_that_is_issued_later() {
     let (mut cluster, ca) = configured(1);
     cluster.start(1);
     cluster.until_started(1);
-    set_clock(&cluster, -66 * 60 * 1_000);
+    set_clock(&cluster, 1, -66 * 60 * 1_000);
     cluster.form();
     cluster.json(None, &["key", "revoke", "--role", "portal", "--name", "shop"]);
-    set_clock(&cluster, 0);
+    set_clock(&cluster, 1, 0);
     assert_ok(&cluster.stampede(&[
         "cert",
         "create-client",
@@ -352,6 +341,9 @@ fn revocation_of_a_folder_takes_all_its_certificates_and_none_of_another_cluster
 
 #[test]
 fn mistakes_with_keys_are_named() {
+    if !has_program("curl") {
+        return;
+    }
     let (cluster, ca) = secure(1);
     let fast = create(&cluster, "fast.key", &["portal", "shopfast"]);
     let careless = cluster.stampede(&["key", "create", "portal", "shop", "--accounts", "shop"]);
@@ -371,7 +363,7 @@ fn mistakes_with_keys_are_named() {
         4,
         "such as shopfast.buyer-1",
     );
-    sell(&cluster);
+    cluster.buy(1);
 
     let key = fs::read_to_string(&fast.file).unwrap().trim().to_owned();
     let admin = ca.folder("admin-ops");

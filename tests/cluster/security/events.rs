@@ -5,11 +5,12 @@ use std::fs;
 use std::process::{Command, Output};
 
 use serde_json::{Value, json};
+use stampede_test_support::has_program;
+use stampede_test_support::receiver::{Delivery, Receiver};
 
 use super::rest::{bearer, curl};
 use super::{Ca, assert_ok, assert_refused, run_as, secure};
 use crate::harness::{Cluster, until};
-use crate::support::receiver::{Delivery, Receiver};
 use crate::support::skip;
 
 /// Prints how many of the deliveries in a file verify under a secret.
@@ -25,14 +26,6 @@ for delivery in json.load(open(sys.argv[1])):
         pass
 print(verified)
 ";
-
-fn buy(cluster: &Cluster, account: &str) -> String {
-    let order = cluster.json(None, &["order", "place", "--series", "CPN", "--account", account])
-        ["order_id"]
-        .clone();
-    cluster.json(None, &["order", "pay", order.as_str().unwrap(), "--gateway", "manual"]);
-    order.as_str().unwrap().to_owned()
-}
 
 /// Reads the feed over gRPC.
 fn feed(cluster: &Cluster, options: &[&str]) -> Vec<Value> {
@@ -87,6 +80,9 @@ fn until_all_delivered(cluster: &Cluster, receiver: &Receiver, prefix: &str, fro
 
 #[test]
 fn portals_read_their_events_and_get_them_as_webhooks() {
+    if !has_program("curl") {
+        return;
+    }
     if !Command::new("python3")
         .args(["-c", "import standardwebhooks"])
         .output()
@@ -98,9 +94,9 @@ fn portals_read_their_events_and_get_them_as_webhooks() {
     let live = Receiver::https(|_| Some(200));
     let dead = Receiver::plain(|_| None);
     only_an_admin_sets_an_endpoint(&cluster, &ca, &live, &dead);
-    buy(&cluster, "rival.a");
-    let stamped = buy(&cluster, "shop.a");
-    let voided = buy(&cluster, "shop.b");
+    cluster.buy_for("rival.a", 1);
+    let stamped = cluster.buy_for("shop.a", 1);
+    let voided = cluster.buy_for("shop.b", 1);
     cluster.json(None, &["stamp", "apply", &stamped, "--sha256", &"5a1e".repeat(16)]);
     cluster.json(None, &["order", "void", &voided, "--yes"]);
     until_all_delivered(&cluster, &live, "shop.", 0);
@@ -121,7 +117,7 @@ fn portals_read_their_events_and_get_them_as_webhooks() {
     // The leader dies while one event is in flight to each endpoint.
     live.answer(|_| None);
     let before = live.deliveries().len();
-    buy(&cluster, "shop.c");
+    cluster.buy_for("shop.c", 1);
     until("both endpoints have a request", || {
         live.deliveries().len() > before && !dead.deliveries().is_empty()
     });
@@ -319,8 +315,8 @@ fn feed_waits_for_an_event(cluster: &Cluster, ca: &Ca) {
         let waiting = [&shop, &revoked].map(|key| scope.spawn(move || get(key, query)));
         until("both calls wait", || started() >= before + 2.0);
         cluster.json(None, &["key", "revoke", key["id"].as_str().unwrap()]);
-        buy(cluster, "rival.b");
-        let order = buy(cluster, "shop.d");
+        cluster.buy_for("rival.b", 1);
+        let order = cluster.buy_for("shop.d", 1);
         let [(_, page), (status, _)] = waiting.map(|call| call.join().unwrap());
         assert_eq!(
             json!([
@@ -335,8 +331,8 @@ fn feed_waits_for_an_event(cluster: &Cluster, ca: &Ca) {
 
 fn failing_event_is_listed_and_blocks_no_other(cluster: &Cluster, live: &Receiver) {
     live.answer(|body| Some(if body["data"]["account_id"] == "shop.bad" { 422 } else { 200 }));
-    let bad = buy(cluster, "shop.bad");
-    let good = buy(cluster, "shop.good");
+    let bad = cluster.buy_for("shop.bad", 1);
+    let good = cluster.buy_for("shop.good", 1);
     let last = feed(cluster, &[]).last().unwrap()["position"]["log_index"].as_u64();
     until("the cursor has passed both", || {
         endpoint(cluster, "shop")["next_log_index"].as_u64() > last
@@ -377,7 +373,7 @@ fn both_secrets_sign_during_a_rotation(cluster: &Cluster, live: &Receiver) -> Ve
             assert_refused(&again, 2, "pass --overlap 0s");
         }
         secrets.push(secret(cluster));
-        let order = buy(cluster, "shop.e");
+        let order = cluster.buy_for("shop.e", 1);
         until_all_delivered(cluster, live, "shop.", 0);
         let delivery =
             live.deliveries().into_iter().find(|it| it.json()["data"]["order_id"] == order);
@@ -394,12 +390,12 @@ fn both_secrets_sign_during_a_rotation(cluster: &Cluster, live: &Receiver) -> Ve
 
 fn redirect_is_not_followed_and_gone_disables(cluster: &Cluster, receiver: &Receiver) {
     receiver.answer(|_| Some(307));
-    buy(cluster, "rival.c");
+    cluster.buy_for("rival.c", 1);
     until("the problem is shown", || endpoint(cluster, "rival")["problem"] == "HTTP status 307");
     receiver.answer(|_| Some(410));
     until("the endpoint is disabled", || endpoint(cluster, "rival")["state"] == "gone");
     receiver.answer(|_| Some(200));
-    buy(cluster, "rival.d");
+    cluster.buy_for("rival.d", 1);
     assert_eq!(webhook(cluster, &["enable", "rival"])["state"], "active");
     until_all_delivered(cluster, receiver, "rival.", 0);
     assert!(receiver.deliveries().iter().all(|delivery| delivery.path == "/in"));
@@ -424,7 +420,7 @@ fn endpoint_chooses_its_types_and_is_compared_with_the_credentials() {
     assert!(!notes(set("shop", &[])).contains("if that is not meant"));
     assert_eq!(endpoint(&cluster, "shop")["types"], json!(["order.paid", "refund.due"]));
 
-    let order = buy(&cluster, "shop.a");
+    let order = cluster.buy_for("shop.a", 1);
     cluster.json(None, &["order", "void", &order, "--yes"]);
     let events = feed(&cluster, &[]);
     let voided = events.iter().find(|event| event["type"] == "order.voided").unwrap();

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use super::roles::audit;
-use super::{assert_ok, assert_refused, repository_file, run_as, secure, sell, watches};
+use super::{assert_ok, assert_refused, repository_file, run_as, secure, watches};
 use crate::harness::{XENDIT_TOKEN, until};
 use crate::support::skip;
 
@@ -140,7 +140,7 @@ fn local_socket_gives_access_when_all_credentials_are_lost() {
 #[test]
 fn portal_key_can_own_the_accounts_from_before_roles() {
     let (cluster, ca) = secure(1);
-    sell(&cluster);
+    cluster.buy(1);
     let order = cluster.json(None, &["order", "list"])[0]["order_id"].as_str().unwrap().to_owned();
     for (name, accounts, code) in [("all", "", 0), ("some", "cl", 0), ("others", "web-", 7)] {
         let saved = cluster.path(name);

@@ -514,8 +514,8 @@ fn folder_of_0_3_0_is_prepared_for_a_restore_on_other_machines() {
     assert_refused(&run(GENERATE), 5, "is prepared for a restore");
 }
 
-#[cfg(feature = "drill-controls")]
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn init_fails_if_the_new_cluster_cannot_take_its_limits() {
     let mut cluster = crate::harness::Cluster::new(1);
     cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);

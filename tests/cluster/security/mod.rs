@@ -131,12 +131,6 @@ fn assert_refused(output: &Output, code: i32, cause: &str) {
     );
 }
 
-fn sell(cluster: &Cluster) {
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
-    cluster
-        .json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
-}
-
 /// Waits until the leader has recorded so many keys of the members' certificates.
 fn until_keys_recorded(cluster: &Cluster, count: usize) {
     let file = cluster.path("keys.jsonl").display().to_string();

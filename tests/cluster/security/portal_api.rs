@@ -4,16 +4,16 @@ use std::fs;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use stampede_test_support::has_program;
 
 use super::rest::{ORDER, bearer, curl};
 use super::{Ca, secure};
 use crate::harness::{Cluster, until};
-use crate::support::skip;
 
 #[test]
 fn secure_node_serves_portals() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        return skip("curl");
+    if !has_program("curl") {
+        return;
     }
     let (cluster, ca) = secure(1);
     let shop = bearer(&cluster, "portal", "shop");

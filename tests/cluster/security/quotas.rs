@@ -1,6 +1,7 @@
 //! Quotas on a secure cluster: set at the command line, and met by a portal over REST.
 
 use serde_json::{Value, json};
+use stampede_test_support::has_program;
 
 use super::rest::{bearer, curl};
 use super::{assert_ok, assert_refused, run_as, secure};
@@ -8,6 +9,9 @@ use crate::harness::until;
 
 #[test]
 fn one_batch_cannot_reserve_the_stock_and_the_refusal_names_the_limit() {
+    if !has_program("curl") {
+        return;
+    }
     let (mut cluster, ca) = secure(3);
     let shop = bearer(&cluster, "portal", "shop");
     let rival = bearer(&cluster, "portal", "rival");

@@ -14,7 +14,7 @@ use stampede_transport::security::Connector;
 use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status, Streaming};
 
-use super::{Ca, assert_refused, configured, denials, dialer, sell, until_keys_recorded};
+use super::{Ca, assert_refused, configured, denials, dialer, until_keys_recorded};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 
 const REFUSED: &str = "belonged to a removed node, or was revoked";
@@ -171,5 +171,5 @@ fn removed_nodes_certificates_are_refused_unless_a_member_uses_them() {
     until("node 1 does not load it", || cluster.log(1).contains(&format!("tls.crt {REFUSED}")));
     until("all members agree", || cluster.same_digest());
     assert_eq!(cluster.voters(), [1, 2, 5]);
-    sell(&cluster);
+    cluster.buy(1);
 }

@@ -4,10 +4,10 @@ use std::fs;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use stampede_test_support::has_program;
 
 use super::{Ca, assert_ok, assert_refused, run_as, secure};
 use crate::harness::Cluster;
-use crate::support::skip;
 
 pub(super) const ORDER: &str = "0191b1c2-7a00-7000-8000-000000000001";
 
@@ -43,8 +43,8 @@ pub(super) fn bearer(cluster: &Cluster, role: &str, name: &str) -> String {
 
 #[test]
 fn rest_has_the_roles_of_grpc() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        return skip("curl");
+    if !has_program("curl") {
+        return;
     }
     let (cluster, ca) = secure(1);
     let url = |path: &str| format!("https://{}{path}", cluster.client_address(1));
@@ -131,8 +131,8 @@ fn restore_in_place(cluster: &mut Cluster, target: &str) {
 
 #[test]
 fn portal_redeems_only_its_own_genuine_receipts_and_each_step_has_its_role() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        return skip("curl");
+    if !has_program("curl") {
+        return;
     }
     let (mut cluster, ca) = secure(1);
     let address = cluster.client_address(1);
@@ -148,9 +148,7 @@ fn portal_redeems_only_its_own_genuine_receipts_and_each_step_has_its_role() {
         "orders",
         json!({ "order_id": ORDER, "account_id": "shop.buyer", "series_code": "CPN", "quantity": 1 }),
     );
-    let sale =
-        cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"])["recovery_receipt"]
-            .clone();
+    let sale = cluster.pay(ORDER)["recovery_receipt"].clone();
     let (_, stamped) = post(
         &shop,
         &format!("orders/{ORDER}/stamps"),

@@ -8,7 +8,7 @@ use rcgen::{
     KeyPair, SanType,
 };
 
-use super::{Ca, assert_ok, assert_refused, configured, run_as, secure, sell, start, watches};
+use super::{Ca, assert_ok, assert_refused, configured, run_as, secure, start, watches};
 use crate::harness::{Cluster, until};
 
 const FAILING: &str = "stampede_reload_failing{files=\"node_certificates\"}";
@@ -48,7 +48,7 @@ fn bad_files_are_refused_and_good_ones_are_loaded_without_a_restart() {
         let good = read(&own, name);
         fs::write(Path::new(&own).join(name), text).unwrap();
         until(cause, || cluster.log(1).contains(cause) && cluster.metric(1, FAILING) == Some(1));
-        sell(&cluster);
+        cluster.buy(1);
         fs::write(Path::new(&own).join(name), good).unwrap();
         until("the files are good again", || cluster.metric(1, FAILING) == Some(0));
     }
@@ -66,7 +66,7 @@ fn bad_files_are_refused_and_good_ones_are_loaded_without_a_restart() {
     let before = reloads();
     cluster.signal(1, "-HUP");
     until("SIGHUP reloads", || reloads() > before);
-    sell(&cluster);
+    cluster.buy(1);
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn running_cluster_moves_to_tls_node_by_node() {
         for node in cluster.nodes() {
             cluster.send_sigterm(node);
             assert!(cluster.wait(node).success());
-            sell(&cluster);
+            cluster.buy(1);
             cluster.start(node);
             cluster.until_started(node);
             assert_ok(&cluster.stampede(&["health", "--wait", "--timeout", "60s"]));
@@ -116,7 +116,7 @@ fn running_cluster_moves_to_tls_node_by_node() {
                     .sum::<u64>()
             };
             let before = unprotected();
-            sell(&cluster);
+            cluster.buy(1);
             assert!(before > 0 && unprotected() == before);
         }
     }
@@ -167,5 +167,5 @@ fn certificates_of_another_ca_work_however_they_were_saved() {
     swap(&cluster, node.to_str().unwrap());
     cluster.tls_dir = Some(admin);
     start(&mut cluster);
-    sell(&cluster);
+    cluster.buy(1);
 }

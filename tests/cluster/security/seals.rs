@@ -1,17 +1,16 @@
 //! What each role may do with stamped documents, and what needs feature level 2.
 
-use std::process::Command;
-
 use serde_json::{Value, json};
+use stampede_test_support::has_program;
 
 use super::rest::{ORDER, bearer, curl};
 use super::{assert_refused, configured};
-use crate::support::skip;
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        return skip("curl");
+    if !has_program("curl") {
+        return;
     }
     let (mut cluster, ca) = configured(1);
     cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
@@ -43,7 +42,7 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
             "shop.ani",
         ],
     );
-    cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"]);
+    cluster.pay(ORDER);
     let stamps = "accounts/shop.ani/stamps";
     let document = "ab".repeat(32);
     let file = "cd".repeat(32);

@@ -7,6 +7,7 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use stampede_input::metrics_page::MetricsPage;
 use stampede_proto::v1;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_test_support::sales::{order_id, order_request};
 use stampede_transport::limits;
 use stampede_transport::security::Connector;
 use tonic::codegen::Service as _;
@@ -42,13 +43,7 @@ fn with_key<T>(key: &str, message: T) -> Request<T> {
 }
 
 fn order(account: &str, number: u32, quantity: u32) -> v1::PlaceOrderRequest {
-    let order_id = format!("0192f0c1-2345-7abc-8def-{number:012}");
-    v1::PlaceOrderRequest {
-        order_id,
-        account_id: account.into(),
-        series_code: "CPN".into(),
-        quantity,
-    }
+    order_request(&order_id(number), account, "CPN", quantity)
 }
 
 #[test]

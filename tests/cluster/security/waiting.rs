@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{assert_refused, run_as, secure, sell};
+use super::{assert_refused, run_as, secure};
 use crate::harness::until;
 
 #[test]
@@ -37,5 +37,5 @@ fn node_without_stores_says_why_it_waits_and_hands_its_ports_over() {
     cluster.start(3);
     until("the cluster is healthy", || cluster.stampede(&["health"]).status.success());
     assert_eq!(cluster.metric(1, "stampede_waiting_for_stores"), Some(0));
-    sell(&cluster);
+    cluster.buy(1);
 }

@@ -1,10 +1,8 @@
-//! Helpers for tests that need more of the machine than `harness` does.
+//! Helpers that only the cluster tests need.
 
+pub(crate) mod drill_controls;
 #[cfg(target_os = "linux")]
 pub(crate) mod own_disks;
 pub(crate) mod proxy;
-pub(crate) mod receiver;
-#[path = "../../support/skip.rs"]
-mod skip;
 
-pub(crate) use skip::skip;
+pub(crate) use stampede_test_support::skip;

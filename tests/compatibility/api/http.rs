@@ -1,7 +1,7 @@
 //! HTTP routes of the metrics and webhook ports: status codes, and the keys of the JSON answers.
 
 use serde_json::json;
-use sha2::{Digest as _, Sha512};
+use stampede_test_support::gateways::midtrans::signature;
 
 use super::request;
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
@@ -26,7 +26,7 @@ fn probe(cluster: &Cluster, state: &str) -> Facts {
 }
 
 fn midtrans_notice(order: &str, key: &str) -> String {
-    let signature = hex::encode(Sha512::digest(format!("{order}20010000.00{key}")));
+    let signature = signature(order, "200", "10000.00", key);
     let notice = json!({
         "order_id": order, "status_code": "200", "gross_amount": "10000.00", "signature_key": signature,
         "transaction_status": "settlement", "fraud_status": "accept",
@@ -51,12 +51,7 @@ fn released_routes_answer_as_before() {
     });
     routes.extend(probe(&cluster, "ready"));
 
-    let place = || {
-        cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"]
-            .as_str()
-            .unwrap()
-            .to_owned()
-    };
+    let place = || cluster.place(1);
     let invoice =
         json!({"id": "invoice-1", "external_id": place(), "status": "PAID", "amount": 10_000})
             .to_string();
@@ -79,7 +74,7 @@ fn released_routes_answer_as_before() {
             body,
         );
         let code = response.status;
-        let answer = response.json;
+        let answer = response.json();
         routes.insert(format!("POST {path} ({case}): {code} {}", answer["outcome"]));
         answer_keys.extend(json::keys(&format!("POST {path}"), &answer));
     }
@@ -98,9 +93,10 @@ fn released_routes_answer_as_before() {
         );
         routes.insert(format!(
             "POST {path} (no SNAP key): {} {}",
-            response.status, response.json["responseCode"]
+            response.status,
+            response.json()["responseCode"]
         ));
-        answer_keys.extend(json::keys(&format!("POST {path}"), &response.json));
+        answer_keys.extend(json::keys(&format!("POST {path}"), &response.json()));
     }
     drop(cluster);
     contract::check("api/http-routes.txt", &routes);

@@ -94,14 +94,14 @@ fn released_operations_and_schemas_are_still_described() {
     // A sealer takes no JSON, so its requests have no required fields.
     let response =
         request(&sealer.address, "GET", "/v1/openapi.json", "Accept: application/json", "");
-    contract::check("api/sealer-openapi.txt", &Document::of(&response.json).declared);
+    contract::check("api/sealer-openapi.txt", &Document::of(&response.json()).declared);
 }
 
 fn check(name: &str, address: &str, path: &str) {
     let declared = format!("api/{name}.txt");
     let required = format!("api/{name}-required.txt");
     let response = request(address, "GET", path, "Accept: application/json", "");
-    let today = Document::of(&response.json);
+    let today = Document::of(&response.json());
     let released = Document {
         declared: contract::released(&declared),
         required: contract::released(&required),

@@ -2,11 +2,11 @@
 //! keys.
 
 use serde_json::{Value, json};
+use stampede_test_support::gateways::Gateways;
+use stampede_test_support::receiver::Receiver;
 
-use super::{one_node_with, request};
-use crate::gateways::Gateways;
+use super::{one_node_with, request, summary};
 use crate::harness::{Cluster, until};
-use crate::receiver::Receiver;
 use crate::support::contract::{self, Facts};
 use crate::support::json;
 use crate::workload::level_two::refunds;
@@ -36,14 +36,14 @@ impl Caller {
         });
         let response =
             request(&self.address, method, &path, "Content-Type: application/json", body);
-        self.routes.insert(format!("{method} {route}: {}", response.summary()));
-        if !response.json.is_null() {
+        self.routes.insert(format!("{method} {route}: {}", summary(&response)));
+        if !response.json().is_null() {
             self.keys.extend(json::keys(
                 &format!("{method} {route} {}", response.status),
-                &response.json,
+                &response.json(),
             ));
         }
-        response.json
+        response.json()
     }
 }
 

@@ -1,6 +1,6 @@
 //! The sealer's routes and probes: status codes, content types, headers and the keys of a problem.
 
-use super::{one_node, request};
+use super::{one_node, request, summary};
 use crate::support::contract::{self, Facts};
 use crate::support::json;
 use crate::workload::Client;
@@ -26,16 +26,17 @@ fn released_routes_respond_as_before() {
         let path = route.replace("{account}", ACCOUNT).replace("{order}", &order);
         let response =
             request(&sealer.address, "POST", &path, "Content-Type: application/pdf", body);
-        routes.insert(format!("POST {route}: {}", response.summary()));
-        let own_headers = response.header_names.iter().filter(|name| name.starts_with("stampede-"));
+        routes.insert(format!("POST {route}: {}", summary(&response)));
+        let own_headers =
+            response.headers.keys().filter(|name| name.as_str().starts_with("stampede-"));
         routes.extend(own_headers.map(|name| format!("POST {route}: header {name}")));
-        if !response.json.is_null() {
-            keys.extend(json::keys(&format!("POST {route}"), &response.json));
+        if !response.json().is_null() {
+            keys.extend(json::keys(&format!("POST {route}"), &response.json()));
         }
     }
     for path in ["/docs", "/openapi.json"] {
         let response = request(&sealer.address, "GET", path, "Accept: */*", "");
-        routes.insert(format!("GET {path}: {}", response.summary()));
+        routes.insert(format!("GET {path}: {}", summary(&response)));
     }
     for path in ["/livez", "/metrics", "/readyz", "/startupz"] {
         let response = request(&sealer.metrics_address, "GET", path, "Accept: */*", "");

@@ -2,11 +2,11 @@
 
 use stampede::proto::v1::StampFromAccountRequest;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_test_support::receiver::Receiver;
 use tonic::Request;
 
 use super::{Client, secure};
 use crate::harness::until;
-use crate::receiver::Receiver;
 
 /// Reads of the books, whose results do not depend on the date.
 pub(crate) const BOOKS: [&str; 3] = [

@@ -1,8 +1,7 @@
-//! Tests of `alertmanager.yml`, with the real Alertmanager on loopback (`make prometheus`).
+//! Tests of `alertmanager.yml`, with the real Alertmanager on loopback (`make test-tools`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command};
 use std::sync::mpsc::{self, Receiver};
@@ -10,6 +9,8 @@ use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 use serde_json::{Value, json};
+use stampede_test_support::harness::until;
+use stampede_test_support::http::Request;
 use tokio::runtime::Runtime;
 
 use super::files::{folder, read};
@@ -65,21 +66,11 @@ impl Alertmanager {
     }
 
     fn fire(&self, alerts: &[Value]) {
-        let started = Instant::now();
-        let mut stream = loop {
-            match TcpStream::connect(&self.address) {
-                Ok(stream) => break stream,
-                Err(error) => assert!(started.elapsed() < TIMEOUT, "{error}"),
-            }
-            std::thread::sleep(Duration::from_millis(50));
-        };
+        until("Alertmanager listens", || TcpStream::connect(&self.address).is_ok());
 
-        let body = json!(alerts).to_string();
-        let head = "POST /api/v2/alerts HTTP/1.0\r\nContent-Type: application/json";
-        write!(stream, "{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).unwrap();
-        assert!(response.starts_with("HTTP/1.0 200"), "{response}");
+        let request = Request::post(&self.address, "/api/v2/alerts").json(json!(alerts));
+        let reply = request.send().unwrap();
+        assert_eq!(reply.status, 200, "{reply:?}");
     }
 }
 

@@ -3,7 +3,7 @@
 //! The rules, alerts, alert tests, runbooks and dashboards must agree with each other and with
 //! `metrics.md`, which a test in `operations::metrics` checks against the code.
 //!
-//! Needs promtool, from Debian's `prometheus` package (`make prometheus`).
+//! Needs promtool, from Debian's `prometheus` package (`make test-tools`).
 
 mod alertmanager;
 mod files;

@@ -1,14 +1,9 @@
 //! Helpers that run the program and the external tools that check its output.
 
-#[path = "../../support/ports.rs"]
-mod ports;
-#[path = "../../support/skip.rs"]
-mod skip;
-
 use std::process::{Command, Output};
 
-pub(crate) use ports::free_port;
-pub(crate) use skip::skip;
+pub(crate) use stampede_test_support::harness::free_port;
+pub(crate) use stampede_test_support::skip;
 
 pub fn stampede(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_stampede")).args(args).output().unwrap()

@@ -11,27 +11,14 @@ use stampede_proto::admin::{
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_test_support::sales::{order_id as id, order_request, payment_request};
 use tonic::{Code, Request, Status};
 
 use crate::support::{TEST_TIMEOUT, TestNode, effect, info, start_with_series};
 
-fn id(number: u32) -> String {
-    format!("0192f0c1-2345-7abc-8def-{number:012}")
-}
-
 /// An order of two stamps, paid by `p-<number>`.
 async fn buy(node: &mut TestNode, number: u32) -> v1::SerialRange {
-    let account_id = "portal-1".into();
-    let series_code = "AAA".into();
-    node.client
-        .place_order(v1::PlaceOrderRequest {
-            order_id: id(number),
-            account_id,
-            series_code,
-            quantity: 2,
-        })
-        .await
-        .unwrap();
+    node.client.place_order(order_request(&id(number), "portal-1", "AAA", 2)).await.unwrap();
     pay(node, &format!("p-{number}"), number, 20_000).await.serials.unwrap()
 }
 
@@ -41,15 +28,7 @@ async fn pay(
     order: u32,
     amount_idr: i64,
 ) -> v1::RecordPaymentResponse {
-    let gateway = "midtrans".into();
-    let payment_id = payment.into();
-    let notice = v1::RecordPaymentRequest {
-        gateway,
-        payment_id,
-        order_id: id(order),
-        amount_idr,
-        ..Default::default()
-    };
+    let notice = payment_request("midtrans", payment, &id(order), amount_idr);
     node.client.record_payment(notice).await.unwrap().into_inner()
 }
 
@@ -72,24 +51,12 @@ fn settle(payment: &str, amount_idr: i64, reference: &str) -> SettleRefundReques
 }
 
 fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
-    Command::PlaceOrder(v1::PlaceOrderRequest {
-        order_id: id(order),
-        account_id: account.into(),
-        series_code: series.into(),
-        quantity,
-    })
+    Command::PlaceOrder(order_request(&id(order), account, series, quantity))
 }
 
 fn payment(payment: u32, order: u32, amount_idr: i64) -> Command {
-    let gateway = "midtrans".into();
     let payment_id = format!("p-{payment}");
-    Command::RecordPayment(v1::RecordPaymentRequest {
-        gateway,
-        payment_id,
-        order_id: id(order),
-        amount_idr,
-        ..Default::default()
-    })
+    Command::RecordPayment(payment_request("midtrans", &payment_id, &id(order), amount_idr))
 }
 
 /// Submits the commands in as few batches as possible.

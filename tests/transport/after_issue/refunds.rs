@@ -18,6 +18,7 @@ use stampede_proto::admin::{
     TransferRequest, WatchLedgerRequest,
 };
 use stampede_proto::v1::{self, RefundPayer as Payer, RefundState as State};
+use stampede_test_support::sales::payment_request;
 use tonic::{Code, Request, Status};
 
 use super::{buy, id};
@@ -44,17 +45,8 @@ fn name(id: &str) -> PaymentName {
 }
 
 fn payment(payment_id: &str) -> v1::RecordPaymentRequest {
-    let gateway = "midtrans".into();
-    let payment_id = payment_id.into();
-    let method = "qris".into();
-    v1::RecordPaymentRequest {
-        gateway,
-        payment_id,
-        order_id: id(1),
-        amount_idr: 5_000,
-        method,
-        ..Default::default()
-    }
+    let payment = payment_request("midtrans", payment_id, &id(1), 5_000);
+    v1::RecordPaymentRequest { method: "qris".into(), ..payment }
 }
 
 fn claim(payment_id: &str, batch: &str) -> ClaimRefundRequest {

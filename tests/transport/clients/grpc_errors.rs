@@ -6,6 +6,7 @@ use futures_util::stream;
 use prost::Message;
 use stampede_proto::admin::GetStatusRequest;
 use stampede_proto::v1;
+use stampede_test_support::sales::order_request;
 use stampede_transport::limits;
 use tonic::codec::CompressionEncoding::{Deflate, Gzip};
 use tonic::{Code, Status};
@@ -16,12 +17,7 @@ use crate::support::{effect, info, start_with_series};
 const PLACE_ORDER: &str = "POST /stampede.v1.IssuanceService/PlaceOrder";
 
 fn order(number: u32) -> v1::PlaceOrderRequest {
-    v1::PlaceOrderRequest {
-        order_id: order_id(number),
-        account_id: "buyer".into(),
-        series_code: "AAA".into(),
-        quantity: 1,
-    }
+    order_request(&order_id(number), "buyer", "AAA", 1)
 }
 
 fn batch(order: v1::PlaceOrderRequest) -> v1::SubmitBatchRequest {

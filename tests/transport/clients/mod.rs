@@ -11,44 +11,13 @@ mod rest_input;
 mod rest_load;
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full};
-use hyper::{HeaderMap, Request};
-use hyper_util::client::legacy::Client;
-use hyper_util::rt::TokioExecutor;
 use serde_json::{Value, json};
+use stampede_test_support::http::{Reply, Request};
+use stampede_test_support::sales::order_id;
 
 use crate::support::TestNode;
 
 const JSON: (&str, &str) = ("content-type", "application/json");
-
-#[derive(Debug)]
-struct Reply {
-    status: u16,
-    headers: HeaderMap,
-    body: Bytes,
-}
-
-impl Reply {
-    #[track_caller]
-    fn ok(&self) -> Value {
-        assert_eq!(
-            (self.status, self.headers["content-type"].to_str().unwrap()),
-            (200, JSON.1),
-            "{self:?}"
-        );
-        serde_json::from_slice(&self.body).unwrap()
-    }
-
-    /// Returns the problem, which must have this status, reason and effect.
-    #[track_caller]
-    fn problem(&self, status: u16, reason: &str, effect: &str) -> Value {
-        assert_eq!(self.headers["content-type"], "application/problem+json", "{self:?}");
-        let problem: Value = serde_json::from_slice(&self.body).unwrap();
-        let found = json!([self.status, problem["status"], problem["reason"], problem["effect"]]);
-        assert_eq!(found, json!([status, status, reason, effect]), "{problem}");
-        problem
-    }
-}
 
 async fn send_in(
     is_http2: bool,
@@ -57,18 +26,8 @@ async fn send_in(
     headers: &[(&str, &str)],
     body: impl Into<Bytes>,
 ) -> Reply {
-    let (method, path) = route.split_once(' ').unwrap();
-    let request = Request::builder().method(method).uri(format!("http://{address}{path}"));
-    let request =
-        headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-    let client = Client::builder(TokioExecutor::new()).http2_only(is_http2).build_http();
-    let (head, body) =
-        client.request(request.body(Full::new(body.into())).unwrap()).await.unwrap().into_parts();
-    Reply {
-        status: head.status.as_u16(),
-        headers: head.headers,
-        body: body.collect().await.unwrap().to_bytes(),
-    }
+    let request = Request::new(address, route).http2(is_http2).headers(headers).body(body);
+    request.send_async().await.unwrap()
 }
 
 /// `route` is a method and a path, with a space between them.
@@ -87,10 +46,6 @@ async fn get(node: &TestNode, path: &str) -> Reply {
 
 async fn post(node: &TestNode, path: &str, body: &Value) -> Reply {
     send(node, &format!("POST {path}"), &[JSON], body.to_string()).await
-}
-
-fn order_id(number: u32) -> String {
-    format!("0192f0c1-2345-7abc-8def-{number:012}")
 }
 
 fn order(number: u32) -> Value {

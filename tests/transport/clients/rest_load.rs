@@ -4,13 +4,14 @@ use std::time::Instant;
 
 use stampede_proto::v1;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_test_support::http::Reply;
 use stampede_transport::limits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::{JSON, Reply, buy, get, order, order_id, payment, post, send};
+use super::{JSON, buy, get, order, order_id, payment, post, send};
 use crate::admission::withhold;
 use crate::support::{TEST_TIMEOUT, channel, start_with_series};
 

@@ -1,13 +1,9 @@
 //! Test fixture: a node with an unpaid order of Rp20,000, and a mock of Midtrans' GET Status.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use axum::extract::State;
-use axum::http::{HeaderMap, Uri};
-use axum::{Json, Router};
 use serde_json::{Value, json};
 use stampede_consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted};
 use stampede_domain::serial_keys::KeyRing;
@@ -19,6 +15,8 @@ use stampede_gateways::{
     MidtransSettings, Outcome, SharedSecrets, SharedSnapKeys, SnapKey, Source, StatusClient,
 };
 use stampede_proto::v1;
+use stampede_test_support::gateways::Gateways;
+use stampede_test_support::gateways::script::Script;
 use stampede_transport::{ClusterNode, Handler, LedgerNode};
 use tokio::net::TcpListener;
 use tokio::sync::{Barrier, watch};
@@ -88,33 +86,11 @@ impl LedgerNode for Observed {
     }
 }
 
-#[derive(Default)]
-pub(super) struct Midtrans {
-    /// The status of each transaction, by the id under which it is found.
-    pub(super) statuses: BTreeMap<String, Value>,
-    /// The same for requests with BI-SNAP's header.
-    pub(super) snap_statuses: BTreeMap<String, Value>,
-    /// The next responses, whatever is asked.
-    pub(super) stale: VecDeque<Value>,
-}
-
 pub(super) struct Shop {
     pub(super) node: TestNode,
     pub(super) port: Observed,
-    pub(super) midtrans: Arc<Mutex<Midtrans>>,
+    pub(super) gateways: Gateways,
     _stop: watch::Sender<bool>,
-}
-
-async fn answer(
-    State(midtrans): State<Arc<Mutex<Midtrans>>>,
-    uri: Uri,
-    headers: HeaderMap,
-) -> Json<Value> {
-    let mut midtrans = midtrans.lock().unwrap();
-    let is_snap = headers.get("transaction-source").is_some_and(|source| source == "SNAP_API");
-    let statuses = if is_snap { &midtrans.snap_statuses } else { &midtrans.statuses };
-    let current = statuses.get(uri.path().split('/').nth(2).unwrap()).cloned();
-    Json(midtrans.stale.pop_front().or(current).unwrap_or(json!({"status_code": "404"})))
 }
 
 /// A transaction of the order, as a notification and as a status.
@@ -149,14 +125,9 @@ impl Shop {
     pub(super) async fn start_with_lag(has_status_check: bool, status_lag: Duration) -> Self {
         let mut node = start_with_series().await;
         place(&mut node, ORDER).await;
-        let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let midtrans = Arc::<Mutex<Midtrans>>::default();
-        let status = has_status_check
-            .then(|| StatusClient::through_proxy(&api.local_addr().unwrap().to_string()));
-        tokio::spawn(
-            axum::serve(api, Router::new().fallback(answer).with_state(midtrans.clone()))
-                .into_future(),
-        );
+        let gateways = Gateways::scripted(Script::default());
+        let status =
+            has_status_check.then(|| StatusClient::through_proxy(&gateways.midtrans.to_string()));
 
         let level = Arc::new(AtomicU32::new(FeatureLevel::LATEST.0));
         let (racing, loses_leader, fails_reads) = Default::default();
@@ -183,25 +154,25 @@ impl Shop {
             metrics: node.notices.clone(),
         };
         tokio::spawn(serve(listener, server, Default::default(), stopped));
-        Self { node, port, midtrans, _stop: stop }
+        Self { node, port, gateways, _stop: stop }
     }
 
     /// Makes this the status of its transaction, and the latest of its order.
     pub(super) fn set(&self, status: &Value) {
         let ids = ["transaction_id", "order_id"]
             .map(|id| (status[id].as_str().unwrap().to_owned(), status.clone()));
-        self.midtrans.lock().unwrap().statuses.extend(ids);
+        self.gateways.script().statuses.extend(ids);
     }
 
     /// Makes this the status of a transaction that is found by its id and BI-SNAP's header.
     pub(super) fn set_snap(&self, status: &Value) {
         let id = status["transaction_id"].as_str().unwrap().to_owned();
-        self.midtrans.lock().unwrap().snap_statuses.insert(id, status.clone());
+        self.gateways.script().snap_statuses.insert(id, status.clone());
     }
 
     pub(super) async fn send(&self, gateway: &str, body: &Value) -> (u16, Value) {
         let response = send_to(&self.node.webhook_address, gateway, TOKEN, body.to_string()).await;
-        (response.status().as_u16(), serde_json::from_slice(response.body()).unwrap())
+        (response.status, serde_json::from_slice(&response.body).unwrap())
     }
 
     pub(super) async fn notify(&self, body: &Value) -> String {

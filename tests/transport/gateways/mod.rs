@@ -15,25 +15,21 @@ use std::io::Write;
 use std::sync::{Arc, LazyLock, Mutex};
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Full};
-use hyper::header::RETRY_AFTER;
-use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
-use sha2::{Digest, Sha512};
 use stampede_gateways::{Gateways, Outcome, Secret, Secrets, Source, limits};
 use stampede_proto::admin::ListRefundsDueRequest;
 use stampede_proto::v1::{
     GetPaymentRequest, GetPaymentResponse, PaymentOutcome, PlaceOrderRequest,
 };
+use stampede_test_support::gateways::midtrans::signature;
+use stampede_test_support::http::{Reply, Request};
+use stampede_test_support::sales::order_request;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
 use tonic::{Code, Status};
 
 use crate::support::{
-    NEW_KEY, OLD_KEY, TEST_TIMEOUT, TOKEN, TestNode, info, start, start_with_gateways,
-    start_with_series,
+    NEW_KEY, OLD_KEY, TOKEN, TestNode, info, start, start_with_gateways, start_with_series,
 };
 
 pub(crate) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
@@ -43,12 +39,7 @@ pub(crate) const TRANSACTION: &str = "9aed5972-5b6a-401e-894b-a32c91ed1a3a";
 /// not the delay that a machine adds.
 const _: () = assert!(limits::WEBHOOK_RESPONSE_TIMEOUT.as_secs() < 2);
 
-async fn send(
-    node: &TestNode,
-    gateway: &str,
-    token: &str,
-    body: impl Into<Bytes>,
-) -> Response<Bytes> {
+async fn send(node: &TestNode, gateway: &str, token: &str, body: impl Into<Bytes>) -> Reply {
     send_to(&node.webhook_address, gateway, token, body).await
 }
 
@@ -57,35 +48,15 @@ pub(crate) async fn send_to(
     gateway: &str,
     token: &str,
     body: impl Into<Bytes>,
-) -> Response<Bytes> {
-    post(address, &format!("/v1/webhooks/{gateway}"), &[("x-callback-token", token)], body).await
+) -> Reply {
+    let request = Request::post(address, &format!("/v1/webhooks/{gateway}"));
+    let sent = request.header("x-callback-token", token).body(body).send_async().await;
+    sent.expect("it is answered, whatever it waits for")
 }
 
-async fn post(
-    address: &str,
-    path: &str,
-    headers: &[(&str, &str)],
-    body: impl Into<Bytes>,
-) -> Response<Bytes> {
-    let stream = TcpStream::connect(address).await.unwrap();
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.unwrap();
-    tokio::spawn(connection);
-    let request = Request::post(path).header("host", "node");
-    let request =
-        headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-    let answer = sender.send_request(request.body(Full::new(body.into())).unwrap());
-    let (head, body) = timeout(TEST_TIMEOUT, answer)
-        .await
-        .expect("it is answered, whatever it waits for")
-        .unwrap()
-        .into_parts();
-    Response::from_parts(head, body.collect().await.unwrap().to_bytes())
-}
-
-pub(crate) fn status_and_outcome(answer: &Response<Bytes>) -> (u16, String) {
-    let body: Value = serde_json::from_slice(answer.body()).unwrap();
-    (answer.status().as_u16(), body["outcome"].as_str().unwrap_or_default().to_owned())
+pub(crate) fn status_and_outcome(answer: &Reply) -> (u16, String) {
+    let body: Value = serde_json::from_slice(&answer.body).unwrap();
+    (answer.status, body["outcome"].as_str().unwrap_or_default().to_owned())
 }
 
 pub(crate) async fn midtrans(node: &TestNode, body: impl Into<Bytes>) -> (u16, String) {
@@ -103,8 +74,7 @@ pub(crate) fn midtrans_notice(
     gross_amount: &str,
     transaction_status: &str,
 ) -> String {
-    let signature =
-        hex::encode(Sha512::digest(format!("{order_id}{status_code}{gross_amount}{key}")));
+    let signature = signature(order_id, status_code, gross_amount, key);
     json!({
         "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "signature_key": signature,
         "transaction_status": transaction_status, "transaction_id": TRANSACTION,
@@ -118,9 +88,7 @@ pub(crate) fn paid(order_id: &str, gross_amount: &str) -> String {
 }
 
 fn order(order_id: &str) -> PlaceOrderRequest {
-    let account_id = "portal-1".to_owned();
-    let series_code = "AAA".to_owned();
-    PlaceOrderRequest { order_id: order_id.to_owned(), account_id, series_code, quantity: 2 }
+    order_request(order_id, "portal-1", "AAA", 2)
 }
 
 pub(crate) async fn place(node: &mut TestNode, order_id: &str) {
@@ -198,7 +166,7 @@ async fn unmatched_payment_becomes_refund_due() {
     assert_eq!(midtrans(&node, paid(unknown, "20000.00")).await, refund_due());
     assert_eq!(midtrans(&node, paid("shop-17", "20000.00")).await, (200, "replayed".to_owned()));
     assert_eq!(outcome(&mut node, "midtrans", ORDER).await, PaymentOutcome::RefundDueWrongAmount);
-    let foreign: Value = serde_json::from_slice(foreign.body()).unwrap();
+    let foreign: Value = serde_json::from_slice(&foreign.body).unwrap();
     let foreign = foreign["about"]["payment"].as_str().unwrap().strip_prefix("midtrans/").unwrap();
     assert!(
         foreign.starts_with("foreign-"),
@@ -233,7 +201,7 @@ async fn order_cannot_claim_a_foreign_payment_id() {
             .to_string()
     };
     let first = send(&node, "xendit", TOKEN, invoice("inv-1")).await;
-    let shown = serde_json::from_slice::<Value>(first.body()).unwrap()["about"]["order"].clone();
+    let shown = serde_json::from_slice::<Value>(&first.body).unwrap()["about"]["order"].clone();
     let refused = node.client.place_order(order(shown.as_str().unwrap())).await.unwrap_err();
     assert_eq!(
         (refused.code(), info(&refused).reason.as_str()),
@@ -481,7 +449,7 @@ async fn review_log_line_has_ids_and_no_personal_number() {
     let phone = "081234567890";
     let foreign = send(&node, "midtrans", "", paid(phone, "20000.00")).await;
     let foreign =
-        serde_json::from_slice::<Value>(foreign.body()).unwrap()["about"]["payment"].clone();
+        serde_json::from_slice::<Value>(&foreign.body).unwrap()["about"]["payment"].clone();
     assert_eq!(log.notice_of(foreign.as_str().unwrap())["outcome"], json!("refund_due"));
     let wordy = json!({ "id": "inv-log", "external_id": phone, "status": "x".repeat(10_000) });
     assert_eq!(xendit(&node, TOKEN, wordy).await, (422, "unknown".to_owned()));
@@ -533,7 +501,7 @@ async fn response_carries_receipt_or_error_info() {
     let mut body = Vec::new();
     for amount in ["20000.00", "20000.00", "30000.00"] {
         let answer = send(&node, "midtrans", "", paid(ORDER, amount)).await;
-        body.push(serde_json::from_slice::<Value>(answer.body()).unwrap());
+        body.push(serde_json::from_slice::<Value>(&answer.body).unwrap());
     }
     let receipt =
         payment(&mut node, "midtrans", ORDER).await.unwrap().payment.unwrap().recorded.unwrap();
@@ -561,7 +529,7 @@ async fn response_carries_receipt_or_error_info() {
 
     let lonely = start().await;
     let answer = send(&lonely, "midtrans", "", paid(ORDER, "20000.00")).await;
-    let body: Value = serde_json::from_slice(answer.body()).unwrap();
+    let body: Value = serde_json::from_slice(&answer.body).unwrap();
     assert_eq!(
         (&body["error"]["reason"], &body["error"]["metadata"]["effect"]),
         (&json!("NO_LEADER"), &json!("retry"))
@@ -578,7 +546,7 @@ async fn unconfigured_gateway_yields_404() {
         let answer = send(&node, gateway, "", notice.clone()).await;
         assert_eq!(status_and_outcome(&answer), (404, "not_configured".to_owned()), "{gateway}");
     }
-    assert_eq!(send(&node, "midtrans", "", "{}").await.status(), StatusCode::UNAUTHORIZED);
+    assert_eq!(send(&node, "midtrans", "", "{}").await.status, 401);
 }
 
 #[tokio::test]
@@ -601,11 +569,8 @@ async fn authentic_notification_without_effect_reports_why() {
 async fn payment_yields_503_without_a_leader() {
     let node = start().await;
     let answer = send(&node, "midtrans", "", paid(ORDER, "20000.00")).await;
-    assert_eq!(
-        (answer.status(), status_and_outcome(&answer).1.as_str()),
-        (StatusCode::SERVICE_UNAVAILABLE, "unavailable")
-    );
-    assert_eq!(answer.headers()[RETRY_AFTER], "1");
+    assert_eq!((answer.status, status_and_outcome(&answer).1.as_str()), (503, "unavailable"));
+    assert_eq!(answer.header("retry-after"), "1");
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Unavailable).get(), 1);
 }
 

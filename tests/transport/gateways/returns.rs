@@ -72,12 +72,12 @@ async fn chargeback_that_is_gone_is_due_and_a_later_one_counts() {
 async fn stale_status_neither_undoes_nor_repeats_a_chargeback() {
     let mut shop = paid().await;
     assert_eq!(shop.change(&status("chargeback")).await, "200 reversal");
-    shop.midtrans.lock().unwrap().stale.push_back(status("settlement"));
+    shop.gateways.script().stale.push_back(status("settlement"));
     assert_eq!(shop.notify(&status("settlement")).await, "200 reversal");
     assert_eq!(shop.books().await, [0, 0, 0, 20_000]);
 
     assert_eq!(shop.change(&status("settlement")).await, "200 refund_due");
-    shop.midtrans.lock().unwrap().stale.push_back(status("chargeback"));
+    shop.gateways.script().stale.push_back(status("chargeback"));
     assert_eq!(shop.notify(&status("chargeback")).await, "200 replayed");
     assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
     shop.stop().await;

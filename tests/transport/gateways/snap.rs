@@ -8,11 +8,12 @@ use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use stampede_domain::{Command, OrderId};
+use stampede_test_support::http::Request;
 
 use super::fixture::{SNAP_IDS, Shop, summary, transaction};
 use super::money::merged;
 use super::transactions::by_hand;
-use super::{ORDER, post, replay_lines};
+use super::{ORDER, replay_lines};
 use crate::support::start_with_series;
 
 /// Two throw-away keys, as during a rotation.
@@ -73,15 +74,11 @@ async fn send_signed(
     [signature, time]: [&str; 2],
     body: &Value,
 ) -> (u16, Value) {
-    let response = post(
-        address,
-        path,
-        &[("x-signature", signature), ("x-timestamp", time)],
-        format!("{body:#}"),
-    )
-    .await;
-    assert!(response.headers().contains_key("x-timestamp"));
-    (response.status().as_u16(), serde_json::from_slice(response.body()).unwrap())
+    let headers = [("x-signature", signature), ("x-timestamp", time)];
+    let request = Request::post(address, path).headers(&headers).body(format!("{body:#}"));
+    let response = request.send_async().await.unwrap();
+    assert!(response.headers.contains_key("x-timestamp"));
+    (response.status, serde_json::from_slice(&response.body).unwrap())
 }
 
 async fn send(shop: &Shop, path: &str, body: &Value) -> (u16, Value) {

@@ -33,7 +33,7 @@ async fn any_suffix_pays_the_order_once_and_is_not_stored() {
         place(&mut node, &order).await;
         let notice = || paid(&format!("{order}{suffix}"), "20000.00");
         let response = send_to(&node.webhook_address, "midtrans", "", notice()).await;
-        let body: Value = serde_json::from_slice(response.body()).unwrap();
+        let body: Value = serde_json::from_slice(&response.body).unwrap();
         assert_eq!(
             [&body["outcome"], &body["about"]["order"]],
             ["recorded", order.as_str()],
@@ -81,9 +81,7 @@ async fn payment_that_is_owed_back_does_not_also_issue_stamps() {
     let mut node = start_with_series().await;
     let notice = || paid(&format!("{ORDER}_a"), "20000.00");
     let response = send_to(&node.webhook_address, "midtrans", "", notice()).await;
-    assert!(
-        String::from_utf8_lossy(response.body()).contains("no stamps were issued: order_unknown")
-    );
+    assert!(response.text().contains("no stamps were issued: order_unknown"));
     place(&mut node, ORDER).await;
     assert_eq!(midtrans(&node, notice()).await, replayed());
     assert_eq!(

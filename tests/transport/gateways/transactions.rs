@@ -74,7 +74,7 @@ async fn each_transaction_is_reversed_alone_whichever_the_order_id_finds() {
             {
                 let mut shop = Shop::start(true).await;
                 let show = |shop: &Shop| {
-                    let statuses = &mut shop.midtrans.lock().unwrap().statuses;
+                    let statuses = &mut shop.gateways.script().statuses;
                     statuses.insert(ORDER.to_owned(), statuses[shown].clone());
                 };
                 shop.set(&settled("T1"));
@@ -125,7 +125,7 @@ async fn altered_transaction_id_makes_no_second_payment() {
     let others = others.map(|(id, order)| {
         (id.to_owned(), transaction(id, "settlement", json!({"order_id": order})))
     });
-    shop.midtrans.lock().unwrap().statuses.extend(others);
+    shop.gateways.script().statuses.extend(others);
     assert_eq!(shop.notify(&settled("DANA9")).await, "422 unknown");
     assert_eq!(shop.notify(&settled("T1")).await, "200 recorded");
     for (id, expected) in
@@ -149,7 +149,7 @@ async fn payment_recorded_without_its_transaction_is_not_doubled() {
         shop.set(&settled("T2"));
         assert_eq!(shop.notify(&settled("T1")).await, with_twin);
         let refunded = transaction("T1", "refund", json!({}));
-        shop.midtrans.lock().unwrap().statuses.insert("T1".to_owned(), refunded.clone());
+        shop.gateways.script().statuses.insert("T1".to_owned(), refunded.clone());
         assert_eq!(
             shop.notify(&refunded).await,
             "200 reversed",

@@ -1,12 +1,12 @@
 //! The event feed and the webhooks of a restored cluster, and of a rehearsal.
 
 use serde_json::Value;
+use stampede_test_support::receiver::Receiver;
 
 use super::super::restored::NewCluster;
 use super::super::{assert_refused, one_node};
-use super::{FLOOR, backed_up, buy, stderr_of, text};
+use super::{FLOOR, backed_up, stderr_of, text};
 use crate::harness::{Cluster, until};
-use crate::support::receiver::Receiver;
 
 fn feed(cluster: &Cluster, cursor: &str) -> Vec<Value> {
     let output = cluster.stampede(&["portal", "events", "--cursor", cursor]);
@@ -36,10 +36,10 @@ fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
             "127.0.0.1",
         ],
     );
-    buy(&old, "1");
+    old.buy(1);
     let folder = backed_up(&old);
     let kept = feed(&old, "").remove(0);
-    buy(&old, "1");
+    old.buy(1);
     let lost = feed(&old, "").remove(1);
     old.kill(1);
     let restored = |flags: &[&str]| {
@@ -57,7 +57,7 @@ fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
         feed(&new, text(&kept, "cursor")).iter().map(|it| &it["type"]).collect::<Vec<_>>(),
         ["ledger.restored"]
     );
-    let orders = [(); 3].map(|()| buy(&new, "1"));
+    let orders = [(); 3].map(|()| new.buy(1));
     let after_lost = ["portal", "events", "--cursor", text(&lost, "cursor")];
     assert_refused(&new.stampede(&after_lost), 12, &["was restored", "POSITION_GONE"]);
     let advice = stderr_of(&new, &after_lost);

@@ -73,24 +73,6 @@ fn save(cluster: &Cluster, name: &str, content: &str) -> String {
     cluster.path(name).display().to_string()
 }
 
-fn place(cluster: &Cluster, quantity: &str) -> String {
-    text(
-        &cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", quantity]),
-        "order_id",
-    )
-    .to_owned()
-}
-
-fn pay(cluster: &Cluster, order: &str) -> Value {
-    cluster.json(None, &["order", "pay", order, "--gateway", "manual"])
-}
-
-fn buy(cluster: &Cluster, quantity: &str) -> String {
-    let order = place(cluster, quantity);
-    pay(cluster, &order);
-    order
-}
-
 /// Stamps the document whose digest repeats the hexadecimal digit `name`.
 fn stamp(cluster: &Cluster, order: &str, name: &str) -> Value {
     cluster.json(None, &["stamp", "apply", order, "--sha256", &name.repeat(64)])

@@ -4,15 +4,15 @@ use serde_json::json;
 
 use super::super::{assert_refused, one_node};
 use super::{
-    FLOOR, assert_on_its_document, assert_sound, backed_up, buy, finish_over_grpc, notify, place,
-    redeem, restored, save, stamp, status, stderr_of, steps_left, text,
+    FLOOR, assert_on_its_document, assert_sound, backed_up, finish_over_grpc, notify, redeem,
+    restored, save, stamp, status, stderr_of, steps_left, text,
 };
 
 #[test]
 fn held_cluster_takes_only_receipts_until_it_is_resumed() {
     let old = one_node();
-    let paid = buy(&old, "1");
-    let open = place(&old, "2");
+    let paid = old.buy(1);
+    let open = old.place(2);
     let folder = backed_up(&old);
     let deed = stamp(&old, &paid, "d");
     let new = restored(old, &folder, &[FLOOR[0], FLOOR[1], "--hold"]);
@@ -59,9 +59,9 @@ fn held_cluster_takes_only_receipts_until_it_is_resumed() {
 #[test]
 fn rehearsal_never_sells_stamps_or_offers_a_refund() {
     let old = one_node();
-    let paid = buy(&old, "2");
-    let returned = buy(&old, "1");
-    let open = place(&old, "2");
+    let paid = old.buy(2);
+    let returned = old.buy(1);
+    let open = old.place(2);
     old.json(None, &["order", "void", &returned, "--yes"]);
     let kept = stamp(&old, &paid, "a");
     let folder = backed_up(&old);
@@ -95,7 +95,7 @@ fn rehearsal_never_sells_stamps_or_offers_a_refund() {
 #[test]
 fn cluster_that_was_never_restored_has_nothing_to_recover() {
     let cluster = one_node();
-    let deed = stamp(&cluster, &buy(&cluster, "1"), "d");
+    let deed = stamp(&cluster, &cluster.buy(1), "d");
     assert_eq!(
         status(&cluster, &["restored", "open", "possible_loss_idr", "steps"]),
         json!([false, false, 0, []])

@@ -4,14 +4,14 @@ use serde_json::{Value, json};
 
 use super::super::{assert_refused, one_node};
 use super::{
-    FLOOR, assert_sound, attempt, backed_up, buy, column, fields, finish_over_grpc, notify, pay,
-    place, redeem, restored, save, stamp, status, stderr_of, steps_left,
+    FLOOR, assert_sound, attempt, backed_up, column, fields, finish_over_grpc, notify, redeem,
+    restored, save, stamp, status, stderr_of, steps_left,
 };
 use crate::harness::{Cluster, until};
 
 /// Returns the payment of an order that is voided, for a refund of Rp7 500.
 fn voided(cluster: &Cluster) -> String {
-    let order = buy(cluster, "1");
+    let order = cluster.buy(1);
     cluster.json(None, &["order", "void", &order, "--yes"]);
     format!("manual/{order}")
 }
@@ -109,7 +109,7 @@ fn refund_that_the_lost_history_paid_out_is_not_offered_again() {
 #[test]
 fn payout_of_a_lost_void_voids_the_order_again_or_is_a_loss() {
     let old = one_node();
-    let [unused, used, at_gateway] = [(); 3].map(|()| buy(&old, "1"));
+    let [unused, used, at_gateway] = [(); 3].map(|()| old.buy(1));
     let folder = backed_up(&old);
     let new = restored(old, &folder, &FLOOR);
 
@@ -143,7 +143,7 @@ fn payout_of_a_lost_void_voids_the_order_again_or_is_a_loss() {
 #[test]
 fn payouts_during_the_hold_void_the_refunded_stamps_and_leave_bounces_for_later() {
     let old = one_node();
-    let refunded = buy(&old, "1");
+    let refunded = old.buy(1);
     let repaid = voided(&old);
     old.json(None, &settle(&repaid, "T-1"));
     let folder = backed_up(&old);
@@ -177,14 +177,14 @@ fn payouts_during_the_hold_void_the_refunded_stamps_and_leave_bounces_for_later(
 #[test]
 fn notification_that_arrives_before_its_lost_order_ends_in_stamps() {
     let old = one_node();
-    let open = place(&old, "2");
+    let open = old.place(2);
     let folder = backed_up(&old);
-    let [plain, suffixed, by_receipt, abandoned] = [(); 4].map(|()| place(&old, "2"));
+    let [plain, suffixed, by_receipt, abandoned] = [(); 4].map(|()| old.place(2));
     assert_eq!(notify(&old, "inv-3", &by_receipt), json!([200, "recorded"]));
     let sale = old.json(None, &["order", "get", &by_receipt]);
     let new = restored(old, &folder, &FLOOR);
 
-    assert_eq!(pay(&new, &open)["outcome"], "applied");
+    assert_eq!(new.pay(&open)["outcome"], "applied");
     for (invoice, id) in [
         ("inv-1", &plain),
         ("inv-2", &format!("{suffixed}-try-again")),

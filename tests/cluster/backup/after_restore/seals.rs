@@ -16,7 +16,7 @@ use tonic::{Response, Status};
 
 use super::super::one_node;
 use super::super::restored::NewCluster;
-use super::{FLOOR, assert_sound, backed_up, buy, column, fields, restored, status, text};
+use super::{FLOOR, assert_sound, backed_up, column, fields, restored, status, text};
 use crate::harness::Cluster;
 
 /// Both stamps are on the document whose digest repeats this byte.
@@ -107,7 +107,7 @@ fn assert_repaired(new: &Cluster, order: &str, codes: [&str; 2]) {
 #[test]
 fn receipts_put_back_a_lost_seal_and_one_whose_stamping_is_lost_too() {
     let old = one_node();
-    let order = buy(&old, "3");
+    let order = old.buy(3);
     let kept = stamp(&old, "seller").code;
     let early = backed_up(&old);
     let through = old.statuses()[0]["applied"].to_string();

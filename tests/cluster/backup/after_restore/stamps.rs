@@ -4,14 +4,14 @@ use serde_json::json;
 
 use super::super::{assert_refused, one_node};
 use super::{
-    FLOOR, assert_on_its_document, assert_sound, attempt, backed_up, buy, column, fields, pay,
-    place, redeem, restored, save, stamp, status, stderr_of, steps_left, text, verified,
+    FLOOR, assert_on_its_document, assert_sound, attempt, backed_up, column, fields, redeem,
+    restored, save, stamp, status, stderr_of, steps_left, text, verified,
 };
 
 #[test]
 fn code_of_a_lost_stamping_goes_onto_no_other_document() {
     let old = one_node();
-    let order = buy(&old, "1");
+    let order = old.buy(1);
     let folder = backed_up(&old);
     let deed = stamp(&old, &order, "d");
     let new = restored(old, &folder, &FLOOR);
@@ -54,7 +54,7 @@ fn code_of_a_lost_stamping_goes_onto_no_other_document() {
 #[test]
 fn stampings_come_back_in_any_order_and_whether_or_not_they_were_repeated() {
     let old = one_node();
-    let order = buy(&old, "3");
+    let order = old.buy(3);
     let folder = backed_up(&old);
     let [a, b, c] = ["a", "b", "c"].map(|name| stamp(&old, &order, name));
     let new = restored(old, &folder, &FLOOR);
@@ -77,8 +77,8 @@ fn stampings_come_back_in_any_order_and_whether_or_not_they_were_repeated() {
 #[test]
 fn order_with_a_lost_stamping_cannot_be_voided() {
     let old = one_node();
-    let used = buy(&old, "1");
-    let unused = buy(&old, "1");
+    let used = old.buy(1);
+    let unused = old.buy(1);
     let folder = backed_up(&old);
     let deed = stamp(&old, &used, "d");
     let new = restored(old, &folder, &FLOOR);
@@ -101,11 +101,11 @@ fn order_with_a_lost_stamping_cannot_be_voided() {
 #[test]
 fn receipts_put_lost_sales_back_into_a_sealed_series() {
     let old = one_node();
-    let kept = buy(&old, "1");
+    let kept = old.buy(1);
     let folder = backed_up(&old);
-    let stamped_order = place(&old, "2");
-    let paid_order = place(&old, "1");
-    let [sale, other_sale] = [&stamped_order, &paid_order].map(|order| pay(&old, order));
+    let stamped_order = old.place(2);
+    let paid_order = old.place(1);
+    let [sale, other_sale] = [&stamped_order, &paid_order].map(|order| old.pay(order));
     let deed = stamp(&old, &stamped_order, "d");
     let new = restored(old, &folder, &[]);
     assert_eq!(verified(&new, &deed)[0], "gap");
@@ -135,7 +135,7 @@ fn receipts_put_lost_sales_back_into_a_sealed_series() {
     );
     assert_on_its_document(&new, &deed);
     assert_eq!(new.json(None, &["order", "get", &paid_order])["codes"], other_sale["codes"]);
-    assert_eq!(fields(&pay(&new, &paid_order), &["outcome", "replayed"]), json!(["applied", true]));
+    assert_eq!(fields(&new.pay(&paid_order), &["outcome", "replayed"]), json!(["applied", true]));
 
     let series = new.json(None, &["series", "list"]);
     assert_eq!(
@@ -164,10 +164,10 @@ fn receipts_put_lost_sales_back_into_a_sealed_series() {
 fn receipt_above_a_floor_that_was_too_low_is_a_conflict() {
     let old = one_node();
     let folder = backed_up(&old);
-    let deed = stamp(&old, &buy(&old, "1"), "d");
+    let deed = stamp(&old, &old.buy(1), "d");
     let new = restored(old, &folder, &["--floor", "CPN=0"]);
 
-    buy(&new, "1");
+    new.buy(1);
     assert_eq!(redeem(&new, &[&deed]), json!(["refused"]));
     assert_eq!(new.metric(1, "stampede_receipt_conflicts_total"), Some(1));
     assert_sound(&new);

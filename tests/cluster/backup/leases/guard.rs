@@ -76,6 +76,7 @@ fn cluster_on_old_disks_halts_before_it_sells_and_stays_halted() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn old_disks_that_sold_without_their_target_halt_when_it_is_back() {
     let volume = Volume::new();
     let mut cluster = Cluster::with_settings(1, &[&volume.setting(), ARCHIVE[0]]);

@@ -161,6 +161,7 @@ fn lost_records_are_written_again_and_an_unknown_damaged_one_stops_renewals() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn leases_wait_for_the_feature_level() {
     let volume = Volume::new();
     let mut cluster = Cluster::with_settings(1, &[&volume.setting(), LEASES[0]]);

@@ -117,9 +117,7 @@ fn placed(cluster: &Cluster, series: &str, quantity: u64) -> String {
 }
 
 fn pay(cluster: &Cluster, order: &str) {
-    let paid =
-        cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--timeout", "1m"]);
-    assert_eq!(paid["outcome"], "applied");
+    assert_eq!(cluster.pay(order)["outcome"], "applied");
 }
 
 /// Waits until `status` prints all of `phrases`, and returns its output.

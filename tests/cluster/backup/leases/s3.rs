@@ -8,10 +8,12 @@ use std::thread;
 use std::time::Duration;
 
 use serde_json::Value;
+use stampede_test_support::block_on;
+use stampede_test_support::http::Request;
 
 use super::{LEASES, pay, placed, until_status_says};
 use crate::backup::restored::NewCluster;
-use crate::backup::s3::{SECRET, Server, exchange};
+use crate::backup::s3::{SECRET, Server};
 use crate::harness::{Cluster, until};
 use crate::support::proxy::Proxy;
 
@@ -95,11 +97,9 @@ fn other_endpoint(s3: &Server) -> (Proxy, Variables) {
 
 /// Sends an unsigned request for a lease record of `s3://backups/leased`, and returns the body.
 fn request_record(s3: &Server, method: &str, number: u64, body: &str) -> Option<String> {
-    let path = format!("/backups/leased/leases/{number:020}.json");
-    let length = body.len();
-    let request = format!("{method} {path} HTTP/1.0\r\nContent-Length: {length}\r\n\r\n{body}");
-    let (status, body) = exchange(s3.connect(), &request).unwrap();
-    (status < 300).then_some(body)
+    let route = format!("{method} /backups/leased/leases/{number:020}.json");
+    let reply = Request::new(&s3.address(), &route).body(body.to_owned()).send().unwrap();
+    (reply.status < 300).then(|| reply.text())
 }
 
 fn newest_record(s3: &Server) -> Value {
@@ -224,12 +224,13 @@ fn one_of_several_conditional_writes_at_once_succeeds() {
     const WRITERS: usize = 3;
     let Some(s3) = Server::start_for(&["test", "anonymous"]) else { return };
     let create = |key: usize, content: usize, barrier: &Barrier| {
-        let stream = s3.connect();
-        let request = format!(
-            "PUT /backups/{key} HTTP/1.0\r\nIf-None-Match: *\r\nContent-Length: 1\r\n\r\n{content}"
-        );
-        barrier.wait();
-        exchange(stream, &request).unwrap().0
+        let request = Request::new(&s3.address(), &format!("PUT /backups/{key}"));
+        let request = request.header("if-none-match", "*").body(content.to_string());
+        block_on(async {
+            let stream = tokio::net::TcpStream::connect(s3.address()).await.unwrap();
+            barrier.wait();
+            request.send_on(stream).await.unwrap().status
+        })
     };
     until("the bucket takes writes", || create(0, 0, &Barrier::new(1)) == 200);
     for key in 1..=25 {
@@ -245,8 +246,8 @@ fn one_of_several_conditional_writes_at_once_succeeds() {
         let winners: Vec<_> = (0..WRITERS).filter(|writer| codes[*writer] == 200).collect();
         assert_eq!(winners.len(), 1, "{codes:?}");
 
-        let stored = exchange(s3.connect(), &format!("GET /backups/{key} HTTP/1.0\r\n\r\n"));
-        assert_eq!(stored.unwrap(), (200, winners[0].to_string()), "{codes:?}");
+        let stored = Request::get(&s3.address(), &format!("/backups/{key}")).send().unwrap();
+        assert_eq!((stored.status, stored.text()), (200, winners[0].to_string()), "{codes:?}");
     }
 }
 

@@ -53,6 +53,7 @@ fn running_member_is_recognised_over_tls() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn archive_that_grows_refuses_the_restore() {
     let (old, folder) = archiving(&[]);
     // The old member's address accepts connections and stays silent, so the restore has to wait.
@@ -214,6 +215,7 @@ fn target_may_be_a_relative_path() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn configuration_with_the_old_target_is_pointed_out() {
     let folder = lost_cluster();
     let new = NewCluster::of(1);

@@ -82,6 +82,7 @@ fn second_restore_continues_above_the_first_and_knows_its_series() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn trial_restore_is_refused_beside_an_idle_cluster_that_it_cannot_reach() {
     // Without an archive only the heartbeat shows the cluster, and it has its longest interval.
     let (mut old, folder) = archiving(&[]);
@@ -122,6 +123,7 @@ fn archived_write_counts_as_heard_even_if_it_is_not_kept() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn old_cluster_that_could_not_be_reached_never_sells_above_the_gap() {
     let (old, folder) = archiving(&LEASES);
     sold(&old, "CPN");
@@ -199,6 +201,7 @@ fn recover_finds_the_leases_through_the_ledger() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn rehearsal_runs_beside_the_cluster_marks_nothing_and_never_sells() {
     let (old, folder) = archiving(&LEASES);
     let order = sold(&old, "CPN");

@@ -4,8 +4,10 @@ use std::io::Write as _;
 use std::iter;
 use std::process::{Command, Stdio};
 
+use stampede_test_support::has_program;
+
 use super::super::restored::{NewCluster, sold};
-use super::super::{Folder, one_node, sell};
+use super::super::{Folder, one_node};
 use super::{restore, successor};
 
 /// Runs `command` at a terminal, types `reply`, and checks the exit code. Returns the screen.
@@ -27,10 +29,13 @@ fn answer(command: &Command, reply: &str, code: i32) -> String {
 
 #[test]
 fn abandoning_pruning_and_restoring_ask_first() {
+    if !has_program("script") {
+        return;
+    }
     let mut old = one_node();
     let folder = Folder::new();
     for _ in 0..2 {
-        sell(&old);
+        old.buy(2);
         folder.json(&old, "create", &[]);
     }
     let mut abandon = old.client();
@@ -58,6 +63,9 @@ fn abandoning_pruning_and_restoring_ask_first() {
 
 #[test]
 fn target_that_was_restored_before_asks_first_and_names_the_later_one() {
+    if !has_program("script") {
+        return;
+    }
     let mut old = one_node();
     let folder = Folder::new();
     folder.json(&old, "create", &[]);
@@ -75,6 +83,9 @@ fn target_that_was_restored_before_asks_first_and_names_the_later_one() {
 
 #[test]
 fn recovery_shows_its_cost_and_asks() {
+    if !has_program("script") {
+        return;
+    }
     let mut old = one_node();
     for series in ["AAA", "BBB"] {
         old.json(None, &["series", "open", series, "--capacity", "100"]);

@@ -5,9 +5,10 @@ use std::net::TcpListener;
 use sha2::{Digest as _, Sha256};
 
 use super::gate::{Gate, Held};
-use super::http::{self, Reply};
+use super::upload::{self, read_reply};
 use super::{
-    Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, signal, unused,
+    ACCOUNT, Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, signal,
+    unused,
 };
 use crate::harness::{free_port, until};
 
@@ -39,22 +40,22 @@ fn repeat_after_a_kill_at_each_step_gets_the_same_stamp_and_bytes() {
         let killed = Sealer::start(&cluster, &["--server", &gate.address]);
         let digest = Sha256::digest(&original);
         gate.hold(if is_seal { RECORD_SEAL } else { &digest[..] }, held);
-        let mut client = http::begin(&killed.address, &request_line(""), &[], &original).unwrap();
+        let mut client = upload::begin(&killed.address, &request_line(""), &[], &original).unwrap();
         gate.until_called();
         until("the node has what was passed on", || {
             seals(&cluster, &original).iter().map(Vec::len).eq(before.iter().copied())
         });
         drop(killed);
         assert!(
-            Reply::read(&mut client).is_err(),
+            read_reply(&mut client).is_err(),
             "step {step}: a response came before the seal was confirmed"
         );
 
-        let repeated = other.post("", &original).ok();
+        let repeated = other.post("", &original).pdf();
         assert_eq!(repeated.header("stampede-replayed"), (!before.is_empty()).to_string());
         // What the killed sealer sent may still arrive.
         gate.release();
-        let restarted = Sealer::start(&cluster, &[]).post("", &original).ok();
+        let restarted = Sealer::start(&cluster, &[]).post("", &original).pdf();
         assert!(
             restarted.body == repeated.body && repeated.body.starts_with(&original),
             "step {step}"
@@ -74,7 +75,7 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
         Sealer::start(&cluster, &["--server", &gate.address, "--api-key-file", &key_file]);
     let begin_held = |sealer: &Sealer, original: &[u8]| {
         gate.hold(&Sha256::digest(original), Held::Call);
-        let client = http::begin(&sealer.address, &request_line(""), &[], original).unwrap();
+        let client = upload::begin(&sealer.address, &request_line(""), &[], original).unwrap();
         gate.until_called();
         client
     };
@@ -85,19 +86,19 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     let mut client = begin_held(&sealer, &first);
     cluster.json(None, &["key", "revoke", key["id"].as_str().unwrap()]);
     gate.release();
-    Reply::read(&mut client).unwrap().assert_problem(
+    read_reply(&mut client).unwrap().assert_problem(
         504,
         "OUTCOME_UNKNOWN",
         "send the same request again",
     );
     sealer.until_not_ready("revoked");
     sealer.post("", &second).assert_problem(503, "SEALER_UNAVAILABLE", "no stamp was used");
-    sealer.post("preview", &second).ok();
+    sealer.post("preview", &second).pdf();
     assert_eq!(unused(&cluster), 2);
     cluster.json(None, &["key", "create", "sealer", "two", "--file", &path(&cluster, "new.key")]);
     std::fs::rename(cluster.path("new.key"), &key_file).unwrap();
     sealer.until_ready();
-    assert_eq!(sealer.post("", &first).ok().header("stampede-replayed"), "true");
+    assert_eq!(sealer.post("", &first).pdf().header("stampede-replayed"), "true");
 
     // The client goes away, and the sealer is told to stop.
     drop(begin_held(&sealer, &second));
@@ -120,15 +121,15 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     assert_eq!(sealer.metric("ready"), 0);
 }
 
-#[cfg(feature = "drill-controls")]
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn cluster_below_level_2_uses_no_stamp() {
     let mut cluster = crate::harness::Cluster::new(1);
     cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
     let sealer = Sealer::spawn(&cluster, cluster.client(), &[]);
     cluster.until_started(1);
     cluster.form();
-    super::buy(&cluster, 1);
+    cluster.buy_for(ACCOUNT, 1);
     sealer.until_not_ready("upgrade finalize");
     sealer.post("", &document("early")).assert_problem(409, "LEVEL_TOO_LOW", "upgrade finalize");
     assert_eq!(unused(&cluster), 1);
@@ -137,5 +138,5 @@ fn cluster_below_level_2_uses_no_stamp() {
     cluster.start(1);
     cluster.until_started(1);
     cluster.json(None, &["upgrade", "finalize", "--timeout", "60s"]);
-    assert_eq!(sealer.post("", &document("early")).ok().header("stampede-replayed"), "false");
+    assert_eq!(sealer.post("", &document("early")).pdf().header("stampede-replayed"), "false");
 }

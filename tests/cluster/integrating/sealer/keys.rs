@@ -4,11 +4,13 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use super::http::Reply;
-use super::{ACCOUNT, Sealer, buy, cluster_with_stamps, document, path, seals, unused};
+use stampede_test_support::has_program;
+use stampede_test_support::http::Reply;
+
+use super::upload::read_reply;
+use super::{ACCOUNT, Sealer, cluster_with_stamps, document, path, seals, unused};
 use crate::harness::{Cluster, until};
 use crate::security::secure;
-use crate::support::skip;
 
 const EXPIRY: &str = r#"certificate_expiry_timestamp_seconds{certificate="signing"}"#;
 
@@ -17,7 +19,7 @@ fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
     let (cluster, _) = cluster_with_stamps(2);
     let sealer = Sealer::start(&cluster, &[]);
     let letter = document("letter");
-    let first = sealer.post("", &letter).ok();
+    let first = sealer.post("", &letter).pdf();
     let expiry = sealer.metric(EXPIRY);
     let read = |name: &str| fs::read(cluster.path("signing").join(name)).unwrap();
     let root = read("root.crt");
@@ -50,7 +52,7 @@ fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
         sealer.metric(r#"reload_failures_total{files="signing_certificate"}"#) > 0
     });
     assert_eq!(sealer.metric(r#"reload_failing{files="signing_certificate"}"#), 1);
-    assert!(sealer.post("", &letter).ok().body == first.body);
+    assert!(sealer.post("", &letter).pdf().body == first.body);
     let mut refused = cluster.client();
     refused.args([
         "sealer",
@@ -83,7 +85,7 @@ fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
     sealer.until_ready();
     assert!(sealer.metric(EXPIRY) < expiry && read("root.crt") == root);
     assert_eq!(sealer.metric(r#"reload_failing{files="signing_certificate"}"#), 0);
-    let renewed = sealer.post("", &letter).ok();
+    let renewed = sealer.post("", &letter).pdf();
     assert!(
         renewed.body != first.body
             && renewed.header("stampede-code") == first.header("stampede-code")
@@ -117,16 +119,16 @@ fn curl(cluster: &Cluster, url: &str, options: &[&str]) -> Reply {
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    Reply::read(&mut output.stdout.as_slice()).unwrap()
+    read_reply(&mut output.stdout.as_slice()).unwrap()
 }
 
 #[test]
 fn caller_has_only_its_own_rights_and_the_sealer_needs_its_role() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        return skip("curl");
+    if !has_program("curl") {
+        return;
     }
     let (cluster, _authority) = secure(1);
-    buy(&cluster, 1);
+    cluster.buy_for(ACCOUNT, 1);
     fs::write(cluster.path("letter.pdf"), document("letter")).unwrap();
     let [shop, rival, auditor, other_sealer] =
         [("portal", "shop"), ("portal", "rival"), ("auditor", "any"), ("sealer", "two")].map(
@@ -172,7 +174,7 @@ fn caller_has_only_its_own_rights_and_the_sealer_needs_its_role() {
         curl(&cluster, &url, &["--header", denied]).assert_problem(403, "NOT_PERMITTED", "");
     }
     // The account's only stamp is still there.
-    let stamped = curl(&cluster, &url, &["--header", &shop]).ok();
+    let stamped = curl(&cluster, &url, &["--header", &shop]).pdf();
     assert_eq!(stamped.header("stampede-replayed"), "false");
 
     let expiries =
@@ -183,7 +185,7 @@ fn caller_has_only_its_own_rights_and_the_sealer_needs_its_role() {
         expiries().iter().zip(before).all(|(now, before)| *now > before)
     });
     cluster.json(None, &["key", "revoke", "--certificate", &previous_certificate(&cluster)]);
-    assert!(curl(&cluster, &url, &["--header", &shop]).ok().body == stamped.body);
+    assert!(curl(&cluster, &url, &["--header", &shop]).pdf().body == stamped.body);
     assert!(
         [sealer.log(), miscast.log()].iter().all(|log| !log.contains(&shop[shop.len() - 32..]))
     );

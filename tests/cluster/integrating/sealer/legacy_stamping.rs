@@ -1,9 +1,9 @@
 //! The setting that makes nodes and sealers stamp as release 0.3.0 did.
 
 use serde_json::json;
+use stampede_test_support::http::{Reply, Request};
 
-use super::http::{self, Reply};
-use super::{ACCOUNT, Sealer, buy, cluster_with_stamps, document, seals, sha256, unused};
+use super::{ACCOUNT, Sealer, cluster_with_stamps, document, seals, sha256, unused};
 use crate::harness::{Cluster, until};
 
 const DEFAULT_NODE: u64 = 1;
@@ -12,10 +12,10 @@ const LEGACY_NODE: u64 = 2;
 /// Posts to a node, and repeats the request while its error allows that.
 fn post(cluster: &Cluster, node: u64, route: &str, key: &str, body: &str) -> Reply {
     let address = cluster.client_address(node);
-    let headers = ["Content-Type: application/json", &format!("Idempotency-Key: {key}")];
     let mut last = None;
     until("the node gives a final response", || {
-        let reply = last.insert(http::send(&address, route, &headers, body.as_bytes()).unwrap());
+        let request = Request::new(&address, route).header("idempotency-key", key).json(body);
+        let reply = last.insert(request.send().unwrap());
         reply.status == 200 || reply.json()["effect"] == "none"
     });
     last.unwrap()
@@ -31,7 +31,7 @@ fn retry_at_a_node_with_the_other_setting_uses_no_second_stamp() {
         cluster.until_started(node);
     }
     cluster.form();
-    let order = buy(&cluster, 6);
+    let order = cluster.buy_for(ACCOUNT, 6);
 
     for source in [format!("orders/{order}"), format!("accounts/{ACCOUNT}")] {
         let route = format!("POST /v1/{source}/stamps");
@@ -85,18 +85,18 @@ fn setting_places_new_labels_and_a_repeat_gets_the_recorded_file() {
 
     for (sealer, other, x_mm) in [(&default, &legacy, "90"), (&legacy, &default, "165")] {
         let letter = document(x_mm);
-        let preview = sealer.post("y=100mm&preview=true", &letter).ok();
-        let stamped = sealer.post("y=100mm", &letter).ok();
+        let preview = sealer.post("y=100mm&preview=true", &letter).pdf();
+        let stamped = sealer.post("y=100mm", &letter).pdf();
         assert_eq!([label_x_mm(&preview), label_x_mm(&stamped)], [x_mm; 2]);
 
         for repeat_at in [other, sealer] {
-            assert!(repeat_at.post("y=100mm", &letter).ok().body == stamped.body);
+            assert!(repeat_at.post("y=100mm", &letter).pdf().body == stamped.body);
         }
         assert_eq!(seals(&cluster, &letter), [[sha256(&stamped.body)]]);
     }
     assert_eq!(unused(&cluster), 1);
 
     // Release 0.3.0 refused so narrow a label, so it gets the default layout.
-    let narrow = legacy.post("width=20mm", &document("narrow")).ok();
+    let narrow = legacy.post("width=20mm", &document("narrow")).pdf();
     assert_eq!(label_x_mm(&narrow), "95");
 }

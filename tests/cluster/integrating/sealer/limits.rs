@@ -8,8 +8,9 @@ use std::sync::mpsc;
 
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
+use stampede_test_support::http::Reply;
 
-use super::http::{self, Reply};
+use super::upload::{self, read_reply};
 use super::{
     PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, signal,
     stream, unused,
@@ -66,10 +67,11 @@ fn stall_one_request(sealer: &Sealer) -> (Stopped, mpsc::Receiver<Reply>) {
     let (replied, replies) = mpsc::channel();
     for replied in [replied.clone(), replied] {
         let mut client =
-            http::begin(&sealer.address, &request_line("preview"), &[], &document("slow")).unwrap();
-        std::thread::spawn(move || replied.send(Reply::read(&mut client).unwrap()).is_ok());
+            upload::begin(&sealer.address, &request_line("preview"), &[], &document("slow"))
+                .unwrap();
+        std::thread::spawn(move || replied.send(read_reply(&mut client).unwrap()).is_ok());
     }
-    replies.recv().unwrap().ok();
+    replies.recv().unwrap().pdf();
     (stopped, replies)
 }
 
@@ -111,10 +113,10 @@ fn hostile_file_or_lost_worker_fails_only_its_own_request() {
     ];
     for (object, cause) in bombs {
         sealer.post("", &document_with(&object)).assert_problem(422, "PDF_TOO_COMPLEX", cause);
-        sealer.post("", &document(cause)).ok();
+        sealer.post("", &document(cause)).pdf();
     }
     let scan = document_with(&stream("", &vec![7; (25 << 20) - 1_000]));
-    assert!(sealer.post("", &scan).ok().body.starts_with(&scan));
+    assert!(sealer.post("", &scan).pdf().body.starts_with(&scan));
     stalled.recv().unwrap().assert_problem(422, "PDF_TOO_COMPLEX", "too much time");
     assert_eq!((unused(&cluster), sealer.metric("worker_restarts_total")), (5, 4));
     let log = sealer.log();
@@ -136,23 +138,23 @@ fn hostile_file_or_lost_worker_fails_only_its_own_request() {
 fn assert_load_is_shed(sealer: &Sealer, scan: &[u8]) {
     let announce = || {
         let headers = [&format!("Content-Length: {}", scan.len()), "Expect: 100-continue"];
-        let mut client = http::open(&sealer.address, &request_line("preview"), &headers).unwrap();
-        (Reply::read(&mut client).unwrap(), client)
+        let mut client = upload::open(&sealer.address, &request_line("preview"), &headers).unwrap();
+        (read_reply(&mut client).unwrap(), client)
     };
     until("earlier requests have ended", || sealer.metric("in_flight") == 0);
     let mut uploads: Vec<(Reply, TcpStream)> = std::iter::repeat_with(announce).take(12).collect();
     assert!(uploads.iter().all(|(reply, _)| reply.status == 100));
     assert_eq!(sealer.metric("in_flight"), 12);
-    sealer.post("preview", scan).ok();
+    sealer.post("preview", scan).pdf();
     until("its memory is free again", || sealer.metric("in_flight") == 12);
 
     let (last, most) = scan.split_last().unwrap();
     uploads[..10].iter_mut().for_each(|(_, client)| client.write_all(most).unwrap());
     until("the budget is full", || announce().0.status != 100);
     announce().0.assert_problem(429, "OVERLOADED", "no stamp was used");
-    sealer.post("preview", &document("small enough for the rest")).ok();
+    sealer.post("preview", &document("small enough for the rest")).pdf();
     uploads[0].1.write_all(&[*last]).unwrap();
-    Reply::read(&mut uploads[0].1).unwrap().ok();
+    read_reply(&mut uploads[0].1).unwrap().pdf();
     drop(uploads);
     until("the budget is free again", || sealer.metric("in_flight") == 0);
     assert_eq!(announce().0.status, 100);

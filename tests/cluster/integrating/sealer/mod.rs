@@ -2,12 +2,12 @@
 
 mod failures;
 mod gate;
-pub(crate) mod http;
 mod keys;
 mod legacy_stamping;
 #[cfg(target_os = "linux")]
 mod limits;
 mod requests;
+mod upload;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,8 +16,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use stampede_input::metrics_page::MetricsPage;
+use stampede_test_support::http::{Reply, Request};
 
-use self::http::Reply;
 use crate::harness::{Cluster, free_port, until};
 
 const ACCOUNT: &str = "shop.buyer";
@@ -97,7 +97,8 @@ impl Sealer {
         let mut sealer = Self { child, address, metrics_address, log };
         until("the sealer has started", || {
             assert_eq!(sealer.child.try_wait().unwrap(), None);
-            http::send(&sealer.metrics_address, "GET /startupz", &[], b"")
+            Request::get(&sealer.metrics_address, "/startupz")
+                .send()
                 .is_ok_and(|reply| reply.status == 200)
         });
         sealer
@@ -115,7 +116,7 @@ impl Sealer {
     }
 
     fn probe(&self, path: &str) -> Reply {
-        http::send(&self.metrics_address, &format!("GET {path}"), &[], b"").unwrap()
+        Request::get(&self.metrics_address, path).send().unwrap()
     }
 
     /// Takes the series without the prefix `stampede_sealer_`.
@@ -127,7 +128,7 @@ impl Sealer {
 
     /// Sends a document to the account's route.
     fn post(&self, query: &str, document: &[u8]) -> Reply {
-        http::send(&self.address, &request_line(query), &[], document).unwrap()
+        upload::send(&self.address, &request_line(query), &[], document).unwrap()
     }
 
     fn log(&self) -> String {
@@ -168,37 +169,14 @@ fn cluster_with_stamps(count: u32) -> (Cluster, String) {
     cluster.start(1);
     cluster.until_started(1);
     cluster.form();
-    let order = buy(&cluster, count);
+    let order = cluster.buy_for(ACCOUNT, count);
     (cluster, order)
 }
 
-fn buy(cluster: &Cluster, count: u32) -> String {
-    let placed = cluster.json(
-        None,
-        &[
-            "order",
-            "place",
-            "--series",
-            "CPN",
-            "--account",
-            ACCOUNT,
-            "--quantity",
-            &count.to_string(),
-        ],
-    );
-    let order = placed["order_id"].as_str().unwrap();
-    cluster.json(None, &["order", "pay", order, "--gateway", "manual"]);
-    order.to_owned()
-}
-
 fn read_account(cluster: &Cluster, what: &str) -> Value {
-    let reply = http::send(
-        &cluster.client_address(1),
-        &format!("GET /v1/accounts/{ACCOUNT}/{what}"),
-        &[],
-        b"",
-    )
-    .unwrap();
+    let reply = Request::get(&cluster.client_address(1), &format!("/v1/accounts/{ACCOUNT}/{what}"))
+        .send()
+        .unwrap();
     assert_eq!(reply.status, 200, "{}", reply.text());
     reply.json()
 }

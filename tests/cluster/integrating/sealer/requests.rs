@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::io::Write as _;
 
 use base64::Engine as _;
+use stampede_test_support::http::Request;
 
-use super::http::{self, Reply};
+use super::upload::{self, read_reply};
 use super::{
     PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, seals,
     sha256, stream, unused,
@@ -18,7 +19,7 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
     let (cluster, order) = cluster_with_stamps(5);
     let sealer = Sealer::start(&cluster, &[]);
     let letter = document("letter");
-    let preview = sealer.post("preview=true", &letter).ok();
+    let preview = sealer.post("preview=true", &letter).pdf();
     assert!(preview.body.starts_with(&letter) && preview.header("stampede-code").is_empty());
     let bound: usize = preview.header("stampede-sealed-bytes-max").parse().unwrap();
     sealer.post(&format!("max_bytes={}", bound - 1), &letter).assert_problem(
@@ -29,7 +30,7 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
     sealer.post("", &preview.body).assert_problem(422, "PDF_IS_PREVIEW", "");
     assert_eq!(unused(&cluster), 5);
 
-    let first = sealer.post(&format!("max_bytes={bound}"), &letter).ok();
+    let first = sealer.post(&format!("max_bytes={bound}"), &letter).pdf();
     assert!(first.body.starts_with(&letter) && first.body.len() <= bound);
     let headers = ["stampede-order-id", "stampede-replayed", "stampede-seals-left"]
         .map(|name| first.header(name));
@@ -40,41 +41,42 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
     }
     let code = first.header("stampede-code");
     let check = format!("GET /verify/api/{code}?document_sha256={}", sha256(&first.body));
-    let checked = http::send(&cluster.client_address(1), &check, &[], b"").unwrap().json();
+    let checked = Request::new(&cluster.client_address(1), &check).send().unwrap().json();
     assert_eq!(checked["seal_matches"], true, "{checked}");
     assert_eq!(checked["stamped_at_ms"].to_string(), first.header("stampede-stamped-at-ms"));
 
     // The order's route, curl's default content type, chunks and `Expect` give the same file.
     let headers = [FORM, "Transfer-Encoding: chunked", "Expect: 100-continue"];
-    let mut client = http::open(
+    let mut client = upload::open(
         &sealer.address,
         &format!("POST /v1/orders/{order}/documents?max_bytes=1MB"),
         &headers,
     )
     .unwrap();
-    assert_eq!(Reply::read(&mut client).unwrap().status, 100);
+    assert_eq!(read_reply(&mut client).unwrap().status, 100);
     for chunk in letter.chunks(50).chain([&[][..]]) {
         client
             .write_all(&[format!("{:x}\r\n", chunk.len()).as_bytes(), chunk, b"\r\n"].concat())
             .unwrap();
     }
-    assert!(Reply::read(&mut client).unwrap().ok().body == first.body);
+    assert!(read_reply(&mut client).unwrap().pdf().body == first.body);
 
     for moves in 1..=7 {
-        let moved = sealer.post(&format!("page=1&x={moves}0mm&y=2,5+cm&width=20%25"), &letter).ok();
+        let moved =
+            sealer.post(&format!("page=1&x={moves}0mm&y=2,5+cm&width=20%25"), &letter).pdf();
         assert_eq!(
             [moved.header("stampede-code"), moved.header("stampede-seals-left")],
             [code, &(7 - moves).to_string()]
         );
     }
     sealer.post("x=1in&y=1in", &letter).assert_problem(409, "SEALS_FULL", "earlier files");
-    assert!(sealer.post("", &letter).ok().body == first.body);
+    assert!(sealer.post("", &letter).pdf().body == first.body);
     assert!(
-        sealer.post("page=&x=&y=&width=&additional=&max_bytes=&document_ref=", &letter).ok().body
+        sealer.post("page=&x=&y=&width=&additional=&max_bytes=&document_ref=", &letter).pdf().body
             == first.body
     );
     let compressed =
-        http::send(&sealer.address, &request_line(""), &["Content-Encoding: gzip"], &letter)
+        upload::send(&sealer.address, &request_line(""), &["Content-Encoding: gzip"], &letter)
             .unwrap();
     assert_eq!(compressed.json()["request_id"], compressed.header("x-request-id"));
     assert!(
@@ -88,7 +90,7 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
 
     // Both ledgers have the same serial key, so only the seal tells whose stamp this is.
     let (other_cluster, _) = cluster_with_stamps(1);
-    let foreign = Sealer::start(&other_cluster, &[]).post("", &document("foreign")).ok();
+    let foreign = Sealer::start(&other_cluster, &[]).post("", &document("foreign")).pdf();
     for query in ["additional=true", "additional=true&preview"] {
         sealer.post(query, &foreign.body).assert_problem(
             422,
@@ -96,10 +98,10 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
             "did not make",
         );
     }
-    let twice = sealer.post("additional=true", &first.body).ok();
+    let twice = sealer.post("additional=true", &first.body).pdf();
     assert!(twice.body.starts_with(&first.body) && twice.header("stampede-code") != code);
     let by_reference = |document: &[u8]| {
-        http::send(
+        upload::send(
             &sealer.address,
             &request_line("document_ref=contract/7"),
             &["Idempotency-Key: any"],
@@ -107,10 +109,10 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
         )
         .unwrap()
     };
-    let referenced = by_reference(&letter).ok();
+    let referenced = by_reference(&letter).pdf();
     assert!(
         referenced.header("stampede-code") != code
-            && by_reference(&letter).ok().body == referenced.body
+            && by_reference(&letter).pdf().body == referenced.body
     );
     by_reference(&document("rendered again")).assert_problem(409, "DOCUMENT_REF_REUSED", "");
     assert_eq!(unused(&cluster), 2);
@@ -193,24 +195,24 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
         ("Stampede-Drill: 7", &letter, 400, "INVALID_FIELD", "real stamps"),
     ];
     for (header, body, status, reason, detail) in table {
-        http::send(&sealer.address, &request_line(""), &[header], body)
+        upload::send(&sealer.address, &request_line(""), &[header], body)
             .unwrap()
             .assert_problem(status, reason, detail);
     }
-    let mut waiting = http::open(
+    let mut waiting = upload::open(
         &sealer.address,
         &request_line(""),
         &["Content-Length: 65537", "Expect: 100-continue"],
     )
     .unwrap();
-    Reply::read(&mut waiting).unwrap().assert_problem(413, "FILE_TOO_LARGE", "");
+    read_reply(&mut waiting).unwrap().assert_problem(413, "FILE_TOO_LARGE", "");
     let mut chunked =
-        http::open(&sealer.address, &request_line(""), &["Transfer-Encoding: chunked"]).unwrap();
+        upload::open(&sealer.address, &request_line(""), &["Transfer-Encoding: chunked"]).unwrap();
     chunked
         .write_all(&[format!("{:x}\r\n", huge.len()).as_bytes(), &huge, b"\r\n0\r\n\r\n"].concat())
         .unwrap();
-    Reply::read(&mut chunked).unwrap().assert_problem(413, "FILE_TOO_LARGE", "");
-    let mut cut = http::open(
+    read_reply(&mut chunked).unwrap().assert_problem(413, "FILE_TOO_LARGE", "");
+    let mut cut = upload::open(
         &sealer.address,
         &request_line(""),
         &[&format!("Content-Length: {}", letter.len() + 1)],
@@ -218,7 +220,7 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
     .unwrap();
     cut.write_all(&letter).unwrap();
     cut.shutdown(std::net::Shutdown::Write).unwrap();
-    Reply::read(&mut cut).unwrap().assert_problem(400, "MALFORMED_REQUEST", "broke off");
+    read_reply(&mut cut).unwrap().assert_problem(400, "MALFORMED_REQUEST", "broke off");
 
     for (line, status, reason) in [
         ("POST /v1/accounts/shop.other/documents", 409, "BALANCE_EXHAUSTED"),
@@ -228,17 +230,19 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
         (&format!("PUT /v1/orders/{order}/documents"), 405, "UNSUPPORTED"),
         (&format!("POST /v1/orders/{order}/stamps"), 404, "UNSUPPORTED"),
     ] {
-        http::send(&sealer.address, line, &[], &letter).unwrap().assert_problem(status, reason, "");
+        upload::send(&sealer.address, line, &[], &letter)
+            .unwrap()
+            .assert_problem(status, reason, "");
     }
     assert_eq!(unused(&cluster), 1);
     assert!(!sealer.log().contains(PRIVATE_TEXT));
 
-    let docs = http::send(&sealer.address, "GET /docs", &[], b"").unwrap();
+    let docs = Request::get(&sealer.address, "/docs").send().unwrap();
     assert!(docs.status == 200 && docs.text().contains("/documents"));
 
     // Every documented parameter is accepted, on each documented route.
     let large = document_with(&stream("", &huge[..60 << 10]));
-    let openapi = http::send(&sealer.address, "GET /v1/openapi.json", &[], b"").unwrap().json();
+    let openapi = Request::get(&sealer.address, "/v1/openapi.json").send().unwrap().json();
     let query = "page=1&x=1cm&y=1cm&width=3cm&document_ref=a&additional=false&max_bytes=99999&\
                  preview=false";
     for (route, methods) in openapi["paths"].as_object().unwrap() {
@@ -247,9 +251,9 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
             .map(|it| it["name"].as_str().unwrap());
         assert!(names.eq(query.split('&').map(|pair| pair.split_once('=').unwrap().0)));
         let route = route.replace("{account_id}", super::ACCOUNT).replace("{order_id}", &order);
-        let reply = http::send(&sealer.address, &format!("POST {route}?{query}"), &[], &large)
+        let reply = upload::send(&sealer.address, &format!("POST {route}?{query}"), &[], &large)
             .unwrap()
-            .ok();
+            .pdf();
         let headers = methods["post"]["responses"]["200"]["headers"].as_object().unwrap().keys();
         assert!(
             headers

@@ -170,8 +170,8 @@ fn node_reports_itself_before_init() {
     survey_when(&cluster, 1, "it leads", |seen| seen.leader_id == 1 && seen.cluster_name == "late");
 }
 
-#[cfg(feature = "drill-controls")]
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn member_without_the_call_is_older_and_not_unreachable() {
     let mut cluster = Cluster::new(2);
     cluster.start(1);

@@ -11,6 +11,7 @@ use stampede_proto::admin::console_service_client::ConsoleServiceClient;
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_test_support::sales::{order_id, order_request, payment_request};
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
@@ -67,32 +68,14 @@ fn submit(cluster: &Cluster, commands: impl IntoIterator<Item = Command>) {
     }
 }
 
-fn order_id(order: u32) -> String {
-    format!("0192f0c1-2345-7abc-8def-{order:012}")
-}
-
 fn place(order: u32, quantity: u32) -> Command {
-    let account_id = "buyer".to_owned();
-    let series_code = "CPN".to_owned();
-    Command::PlaceOrder(v1::PlaceOrderRequest {
-        order_id: order_id(order),
-        account_id,
-        series_code,
-        quantity,
-    })
+    Command::PlaceOrder(order_request(&order_id(order), "buyer", "CPN", quantity))
 }
 
 /// `name` is `GATEWAY/ID`.
 fn payment(name: &str, order: u32, amount_idr: i64) -> v1::RecordPaymentRequest {
-    let (gateway, payment_id) =
-        name.split_once('/').map(|(gateway, id)| (gateway.to_owned(), id.to_owned())).unwrap();
-    v1::RecordPaymentRequest {
-        gateway,
-        payment_id,
-        order_id: order_id(order),
-        amount_idr,
-        ..Default::default()
-    }
+    let (gateway, id) = name.split_once('/').unwrap();
+    payment_request(gateway, id, &order_id(order), amount_idr)
 }
 
 fn pay(name: &str, order: u32, amount_idr: i64) -> Command {

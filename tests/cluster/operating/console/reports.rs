@@ -7,11 +7,13 @@ use stampede_proto::admin::{
 };
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
+use stampede_test_support::sales::order_request;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
 use super::{call, correct, one_node, order_id, pay, run, submit};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::support::drill_controls::set_clock;
 
 pub(super) fn reports<T>(
     cluster: &Cluster,
@@ -29,14 +31,7 @@ fn unhurried<T>(message: T) -> Request<T> {
 }
 
 fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
-    let account_id = account.to_owned();
-    let series_code = series.to_owned();
-    Command::PlaceOrder(v1::PlaceOrderRequest {
-        order_id: order_id(order),
-        account_id,
-        series_code,
-        quantity,
-    })
+    Command::PlaceOrder(order_request(&order_id(order), account, series, quantity))
 }
 
 fn stamp(order: u32, document: u8) -> Command {
@@ -373,21 +368,10 @@ fn disputes_and_chargebacks_are_counted_and_listed_until_they_are_won() {
     assert_eq!(listed(), ["open", ""]);
 }
 
-#[cfg(feature = "drill-controls")]
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn period_has_whole_jakarta_days_and_a_void_lowers_the_day_of_the_sale() {
-    use stampede_proto::drill::SetClockRequest;
-    use stampede_proto::drill::drill_service_client::DrillServiceClient;
-
     let cluster = one_node();
-    let set_clock = |ahead_ms| {
-        let send = async |channel| {
-            DrillServiceClient::new(channel)
-                .set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 })
-                .await
-        };
-        call(&cluster.admin_address(1), send).unwrap().clock_ms.cast_signed()
-    };
     // 00:30 and 23:30 on 2 January in Jakarta, which are different days in UTC, and then later
     // days.
     let times = [
@@ -396,11 +380,11 @@ fn period_has_whole_jakarta_days_and_a_void_lowers_the_day_of_the_sale() {
         "2035-01-02T17:30:00Z",
         "2035-01-05T03:00:00Z",
     ];
-    let now_ms = set_clock(0);
+    let now_ms = set_clock(&cluster, 1, 0).cast_signed();
     for (order, time) in (1..).zip(times) {
         let since_epoch =
             humantime::parse_rfc3339(time).unwrap().duration_since(std::time::UNIX_EPOCH).unwrap();
-        set_clock(i64::try_from(since_epoch.as_millis()).unwrap() - now_ms);
+        set_clock(&cluster, 1, i64::try_from(since_epoch.as_millis()).unwrap() - now_ms);
         submit(
             &cluster,
             [

@@ -2,8 +2,9 @@
 
 use std::thread::sleep;
 
-use super::gateways::books::Fate::{Answered, Error, Unanswered};
-use super::gateways::books::Status::{Failed, Pending, Succeeded};
+use stampede_test_support::gateways::books::Fate::{Answered, Error, Unanswered};
+use stampede_test_support::gateways::books::Status::{Failed, Pending, Succeeded};
+
 use super::shop::{AMOUNT, DAY, EMAIL, OUTAGE, QRIS, SHORT_LAG, Shop, name_of};
 use crate::harness::until;
 
@@ -109,6 +110,7 @@ fn refused_repeat_ends_the_attempt_only_if_the_method_cannot_be_refunded() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn attempt_stays_open_while_its_request_may_not_be_repeated() {
     let ids = ["py-disputed", "py-1"];
     let shop = shop_with_outage(&ids);

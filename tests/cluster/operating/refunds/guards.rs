@@ -1,8 +1,8 @@
 //! Guards that keep automatic refunds from becoming a way to take money.
 
 use serde_json::json;
+use stampede_test_support::gateways::books::Status::Pending;
 
-use super::gateways::books::Status::Pending;
 use super::shop::{ACCOUNT, AMOUNT, NO_LAG, QRIS, Shop, payment_entry};
 
 #[test]

@@ -3,9 +3,10 @@
 use std::process::Command;
 use std::time::Duration;
 
-use super::gateways::books::Fate::{Answered, Crashed, Error};
-use super::gateways::books::LinkState::Claimed;
-use super::gateways::books::Status::{Pending, Succeeded};
+use stampede_test_support::gateways::books::Fate::{Answered, Crashed, Error};
+use stampede_test_support::gateways::books::LinkState::Claimed;
+use stampede_test_support::gateways::books::Status::{Pending, Succeeded};
+
 use super::shop::{
     AMOUNT, EMAIL, FAILED, LONG_LAG, NO_LAG, OUTAGE, PRICE, QRIS, Shop, settings, start_all,
 };
@@ -13,6 +14,7 @@ use crate::harness::{Cluster, until};
 use crate::operating::stderr;
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn difference_that_lag_can_explain_is_waited_out() {
     let shop = Shop::open(1, LONG_LAG);
     for (id, unpaid) in [("t-new", "pending"), ("py-new", "PENDING")] {
@@ -64,6 +66,7 @@ fn difference_that_lag_can_explain_is_waited_out() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn rejection_is_believed_only_after_the_lag() {
     let shop = Shop::open(1, LONG_LAG);
     shop.owe("t-rejected", QRIS, &[Error(200, "412"), Error(200, "412")]);
@@ -86,6 +89,7 @@ fn rejection_is_believed_only_after_the_lag() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn abandoned_attempt_is_waited_out_and_looked_up_before_the_next() {
     let shop = Shop::paying(1, LONG_LAG);
     shop.owe("py-lost", QRIS, &[OUTAGE]);
@@ -112,6 +116,7 @@ fn abandoned_attempt_is_waited_out_and_looked_up_before_the_next() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn restored_cluster_adopts_what_its_lost_history_paid() {
     let mut shop = Shop::open(1, NO_LAG);
     let parts = ["t-1", "py-1"].map(|id| (id, shop.owe_part(id, QRIS, &[])));
@@ -161,6 +166,7 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn rest_of_a_payment_whose_void_was_lost_waits_for_a_clerk() {
     let mut shop = Shop::paying(1, NO_LAG);
     let folder = tempfile::tempdir().unwrap();
@@ -185,6 +191,7 @@ fn rest_of_a_payment_whose_void_was_lost_waits_for_a_clerk() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn swapped_payment_goes_back_whole_unless_its_stamp_is_used() {
     let mut shop = Shop::paying(1, NO_LAG);
     let folder = tempfile::tempdir().unwrap();

@@ -5,15 +5,15 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use stampede_test_support::gateways::Gateways;
+use stampede_test_support::gateways::books::Fate::{Error, Lost, Unanswered};
+use stampede_test_support::gateways::books::LinkState::{Claimed, Expired, Voided};
+use stampede_test_support::gateways::books::Status::{self, Failed, Pending, Succeeded};
+use stampede_test_support::gateways::xendit::links::disbursement;
+use stampede_test_support::has_program;
 
-use super::gateways::Gateways;
-use super::gateways::books::Fate::{Error, Lost, Unanswered};
-use super::gateways::books::LinkState::{Claimed, Expired, Voided};
-use super::gateways::books::Status::{self, Failed, Pending, Succeeded};
-use super::gateways::xendit::links::disbursement;
 use super::shop::{AMOUNT, EMAIL, LONG_LAG, NO_LAG, SHORT_LAG, Shop, settings, start_all};
 use crate::harness::until;
-use crate::support::skip;
 
 const MISTYPED: &str = "sri.wulandri@buyer.example";
 const BOUNCED: Status = Failed("INVALID_DESTINATION");
@@ -234,8 +234,8 @@ fn link_needs_a_payment_that_the_gateway_still_holds() {
 
 #[test]
 fn portal_gets_links_only_for_its_own_orders() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        return skip("curl");
+    if !has_program("curl") {
+        return;
     }
     let (mut cluster, _ca) = crate::security::secure(1);
     let gateways = Gateways::start();

@@ -1,7 +1,8 @@
 //! Look-ups that fail or cannot be made: no refund waits without a visible cause.
 
-use super::gateways::books::Fate::Answered;
-use super::gateways::books::Status::{Pending, Succeeded};
+use stampede_test_support::gateways::books::Fate::Answered;
+use stampede_test_support::gateways::books::Status::{Pending, Succeeded};
+
 use super::shop::{ACCOUNT, AMOUNT, EMAIL, NO_LAG, QRIS, Shop, start_all};
 use crate::harness::until;
 

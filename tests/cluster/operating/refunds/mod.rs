@@ -2,7 +2,6 @@
 //! a refund was paid once. Related cases share a cluster, with a payment each.
 
 mod doubts;
-mod gateways;
 mod guards;
 mod lag;
 mod links;

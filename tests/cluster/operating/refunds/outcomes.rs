@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use stampede_test_support::gateways::books::Fate::{Answered, Crashed, Error, Lost, Unanswered};
+use stampede_test_support::gateways::books::Status::{Pending, Succeeded};
 
-use super::gateways::books::Fate::{Answered, Crashed, Error, Lost, Unanswered};
-use super::gateways::books::Status::{Pending, Succeeded};
 use super::shop::{
     AMOUNT, FAILED, NO_LAG, OUTAGE, QRIS, SHORT_LAG, Shop, Timing, name_of, payment_entry,
     start_all,

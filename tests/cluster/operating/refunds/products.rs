@@ -1,6 +1,7 @@
 //! The gateways' products, each from its payment's notification to its refund.
 
-use super::gateways::books::Status::{Pending, Succeeded};
+use stampede_test_support::gateways::books::Status::{Pending, Succeeded};
+
 use super::shop::{ACCOUNT, AMOUNT, EMAIL, NO_LAG, QRIS, Shop};
 
 /// An invoice's id has 24 hexadecimal digits.

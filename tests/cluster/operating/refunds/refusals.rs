@@ -2,8 +2,9 @@
 
 use std::time::Instant;
 
-use super::gateways::books::Fate::{Answered, Error};
-use super::gateways::books::Status::{Failed, Pending, Succeeded};
+use stampede_test_support::gateways::books::Fate::{Answered, Error};
+use stampede_test_support::gateways::books::Status::{Failed, Pending, Succeeded};
+
 use super::shop::{ACCOUNT, AMOUNT, DAY, FAILED, NO_LAG, QRIS, RETRY_INTERVAL, Shop};
 use crate::harness::until;
 
@@ -37,6 +38,7 @@ fn rejection_says_why_and_ends_the_tries() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn temporary_refusal_is_retried_until_the_window_closes() {
     // Midtrans' reference for refunds lacks 418. Merchants' logs show it.
     let at_midtrans = Error(200, "418");

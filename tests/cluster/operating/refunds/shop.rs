@@ -2,17 +2,15 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use stampede_proto::drill::SetClockRequest;
-use stampede_proto::drill::drill_service_client::DrillServiceClient;
+use stampede_test_support::gateways::books::{Charge, Fate, Product, Status};
+use stampede_test_support::gateways::{Gateways, midtrans, xendit};
+use stampede_test_support::http::Request;
 
-use super::gateways::books::{Charge, Fate, Product, Status};
-use super::gateways::{Gateways, midtrans, xendit};
-use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
+use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::drill_controls::set_clock;
 
 /// The price of an order.
 pub(super) const PRICE: u64 = 10_000;
@@ -92,21 +90,13 @@ pub(super) fn start_all(cluster: &mut Cluster) {
 
 /// Returns the status and the JSON of a GET, or of a POST if there is a body.
 fn http(address: &str, path: &str, body: Option<&Value>) -> (u16, Value) {
-    let (method, body) = body.map_or(("GET", String::new()), |body| ("POST", body.to_string()));
-    let mut stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-    let headers = "host: node\r\nconnection: close\r\ncontent-type: \
-                   application/json\r\nstampede-timeout-ms: 30000";
-    let head = format!("{method} {path} HTTP/1.1\r\n{headers}\r\nx-callback-token: {XENDIT_TOKEN}");
-    write!(stream, "{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
-    let mut response = String::new();
-    stream.read_to_string(&mut response).unwrap();
-    let json =
-        response.find('{').zip(response.rfind('}')).map(|(first, last)| &response[first..=last]);
-    (
-        response.split(' ').nth(1).unwrap().parse().unwrap(),
-        json.map_or(Value::Null, |json| serde_json::from_str(json).unwrap()),
-    )
+    let request = match body {
+        Some(body) => Request::post(address, path).json(body),
+        None => Request::get(address, path),
+    };
+    let headers = [("stampede-timeout-ms", "30000"), ("x-callback-token", XENDIT_TOKEN)];
+    let reply = request.headers(&headers).send().unwrap();
+    (reply.status, reply.json())
 }
 
 /// A test chooses a payment's product by the start of its id.
@@ -186,13 +176,7 @@ impl Shop {
     /// Sets the wall clock of a cluster of one node. No attempt may be starting, because the leader
     /// would take the jump for a slow commit.
     pub(super) fn set_clock_ahead(&self, ahead: Duration) {
-        let ahead_ms = i64::try_from(ahead.as_millis()).unwrap();
-        let address = format!("http://{}", self.cluster.admin_address(1));
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(async {
-            let mut drill = DrillServiceClient::connect(address).await.unwrap();
-            drill.set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 }).await.unwrap();
-        });
+        set_clock(&self.cluster, 1, i64::try_from(ahead.as_millis()).unwrap());
     }
 
     /// Returns the payments whose refunds are offered to a clerk.

@@ -16,8 +16,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use stampede_test_support::gateways::Gateways;
 
-use crate::gateways::Gateways;
 use crate::harness::{Cluster, until};
 use crate::stored::fixture::{SERIAL_KEY_BYTE, lasting, remove_transient_files};
 use crate::support::archive;

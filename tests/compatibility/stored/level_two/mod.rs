@@ -7,13 +7,13 @@ use std::fs;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
+use stampede_test_support::gateways::Gateways;
+use stampede_test_support::gateways::books::{Link, LinkState, Refund, Status};
+use stampede_test_support::receiver::Receiver;
 
 use self::fixture::{Answers, Outputs};
 use super::backups::kept_by_restore;
-use crate::gateways::Gateways;
-use crate::gateways::books::{Link, LinkState, Refund, Status};
 use crate::harness::until;
-use crate::receiver::Receiver;
 use crate::support::contract::ADVICE;
 use crate::support::json::assert_same_values;
 use crate::workload::level_two::documents::{STAMPED, Sealer};

@@ -11,8 +11,9 @@ pub(crate) mod refunds;
 
 use std::fs;
 
+use stampede_test_support::gateways::Gateways;
+
 use super::{Client, level_three, order_id, secure};
-use crate::gateways::Gateways;
 use crate::harness::{Cluster, until};
 
 pub(crate) const ACCOUNT: &str = "shop.budi";

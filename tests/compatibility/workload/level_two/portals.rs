@@ -1,8 +1,9 @@
 //! Quotas and webhook endpoints.
 
+use stampede_test_support::receiver::Receiver;
+
 use super::{Client, buy};
 use crate::harness::until;
-use crate::receiver::Receiver;
 use crate::support::json;
 
 pub(super) const READS: [&str; 3] =

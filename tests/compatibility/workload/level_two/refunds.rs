@@ -4,11 +4,11 @@ use std::fs;
 
 use stampede::proto::v1::RequestPayoutLinkRequest;
 use stampede::proto::v1::payout_link_service_client::PayoutLinkServiceClient;
+use stampede_test_support::gateways::Gateways;
+use stampede_test_support::gateways::books::{Charge, Fate, LinkState, Product, Status};
+use stampede_test_support::gateways::xendit::API_KEY;
 
 use super::{Client, buy, order};
-use crate::gateways::Gateways;
-use crate::gateways::books::{Charge, Fate, LinkState, Product, Status};
-use crate::gateways::xendit::API_KEY;
 use crate::harness::{Cluster, until};
 use crate::workload::secure;
 

@@ -1,8 +1,7 @@
 //! HTTP/1.1 for the mocks: one request per connection, with JSON bodies.
 
 use std::collections::BTreeMap;
-use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
-use std::net::TcpStream;
+use std::io::{self, BufRead as _, BufReader, Read, Write};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,6 +10,8 @@ use serde_json::Value;
 #[derive(Debug, Default)]
 pub(super) struct Request {
     pub(super) method: String,
+    /// The path and the query, as they were sent.
+    pub(super) target: String,
     path: String,
     query: BTreeMap<String, String>,
     headers: BTreeMap<String, String>,
@@ -18,7 +19,7 @@ pub(super) struct Request {
 }
 
 impl Request {
-    pub(super) fn read(stream: &TcpStream) -> io::Result<Self> {
+    pub(super) fn read(stream: &mut impl Read) -> io::Result<Self> {
         let mut reader = BufReader::new(stream);
         let mut head = String::new();
         while reader.read_line(&mut head)? > "\r\n".len() {}
@@ -36,7 +37,12 @@ impl Request {
         let method = words.next()?.to_owned();
         let target = words.next()?;
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
-        let mut request = Self { method, path: percent_decode(path), ..Self::default() };
+        let mut request = Self {
+            method,
+            target: target.to_owned(),
+            path: percent_decode(path),
+            ..Self::default()
+        };
         for (name, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
             request.query.insert(name.to_owned(), percent_decode(value));
         }
@@ -63,6 +69,11 @@ impl Request {
     /// Returns a string of the body, or "" if it is missing.
     pub(super) fn field(&self, name: &str) -> &str {
         self.body[name].as_str().unwrap_or_default()
+    }
+
+    /// Midtrans' reference for DANA sends this header with every call.
+    pub(super) fn has_snap_header(&self) -> bool {
+        self.header("transaction-source") == "SNAP_API"
     }
 
     /// Both gateways' OpenAPI files ask for basic authentication. Their SDKs send the key as the
@@ -97,13 +108,15 @@ impl Response {
         Self { status: 200, body }
     }
 
-    pub(super) fn write(&self, stream: &mut TcpStream) -> io::Result<()> {
+    pub(super) fn write(&self, stream: &mut impl Write) -> io::Result<()> {
         let status = self.status;
         let body = self.body.to_string();
         let length = body.len();
-        let text = format!(
-            "HTTP/1.1 {status} -\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}"
-        );
-        stream.write_all(text.as_bytes())
+        let location = if status == 302 { "location: /moved\r\n" } else { "" };
+        let headers = format!("{location}connection: close\r\ncontent-length: {length}");
+
+        let text = format!("HTTP/1.1 {status} -\r\n{headers}\r\n\r\n{body}");
+        stream.write_all(text.as_bytes())?;
+        stream.flush()
     }
 }

@@ -11,7 +11,7 @@ use sha2::{Digest as _, Sha512};
 use super::books::{Books, Charge, Product, Refund, Status};
 use super::http::{Request, Response};
 
-pub(crate) const SERVER_KEY: &str = "server-key";
+pub const SERVER_KEY: &str = "server-key";
 
 /// "Refund" lists the methods that have refunds, and those among them that have no partial ones.
 const REFUNDABLE: [&str; 8] =
@@ -19,6 +19,10 @@ const REFUNDABLE: [&str; 8] =
 const ONLY_IN_FULL: [&str; 2] = ["shopeepay", "ovo"];
 
 pub(super) fn respond(books: &mut Books, request: &Request) -> Option<Response> {
+    if let Some(script) = &mut books.script {
+        return script.respond(request);
+    }
+
     if books.is_server_key_revoked || !request.has_key(SERVER_KEY) {
         return Some(error(401, "401"));
     }
@@ -40,11 +44,6 @@ pub(super) fn respond(books: &mut Books, request: &Request) -> Option<Response> 
     }
 }
 
-/// "DANA" sends this header with every call.
-fn has_snap_header(request: &Request) -> bool {
-    request.header("transaction-source") == "SNAP_API"
-}
-
 /// "Refund" takes an order's id or a transaction's, and "DANA" only a transaction's.
 ///
 /// Assumption: an order's id names its latest transaction, and the header hides those that are not
@@ -54,7 +53,7 @@ fn is_found(charge: &Charge, id: &str, request: &Request) -> bool {
         return charge.id == id;
     }
     let is_named = charge.id == id || charge.order == id;
-    charge.product == Product::Midtrans && is_named && !has_snap_header(request)
+    charge.product == Product::Midtrans && is_named && !request.has_snap_header()
 }
 
 fn get_status(charge: &mut Charge, request: &Request) -> Response {
@@ -63,7 +62,7 @@ fn get_status(charge: &mut Charge, request: &Request) -> Response {
     };
     let mut body = notification(shown);
     // The SDK sends no header, and gets the wrong order id: midtrans-php/issues/113 and /121.
-    if shown.product == Product::MidtransSnap && !has_snap_header(request) {
+    if shown.product == Product::MidtransSnap && !request.has_snap_header() {
         body["order_id"] = json!(shown.id);
     }
     Response::ok(body)
@@ -74,7 +73,7 @@ fn refund(charge: &mut Charge, request: &Request, status: Status) -> Response {
     let amount = request.body["amount"].as_u64().unwrap_or(charge.amount);
     let is_snap = charge.product == Product::MidtransSnap;
     // Assumption: a refund without the required header does not find its transaction.
-    if is_snap && !has_snap_header(request) {
+    if is_snap && !request.has_snap_header() {
         return refusal("404");
     }
     if let Some(code) = refusal_code(charge, key, amount) {
@@ -117,15 +116,20 @@ fn refusal_code(charge: &Charge, key: &str, amount: u64) -> Option<&'static str>
 }
 
 /// Returns the notification of a transaction's state. By "Refund", a status has the same fields.
-pub(crate) fn notification(charge: &Charge) -> Value {
+pub fn notification(charge: &Charge) -> Value {
     let mut body = transaction(charge);
-    let signed = format!("{}200{}{SERVER_KEY}", charge.order, decimal(charge.amount));
-    body["signature_key"] = json!(hex::encode(Sha512::digest(signed)));
+    let amount = decimal(charge.amount);
+    body["signature_key"] = json!(signature(&charge.order, "200", &amount, SERVER_KEY));
     if !charge.refunds.is_empty() {
         let numbered = charge.refunds.iter().zip(1..);
         body["refunds"] = numbered.map(|(refund, number)| listed(refund, number)).collect();
     }
     body
+}
+
+/// Returns the `signature_key` of a notification.
+pub fn signature(order_id: &str, status_code: &str, gross_amount: &str, key: &str) -> String {
+    hex::encode(Sha512::digest(format!("{order_id}{status_code}{gross_amount}{key}")))
 }
 
 /// The fields that the samples in "Refund" and "DANA" share.

@@ -7,21 +7,22 @@ use std::sync::Arc;
 use std::thread;
 
 use parking_lot::{Condvar, Mutex};
-use rustls::pki_types::PrivateKeyDer;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::Value;
 
+use crate::tls::server_config;
+
 #[derive(Debug, Clone, serde::Serialize)]
-pub(crate) struct Delivery {
-    pub(crate) path: String,
-    pub(crate) headers: BTreeMap<String, String>,
-    pub(crate) body: String,
+pub struct Delivery {
+    pub path: String,
+    pub headers: BTreeMap<String, String>,
+    pub body: String,
     /// `None` while it has no answer.
-    pub(crate) status: Option<u16>,
+    pub status: Option<u16>,
 }
 
 impl Delivery {
-    pub(crate) fn json(&self) -> Value {
+    pub fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap()
     }
 }
@@ -37,31 +38,23 @@ struct State {
 
 type Shared = Arc<(Mutex<State>, Condvar)>;
 
-pub(crate) struct Receiver {
-    pub(crate) url: String,
+pub struct Receiver {
+    pub url: String,
     /// The certificate of an HTTPS receiver, which is its own CA.
-    pub(crate) ca_pem: String,
+    pub ca_pem: String,
     port: u16,
     shared: Shared,
 }
 
 impl Receiver {
-    pub(crate) fn plain(answer: Answer) -> Self {
+    pub fn plain(answer: Answer) -> Self {
         Self::start("http://127.0.0.1", String::new(), None, answer)
     }
 
-    pub(crate) fn https(answer: Answer) -> Self {
+    pub fn https(answer: Answer) -> Self {
         let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let key = PrivateKeyDer::try_from(made.signing_key.serialize_der()).unwrap();
-        #[expect(
-            deprecated,
-            reason = "ring has no post-quantum key exchange, which a mock does not need"
-        )]
-        let builder =
-            ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
-        let builder = builder.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
-        let tls = builder.with_single_cert(vec![made.cert.der().clone()], key).unwrap();
-        Self::start("https://localhost", made.cert.pem(), Some(Arc::new(tls)), answer)
+        let tls = server_config(&made.cert, &made.signing_key);
+        Self::start("https://localhost", made.cert.pem(), Some(tls), answer)
     }
 
     fn start(host: &str, ca_pem: String, tls: Option<Arc<ServerConfig>>, answer: Answer) -> Self {
@@ -92,17 +85,17 @@ impl Receiver {
     }
 
     /// Also answers the requests that wait.
-    pub(crate) fn answer(&self, answer: Answer) {
+    pub fn answer(&self, answer: Answer) {
         self.shared.0.lock().answer = answer;
         self.shared.1.notify_all();
     }
 
-    pub(crate) fn deliveries(&self) -> Vec<Delivery> {
+    pub fn deliveries(&self) -> Vec<Delivery> {
         self.shared.0.lock().deliveries.clone()
     }
 
     /// The ids of the deliveries with this status, from the `from`th delivery on.
-    pub(crate) fn ids(&self, status: u16, from: usize) -> BTreeSet<String> {
+    pub fn ids(&self, status: u16, from: usize) -> BTreeSet<String> {
         let answered = self
             .deliveries()
             .into_iter()

@@ -150,7 +150,7 @@ fn has_refunds(charge: &Charge) -> bool {
 }
 
 /// Returns the event of apidocs/refund-webhook-notification for a refund that has ended.
-pub(crate) fn notification(charge: &Charge, refund: &Refund) -> Value {
+pub fn notification(charge: &Charge, refund: &Refund) -> Value {
     let event = format!("refund.{}", status_name(refund.status).to_lowercase());
     json!({"event": event, "business_id": BUSINESS_ID, "data": older_form(charge, refund)})
 }

@@ -129,7 +129,7 @@ pub(super) fn list_disbursements(books: &mut Books, request: &Request) -> Respon
 /// notification. The fields are those of xendit-go's `DisbursementCallback`.
 ///
 /// Assumption: it has the link's `external_id`.
-pub(crate) fn disbursement(link: &Link) -> Option<Value> {
+pub fn disbursement(link: &Link) -> Option<Value> {
     let LinkState::Claimed(status) = link.state else { return None };
     let name = if status == Status::Succeeded { "COMPLETED" } else { status_name(status) };
     let mut body = json!({

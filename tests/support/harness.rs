@@ -1,18 +1,11 @@
 //! Cluster test harness: starts `stampede node` processes in a temporary folder, and kills them
 //! however the test ends.
 
-#[path = "../support/ports.rs"]
-mod ports;
-
-pub(crate) use self::ports::free_port;
 use std::ffi::OsStr;
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::str::FromStr;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use tonic::transport::Endpoint;
@@ -20,10 +13,11 @@ use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
-/// Timeout for a condition, long enough for a busy machine.
-pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
-const POLL_MIN: Duration = Duration::from_millis(20);
-const POLL_MAX: Duration = Duration::from_millis(250);
+use crate::http::Request;
+use crate::machine;
+pub use crate::ports::free_port;
+use crate::wait::block_on;
+pub use crate::wait::{WAIT_TIMEOUT, until};
 
 #[derive(Debug, Clone, Copy)]
 struct Ports {
@@ -38,18 +32,23 @@ struct Ports {
 const RAFT: &str = "[raft]\nheartbeat = \"50ms\"\nelection_timeout_min = \
                     \"500ms\"\nelection_timeout_max = \"1s\"\n";
 
-/// Callback token of the test's gateway.
-pub(crate) const XENDIT_TOKEN: &str = "token-of-the-test";
+const GATEWAYS: &str = "[gateways]\nxendit_tokens_file = \"xendit.tokens\"\n";
 
-pub(crate) struct Cluster {
+pub const CLUSTER_NAME: &str = "test";
+/// Callback token of the test's gateway.
+pub const XENDIT_TOKEN: &str = "token-of-the-test";
+
+pub struct Cluster {
     folder: tempfile::TempDir,
     ports: Vec<Ports>,
     /// By node id less one; `None` while it is not running.
     processes: Vec<Option<Child>>,
+    /// The program of nodes and commands.
+    pub program: PathBuf,
     /// `--set` of every node: `key=value`.
-    pub(crate) settings: Vec<String>,
+    pub settings: Vec<String>,
     /// The `--tls-dir` of commands that name none.
-    pub(crate) tls_dir: Option<PathBuf>,
+    pub tls_dir: Option<PathBuf>,
 }
 
 impl Drop for Cluster {
@@ -69,13 +68,15 @@ impl Drop for Cluster {
     }
 }
 
-pub(crate) fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !condition() {
-        assert!(begun.elapsed() < WAIT_TIMEOUT, "not within {WAIT_TIMEOUT:?}: {what}");
-        // Most conditions start a process, so a long wait polls less often.
-        std::thread::sleep((begun.elapsed() / 10).clamp(POLL_MIN, POLL_MAX));
+/// Returns the `stampede` that Cargo built for this test. `env!` cannot name it in a library.
+fn built_program() -> PathBuf {
+    if let Some(program) = std::env::var_os("CARGO_BIN_EXE_stampede") {
+        return program.into();
     }
+
+    // Not every test runner sets the variable. Tests lie in the folder `deps`, beside the program.
+    let test = std::env::current_exe().unwrap();
+    test.parent().unwrap().with_file_name("stampede")
 }
 
 fn free_ports(nodes: usize) -> Vec<Ports> {
@@ -91,19 +92,22 @@ fn free_ports(nodes: usize) -> Vec<Ports> {
 
 impl Cluster {
     /// Configured, not started.
-    pub(crate) fn new(nodes: usize) -> Self {
+    pub fn new(nodes: usize) -> Self {
+        machine::share();
+
         let folder = tempfile::tempdir().unwrap();
         let processes = (0..nodes).map(|_| None).collect();
         let cluster = Self {
             folder,
             ports: free_ports(nodes),
             processes,
+            program: built_program(),
             settings: Vec::new(),
             tls_dir: None,
         };
         cluster.write_key("07");
         fs::write(cluster.folder.path().join("xendit.tokens"), XENDIT_TOKEN).unwrap();
-        fs::write(cluster.folder.path().join("shared.toml"), cluster.shared_config()).unwrap();
+        cluster.write_shared_config(&[GATEWAYS, RAFT].concat());
         for node in cluster.nodes() {
             fs::write(cluster.file(node), cluster.node_config(node)).unwrap();
         }
@@ -111,24 +115,24 @@ impl Cluster {
     }
 
     /// The same, each node with these `--set key=value`.
-    pub(crate) fn with_settings(nodes: usize, settings: &[&str]) -> Self {
+    pub fn with_settings(nodes: usize, settings: &[&str]) -> Self {
         let mut cluster = Self::new(nodes);
         cluster.settings = settings.iter().map(|&setting| setting.to_owned()).collect();
         cluster
     }
 
     /// Writes a serial key that repeats this hexadecimal byte, for nodes started from now on.
-    pub(crate) fn write_key(&self, byte: &str) {
+    pub fn write_key(&self, byte: &str) {
         fs::write(self.folder.path().join("serial.key"), byte.repeat(32)).unwrap();
     }
 
     /// Three nodes, initialised, with the series `CPN` of a million stamps.
-    pub(crate) fn running() -> Self {
+    pub fn running() -> Self {
         Self::running_with(&[])
     }
 
     /// The same, each node with these `--set key=value`.
-    pub(crate) fn running_with(settings: &[&str]) -> Self {
+    pub fn running_with(settings: &[&str]) -> Self {
         let mut cluster = Self::with_settings(3, settings);
         for node in cluster.nodes() {
             cluster.start(node);
@@ -143,20 +147,20 @@ impl Cluster {
 
     /// Initialises the started nodes, waits for a leader and opens the series `CPN` of a million
     /// stamps.
-    pub(crate) fn form(&self) {
-        assert!(self.stampede(&["init", "--name", "test"]).status.success());
+    pub fn form(&self) {
+        assert!(self.stampede(&["init", "--name", CLUSTER_NAME]).status.success());
         self.until_leader();
         let opened = self.stampede(&["series", "open", "CPN", "--capacity", "1000000"]);
         assert!(opened.status.success(), "{}", String::from_utf8_lossy(&opened.stderr));
     }
 
-    pub(crate) fn nodes(&self) -> Vec<u64> {
+    pub fn nodes(&self) -> Vec<u64> {
         (1..).take(self.ports.len()).collect()
     }
 
     /// Adds a node that is not in `cluster.members` and joins with a token. Its number in the
     /// harness is the next one, whatever id it gets.
-    pub(crate) fn add(&mut self) -> u64 {
+    pub fn add(&mut self) -> u64 {
         self.ports.extend(free_ports(1));
         self.processes.push(None);
         let node = self.ports.len() as u64;
@@ -165,20 +169,20 @@ impl Cluster {
     }
 
     /// Configures a stopped node with new ports, in its own file and in `cluster.members`.
-    pub(crate) fn move_node(&mut self, node: u64) {
+    pub fn move_node(&mut self, node: u64) {
         self.ports[index(node)] = free_ports(1)[0];
-        fs::write(self.path("shared.toml"), self.shared_config()).unwrap();
+        self.write_shared_config(&[GATEWAYS, RAFT].concat());
         fs::write(self.file(node), self.node_config(node)).unwrap();
     }
 
     /// Removes `node.id` from the node's configuration.
-    pub(crate) fn forget_id(&self, node: u64) {
+    pub fn forget_id(&self, node: u64) {
         fs::write(self.file(node), self.node_config(node).replace(&format!("id = {node}\n"), ""))
             .unwrap();
     }
 
     /// Starts a joining node that aborts at this crash point.
-    pub(crate) fn start_joining_until(&mut self, node: u64, token: &str, point: &str) {
+    pub fn start_joining_until(&mut self, node: u64, token: &str, point: &str) {
         let child = self
             .command(node)
             .args(["--join", token])
@@ -189,13 +193,13 @@ impl Cluster {
     }
 
     /// Starts a node that asks for its id by this token.
-    pub(crate) fn start_joining(&mut self, node: u64, token: &str) {
+    pub fn start_joining(&mut self, node: u64, token: &str) {
         let child = self.command(node).args(["--join", token]).spawn().unwrap();
         self.processes[index(node)] = Some(child);
     }
 
     /// Starts a node with more `--set key=value` than the others.
-    pub(crate) fn start_with(&mut self, node: u64, settings: &[&str]) {
+    pub fn start_with(&mut self, node: u64, settings: &[&str]) {
         let child = self
             .command(node)
             .args(settings.iter().flat_map(|setting| ["--set", setting]))
@@ -205,12 +209,12 @@ impl Cluster {
     }
 
     /// A token of `member add`.
-    pub(crate) fn token(&self) -> String {
+    pub fn token(&self) -> String {
         self.json(None, &["member", "add"])["token"].as_str().unwrap().to_owned()
     }
 
     /// What `member list` shows, if a leader answers: node and role.
-    pub(crate) fn members(&self) -> Vec<(u64, String)> {
+    pub fn members(&self) -> Vec<(u64, String)> {
         let output = self.stampede(&["member", "list", "-o", "json"]);
         let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let member = |row: &Value| {
@@ -222,7 +226,7 @@ impl Cluster {
         all.as_array().map(|rows| rows.iter().map(member).collect()).unwrap_or_default()
     }
 
-    pub(crate) fn voters(&self) -> Vec<u64> {
+    pub fn voters(&self) -> Vec<u64> {
         self.members()
             .into_iter()
             .filter(|(_, role)| role == "voter")
@@ -231,7 +235,7 @@ impl Cluster {
     }
 
     /// Waits until `node` is reachable from the leader and has caught up.
-    pub(crate) fn until_caught_up(&self, node: u64) {
+    pub fn until_caught_up(&self, node: u64) {
         until(&format!("node {node} has caught up"), || {
             let output = self.stampede(&["member", "list", "-o", "json"]);
             let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
@@ -242,11 +246,11 @@ impl Cluster {
         });
     }
 
-    pub(crate) fn peer_address(&self, node: u64) -> String {
+    pub fn peer_address(&self, node: u64) -> String {
         format!("127.0.0.1:{}", self.ports(node).peer)
     }
 
-    pub(crate) fn signal(&self, node: u64, signal: &str) {
+    pub fn signal(&self, node: u64, signal: &str) {
         let child = self.processes[index(node)].as_ref().expect("is running");
         assert!(
             Command::new("kill")
@@ -257,22 +261,8 @@ impl Cluster {
         );
     }
 
-    /// From now on the process aborts when it reaches this point.
-    pub(crate) fn arm_crash_point(&self, node: u64, point: &str) {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let address = format!("http://{}", self.admin_address(node));
-        runtime.block_on(async {
-            let channel = Endpoint::from_shared(address).unwrap().connect().await.unwrap();
-            let request = stampede_proto::drill::ArmCrashPointRequest { point: point.to_owned() };
-            stampede_proto::drill::drill_service_client::DrillServiceClient::new(channel)
-                .arm_crash_point(request)
-                .await
-                .unwrap();
-        });
-    }
-
     /// Starts an operator command in the background.
-    pub(crate) fn spawn_command(&self, args: &[&str]) -> BackgroundCommand {
+    pub fn spawn_command(&self, args: &[&str]) -> BackgroundCommand {
         let stderr_path = self.folder.path().join(format!("command-{}.log", uuid::Uuid::now_v7()));
         let child = self
             .client()
@@ -293,11 +283,16 @@ impl Cluster {
         self.folder.path().join(format!("node-{node}.toml"))
     }
 
-    pub(crate) fn log(&self, node: u64) -> String {
-        fs::read_to_string(self.folder.path().join(format!("node-{node}.log"))).unwrap_or_default()
+    pub fn log_file(&self, node: u64) -> PathBuf {
+        self.path(&format!("node-{node}.log"))
     }
 
-    fn shared_config(&self) -> String {
+    pub fn log(&self, node: u64) -> String {
+        fs::read_to_string(self.log_file(node)).unwrap_or_default()
+    }
+
+    /// Writes the file that all nodes read. `sections` replace the tests' gateway and timeouts.
+    pub fn write_shared_config(&self, sections: &str) {
         let member = |node| {
             let Ports { client, peer, admin, .. } = self.ports(node);
             format!(
@@ -306,11 +301,12 @@ impl Cluster {
             )
         };
         let members: Vec<String> = self.nodes().into_iter().map(member).collect();
-        format!(
-            "[cluster]\nname = \"test\"\nmembers = [{}]\n[serials]\nkey_file = \
-             \"serial.key\"\n[gateways]\nxendit_tokens_file = \"xendit.tokens\"\n{RAFT}",
+        let config = format!(
+            "[cluster]\nname = \"{CLUSTER_NAME}\"\nmembers = [{}]\n[serials]\nkey_file = \
+             \"serial.key\"\n{sections}",
             members.join(", ")
-        )
+        );
+        fs::write(self.path("shared.toml"), config).unwrap();
     }
 
     fn node_config(&self, node: u64) -> String {
@@ -324,10 +320,10 @@ impl Cluster {
     }
 
     /// `stampede node` for this node, not started.
-    pub(crate) fn command(&self, node: u64) -> Command {
-        let log = self.folder.path().join(format!("node-{node}.log"));
+    pub fn command(&self, node: u64) -> Command {
+        let log = self.log_file(node);
         let log = fs::OpenOptions::new().create(true).append(true).open(log).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+        let mut command = Command::new(&self.program);
         command
             .arg("node")
             .arg("--config")
@@ -339,81 +335,88 @@ impl Cluster {
         command
     }
 
-    pub(crate) fn start(&mut self, node: u64) {
+    pub fn start(&mut self, node: u64) {
         self.start_in(node, &[]);
     }
 
     /// Starts a changed [`Self::command`].
-    pub(crate) fn start_as(&mut self, node: u64, mut command: Command) {
+    pub fn start_as(&mut self, node: u64, mut command: Command) {
         self.processes[index(node)] = Some(command.spawn().unwrap());
     }
 
     /// Returns the path of a file in the cluster's folder.
-    pub(crate) fn path(&self, name: &str) -> PathBuf {
+    pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
     /// With these in its environment.
-    pub(crate) fn start_in(&mut self, node: u64, environment: &[(&str, &OsStr)]) {
+    pub fn start_in(&mut self, node: u64, environment: &[(&str, &OsStr)]) {
         let child = self.command(node).envs(environment.iter().copied()).spawn().unwrap();
         self.processes[index(node)] = Some(child);
     }
 
     /// Starts the node through a wrapper command, which must `exec` it. Returns the process id.
-    pub(crate) fn start_within(&mut self, node: u64, mut outer: Command) -> u32 {
+    pub fn start_within(&mut self, node: u64, mut outer: Command) -> u32 {
         let plain = self.command(node);
         outer.arg(plain.get_program()).args(plain.get_args());
-        let log = fs::OpenOptions::new()
-            .create(true)
-            .append(true)
-            .open(self.folder.path().join(format!("node-{node}.log")));
+        let log = fs::OpenOptions::new().create(true).append(true).open(self.log_file(node));
         outer.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.unwrap());
         let child = self.processes[index(node)].insert(outer.spawn().unwrap());
         child.id()
     }
 
     /// Files of the node may not grow beyond `kib`; a write that would fails.
-    pub(crate) fn start_with_file_limit(&mut self, node: u64, kib: u32) {
+    pub fn start_with_file_limit(&mut self, node: u64, kib: u32) {
         let mut limited = Command::new("bash");
         // With the signal ignored, the write returns an error.
         limited.args(["-c", "trap '' XFSZ; ulimit -f \"$0\"; exec \"$@\""]).arg(kib.to_string());
         self.start_within(node, limited);
     }
 
-    pub(crate) fn until_started(&self, node: u64) {
+    pub fn until_started(&self, node: u64) {
         until(&format!("node {node} has started"), || {
             self.http(node, "/startupz").is_some_and(|(code, _)| code == 200)
         });
     }
 
+    /// Returns `None` if the node was not started, or has been killed or waited for.
+    pub fn pid(&self, node: u64) -> Option<u32> {
+        self.processes[index(node)].as_ref().map(Child::id)
+    }
+
+    /// Hands a running node's process to the caller, which must end it.
+    pub fn take_process(&mut self, node: u64) -> Child {
+        self.processes[index(node)].take().expect("is running")
+    }
+
     /// SIGKILL; it is gone when this returns.
-    pub(crate) fn kill(&mut self, node: u64) {
-        let mut child = self.processes[index(node)].take().expect("is running");
+    pub fn kill(&mut self, node: u64) {
+        let mut child = self.take_process(node);
         child.kill().unwrap();
         child.wait().unwrap();
     }
 
-    pub(crate) fn data_dir(&self, node: u64) -> PathBuf {
+    pub fn data_dir(&self, node: u64) -> PathBuf {
         self.folder.path().join(format!("data-{node}"))
     }
 
     /// As after a disk was replaced by a new one.
-    pub(crate) fn wipe_disk(&self, node: u64) {
+    pub fn wipe_disk(&self, node: u64) {
         fs::remove_dir_all(self.data_dir(node)).unwrap();
     }
 
-    pub(crate) fn send_sigterm(&self, node: u64) {
+    pub fn send_sigterm(&self, node: u64) {
         self.signal(node, "-TERM");
     }
 
-    pub(crate) fn is_running(&mut self, node: u64) -> bool {
+    pub fn is_running(&mut self, node: u64) -> bool {
         self.processes[index(node)]
             .as_mut()
             .is_some_and(|child| child.try_wait().unwrap().is_none())
     }
 
-    pub(crate) fn wait(&mut self, node: u64) -> ExitStatus {
-        let mut child = self.processes[index(node)].take().expect("is running");
+    pub fn wait(&mut self, node: u64) -> ExitStatus {
+        let mut child = self.take_process(node);
         let mut status = None;
         until(&format!("node {node} has ended"), || {
             status = child.try_wait().unwrap();
@@ -422,29 +425,29 @@ impl Cluster {
         status.unwrap()
     }
 
-    pub(crate) fn client_address(&self, node: u64) -> String {
+    pub fn client_address(&self, node: u64) -> String {
         format!("127.0.0.1:{}", self.ports(node).client)
     }
 
-    pub(crate) fn admin_address(&self, node: u64) -> String {
+    pub fn admin_address(&self, node: u64) -> String {
         format!("127.0.0.1:{}", self.ports(node).admin)
     }
 
-    pub(crate) fn metrics_address(&self, node: u64) -> String {
+    pub fn metrics_address(&self, node: u64) -> String {
         format!("127.0.0.1:{}", self.ports(node).metrics)
     }
 
-    pub(crate) fn webhook_address(&self, node: u64) -> String {
+    pub fn webhook_address(&self, node: u64) -> String {
         format!("127.0.0.1:{}", self.ports(node).webhook)
     }
 
     /// Leaves the timing to `raft.profile`, for nodes started from now on.
-    pub(crate) fn remove_timing_keys(&self) {
-        fs::write(self.path("shared.toml"), self.shared_config().replace(RAFT, "")).unwrap();
+    pub fn remove_timing_keys(&self) {
+        self.write_shared_config(GATEWAYS);
     }
 
     /// Returns a `cluster.members` setting. `peer` gives each member's `peer` and `dial` keys.
-    pub(crate) fn members_setting(&self, peer: impl Fn(u64) -> String) -> String {
+    pub fn members_setting(&self, peer: impl Fn(u64) -> String) -> String {
         let member = |node| {
             format!("{{ id = {node}, client = '{}', {} }}", self.client_address(node), peer(node))
         };
@@ -461,8 +464,8 @@ impl Cluster {
     }
 
     /// The program, with the addresses and the credentials of this cluster.
-    pub(crate) fn client(&self) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+    pub fn client(&self) -> Command {
+        let mut command = Command::new(&self.program);
         command
             .env("STAMPEDE_SERVER", self.list(|ports| ports.client))
             .env("STAMPEDE_ADMIN", self.list(|ports| ports.admin));
@@ -473,18 +476,18 @@ impl Cluster {
     }
 
     /// Runs a command that may ask every node.
-    pub(crate) fn stampede(&self, args: &[&str]) -> Output {
+    pub fn stampede(&self, args: &[&str]) -> Output {
         self.client().args(args).output().unwrap()
     }
 
     /// Runs a command of an operator that asks this node alone.
-    pub(crate) fn stampede_at(&self, node: u64, args: &[&str]) -> Output {
+    pub fn stampede_at(&self, node: u64, args: &[&str]) -> Output {
         let admin = self.admin_address(node);
         self.client().args(args).args(["--admin", &admin]).output().unwrap()
     }
 
     /// Runs a command that must succeed, at node `at` if given, and parses its output.
-    pub(crate) fn json(&self, at: Option<u64>, args: &[&str]) -> Value {
+    pub fn json(&self, at: Option<u64>, args: &[&str]) -> Value {
         let mut all = args.to_vec();
         let address = at.map(|node| self.client_address(node));
         if let Some(address) = &address {
@@ -497,7 +500,7 @@ impl Cluster {
     }
 
     /// What each running node says of itself; a node that does not answer is left out.
-    pub(crate) fn statuses(&self) -> Vec<Value> {
+    pub fn statuses(&self) -> Vec<Value> {
         let output = self.stampede(&["status", "-o", "json"]);
         let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         all.as_array()
@@ -505,14 +508,14 @@ impl Cluster {
             .unwrap_or_default()
     }
 
-    pub(crate) fn leader(&self) -> Option<u64> {
+    pub fn leader(&self) -> Option<u64> {
         self.statuses()
             .into_iter()
             .find(|status| status["role"] == "leader" || status["role"] == "no_quorum")
             .and_then(|status| status["node"].as_u64())
     }
 
-    pub(crate) fn until_leader(&self) -> u64 {
+    pub fn until_leader(&self) -> u64 {
         let leader = std::cell::Cell::new(None);
         until("a leader", || {
             leader.set(self.leader());
@@ -522,7 +525,7 @@ impl Cluster {
     }
 
     /// All nodes answer, and have applied the same entries to the same effect.
-    pub(crate) fn same_digest(&self) -> bool {
+    pub fn same_digest(&self) -> bool {
         let statuses = self.statuses();
         let held = |status: &Value| (status["applied"].clone(), status["digest"].clone());
         statuses.len() == self.ports.len()
@@ -530,12 +533,12 @@ impl Cluster {
     }
 
     /// Returns an integer metric of the node.
-    pub(crate) fn metric(&self, node: u64, name: &str) -> Option<u64> {
+    pub fn metric(&self, node: u64, name: &str) -> Option<u64> {
         self.metric_as(node, name)
     }
 
     /// Returns a metric of any numeric type. `name` may include labels.
-    pub(crate) fn metric_as<T: FromStr>(&self, node: u64, name: &str) -> Option<T> {
+    pub fn metric_as<T: FromStr>(&self, node: u64, name: &str) -> Option<T> {
         let (_, page) = self.http(node, "/metrics")?;
         stampede_input::metrics_page::MetricsPage::parse(&page)
             .value(name)?
@@ -545,10 +548,9 @@ impl Cluster {
     }
 
     /// What gRPC health says of the whole server on the clients' port.
-    pub(crate) fn is_serving(&self, node: u64) -> bool {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    pub fn is_serving(&self, node: u64) -> bool {
         let address = format!("http://{}", self.client_address(node));
-        let answer = runtime.block_on(async {
+        let answer = block_on(async {
             let channel = Endpoint::from_shared(address).unwrap().connect().await.unwrap();
             HealthClient::new(channel)
                 .check(HealthCheckRequest { service: String::new() })
@@ -559,31 +561,25 @@ impl Cluster {
     }
 
     /// Code and body of a GET on the metrics port.
-    pub(crate) fn http(&self, node: u64, path: &str) -> Option<(u16, String)> {
-        let mut stream = TcpStream::connect(("127.0.0.1", self.ports(node).metrics)).ok()?;
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).ok()?;
-        write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-            .ok()?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).ok()?;
-        let code = answer.split(' ').nth(1)?.parse().ok()?;
-        Some((code, answer.split_once("\r\n\r\n")?.1.to_owned()))
+    pub fn http(&self, node: u64, path: &str) -> Option<(u16, String)> {
+        let reply = Request::get(&self.metrics_address(node), path).send().ok()?;
+        Some((reply.status, reply.text()))
     }
 }
 
 /// A command running in the background. It is killed on drop.
-pub(crate) struct BackgroundCommand {
+pub struct BackgroundCommand {
     child: Child,
     stderr_path: PathBuf,
 }
 
 impl BackgroundCommand {
     /// Returns its standard error so far.
-    pub(crate) fn stderr(&self) -> String {
+    pub fn stderr(&self) -> String {
         fs::read_to_string(&self.stderr_path).unwrap_or_default()
     }
 
-    pub(crate) fn until_printed(&self, what: &str) -> String {
+    pub fn until_printed(&self, what: &str) -> String {
         until(&format!("{what:?} is printed, after {}", self.stderr()), || {
             self.stderr().contains(what)
         });
@@ -591,7 +587,7 @@ impl BackgroundCommand {
     }
 
     /// The token that it prints for the node that it waits for.
-    pub(crate) fn token(&self) -> String {
+    pub fn token(&self) -> String {
         let mut token = None;
         until("a token is printed", || {
             let stderr = self.stderr();
@@ -602,7 +598,7 @@ impl BackgroundCommand {
         token.unwrap()
     }
 
-    pub(crate) fn wait(mut self) -> (Option<i32>, String) {
+    pub fn wait(mut self) -> (Option<i32>, String) {
         let mut code = None;
         until(&format!("the command ends, after {}", self.stderr()), || {
             code = self.child.try_wait().unwrap();

@@ -5,7 +5,7 @@ use std::error::Error;
 
 /// Returns whether the connection failed, closed before the request was sent, or had received a
 /// graceful GOAWAY (RFC 9113, section 8.7).
-pub(crate) fn was_never_sent(status: &tonic::Status) -> bool {
+pub fn was_never_sent(status: &tonic::Status) -> bool {
     let is_sent_away = |error: &h2::Error| {
         error.is_go_away() && error.is_remote() && error.reason() == Some(h2::Reason::NO_ERROR)
     };

@@ -3,16 +3,16 @@
 //! In this folder, "apidocs/…" and "docs/…" are pages of <https://docs.xendit.co>. Those under
 //! apidocs contain the OpenAPI files. The SDKs are at <https://github.com/xendit>.
 
-pub(crate) mod links;
-pub(crate) mod payments;
-pub(crate) mod refunds;
+pub mod links;
+pub mod payments;
+pub mod refunds;
 
 use serde_json::json;
 
 use super::books::{Books, Charge, Status};
 use super::http::{Request, Response};
 
-pub(crate) const API_KEY: &str = "api-key";
+pub const API_KEY: &str = "api-key";
 const BUSINESS_ID: &str = "64aa00bb11cc22dd33ee44ff";
 /// The code of a 404 in apidocs/get-payment and apidocs/list-refunds-for-a-payment.
 const NOT_FOUND: &str = "DATA_NOT_FOUND";

@@ -64,7 +64,7 @@ pub(super) fn find<'a>(books: &'a mut Books, prefix: &str, id: &str) -> Option<&
 /// Returns the notification that a payment has succeeded.
 ///
 /// Assumption: it has the fields that a look-up returns, and the payment's id.
-pub(crate) fn notification(charge: &Charge) -> Value {
+pub fn notification(charge: &Charge) -> Value {
     let event =
         |name: &str, data: Value| json!({"event": name, "business_id": BUSINESS_ID, "data": data});
     match charge.product {

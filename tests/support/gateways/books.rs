@@ -1,23 +1,33 @@
 //! The mock gateways' books: the money that really moved, and the faults that a test has set.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::time::Instant;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rustls::ServerConfig;
 
 use super::http::Response;
+use super::script::Script;
 
 #[derive(Debug, Default)]
-pub(crate) struct Books {
-    pub(crate) charges: BTreeMap<String, Charge>,
+pub struct Books {
+    pub charges: BTreeMap<String, Charge>,
     /// While set, Midtrans rejects the server key.
-    pub(crate) is_server_key_revoked: bool,
+    pub is_server_key_revoked: bool,
     /// While set, a POST has its effect, and its response waits.
-    pub(crate) holds_responses: bool,
-    pub(crate) calls: usize,
+    pub holds_responses: bool,
+    /// Every response waits this long.
+    pub delay: Duration,
+    /// While set, new connections use TLS.
+    pub tls: Option<Arc<ServerConfig>>,
+    /// While set, Midtrans answers from it, and not from `charges`.
+    pub(super) script: Option<Script>,
+    pub calls: usize,
 }
 
 impl Books {
     /// Counts the requests to pay, over all payments.
-    pub(crate) fn requests(&self) -> usize {
+    pub fn requests(&self) -> usize {
         self.charges.values().map(|charge| charge.requests.len()).sum()
     }
 
@@ -29,7 +39,7 @@ impl Books {
 
 /// The API through which a payment was made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Product {
+pub enum Product {
     Midtrans,
     /// DANA, and the other methods that Midtrans runs on BI-SNAP.
     MidtransSnap,
@@ -46,7 +56,7 @@ pub(crate) enum Product {
 
 /// The status of a refund or a disbursement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Status {
+pub enum Status {
     Pending,
     Succeeded,
     /// With Xendit's failure code. Midtrans documents no refund that fails after its approval.
@@ -62,7 +72,7 @@ impl Status {
 
 /// The fate of one request to pay.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Fate {
+pub enum Fate {
     /// The gateway decides it by its rules. If that makes a refund, it has this status.
     Answered(Status),
     /// The same, but the node waits for the response until it gives up.
@@ -76,15 +86,15 @@ pub(crate) enum Fate {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Refund {
-    pub(crate) id: String,
-    pub(crate) key: String,
-    pub(crate) amount: u64,
-    pub(crate) status: Status,
+pub struct Refund {
+    pub id: String,
+    pub key: String,
+    pub amount: u64,
+    pub status: Status,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LinkState {
+pub enum LinkState {
     Unclaimed,
     Voided,
     Expired,
@@ -93,17 +103,17 @@ pub(crate) enum LinkState {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Link {
-    pub(crate) id: String,
-    pub(crate) disbursement_id: String,
-    pub(crate) key: String,
-    pub(crate) amount: u64,
-    pub(crate) email: String,
-    pub(crate) state: LinkState,
+pub struct Link {
+    pub id: String,
+    pub disbursement_id: String,
+    pub key: String,
+    pub amount: u64,
+    pub email: String,
+    pub state: LinkState,
 }
 
 impl Link {
-    pub(crate) fn url(&self) -> String {
+    pub fn url(&self) -> String {
         format!("https://payout.example/web/{}", self.id)
     }
 
@@ -118,46 +128,40 @@ impl Link {
 
 /// A payment, with everything that has returned its money.
 #[derive(Debug, Clone)]
-pub(crate) struct Charge {
-    pub(crate) product: Product,
-    pub(crate) id: String,
-    pub(crate) order: String,
-    pub(crate) amount: u64,
+pub struct Charge {
+    pub product: Product,
+    pub id: String,
+    pub order: String,
+    pub amount: u64,
     /// Midtrans' `payment_type`, or Xendit's `channel_code` as v3 spells it.
-    pub(crate) method: &'static str,
+    pub method: &'static str,
     /// The gateway's word for its status, if it is not paid and settled.
-    pub(crate) status: Option<&'static str>,
+    pub status: Option<&'static str>,
     /// The status of the void of its wallet charge.
-    pub(crate) void: Option<Status>,
-    pub(crate) refunds: Vec<Refund>,
-    pub(crate) links: Vec<Link>,
+    pub void: Option<Status>,
+    pub refunds: Vec<Refund>,
+    pub links: Vec<Link>,
 
     /// The fates of the next requests to pay.
-    pub(crate) fates: VecDeque<Fate>,
+    pub fates: VecDeque<Fate>,
     /// The fate of the requests after those.
-    pub(crate) usual_fate: Fate,
+    pub usual_fate: Fate,
     /// While set, Xendit takes a repeated key for a new refund.
-    pub(crate) forgets_keys: bool,
+    pub forgets_keys: bool,
     /// While set, Xendit takes no refund by `invoice_id`.
-    pub(crate) refuses_invoice_id: bool,
+    pub refuses_invoice_id: bool,
     /// While set, its look-ups get a server error.
-    pub(crate) fails_look_ups: bool,
+    pub fails_look_ups: bool,
     /// The past state that look-ups show while its status lags.
     held: Option<Box<Charge>>,
 
     /// The key and the time of each request to pay.
-    pub(crate) requests: Vec<(String, Instant)>,
-    pub(crate) look_ups: usize,
+    pub requests: Vec<(String, Instant)>,
+    pub look_ups: usize,
 }
 
 impl Charge {
-    pub(crate) fn new(
-        product: Product,
-        id: &str,
-        order: &str,
-        amount: u64,
-        method: &'static str,
-    ) -> Self {
+    pub fn new(product: Product, id: &str, order: &str, amount: u64, method: &'static str) -> Self {
         Self {
             product,
             id: id.to_owned(),
@@ -183,15 +187,15 @@ impl Charge {
     /// notifications still go by the true state.
     ///
     /// Assumption: a status can lag. No reference promises that a look-up shows the latest write.
-    pub(crate) fn hold_status(&mut self) {
+    pub fn hold_status(&mut self) {
         self.held = Some(Box::new(self.clone()));
     }
 
-    pub(crate) fn release_status(&mut self) {
+    pub fn release_status(&mut self) {
         self.held = None;
     }
 
-    pub(crate) fn add_refund(&mut self, key: &str, amount: u64, status: Status) -> Refund {
+    pub fn add_refund(&mut self, key: &str, amount: u64, status: Status) -> Refund {
         let id = format!("rfd-{}", uuid::Uuid::now_v7());
         let refund = Refund { id, key: key.to_owned(), amount, status };
         self.refunds.push(refund.clone());
@@ -199,7 +203,7 @@ impl Charge {
     }
 
     /// Returns the amounts that went to the buyer or may still go.
-    pub(crate) fn paid(&self) -> Vec<u64> {
+    pub fn paid(&self) -> Vec<u64> {
         let mut amounts = self.refunded();
         let links = self.links.iter().filter(|link| link.may_pay());
         amounts.extend(links.map(|link| link.amount));
