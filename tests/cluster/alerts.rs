@@ -9,12 +9,12 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
+use stampede_test_support::http::Request;
+use stampede_test_support::machine;
 
 use crate::harness::{Cluster, free_port, until};
 use crate::support::skip;
@@ -149,12 +149,8 @@ impl Prometheus {
 
     /// Returns the `data` of an API response, or `None` while Prometheus does not respond.
     fn api(&self, path: &str) -> Option<Value> {
-        let mut stream = TcpStream::connect(("127.0.0.1", self.port)).ok()?;
-        // HTTP/1.0, so that the response is not chunked.
-        write!(stream, "GET /api/v1/{path} HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).ok()?;
-        let mut answer: Value = serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()?;
+        let address = format!("127.0.0.1:{}", self.port);
+        let mut answer = Request::get(&address, &format!("/api/v1/{path}")).send().ok()?.json();
         Some(answer["data"].take())
     }
 
@@ -295,7 +291,7 @@ fn only_a_start_after_a_crash_is_unclean() {
 
 #[test]
 fn alerts_and_overview_follow_killed_and_restarted_nodes() {
-    stampede_test_support::machine::reserve();
+    machine::reserve();
     if !has_prometheus() {
         return;
     }

@@ -6,12 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use serde_json::Value;
+use stampede_test_support::http::Request;
+use stampede_test_support::machine;
 
 use crate::harness::until;
 use crate::support::skip;
@@ -205,12 +206,8 @@ impl Containers {
     fn values(&self, query: &str) -> Option<Vec<String>> {
         let format = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}";
         let address = docker(&["inspect", "--format", format, self.container("prometheus")]);
-        let mut stream = TcpStream::connect((address, 9090)).ok()?;
-        write!(stream, "GET /api/v1/query?query={query} HTTP/1.0\r\nHost: localhost\r\n\r\n")
-            .ok()?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).ok()?;
-        let answer: Value = serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()?;
+        let path = format!("/api/v1/query?query={query}");
+        let answer = Request::get(&format!("{address}:9090"), &path).send().ok()?.json();
         let value = |series: &Value| series["value"][1].as_str().map(ToOwned::to_owned);
         answer["data"]["result"].as_array()?.iter().map(value).collect()
     }
@@ -284,7 +281,7 @@ fn stamp_letter(all: &Containers, admin: &Path, [service, port]: [&str; 2]) -> V
 
 #[test]
 fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
-    stampede_test_support::machine::reserve();
+    machine::reserve();
     let Some(compose) = compose() else {
         return skip("a running Docker engine with Compose");
     };
