@@ -9,7 +9,7 @@ const PORTS: Range<u16> = 10_000..20_000;
 
 /// Returns a TCP port that no other test gets while this process runs.
 ///
-/// Tests run in separate processes. Each reserves a port by holding the UDP port of the same number.
+/// Tests run in separate processes. Each reserves a port by holding the UDP port of that number.
 pub fn free_port() -> u16 {
     // Processes start at different ports, so that a port is seldom used again at once.
     let first = std::process::id() as usize * 97 % PORTS.len();
