@@ -38,7 +38,7 @@ jobs:
         with:
           fetch-depth: 0 # `cargo install --git` needs a complete clone
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      # With micromamba on the PATH, the Makefile downloads SeaweedFS, and RocksDB instead of compiling it.
+      # With micromamba on the PATH, make downloads SeaweedFS, and RocksDB instead of compiling it.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
