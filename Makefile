@@ -26,7 +26,7 @@ BIN := $(CARGO_TARGET_DIR)/drill
 ROCKSDB ?=
 $(if $(filter-out static,$(ROCKSDB)),$(error ROCKSDB must be empty or static))
 WITH_STATIC_ROCKSDB := ROCKSDB_LIB_DIR="$$($(CURDIR)/.ci/rocksdb static)" ROCKSDB_STATIC=1
-WITH_ROCKSDB := $(if $(ROCKSDB),$(WITH_STATIC_ROCKSDB))
+WITH_ROCKSDB := $(if $(ROCKSDB),$(WITH_STATIC_ROCKSDB),ROCKSDB_LIB_DIR="$$(.ci/rocksdb chosen)")
 CARGO := STAMPEDE_REVISION=unknown $(WITH_ROCKSDB) cargo
 CARGO_DRILL := $(WITH_REVISION) $(WITH_ROCKSDB) cargo
 CARGO_RELEASE := $(WITH_REVISION) $(WITH_STATIC_ROCKSDB) cargo
@@ -71,7 +71,7 @@ FUZZED := audit backup gateways input pdf reconciliation
 ARGS ?= --help
 IMAGE ?= stampede
 DRILL_IMAGE ?= stampede-drill
-KUBECTL ?= $$(command -v kubectl)
+KUBECTL ?= $$(PATH="$$(.ci/tools path)" command -v kubectl)
 # Has every planted bug; each is picked by its number (src/base/planted.rs).
 PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
 # All but 11 and 12, which live in transport, and 16, which has a test of its own.

@@ -8,4 +8,7 @@ mod rocksdb_rpath;
 fn main() {
     rocksdb_rpath::main();
     revision::export(std::path::Path::new("."));
+
+    // Cargo also sets this when it runs a test, which must not use a developer's own cluster.
+    println!("cargo:rustc-env=STAMPEDE_CONTEXT=none");
 }

@@ -5,4 +5,7 @@ mod revision;
 
 fn main() {
     revision::export(std::path::Path::new(".."));
+
+    // Cargo also sets this when it runs a test, which must not use a developer's own cluster.
+    println!("cargo:rustc-env=STAMPEDE_CONTEXT=none");
 }

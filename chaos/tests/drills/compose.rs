@@ -206,7 +206,7 @@ impl Project {
         let verdict: Verdict =
             serde_json::from_slice(&std::fs::read(self.path(name).join("verdict.json")).unwrap())
                 .unwrap();
-        assert!(verdict.drill_id.is_some() && verdict.orders_issued > 0, "{printed}");
+        assert!(verdict.drill_id.is_some() && verdict.orders_issued > 100, "{printed}");
         assert_eq!(verdict.faults.len(), faults.matches("kind =").count(), "{printed}");
         assert_eq!(self.doctor(), (Some(0), "the platform shows no leftovers\n".to_owned()));
     }
@@ -270,12 +270,10 @@ fn compose_cluster_is_drilled_twice_and_a_customers_orders_stay_whole() {
         }));
         is_done.store(true, Ordering::Relaxed);
         drilled.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-
-        let during_drills = customer.join().unwrap();
-        assert!(during_drills.len() > 1, "the customer stopped buying: {during_drills:?}");
-        bought.extend(during_drills);
+        bought.extend(customer.join().unwrap());
     });
 
+    assert!(bought.len() > 20, "the customer bought only {} times", bought.len());
     for then in &bought {
         let now = project.cli(&format!("order get {}", then["order_id"].as_str().unwrap()));
         assert_eq!((&now["state"], &now["codes"]), (&json!("issued"), &then["codes"]), "{now}");

@@ -545,7 +545,7 @@ fn noisy_portal_is_held_to_its_quota() {
     let (_folder, run) =
         run_scenario(&with_portals_of("noisy-portal").with(flood).phases("1s", "3s", "1s"));
     let results = portal_results(&run);
-    assert!(results["counts"]["PORTAL_QUOTA_EXCEEDED"].as_u64() > Some(0), "{results}");
+    assert!(results["counts"]["PORTAL_QUOTA_EXCEEDED"].as_u64() > Some(100), "{results}");
     assert_eq!(results["flood"]["others"].as_array().map(Vec::len), Some(3), "{results}");
     assert!(
         std::fs::read_to_string(run.join("report.html"))

@@ -106,7 +106,9 @@ fn stalled_handshakes_block_nobody_and_denials_are_logged_at_a_bounded_rate() {
         .flat_map(|address| [(address, &[][..]), (address, &[0x16, 3, 1, 2])])
         .map(stall)
         .collect();
-    cluster.buy(1);
+    // The default timeout is too short to wait for the stalled handshakes one after another.
+    let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
+    cluster.pay(placed["order_id"].as_str().unwrap());
     for mut stream in stalled {
         let closed = stream
             .read_to_end(&mut Vec::new())
