@@ -163,7 +163,8 @@ verify: setup verify-pages docs ## Check formatting, lints, docs and licences, w
 
 verify-pages: ## Type-check and lint the web pages and their tests (part of verify)
 	@.ci/tools need pages
-	tsc --project $(PAGES)
+	@# The package's script expects an activated conda environment.
+	CONDA_PREFIX="$$(dirname "$$(command -v tsc)")/.." tsc --project $(PAGES)
 	cd $(PAGES) && biome check --error-on-warnings
 	ruff check --no-cache tests/browser
 
