@@ -1,7 +1,7 @@
 //! Tests of the node as a process: its environment, SIGHUP and its standard error.
 
 use std::ffi::OsStr;
-use std::io::Read as _;
+use std::io::{Read as _, Write as _};
 
 use stampede_test_support::http::Request;
 
