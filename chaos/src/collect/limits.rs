@@ -5,6 +5,10 @@ use std::time::Duration;
 /// Idle timeout of a watch stream. A node sends a message at least every five seconds.
 pub const WATCH_IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 
+/// Time for a node to send the log's next entry, while other nodes respond. Explored scenarios keep
+/// only about two seconds of their log.
+pub(crate) const TAIL_DEADLINE_MIN: Duration = Duration::from_millis(500);
+
 /// Polling interval of each node's digests. A node keeps the last 4,096.
 pub const DIGEST_INTERVAL: Duration = Duration::from_millis(500);
 /// The history keeps the digests at log indexes that are multiples of this number. That is enough

@@ -8,6 +8,7 @@
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures_util::future::BoxFuture;
@@ -22,6 +23,7 @@ use tokio::sync::watch;
 use tonic::Code;
 
 use super::{interval, stopped};
+use crate::limits;
 
 /// A shared writer of `log.bin`.
 #[derive(Clone)]
@@ -50,7 +52,7 @@ impl LogFile {
         node: &Node,
         indexes: RangeInclusive<u64>,
     ) -> Result<(), ReadError> {
-        let mut entries = Export::open(node, *indexes.start()).await?;
+        let mut entries = Export::open(node, *indexes.start(), ADMIN_DEADLINE).await?;
         while let Some(entry) =
             entries.next().await?.filter(|entry| entry.log_index <= *indexes.end())
         {
@@ -112,7 +114,7 @@ impl LogTail {
     /// The log does not reach `index`, or the file cannot be written.
     pub fn finish_early(mut self, node: &Node, index: u64) -> BoxFuture<'_, anyhow::Result<u64>> {
         Box::pin(async move {
-            match self.read_from(node).await {
+            match self.read_from(node, ADMIN_DEADLINE).await {
                 Ok(()) if self.next_index > index => {}
                 Ok(()) => bail!(
                     "the exported log ends before index {}, but must reach {index}",
@@ -127,7 +129,7 @@ impl LogTail {
     }
 
     /// Reads until `stop`, from the first node that has new entries. A node without any may be
-    /// lagging.
+    /// lagging. A silent node is soon left, because the others may purge the entries meanwhile.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -139,18 +141,22 @@ impl LogTail {
         Box::pin(async move {
             let mut ticks = interval(EXPORT_INTERVAL);
             let mut turn = 0;
+            let mut deadline = limits::TAIL_DEADLINE_MIN;
             loop {
                 tokio::select! {
                     () = stopped(&mut stop) => return Ok(self),
                     _ = ticks.tick() => {}
                 }
+
+                let mut has_response = false;
                 for _ in cluster.nodes() {
                     let node = &cluster.nodes()[turn % cluster.nodes().len()];
                     let next_index = self.next_index;
                     let read = tokio::select! {
                         () = stopped(&mut stop) => return Ok(self),
-                        read = self.read_from(node) => read,
+                        read = self.read_from(node, deadline) => read,
                     };
+                    has_response |= read.is_ok();
                     match read {
                         Ok(()) if self.next_index > next_index => break,
                         Ok(()) => {}
@@ -163,6 +169,13 @@ impl LogTail {
                     }
                     turn += 1;
                 }
+
+                // If no node responded, they may all be slow.
+                deadline = if has_response {
+                    limits::TAIL_DEADLINE_MIN
+                } else {
+                    (deadline * 2).min(ADMIN_DEADLINE)
+                };
             }
         })
     }
@@ -182,7 +195,7 @@ impl LogTail {
                 if self.next_index > index {
                     break;
                 }
-                match self.read_from(node).await {
+                match self.read_from(node, ADMIN_DEADLINE).await {
                     Ok(()) => {}
                     Err(ReadError::Node(error)) => self.last_error = Some(error),
                     Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
@@ -214,8 +227,8 @@ impl LogTail {
     }
 
     /// Resumes where the last read ended.
-    async fn read_from(&mut self, node: &Node) -> Result<(), ReadError> {
-        let mut entries = Export::open(node, self.next_index).await?;
+    async fn read_from(&mut self, node: &Node, deadline: Duration) -> Result<(), ReadError> {
+        let mut entries = Export::open(node, self.next_index, deadline).await?;
         while let Some(entry) =
             entries.next().await?.filter(|entry| entry.log_index <= self.last_index)
         {
@@ -238,20 +251,23 @@ impl LogTail {
 /// One node's stream of log entries.
 struct Export {
     node: u16,
+    /// The time for each message.
+    deadline: Duration,
     entries: tonic::Streaming<ExportLogResponse>,
 }
 
 impl Export {
-    async fn open(node: &Node, from_index: u64) -> Result<Self, ReadError> {
+    async fn open(node: &Node, from_index: u64, deadline: Duration) -> Result<Self, ReadError> {
         let mut admin = node.admin_api();
         let id = node.id();
         let opening = admin.export_log(ExportLogRequest { from_index });
-        let opened = timeout(ADMIN_DEADLINE, opening).await.map_err(|_| no_response(id))?;
-        Ok(Self { node: id, entries: opened.map_err(|status| refused(id, &status))?.into_inner() })
+        let opened = timeout(deadline, opening).await.map_err(|_| no_response(id))?;
+        let entries = opened.map_err(|status| refused(id, &status))?.into_inner();
+        Ok(Self { node: id, deadline, entries })
     }
 
     async fn next(&mut self) -> Result<Option<ExportLogResponse>, ReadError> {
-        let next = timeout(ADMIN_DEADLINE, self.entries.message()).await;
+        let next = timeout(self.deadline, self.entries.message()).await;
         next.map_err(|_| no_response(self.node))?.map_err(|status| refused(self.node, &status))
     }
 }

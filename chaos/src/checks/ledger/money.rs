@@ -75,10 +75,21 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
         let mut counted = sums.0.get(&scan.kept_as).copied().unwrap_or_default();
         counted.policy_version =
             scan.policies.iter().map(|policy| policy.version).max().unwrap_or(0);
+        let kept = scan.header.totals.as_ref().map(wire::totals);
+
         // The scan has no record of a settlement whose refund fell due again. So the number of
         // those settlements comes from the log.
-        counted.refunds_settled += replay.reopened.get(&scan.header.applied_index).unwrap_or(&0);
-        let kept = scan.header.totals.as_ref().map(wire::totals);
+        let surplus =
+            kept.map_or(0, |kept| kept.refunds_settled.saturating_sub(counted.refunds_settled));
+        if let Some(reopened) = replay.reopened.get(&scan.header.applied_index) {
+            counted.refunds_settled += reopened;
+        } else if surplus > 0 {
+            counted.refunds_settled += surplus;
+            finding.mark_inconclusive(format!(
+                "node {node}: the exported log is too short to explain {surplus} settlements"
+            ));
+        }
+
         if kept != Some(counted) {
             let index = Some(scan.header.applied_index);
             finding.violated(&[], index, || {

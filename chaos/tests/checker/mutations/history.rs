@@ -177,3 +177,15 @@ fn run_without_reads_holds() {
         });
     });
 }
+
+#[test]
+fn bounced_payout_beyond_the_exported_log_is_inconclusive() {
+    let mut run = crate::fixtures::payouts::with_payouts(SEED, ORDERS, PER_ROUND);
+    run.log.truncate(200);
+
+    let verdict = verdict_of(&run);
+
+    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
+    let v6 = verdict.invariants.iter().find(|finding| finding.id == "V6").unwrap();
+    assert!(v6.inconclusive.iter().any(|why| why.contains("too short to explain")), "{v6:?}");
+}
