@@ -157,7 +157,8 @@ verify: setup verify-pages docs ## Check formatting, lints, docs and licences, w
 	MYPYPATH=$(PYTHON_STUBS) mypy --strict --cache-dir /dev/null $(PYTHON_SOURCES)
 	$(CARGO) clippy $(ALL) --all-targets -- -D warnings
 	@# As plain cargo and an editor see the code: no flags, and no drill controls.
-	$(CARGO) clippy --locked --all-targets $(AS_IN_A_RELEASE) -- -D warnings
+	$(CARGO) clippy --locked --all-targets -- -D warnings
+	$(CARGO) check --locked --workspace --bins $(AS_IN_A_RELEASE)
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(ALL) --no-deps
 	cargo-deny check bans licenses sources
 
