@@ -56,7 +56,7 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
         bounce = '20%'
         expired_link = '30%'
         stalled_status = '12%'
-        mistyped_address = '50%'
+        mistyped_address = '80%'
     ";
     let scenario = shortened("refund-rush").with(mishaps).phases("2s", "12s", "2s");
     let scenario = scenario.required_fault("kill-leader", "2s", "500ms").required_fault(
