@@ -5,6 +5,7 @@ mod fixture;
 
 use std::fs;
 use std::path::PathBuf;
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use stampede_test_support::gateways::Gateways;
@@ -186,8 +187,22 @@ fn connect_gateways(client: &mut Client, answers: &Answers) -> Gateways {
 
 fn check_outputs(client: &mut Client, outputs: &Outputs) {
     for (line, released) in outputs {
-        assert_same_values(line, released, &client.run(line));
+        assert_same_values(line, &without_ended_overlaps(released), &client.run(line));
     }
+}
+
+/// The overlap of two webhook secrets is shown only until it ends.
+fn without_ended_overlaps(released: &Value) -> Value {
+    let now = UNIX_EPOCH.elapsed().unwrap();
+    let mut expected = released.clone();
+
+    for row in expected.as_array_mut().into_iter().flatten() {
+        let end = row["overlap_ends_at_ms"].as_u64().map(Duration::from_millis);
+        if end.is_some_and(|end| end <= now) {
+            row["overlap_ends_at_ms"] = Value::Null;
+        }
+    }
+    expected
 }
 
 fn check_claim_holds(client: &mut Client) {
