@@ -5,7 +5,6 @@ mod fixture;
 
 use std::fs;
 use std::path::PathBuf;
-use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use stampede_test_support::gateways::Gateways;
@@ -193,11 +192,11 @@ fn check_outputs(client: &mut Client, outputs: &Outputs) {
 
 /// The overlap of two webhook secrets is shown only until it ends.
 fn without_ended_overlaps(released: &Value) -> Value {
-    let now = UNIX_EPOCH.elapsed().unwrap();
+    let now = stampede_base::clock::unix_ms();
     let mut expected = released.clone();
 
     for row in expected.as_array_mut().into_iter().flatten() {
-        let end = row["overlap_ends_at_ms"].as_u64().map(Duration::from_millis);
+        let end = row["overlap_ends_at_ms"].as_u64();
         if end.is_some_and(|end| end <= now) {
             row["overlap_ends_at_ms"] = Value::Null;
         }
