@@ -168,7 +168,7 @@ fn grpcurl_connects_as_the_manual_says() {
         None,
         &["key", "create", "portal", "shop", "--file", cluster.path("shop.key").to_str().unwrap()],
     );
-    let manual = repository_file("docs/operate/credentials.md");
+    let manual = repository_file("docs/operate/security.md");
     let example = manual
         .split("```sh\n")
         .find(|block| block.starts_with("grpcurl"))
