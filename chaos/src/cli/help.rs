@@ -69,7 +69,7 @@ pub(crate) const EXPLORE: &str = "Examples:
   stampede-chaos explore --first-seed 100 --seeds 5 --no-shrink --output json
 
 Each run exits as `run --fail-on safety` does, and the most severe code is the
-command's. See docs/drills/exploring.md.";
+command's. See docs/drills/running.md.";
 
 pub(crate) const HEAL_EXAMPLES: &str = "Examples:
   # Clean up after every killed run in target/drills

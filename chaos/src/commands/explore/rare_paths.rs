@@ -203,7 +203,7 @@ mod tests {
 
     #[test]
     fn every_path_is_documented_and_every_event_exists() {
-        let page = include_str!("../../../../docs/drills/exploring.md");
+        let page = include_str!("../../../../docs/contributing/validation.md");
         for name in names() {
             assert!(page.contains(&format!("`{name}`")), "{name}");
         }
