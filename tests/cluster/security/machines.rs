@@ -240,7 +240,7 @@ fn manual_deploys_rehearses_and_restores_after_a_total_loss() {
         let has = |wanted: &str| printed.lines().any(|line| masked(line) == masked(wanted));
         output.status.success() && has("orders 1") && has("encrypted true")
     });
-    let rehearsed = site.follow("rehearse.md", "The commands");
+    let rehearsed = site.follow("backup.md", "Rehearse a restore");
     assert!(rehearsed.contains("issued"), "the rehearsal lacks the sale");
     assert_total_loss_is_survived(&site);
 }
@@ -496,7 +496,7 @@ fn folder_of_0_3_0_is_prepared_for_a_restore_on_other_machines() {
         assert_eq!(read("shared.toml"), before);
     }
 
-    let documented = commands("lost-everything.md", "A folder from release 0.3.0").remove(0);
+    let documented = commands("upgrade.md", "A folder from release 0.3.0").remove(0);
     assert_ok(&run(&format!("{documented} --hosts new1.example,new2.example,new3.example")));
     let shared = read("machines/new1.example/etc/shared.toml");
     for part in ["s3://backups/prod-restored-", "# mine", "new3.example:7701"] {
