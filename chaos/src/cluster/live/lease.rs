@@ -182,20 +182,30 @@ impl Orders {
         }
     }
 
-    /// Cancels the current order, and also the next order, which an abandoned renewal may have
-    /// placed.
+    /// Cancels the current order. It also places and cancels the next order, so that a renewal that
+    /// is still in flight becomes a repeated request, and reserves nothing.
     async fn cancel(&mut self) {
+        let next = self.placed + 1;
+        let release = [
+            self.cancellation(self.placed),
+            command::Command::PlaceOrder(self.order(next)),
+            self.cancellation(next),
+        ];
+
         for _ in 0..self.clients.len() {
-            let numbers = [self.placed, self.placed + 1];
-            let cancellations = numbers.map(|number| self.cancellation(number));
-            if self.submit(cancellations).await.is_some() {
+            let result = self.submit(release.clone()).await;
+            // A node that cannot take writes responds too, with an error for each command.
+            if matches!(result, Some(command_result::Result::CancelOrder(_))) {
                 return;
             }
         }
     }
 
     /// Sends a batch to the next node, and returns the result of its last command.
-    async fn submit(&mut self, commands: [command::Command; 2]) -> Option<command_result::Result> {
+    async fn submit<const N: usize>(
+        &mut self,
+        commands: [command::Command; N],
+    ) -> Option<command_result::Result> {
         let commands = commands.map(|command| Command { command: Some(command) }).into();
         self.clients.rotate_left(1);
         let response = in_time(
