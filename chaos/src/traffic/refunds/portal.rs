@@ -5,7 +5,7 @@
 //! those books too.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
@@ -29,6 +29,8 @@ type Clients = (RefundServiceClient<Channel>, PayoutLinkServiceClient<Channel>);
 pub(super) struct Portal {
     nodes: Vec<Renewing<Clients>>,
     calls: AtomicUsize,
+    /// A corrected address has made a node void a link.
+    pub(super) has_voided_link: AtomicBool,
 }
 
 impl Portal {
@@ -41,6 +43,7 @@ impl Portal {
         Self {
             nodes: nodes.iter().map(|address| Renewing::new(address, connect)).collect(),
             calls: AtomicUsize::new(0),
+            has_voided_link: AtomicBool::new(false),
         }
     }
 

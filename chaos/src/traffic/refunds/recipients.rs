@@ -5,6 +5,7 @@
 //! (payout-links-overview). A link is therefore claimed even if no node has heard that it exists.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use stampede_chaos_history::ProviderStep;
 use stampede_chaos_scenario::Mishap;
@@ -47,8 +48,23 @@ impl RefundProvider {
         let shared = shared.clone();
         self.begin(async move {
             tokio::time::sleep(delay).await;
+            if is_stranger {
+                provider.wait_for_first_void().await;
+            }
             provider.claim_or_expire(&shared, index, is_ignored);
         });
+    }
+
+    /// Lets a correction win the first race, because a run that voids no link is inconclusive.
+    async fn wait_for_first_void(&self) {
+        let voided = async {
+            while !self.portal.has_voided_link.load(Ordering::Relaxed) {
+                tokio::time::sleep(limits::REFUND_INTERVAL).await;
+            }
+        };
+
+        // No node can void a link whose id it never learnt, so the stranger claims in the end.
+        let _timed_out = tokio::time::timeout(self.times.stalled_lag(), voided).await;
     }
 
     pub(super) fn claim_or_expire(

@@ -4,6 +4,7 @@
 //! status for errors. Assumption: an unknown id gets 404, and other errors get 400.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use hyper::StatusCode;
 use serde_json::{Value, json};
@@ -59,6 +60,7 @@ pub(super) fn void(provider: &Arc<RefundProvider>, id: &str) -> Routed {
         return Err(invalid());
     }
     provider.note(&account, Mishap::VoidedLink);
+    provider.portal.has_voided_link.store(true, Ordering::Relaxed);
     provider.advance(&shared, &mut account, index, Stage::Voided);
     if provider.befalls(&account, Mishap::LostResponse, &mut random) {
         return Ok(unanswered(&mut random));
