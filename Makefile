@@ -80,7 +80,7 @@ SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 DISK_BUGS := 19 20 21 22 23 24 25 26 27 28 30 31
 
 help: ## Show this list
-	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
+	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 25
 
 # make exits with 2 whenever a recipe fails; the last line of a drill gives the drill's own code.
 drill: build ## Load three local nodes, kill their leaders and check the result (SCENARIO=file DRILL_ARGS="--seed 7" FAIL_ON=any)
@@ -94,6 +94,13 @@ drills: build drill-tools ## Run every scenario except soak and casn2024-full wi
 
 explore: build drill-tools ## Run random combinations of features and faults with new seeds, and shrink the failures (FOR=2h DRILL_ARGS=--no-shrink)
 	$(BIN)/stampede-chaos explore --for $(FOR) $(DRILL_ARGS)
+
+# Such a scenario opens with "# With seed N:".
+regression-drills: build drill-tools ## Repeat each explored scenario that once found a defect, with its seed
+	for file in $$(grep -l '^# With seed ' chaos/scenarios/explore/*.toml); do \
+	  seed=$$(sed -n 's/^# With seed \([0-9]*\).*/\1/p' "$$file"); \
+	  $(BIN)/stampede-chaos run "$$file" --seed "$$seed" --fail-on $(FAIL_ON); \
+	done
 
 upgrade-drill: build ## Upgrade three nodes under load from a release, which it builds from the git history (FROM=0.1.0 ROCKSDB=static)
 	@# Release 0.1.0 does not record the folder of a shared RocksDB.
@@ -162,12 +169,17 @@ verify: setup verify-pages docs ## Check formatting, lints, docs and licences, w
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(ALL) --no-deps
 	cargo-deny check bans licenses sources
 
+verify-pages docs: export PATH := $(shell CACHE="$(CACHE)" .ci/tools page-path):$(PATH)
 verify-pages: ## Type-check and lint the web pages and their tests (part of verify)
 	@.ci/tools need pages
 	@# The package's script expects an activated conda environment.
 	CONDA_PREFIX="$$(dirname "$$(command -v tsc)")/.." tsc --project $(PAGES)
 	cd $(PAGES) && biome check --error-on-warnings
 	ruff check --no-cache tests/browser
+
+# Several tests write to one page, so they run one at a time.
+generate: setup nextest ## Write the manual's generated tables, keys.toml and the generated recording rules from the code
+	UPDATE_DOCS=1 $(RUN_TESTS) $(ALL) --test-threads 1 -E 'test(/(^|::)generated_/)'
 
 docs: ## Build the manual as a book in target/manual/, and check its links
 	@.ci/tools need manual

@@ -28,7 +28,7 @@ jobs:
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
           && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make upgrade-drill",
-          "make upgrade-drill FROM=0.3.0 DRILL_ARGS=--seed=958107",
+          "make upgrade-drill FROM=0.3.0 DRILL_ARGS=--seed=958107", "make regression-drills",
           "make installer-test", "make install-check", "make msrv", "make advisories"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.
