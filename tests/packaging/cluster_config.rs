@@ -50,22 +50,15 @@ fn every_exit_code_is_documented() {
     }
 }
 
-/// Set this variable to regenerate the file.
-const UPDATE: &str = "STAMPEDE_UPDATE_KEYS_TOML";
-
 #[test]
-fn keys_toml_is_up_to_date() {
+fn generated_keys_toml_is_current() {
     let path = folder().join("keys.toml");
     let made = format!(
         "# Every key with its default, as `stampede config print` shows it. A test generates this \
          file.\n\n{}",
         reference()
     );
-    if std::env::var_os(UPDATE).is_some() {
-        std::fs::write(&path, &made).unwrap();
-    }
-    let written = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(written == made, "{} is out of date: run this test with {UPDATE}=1", path.display());
+    stampede_testkit::manual::assert_file_is_current(&path, &made);
 }
 
 #[test]
@@ -101,7 +94,7 @@ fn systemd_and_container_samples_are_valid_and_secure_for_each_member() {
 const SEALER_EXPOSURE_MAX: &str = "--threshold=20";
 
 #[test]
-fn generated_sealer_unit_is_valid_and_hardened() {
+fn sealer_unit_is_valid_and_hardened() {
     let generated = tempfile::tempdir().unwrap();
     assert!(
         stampede(&["generate", "systemd", "--dir", generated.path().to_str().unwrap()])

@@ -386,27 +386,16 @@ const PER_SERIES: [&str; 7] = [
     "stampede_stock_reserved_serials",
 ];
 
-/// Set this variable to regenerate the file.
-const UPDATE: &str = "STAMPEDE_UPDATE_METRICS_MD";
-
 #[test]
-fn metrics_reference_is_up_to_date() {
+fn generated_metrics_reference_is_current() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster-config/monitoring/metrics.md");
-    let made = metrics_md();
-    if std::env::var_os(UPDATE).is_some() {
-        std::fs::write(path, &made).unwrap();
-    }
-    let written = std::fs::read_to_string(path).unwrap();
-    assert!(
-        written == made,
-        "{path} is not what the code says: run this test with {UPDATE}=1, and read what changed"
-    );
+    stampede_testkit::manual::assert_file_is_current(path.as_ref(), &metrics_md());
 }
 
 const METRICS_MD_HEAD: &str = "\
 # Metrics
 
-This file is generated. After changing the code, run `STAMPEDE_UPDATE_METRICS_MD=1 make unit`.
+This file is generated. After changing the code, run `make generate`.
 The name, type, unit, kind and labels of each metric here are a contract.
 
 - Kind **R** describes the replicated ledger and is equal on all nodes at the same log index. Read

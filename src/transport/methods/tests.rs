@@ -98,25 +98,18 @@ fn the_writes_are_the_methods_with_a_body() {
     );
 }
 
-/// Checks that `derive` changes no line of a file. With `UPDATE_DOCS=1` it saves the changes.
+/// Checks that `derive` changes no line of a file. `make generate` saves the changes.
 /// `derive` returns `None` for the lines that are written by hand.
 fn assert_current(file: &str, derive: impl Fn(&str) -> Option<String>) {
     let text = fs::read_to_string(repository(file)).unwrap();
     assert!(text.lines().any(|line| derive(line).is_some()), "{file} has no derived line");
     let derived: String =
         text.lines().map(|line| derive(line).unwrap_or_else(|| line.to_owned()) + "\n").collect();
-    if std::env::var_os("UPDATE_DOCS").is_some() {
-        fs::write(repository(file), derived).unwrap();
-    } else {
-        assert!(
-            derived == text,
-            "{file} is out of date: run `UPDATE_DOCS=1 make unit TEST=methods::`"
-        );
-    }
+    stampede_testkit::manual::assert_file_is_current(&repository(file), &derived);
 }
 
 #[test]
-fn recording_rules_count_every_write() {
+fn generated_recording_rules_count_every_write() {
     let names = writes().map(|method| method.name).collect::<Vec<_>>().join("|");
     let has_write = |(_, method): &(&str, &Method)| writes().any(|write| write.name == method.name);
     let services: BTreeSet<_> = all().filter(has_write).map(|(service, _)| service).collect();
@@ -132,7 +125,7 @@ fn recording_rules_count_every_write() {
 }
 
 #[test]
-fn manual_lists_the_methods_of_each_role() {
+fn generated_table_lists_the_methods_of_each_role() {
     assert_current("docs/operate/security.md", |line| {
         let role =
             Role::every().find(|role| line.starts_with(&format!("| `{}` |", role.name())))?;

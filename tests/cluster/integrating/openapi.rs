@@ -133,7 +133,7 @@ fn node_conforms_to_its_openapi_document() {
 }
 
 #[test]
-fn generated_client_buys_and_uses_a_stamp() {
+fn client_from_the_schema_buys_and_uses_a_stamp() {
     if !succeeds("openapi-python-client", &["--version"]) || !succeeds("curl", &["--version"]) {
         return skip("openapi-python-client and curl");
     }
