@@ -66,7 +66,7 @@ pub(crate) const CONSOLE_COMMANDS_EXAMINED_MAX: usize = 10_000;
 pub(crate) const CONSOLE_REFUNDS_SORTED_MAX: usize = 3_000;
 /// Maximum number of portals whose sales are counted separately. If callers have no roles, the
 /// portal's name comes from the account id, so clients can create any number of portals.
-pub(crate) const CONSOLE_SALES_PORTALS_MAX: usize = 200;
+pub const CONSOLE_SALES_PORTALS_MAX: usize = 200;
 /// Minimum number of hexadecimal digits that a search treats as the start of an order id. The first
 /// group of a UUID has this many.
 pub(crate) const SEARCH_ORDER_DIGITS_MIN: usize = 8;

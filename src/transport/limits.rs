@@ -110,7 +110,7 @@ pub(crate) const BATCH_REST_MAX: Duration = Duration::from_secs(5);
 pub(crate) const SHARING_ADDRESSES_MAX: usize = 32;
 /// Maximum number of portals that get their own label value in a node's metrics. Each costs six
 /// time series.
-pub(crate) const PORTAL_LABELS_MAX: usize = 100;
+pub const PORTAL_LABELS_MAX: usize = 100;
 
 // Limits of automatic refunds and payout links.
 

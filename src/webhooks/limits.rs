@@ -2,7 +2,7 @@
 
 /// Maximum number of endpoints in a cluster. Each costs the leader a task, connections and several
 /// time series.
-pub(crate) const ENDPOINTS_MAX: usize = 100;
+pub const ENDPOINTS_MAX: usize = 100;
 /// Bytes of an endpoint's URL, which is as long as common servers accept.
 pub(crate) const ENDPOINT_URL_BYTES_MAX: usize = 2_048;
 /// Allowed networks of an endpoint: a few for each data centre.

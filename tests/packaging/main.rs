@@ -4,6 +4,7 @@
 
 mod support;
 
+mod bounds;
 mod cli_exit_codes;
 mod cluster_config;
 mod generated;
