@@ -2,7 +2,7 @@
 //!
 //! The ids are released: they appear in the output and in `verdict.json`. The table in
 //! `docs/drills/invariants.md` is generated from this file. After a change, run
-//! `UPDATE_DOCS=1 make unit TEST=invariant::`.
+//! `make generate`.
 
 /// Defines [`Invariant`] from rows of `Variant, id, title, description;`.
 macro_rules! invariants {
@@ -271,7 +271,7 @@ mod tests {
     use super::*;
 
     const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/drills/invariants.md");
-    const BEGIN: &str = "<!-- invariants: generated from chaos/src/checks/invariant.rs -->";
+    const BEGIN: &str = "<!-- invariants: written by `make generate` -->";
     const END: &str = "<!-- /invariants -->";
 
     /// The blank lines separate the table from the markers around it.
@@ -305,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn table_in_the_manual_is_up_to_date() {
+    fn generated_invariants_are_current() {
         stampede_chaos_util::manual::assert_table_is_current(PAGE, BEGIN, END, &markdown_table());
     }
 }

@@ -12,7 +12,7 @@ use super::Span;
 pub struct Alerts {
     /// Alerts that must fire after the first fault, and then clear.
     pub fire: BTreeSet<String>,
-    /// Alerts that must not fire. [`Self::OTHERS`] stands for every alert that is not in `fire`.
+    /// Alerts that must not fire. `"*"` stands for every alert that is not in `fire`.
     pub quiet: BTreeSet<String>,
     /// Alerts that stop the run if they fire.
     pub abort: BTreeSet<String>,

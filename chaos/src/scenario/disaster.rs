@@ -12,6 +12,8 @@ use super::Span;
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Disaster {
+    /// `lose-all` wipes every disk, and restores a backup. `lose-majority` wipes the disks of a
+    /// majority, and recovers from the remaining nodes, which had fallen behind.
     pub kind: DisasterKind,
     /// The time from the start of the fault phase. The disaster is delayed until the last fault is
     /// undone.
@@ -19,15 +21,19 @@ pub struct Disaster {
     /// The length of the period whose writes are lost. The cluster acknowledges these writes, but
     /// they do not reach the backup or the surviving nodes.
     pub lag: Span,
-    /// Series for which the operator proves a floor. Without serial leases, all others are retired.
+    /// The series that go on selling from a floor, such as `["EM1"]`. Without serial leases, the
+    /// restore retires all other series.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub floors: BTreeSet<String>,
-    /// Maps a retired series to the code of the new series from which its buyers then order.
+    /// The new series to which a retired series' buyers turn, such as `{ EM1 = "EN1" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub successors: BTreeMap<String, String>,
-    /// The new cluster holds traffic until the portals have handed in their first receipts.
+    /// If `true`, the tool restores with `--hold`: the new cluster holds traffic until the portals
+    /// have handed in their first receipts.
     #[serde(skip_serializing_if = "Not::not")]
     pub hold: bool,
+    /// Adds a third cluster with the same history: `old-cluster-alive`, `earlier-restore` or
+    /// `reverted-disks`. It needs `lose-all`, and `earlier-restore` needs serial leases.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub complication: Option<Complication>,
 }

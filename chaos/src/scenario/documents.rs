@@ -9,7 +9,8 @@ use super::{FaultKind, Rate, Scenario, Share};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Documents {
-    /// At least 2, because a buyer retries at another sealer.
+    /// The number of sealers, up to 7. It must be at least 2, because a buyer retries at another
+    /// sealer.
     pub sealers: u16,
     /// The steady rate at which buyers with documents arrive, in addition to the buyers of
     /// `[traffic]`.
@@ -32,37 +33,39 @@ pub struct DocumentShares {
     pub reference: Share,
     /// Buyers who name an order instead of their account.
     pub from_order: Share,
+    /// The buyer sends the same request to two sealers at once.
     repeated: Share,
+    /// The buyer sends different bytes under a reference that it has already used.
     rendered_again: Share,
+    /// The buyer adds a second stamp to the stamped file.
     two_stamps: Share,
+    /// The buyer sends one document under two references.
     two_copies: Share,
+    /// The buyer asks for the label in another position.
     moved_label: Share,
+    /// The buyer moves the label once more than a stamp allows.
     moved_too_often: Share,
+    /// The buyer asks for a preview.
     preview: Share,
+    /// The buyer sends a file that cannot be stamped.
     bad_file: Share,
+    /// The buyer sends what a broken web page sends in place of a file.
     placeholder: Share,
 }
 
-/// The requests that one buyer sends.
+/// The requests that one buyer sends. `DocumentShares` describes those that have a share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UseCase {
     /// The buyer sends one document once.
     Plain,
-    /// The buyer sends the same request to two sealers at once.
     Repeated,
-    /// The buyer sends a different file under a reference that is already in use.
     RenderedAgain,
-    /// The buyer sends the stamped file back for a second stamp.
     TwoStamps,
-    /// The buyer sends one document under two references.
     TwoCopies,
     MovedLabel,
-    /// The buyer moves the label until the stamp has the maximum number of seals, and then once
-    /// more.
     MovedTooOften,
     Preview,
     BadFile,
-    /// The buyer sends the placeholder that a broken web page would send instead of a file.
     Placeholder,
 }
 

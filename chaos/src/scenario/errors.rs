@@ -5,7 +5,7 @@
 
 use crate::{Required, limits};
 
-const MANUAL: &str = "docs/drills/scenarios.md";
+const MANUAL: &str = "docs/reference/scenario-keys.md";
 
 /// Explains why `text` could not be read as a scenario.
 pub(crate) fn explain(text: &str, error: toml::de::Error) -> String {

@@ -103,20 +103,23 @@ impl Faults {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct RandomFaults {
+    /// The kind of fault.
     pub kind: FaultKind,
+    /// The number of faults.
     pub count: u32,
-    /// The time until the fault is undone is drawn from this range.
+    /// The shortest time until a fault is undone.
     pub lasts_min: Span,
+    /// The longest time until a fault is undone.
     pub lasts_max: Span,
     /// See [`Parameters::delay`].
     pub delay: Option<Span>,
-    /// For clock faults: the size of the error.
+    /// See [`Parameters::offset`].
     pub offset: Option<Span>,
     /// See [`Parameters::point`].
     pub point: Option<CrashPoint>,
-    /// For resource limits: the limit.
+    /// See [`Parameters::limit`].
     pub limit: Option<Limit>,
-    /// For lossy and corrupting links.
+    /// See [`Parameters::packets`].
     pub packets: Option<Packets>,
     /// Each of these faults fires during another random fault, called its host. The seed chooses
     /// the host.
@@ -127,21 +130,26 @@ pub struct RandomFaults {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultAt {
+    /// The kind of fault.
     pub kind: FaultKind,
+    /// The time since the start of the fault phase.
     pub at: Span,
     /// The fault repeats at this interval until the phase ends.
     pub every: Option<Span>,
+    /// The time until the fault is undone.
     pub lasts: Span,
+    /// See [`Parameters::delay`].
     pub delay: Option<Span>,
-    /// For lossy and corrupting links.
+    /// See [`Parameters::packets`].
     pub packets: Option<Packets>,
-    /// For clock faults: the size of the error.
+    /// See [`Parameters::offset`].
     pub offset: Option<Span>,
     /// See [`Parameters::point`].
     pub point: Option<CrashPoint>,
-    /// For resource limits: the limit.
+    /// See [`Parameters::limit`].
     pub limit: Option<Limit>,
-    /// Selects among the possible targets, modulo their number. By default the seed chooses.
+    /// A number that selects the target, modulo the number of targets, and the shape of any damage.
+    /// By default the seed chooses.
     pub choice: Option<u32>,
     /// The fault does not wait for an earlier one to be undone, if the two can overlap.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -178,7 +186,7 @@ pub struct Required {
     /// Snapshots that a node must install from another.
     #[serde(default)]
     pub snapshot_installs: u32,
-    /// Faults of each kind that must take effect.
+    /// See [`FaultKind`] for the keys. Each value is the number of faults that must take effect.
     #[serde(flatten)]
     pub faults: BTreeMap<FaultKind, u32>,
 }

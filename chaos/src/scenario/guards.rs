@@ -8,14 +8,14 @@ use super::{Share, Size, Span};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Guards {
-    /// Duration of the whole run, not counting the check.
+    /// The longest time that the run may take, not counting the checker's time.
     pub wall_time: Span,
-    /// Size of the run folder.
+    /// The largest size of the run's folder.
     pub disk: Size,
-    /// Time without a response from any node, unless the tool has stopped them all.
+    /// The longest time without a response from any node, unless the tool has stopped them all.
     pub no_contact: Option<Span>,
-    /// A fault fires only if it leaves a majority and this many further nodes. With five nodes and
-    /// a margin of 1, four nodes must remain.
+    /// The run stops if the next fault would leave fewer nodes than a majority plus this many. On a
+    /// live cluster, the default is 0.
     pub quorum_margin: Option<u16>,
     pub money_at_risk: Option<MoneyAtRisk>,
     /// This guard is on by default on a live cluster.
@@ -26,6 +26,7 @@ pub struct Guards {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct RealTraffic {
+    /// The share of customers' calls that may fail or be slow.
     pub failing: Share,
     /// How long the share of such calls must stay above `failing`.
     pub lasts: Span,
@@ -44,6 +45,7 @@ impl Default for RealTraffic {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct MoneyAtRisk {
+    /// The most money that may be at risk.
     pub above_idr: u64,
     /// How long the money at risk must stay above `above_idr`.
     pub lasts: Span,

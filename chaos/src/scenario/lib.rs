@@ -1,5 +1,5 @@
-//! Scenarios: the cluster, traffic, faults and bounds of a drill. `docs/drills/scenarios.md` lists
-//! the keys.
+//! Scenarios: the cluster, traffic, faults and bounds of a drill. The doc comments of the keys
+//! become `docs/reference/scenario-keys.md`: after a change, run `make generate`.
 //!
 //! A scenario is one TOML file. Every value carries its unit ([`units`]), an unknown key is an
 //! error, and `check` names the key of any value that is out of range. All random choices come from
@@ -137,15 +137,16 @@ pub const BUILT_IN: [(&str, &str); 59] = [
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
-    /// Consists of `a-z`, `0-9` and `-`, because it becomes part of the run folder's name.
+    /// The scenario's name. It consists of `a-z`, `0-9` and `-`, because it becomes part of the run
+    /// folder's name.
     pub name: String,
     /// What the run is expected to show.
     pub hypothesis: String,
-    /// The scenario needs the whole machine, so `suite` runs nothing else concurrently.
+    /// If `true`, `stampede-chaos suite` runs no other scenario at the same time.
     #[serde(default)]
     pub alone: bool,
-    /// Failures of 2024 whose conditions the faults must reproduce. [`Self::provoked`] adds the
-    /// failures whose conditions the traffic reproduces.
+    /// The failures of 2024 that the faults must put to the test. The tool adds those that the
+    /// traffic provokes.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub provokes: BTreeSet<FailureOf2024>,
     pub cluster: Cluster,
@@ -181,14 +182,15 @@ pub struct Scenario {
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
+    /// The number of nodes, from 1 to 7.
     pub nodes: u16,
     /// Share of one core that each node may use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu: Option<Share>,
-    /// TLS is required on every port, and roles are enforced.
+    /// If `true`, every port requires TLS, and the nodes enforce roles.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub tls: bool,
-    /// Merged over what the drill writes into each node's configuration file.
+    /// Settings that the tool merges into each node's configuration.
     #[serde(default)]
     pub config: toml::Table,
 }
@@ -224,7 +226,7 @@ pub struct Phases {
     /// The length of the fault phase. With a bulk load, the phase ends earlier if the load
     /// finishes.
     pub faults: Span,
-    /// After the last fault is healed.
+    /// The time for which buyers keep arriving after the heal.
     pub settle: Span,
 }
 
@@ -232,31 +234,30 @@ pub struct Phases {
 #[derive(Debug, Clone, Copy, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct TimeBounds {
-    /// Maximum time from the moment that a majority is healthy to the first acknowledged write.
+    /// Once a majority is healthy, a write must succeed within this time (V14).
     pub first_success: Span,
-    /// Maximum time from the moment that a majority is healthy until the p99 latency is back at the
-    /// baseline.
+    /// Once a majority is healthy, the p99 latency must be normal within this time (V14).
     pub p99_back: Span,
-    /// The p99 latency counts as back at the baseline if it is at most this multiple of the
-    /// warm-up's p99.
+    /// A p99 of up to this multiple of the warm-up's p99 is normal.
     pub p99_factor: f64,
-    /// A p99 latency at or below this value counts as back at the baseline, whatever `p99_factor`
-    /// allows.
+    /// A p99 of up to this value is always normal.
     pub p99_floor: Span,
-    /// Maximum time after the heal until every unknown outcome is resolved, and each node has
-    /// accepted a fresh order. If a request's sender gave up, the time counts from when the tool
+    /// Within this time after the heal, every unknown outcome must be resolved (V12), and each node
+    /// must accept an order. If a request's sender gave up, the time counts from when the tool
     /// looks the request up.
     pub known: Span,
-    /// Time after the last fault until buyers are served as well as before the first fault.
+    /// This long after the last fault, the service must be back at its earlier level (V15).
     pub whole_again: Span,
-    /// Minimum goodput during a surge, as a fraction of the run's peak.
+    /// The fraction of its peak rate of issued orders that the cluster must keep in a surge, such
+    /// as `0.8` (V22).
     pub goodput_share: Option<f64>,
-    /// Maximum growth of memory, descriptors and disk use from the middle third of the fault phase
-    /// to the last.
+    /// The share by which a node's memory, descriptors and disk use may grow from the middle third
+    /// of the fault phase to the last (V23).
     pub growth: Option<Share>,
-    /// Maximum resident memory of a node.
+    /// The most resident memory that a node may use (V23).
     pub memory: Option<Size>,
-    /// Maximum number of calls that fail after the warm-up, even if their retries succeed.
+    /// Maximum number of calls that fail after the warm-up, even if their retries succeed. This
+    /// bound also applies with `--fail-on safety`.
     pub failed_calls: Option<u64>,
 }
 
@@ -470,5 +471,7 @@ impl Scenario {
     }
 }
 
+#[cfg(test)]
+mod manual;
 #[cfg(test)]
 mod tests;

@@ -7,6 +7,7 @@ use super::{Share, Size};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Network {
+    /// How the tool carries the traffic between nodes: `proxies`, `switch` or `nftables`.
     pub back_end: BackEnd,
 }
 

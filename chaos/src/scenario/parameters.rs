@@ -17,7 +17,8 @@ pub struct Parameters {
     pub offset: Option<Span>,
     /// For crashes and lost disks: the crash point. For isolations: the place to block.
     pub point: Option<CrashPoint>,
-    /// For resource limits: the limit.
+    /// For resource limits: a table with `cpu`, `memory` or `descriptors`, such as `{ cpu = "10%"
+    /// }`.
     pub limit: Option<Limit>,
 }
 

@@ -27,8 +27,8 @@ pub struct Refunds {
     /// `at_least` refunds are paid.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub low_balance: Option<Span>,
-    /// The delay with which look-ups show each step of a transfer. It applies to the share
-    /// `shares.lagging_status` of the transfers.
+    /// How late a look-up shows each step of a lagging transfer. Set it together with
+    /// `shares.lagging_status`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub status_lag: Option<Span>,
     pub shares: MishapShares,
@@ -54,31 +54,44 @@ impl Default for Refunds {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct MishapShares {
+    /// A request gets no response, and never takes effect.
     lost_request: Share,
+    /// A request gets no response, and takes effect later.
     slow_request: Share,
+    /// A request takes effect at once, but gets no response.
     lost_response: Share,
+    /// The gateway forgets the idempotency key, so a repeated request would pay again.
     forgotten_key: Share,
+    /// A refund at Xendit fails, or the disbursement of a claimed payout link fails.
     failed_transfer: Share,
+    /// Xendit pays a refund, and the money then comes back.
     bounce: Share,
+    /// The buyer ignores a payout link. A buyer never ignores a link whose id was lost, because
+    /// only a clerk could end that attempt.
     expired_link: Share,
+    /// The provider sends a notification twice.
     repeated_notice: Share,
+    /// Look-ups show a refund or payout link late, by `status_lag`. The response and the
+    /// notifications arrive on time.
     lagging_status: Share,
+    /// The response is lost, and the status and notifications come later than the nodes allow for.
+    /// When a node repeats the request, the gateway answers "duplicate".
     stalled_status: Share,
+    /// Midtrans answers 418, or Xendit answers `REFUND_TEMPORARILY_UNAVAILABLE`.
     temporary_refusal: Share,
+    /// The buyer gives a stranger's address, and then corrects it. The stranger claims the link
+    /// unless a node voids it first.
     mistyped_address: Share,
 }
 
-/// A simulated problem with a refund.
+/// A simulated problem with a refund. `MishapShares` describes those that have a share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mishap {
     LostRequest,
-    /// The connection closes at once, and the request takes effect later.
     SlowRequest,
     LostResponse,
-    /// The provider forgets the idempotency key, so a repeat of the request makes a second refund.
     ForgottenKey,
     FailedTransfer,
-    /// A refund that was paid comes back.
     Bounce,
     ExpiredLink,
     RepeatedNotice,
@@ -86,13 +99,9 @@ pub enum Mishap {
     OvertakenNotice,
     LowBalance,
     DailyCap,
-    /// Look-ups show each step of a transfer late, but within the nodes' `refunds.status_lag`.
     LaggingStatus,
-    /// The provider hides a refund for longer than the status lag that the nodes tolerate, but
-    /// still remembers its idempotency key.
     StalledStatus,
     TemporaryRefusal,
-    /// A buyer gives the portal a stranger's address, and then corrects it.
     MistypedAddress,
     /// The repeat of a refund is refused, because its key is in use.
     DuplicateRefund,

@@ -28,6 +28,7 @@ pub struct FaultsWhen {
     /// Shortest time since the last fault was undone.
     #[serde(default)]
     pub apart: Span,
+    /// A threshold for one or more measures. All must be reached at once.
     pub state: State,
     /// In the order in which they fire.
     pub faults: Vec<FaultWhen>,
@@ -64,15 +65,22 @@ impl FaultsWhen {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultWhen {
+    /// The kind of fault.
     pub kind: FaultKind,
     /// Time since the previous fault in the list fired.
     #[serde(default)]
     pub after: Span,
+    /// The time until the fault is undone.
     pub lasts: Span,
+    /// See [`Parameters::delay`].
     pub delay: Option<Span>,
+    /// See [`Parameters::packets`].
     pub packets: Option<Packets>,
+    /// See [`Parameters::offset`].
     pub offset: Option<Span>,
+    /// See [`Parameters::point`].
     pub point: Option<CrashPoint>,
+    /// See [`Parameters::limit`].
     pub limit: Option<Limit>,
 }
 
@@ -92,6 +100,7 @@ pub struct State(pub BTreeMap<Measure, Threshold>);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Threshold {
+    /// The value that the measure must reach.
     pub at_least: u64,
     /// After firing, the condition waits until the measure has dropped below this value before it
     /// can fire again. If no value is set, the condition can fire repeatedly while the measure
@@ -103,7 +112,9 @@ pub struct Threshold {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Measure {
+    /// Orders that await payment.
     OrdersAwaitingPayment,
+    /// Orders that are issued.
     OrdersIssued,
     /// Refunds that are due and not settled.
     RefundsDue,
@@ -115,6 +126,7 @@ pub enum Measure {
     EntriesBehind,
     /// Members that lack entries which the leader has purged, and so need a snapshot.
     MembersNeedSnapshot,
+    /// The Raft term.
     Term,
 }
 

@@ -1,7 +1,7 @@
 //! The table of JSON shapes in `docs/drills/export.md`, and the test that keeps it current.
 //!
 //! The macros that write a type as JSON also give it its shape, with the field types that the
-//! compiler infers. After a change, run `UPDATE_DOCS=1 make unit TEST=shapes::`.
+//! compiler infers. After a change, run `make generate`.
 
 use std::collections::BTreeMap;
 
@@ -178,8 +178,8 @@ impl<T: Shape> Shape for Box<T> {
 }
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/drills/export.md");
-const BEGIN: &str = "<!-- begin generated shapes -->\n";
-const END: &str = "<!-- end generated shapes -->";
+const BEGIN: &str = "<!-- shapes: written by `make generate` -->\n";
+const END: &str = "<!-- /shapes -->";
 /// The export writes these records as `call` and `late_response` lines.
 const JOINED: [&str; 3] = ["Invoke", "Return", "LateReturn"];
 
@@ -215,6 +215,6 @@ fn table_shows_flattened_nested_and_positional_values() {
 }
 
 #[test]
-fn table_in_the_manual_is_up_to_date() {
+fn generated_shapes_are_current() {
     stampede_chaos_util::manual::assert_table_is_current(PAGE, BEGIN, END, &markdown());
 }

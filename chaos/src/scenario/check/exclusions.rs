@@ -1,7 +1,7 @@
 //! The features that cannot be used together in one scenario.
 //!
-//! The table in `docs/drills/scenarios.md` is generated from this file. After a change, run
-//! `UPDATE_DOCS=1 make unit TEST=exclusions::`.
+//! The table in `docs/reference/scenario-keys.md` is generated from this file. After a change, run
+//! `make generate`.
 
 use anyhow::bail;
 
@@ -220,9 +220,9 @@ fn first_used(features: &[Feature], scenario: &Scenario) -> Option<&'static str>
 mod tests {
     use super::*;
 
-    const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/drills/scenarios.md");
-    const BEGIN: &str =
-        "<!-- exclusions: generated from chaos/src/scenario/check/exclusions.rs -->";
+    const PAGE: &str =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/scenario-keys.md");
+    const BEGIN: &str = "<!-- exclusions: written by `make generate` -->";
     const END: &str = "<!-- /exclusions -->";
 
     fn names(features: &[Feature]) -> String {
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn table_in_the_manual_is_up_to_date() {
+    fn generated_exclusions_are_current() {
         stampede_chaos_util::manual::assert_table_is_current(PAGE, BEGIN, END, &markdown_table());
     }
 

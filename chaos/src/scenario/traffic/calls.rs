@@ -7,14 +7,16 @@ use crate::{Rate, Share, Span, Surge};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Calls {
-    /// Further buyers, who stamp from their accounts and use every read. They arrive steadily.
+    /// The arrival rate of additional buyers, who stamp documents from their accounts and use every
+    /// kind of read. One of their accounts holds over 16 unused orders.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account_buyers: Option<Rate>,
-    /// The bulk load puts each of its stamps on a document.
+    /// The bulk load puts each of its stamps on a document, with `StampDocument`. It is then
+    /// limited to four stamps per order, and to 20 million stamps in all.
     #[serde(default)]
     pub stamp_bulk: bool,
-    /// Nodes get a second serial key when they restart, and the operator rotates to it after the
-    /// heal.
+    /// The operator rotates the serial key after the heal. A node gets the new key when it
+    /// restarts, so the rotation happens only if every node has restarted.
     #[serde(default)]
     pub rotate_serial_key: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -27,13 +29,13 @@ pub struct Calls {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Balancer {
-    /// The real load balancer that carries the purchases. Without one, the tool sends each purchase
-    /// to one ready node, and does not retry it.
+    /// The real load balancer that carries the purchases: `haproxy` or `nginx`. Without one, the
+    /// tool sends the purchases to the ready nodes in turn, and does not retry them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub program: Option<BalancerProgram>,
-    /// Every probe must pass.
+    /// If `true`, every probe must pass (V22).
     pub nodes_stay_ready: bool,
-    /// No new term may begin.
+    /// If `true`, no new term may begin from the warm-up until the last buyer has left (V22).
     pub leader_stays: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub purchases: Option<Purchases>,
@@ -66,12 +68,13 @@ impl BalancerProgram {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Purchases {
+    /// The arrival rate of purchases.
     pub rate: Rate,
-    /// The share that must succeed during each fault.
+    /// The objective: the share of purchases that must succeed during each fault (V14).
     pub succeed: Share,
-    /// The time from the start of a fault until purchases count.
+    /// The time from the start of a fault until purchases count. Every fault must last longer.
     pub grace: Span,
-    /// The longest time that any purchase may take, even within the grace.
+    /// With `program`: the longest time that any purchase may take, even within `grace` (V14).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait_max: Option<Span>,
 }

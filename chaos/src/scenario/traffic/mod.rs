@@ -47,16 +47,18 @@ pub fn merge(into: &mut Table, from: &Table) {
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Traffic {
+    /// `steady` keeps the arrival rate constant. `surge` ramps up to three times the base rate.
+    /// `casn2024` follows the published totals of Indonesia's 2024 civil-service registration, with
+    /// an assumed daily cycle.
     pub arrivals: Arrivals,
     /// Mean arrival rate.
     pub orders: Rate,
-    /// Sets a surge's peak rate to this multiple of the cluster's capacity, which the tool measures
-    /// first. `orders` is then the upper limit.
+    /// With `arrivals = "surge"`, sets the peak rate to this multiple of the measured capacity.
+    /// `orders` is then the upper limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times_served: Option<u32>,
-    /// Scales the load to the machine: the mean rate is this share of the capacity that is measured
-    /// before the warm-up.
-    /// `orders` is then the upper limit.
+    /// Sets the mean rate to this share of the capacity, which the tool measures before the
+    /// warm-up. `orders` is then the upper limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capacity_share: Option<Share>,
     /// Paid orders that fill the ledger before the warm-up. Some are sent again during the run.
@@ -64,9 +66,11 @@ pub struct Traffic {
     pub prefill: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bulk: Option<Bulk>,
+    /// The size of the smallest order.
     pub stamps_per_order_min: u32,
+    /// The size of the largest order.
     pub stamps_per_order_max: u32,
-    /// Buying accounts; orders are spread over them.
+    /// The number of accounts that place orders.
     pub accounts: u32,
     /// How long an order waits for its payment.
     pub payment_window: Span,
@@ -79,7 +83,7 @@ pub struct Traffic {
     /// Longest time from a payment's response to a void.
     #[serde(default)]
     pub void_delay_max: Span,
-    /// How often the auditor starts a list. Without it there is no auditor.
+    /// How often a simulated auditor starts to read a list. Without it there is no auditor.
     pub audit_interval: Option<Span>,
     /// How long the provider retries a payment's notification. By default, the provider never gives
     /// up.
@@ -149,6 +153,7 @@ impl Traffic {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Bulk {
+    /// The number of orders.
     pub orders: u32,
     /// The code of a series that the tool opens for these orders alone.
     pub series: String,
@@ -178,7 +183,8 @@ impl Default for Bulk {
 pub struct Shares {
     /// Buyers whose portal sends batches over a stream. The rest make unary calls.
     pub through_stream: Share,
-    /// Attempts of unary calls to the public API that go through REST instead of gRPC.
+    /// Attempts of unary calls to the public API that go through REST instead of gRPC. A retry may
+    /// use the other protocol. A run with a malformed REST response cannot pass.
     pub through_rest: Share,
     /// Charges that the gateway, Midtrans or Xendit, reports by webhook. The portal reports the
     /// rest.
@@ -193,6 +199,7 @@ pub struct Shares {
     pub never_pay: Share,
     /// Buyers who pay only after the order expired.
     pub pay_late: Share,
+    /// Buyers who pay a wrong amount.
     pub wrong_amount: Share,
     /// Buyers who pay twice, as two payments.
     pub double_payment: Share,
@@ -210,7 +217,9 @@ pub struct Shares {
     pub ask_order: Share,
     /// Reading buyers who accept a stale read from any node.
     pub ask_stale: Share,
+    /// Buyers who read their payment.
     pub ask_payment: Share,
+    /// Buyers who verify a stamp's code.
     pub verify_serial: Share,
     /// Buyers who void their order. They send the void even if the order was never issued.
     pub void: Share,
@@ -256,12 +265,15 @@ pub struct Policy {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Series {
+    /// The series' code of three characters.
     pub code: String,
+    /// The first serial number.
     pub first_number: u64,
     /// Number of stamps.
     pub capacity: u64,
+    /// The price of one stamp.
     pub face_value_idr: u32,
-    /// Share of all orders.
+    /// The series' share of the orders. The shares of all series must add up to 100 %.
     pub share: Share,
 }
 
@@ -275,10 +287,12 @@ pub struct Clients {
     pub deadline_on_wire: Share,
     /// First backoff before a retry. It doubles up to the maximum.
     pub retry_pause: Span,
+    /// The longest backoff.
     pub retry_pause_max: Span,
     /// Attempts before a buyer gives up. The outcome is looked up after the heal.
     pub attempts_max: u32,
-    /// Concurrent buyers. The tool sheds and counts further arrivals.
+    /// The most concurrent buyers. The tool sheds further arrivals, and the run is then
+    /// inconclusive.
     pub buyers_in_flight_max: u32,
     /// Concurrent unary calls on a connection; no more than the node can serve within a deadline.
     /// Further calls wait up to one deadline for a slot.

@@ -13,10 +13,12 @@ use crate::{FaultKind, Rate, Scenario, Share, Span};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Portals {
-    /// The portals among which the buyers are divided evenly.
+    /// The number of portals, among which the buyers are divided evenly. Webhooks need at least 3,
+    /// or 4 with `selective`.
     pub count: u32,
-    /// The default quota: the unpaid stamps of each portal, and of each account.
+    /// The most unpaid stamps of one portal.
     pub portal_quota: u32,
+    /// The most unpaid stamps of one account. Documents and account buyers need at least 4.
     pub account_quota: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flood: Option<Flood>,
@@ -77,8 +79,8 @@ pub struct Webhooks {
     pub lost_responses: Share,
     /// The objective: the 95th percentile of the time from an event to a healthy endpoint.
     pub(crate) delivered_within: Span,
-    /// The fourth endpoint subscribes to only some event types, and refuses one of those types
-    /// until the drain phase.
+    /// The fourth endpoint subscribes to only some event types, and must receive no others. It
+    /// answers `order.paid` with 400 until the drain phase, but still counts as healthy.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub selective: bool,
 }

@@ -13,6 +13,7 @@ use crate::{Rate, Scenario, Span};
 pub struct Surge {
     /// The start of the ramp, from the start of the fault phase.
     pub at: Span,
+    /// The time in which the rate climbs from zero to its peak.
     pub ramp: Span,
     /// The time at the peak.
     pub lasts: Span,

@@ -1,0 +1,188 @@
+//! The manual's tables of scenario keys and fault kinds, which `make generate` writes.
+//!
+//! Each description is the doc comment of a field or a kind, so write those comments for users. A
+//! field whose comment opens with "See" is described elsewhere, and gets no row.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use serde_json::{Value, json};
+use stampede_chaos_util::manual::assert_table_is_current;
+
+use crate::{Alerts, FaultEffect, FaultKind, Scenario};
+
+const CRATE: &str = env!("CARGO_MANIFEST_DIR");
+const KEYS_PAGE: &str = "docs/reference/scenario-keys.md";
+const FAULTS_PAGE: &str = "docs/drills/faults.md";
+
+/// A scenario with every table, but only the required keys. Parsing it gives the defaults.
+const SKELETON: &str = r#"
+name = ""
+hypothesis = ""
+cluster.nodes = 3
+phases = { warm_up = "1s", faults = "1s", settle = "1s" }
+disaster = {}
+refunds = {}
+documents = {}
+portals = { flood = {}, webhooks = {} }
+calls = { surge = {}, balancer = { purchases = {} } }
+guards = { real_traffic = {}, money_at_risk = { above_idr = 1, lasts = "1s" } }
+
+[traffic]
+like = "ordinary"
+bulk = {}
+series = [{ code = "", first_number = 1, capacity = 1, face_value_idr = 1, share = "1%" }]
+
+[faults]
+random = [{ kind = "bridge", count = 1, lasts_min = "1s", lasts_max = "1s" }]
+at = [{ kind = "bridge", at = "1s", lasts = "1s", packets = {} }]
+when = [{ times = 1, state.term.at_least = 1, faults = [{ kind = "bridge", lasts = "1s" }] }]
+"#;
+
+/// The source of the modules that define a scenario's tables.
+fn source() -> String {
+    let folders = [CRATE.to_owned(), format!("{CRATE}/traffic")];
+    let entries = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
+    let files = entries
+        .map(|entry| entry.unwrap().path())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "rs"));
+    files.map(|path| fs::read_to_string(path).unwrap()).collect()
+}
+
+/// Returns each member of `item`, such as `pub struct Bulk`, as its line and its doc comment. The
+/// list is empty if there is no such item.
+fn members<'a>(source: &'a str, item: &str) -> Vec<(&'a str, String)> {
+    let opening = format!("{item} {{");
+    let body = source.lines().skip_while(|line| *line != opening).skip(1);
+
+    let mut members = Vec::new();
+    let mut comment = Vec::new();
+    for line in body.take_while(|line| *line != "}").map(str::trim) {
+        if let Some(text) = line.strip_prefix("///") {
+            comment.push(text.trim());
+        } else if let Some(member) = line.strip_suffix([',', ';']) {
+            members.push((member, comment.join(" ")));
+            comment.clear();
+        }
+    }
+    members
+}
+
+fn row(name: &str, value: &str, comment: &str) -> String {
+    assert!(!comment.is_empty(), "`{name}` needs a doc comment, which the manual shows");
+    format!("| `{name}` | {value} | {comment} |\n")
+}
+
+fn assert_table(page: &str, name: &str, header: &str, rows: &str) {
+    assert_table_is_current(
+        &format!("{CRATE}/../../../{page}"),
+        &format!("<!-- {name}: written by `make generate` -->"),
+        &format!("<!-- /{name} -->"),
+        &format!("\n\n| {header} |\n|---|---|---|\n{rows}\n"),
+    );
+}
+
+/// Checks the tables of the struct `name` and of the structs in it. `given` is its part of the
+/// skeleton, and `parsed` is the same part with the defaults.
+fn assert_keys(source: &str, name: &str, given: &Value, parsed: &Value) {
+    // The first entry of a list stands for all.
+    let given = given.get(0).unwrap_or(given);
+    let parsed = parsed.get(0).unwrap_or(parsed);
+    assert!(parsed.is_object(), "SKELETON needs a table for `{name}`");
+
+    let mut rows = String::new();
+    for (field, comment) in members(source, &format!("pub struct {name}")) {
+        if comment.starts_with("See ") {
+            continue;
+        }
+
+        let (declaration, field_type) = field.split_once(": ").unwrap();
+        let key = declaration.rsplit(' ').next().unwrap();
+        let inner_type = field_type.trim_end_matches('>').rsplit('<').next().unwrap();
+        if source.contains(&format!("pub struct {inner_type} {{")) {
+            assert_keys(source, inner_type, &given[key], &parsed[key]);
+            continue;
+        }
+
+        let default = match &parsed[key] {
+            _ if !given[key].is_null() => "required".to_owned(),
+            Value::Null if field_type == "bool" => "`false`".to_owned(),
+            Value::Null => "none".to_owned(),
+            value => format!("`{value}`"),
+        };
+        rows += &row(key, &default, &comment);
+    }
+
+    if !rows.is_empty() {
+        assert_table(KEYS_PAGE, name, "key | default | meaning", &rows);
+    }
+}
+
+#[test]
+fn generated_scenario_keys_are_current() {
+    let source = source();
+    let given: Value = toml::from_str(SKELETON).unwrap();
+    let scenario: Scenario = toml::from_str(SKELETON).unwrap();
+    let mut parsed = json!(scenario);
+    // An empty `[alerts]` is not serialised.
+    parsed["alerts"] = json!(Alerts::default());
+
+    for (name, path) in
+        [("Scenario", ""), ("Parameters", "/faults/at"), ("Threshold", "/faults/when/0/state/term")]
+    {
+        assert_keys(&source, name, given.pointer(path).unwrap(), parsed.pointer(path).unwrap());
+    }
+}
+
+#[test]
+fn generated_measures_are_current() {
+    let source = source();
+    let mut rows = String::new();
+    for (variant, comment) in members(&source, "pub enum Measure") {
+        let mut key = String::new();
+        for letter in variant.chars() {
+            if letter.is_uppercase() && !key.is_empty() {
+                key.push('_');
+            }
+            key.push(letter.to_ascii_lowercase());
+        }
+        rows += &row(&key, "none", &comment);
+    }
+
+    assert_table(KEYS_PAGE, "Measure", "key | default | meaning", &rows);
+}
+
+/// The table that lists the kinds with this effect.
+fn table_of(effect: FaultEffect) -> &'static str {
+    use FaultEffect::*;
+
+    match effect {
+        Ends | Pauses | EndsHandovers | EndsStarts | EndsSealers | Drains | StartsWrongly => {
+            "processes"
+        }
+        Cuts | Resets | Slows | LosesPackets | CorruptsPackets => "network",
+        CutsPower | StallsDisks | SlowsDisks | FailsDisks | FillsDisks | LowersDisks => "disks",
+        MakesMistakes => "mistakes",
+        Damages | TearsLogs | LosesWrites | LosesDisks => "corruption",
+        ChangesPrograms | RaisesLevel | ReplacesCertificates => "upgrades",
+        WrongsClocks | Crashes | InterruptsInstalls => "controls",
+        LimitsCpu | LimitsMemory | LimitsDescriptors => "limits",
+        StopsNotices | SlowsNotices => "provider",
+    }
+}
+
+#[test]
+fn generated_fault_kinds_are_current() {
+    let comments = members(include_str!("kinds.rs"), "kinds!");
+    assert_eq!(comments.len(), FaultKind::ALL.len());
+
+    let mut tables: BTreeMap<&str, String> = BTreeMap::new();
+    for (kind, (_, comment)) in FaultKind::ALL.into_iter().zip(comments) {
+        let rows = tables.entry(table_of(kind.effect())).or_default();
+        rows.push_str(&row(kind.name(), &kind.nodes_min().to_string(), &comment));
+    }
+
+    for (name, rows) in tables {
+        assert_table(FAULTS_PAGE, name, "kind | fewest nodes | what it does", &rows);
+    }
+}
