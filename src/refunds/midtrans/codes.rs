@@ -64,6 +64,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::statement::manual::{assert_table, class_cells};
     use crate::statement::read_object;
     use crate::statement::stub::meaning;
 
@@ -92,5 +93,23 @@ mod tests {
             let sent = classify(StatusCode::from_u16(http).unwrap(), &read_object(&body), ());
             assert_eq!(meaning(&sent), expected, "{http} {status_code}");
         }
+    }
+
+    #[test]
+    fn generated_table_of_codes_is_current() {
+        let unlisted = class_of("missing", false);
+        let mut entries = Vec::new();
+        for code in (100..1_000).map(|code: u16| code.to_string()) {
+            let class = class_of(&code, false);
+            let class_if_denied = class_of(&code, true);
+            if class_if_denied != class {
+                entries.push((format!("{code} with \"denied\""), class_cells(class_if_denied)));
+            }
+            if class != unlisted {
+                entries.push((code, class_cells(class)));
+            }
+        }
+        entries.push(("Any other".to_owned(), class_cells(unlisted)));
+        assert_table("midtrans codes", &["`status_code`", "class", "obstacle"], entries);
     }
 }

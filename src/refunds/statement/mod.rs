@@ -1,6 +1,8 @@
 //! A gateway's answers, in terms that are the same for all gateways.
 
 mod error;
+#[cfg(test)]
+pub(crate) mod manual;
 mod response;
 #[cfg(test)]
 pub(crate) mod stub;

@@ -156,6 +156,7 @@ mod tests {
     use stampede_domain::refund::obstacle::Remedy;
 
     use super::*;
+    use crate::statement::manual::{assert_table, class_cells};
     use crate::statement::stub::meaning;
 
     fn answer(http: u16, code: &str, class_of: fn(&str) -> ErrorClass) -> Sent<()> {
@@ -230,12 +231,15 @@ mod tests {
     }
 
     #[test]
-    fn manual_lists_every_code() {
-        let manual = include_str!("../../../docs/reference/gateway-refunds.md");
-        let errors = REFUND_ERRORS.iter().map(|(code, _)| *code);
-        let failures = REFUND_FAILURES.iter().map(|(code, _)| *code);
-        for code in errors.chain(failures) {
-            assert!(manual.contains(&format!("`{code}`")), "{code}");
-        }
+    fn generated_tables_of_codes_are_current() {
+        let errors = REFUND_ERRORS.iter().map(|(code, class)| (format!("`{code}`"), *class));
+        let errors = errors.chain([("any other".to_owned(), refund_error("NEW_CODE"))]);
+        let errors = errors.map(|(code, class)| (code, class_cells(class)));
+        assert_table("xendit errors", &["`error_code`", "class", "obstacle"], errors);
+
+        let failures = REFUND_FAILURES.iter().map(|(code, cause)| (format!("`{code}`"), *cause));
+        let failures = failures.chain([("any other".to_owned(), failure_cause("NEW_CODE"))]);
+        let failures = failures.map(|(code, cause)| (code, format!("`{}`", cause.name())));
+        assert_table("xendit failures", &["`failure_code`", "obstacle"], failures);
     }
 }
