@@ -1,5 +1,5 @@
 # The project's tasks. Start with `make drill` and `make test`; `make help` lists the rest. Each task
-# installs what it needs, with the scripts in .ci/. docs/reference/development.md explains the build.
+# installs what it needs, with the scripts in .ci/. docs/contributing/development.md explains the build.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
@@ -260,7 +260,7 @@ fuzz: setup ## Fuzz each parser for ten seconds (FUZZ_SECONDS=300 FUZZ_TARGET=st
 	    [ -z "$$name" ] || break; \
 	  done; \
 	  folder=$(CARGO_TARGET_DIR)/fuzz/$$target; \
-	  [ -n "$$name" ] || { echo "There is no fuzz target $$target: see docs/reference/development.md." >&2; exit 1; }; \
+	  [ -n "$$name" ] || { echo "There is no fuzz target $$target: see docs/contributing/development.md." >&2; exit 1; }; \
 	  mkdir -p "$$folder"; \
 	  FUZZ_DIR=$$folder FUZZ_SECONDS=$(FUZZ_SECONDS) "$$tests" --exact "$$name" --nocapture >"$$folder/log" 2>&1 || \
 	    { tail -n 30 "$$folder/log"; echo "To repeat it: FUZZ_INPUT=<that file> make unit TEST=fuzz_$$target"; exit 1; }; \

@@ -3,7 +3,7 @@
 //! An order is PlaceOrder followed by RecordPayment, each durable on a majority. Every result comes
 //! from one run on one machine, so compare only results of the same run. The benchmark never fails
 //! for being slow. It fails if an order is not issued, if a payment is shed, or if it cannot
-//! measure. docs/reference/benchmarks.md describes the parts.
+//! measure. docs/contributing/benchmarks.md describes the parts.
 
 // The futures of a measurement nest deeply.
 #![recursion_limit = "256"]

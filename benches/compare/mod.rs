@@ -1,4 +1,4 @@
-//! Comparison with PostgreSQL and etcd at the same work; docs/reference/benchmarks.md has the
+//! Comparison with PostgreSQL and etcd at the same work; docs/contributing/benchmarks.md has the
 //! method.
 //!
 //! The systems take turns, so that a change in the machine's speed affects all alike. Every turn

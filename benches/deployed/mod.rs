@@ -1,5 +1,5 @@
 //! Sales with every feature of a deployment on, against the bare cluster of the comparison, and
-//! their latency at fixed arrival rates. docs/reference/benchmarks.md has the method.
+//! their latency at fixed arrival rates. docs/contributing/benchmarks.md has the method.
 
 mod deployment;
 mod receiver;

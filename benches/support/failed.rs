@@ -15,7 +15,7 @@ pub enum BenchError {
     PaymentsShed { count: u64 },
     #[error("{acknowledged} orders were acknowledged as issued, but the servers hold {stored}")]
     Issued { acknowledged: u64, stored: u64 },
-    #[error("{name}: {cause}; set it as docs/reference/benchmarks.md describes")]
+    #[error("{name}: {cause}; set it as docs/contributing/benchmarks.md describes")]
     Setting { name: &'static str, cause: String },
     #[error("{program} failed: {cause}")]
     Program { program: String, cause: String },

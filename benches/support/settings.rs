@@ -1,4 +1,4 @@
-//! Settings from the environment; docs/reference/benchmarks.md lists them.
+//! Settings from the environment; docs/contributing/benchmarks.md lists them.
 
 use std::fmt::Display;
 use std::num::{NonZeroU32, NonZeroUsize};

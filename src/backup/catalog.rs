@@ -15,8 +15,9 @@ pub(super) const OWNER: &str = "cluster.json";
 
 /// The advice for a cluster whose backup target belongs to another cluster.
 pub(crate) const OTHER_CLUSTER_ADVICE: &str = "if this cluster has replaced that one without a \
-    restore, stop it, because it sells the same codes again: see docs/operate/new-cluster.md; \
-    otherwise give each cluster its own folder or prefix";
+    restore, stop it, because it sells the same codes again: see \
+    docs/operate/deploy.md#new-cluster-or-restore; otherwise give each cluster its own folder or \
+    prefix";
 
 /// The cluster whose backups a target holds.
 #[derive(Debug, Clone, Serialize, Deserialize)]

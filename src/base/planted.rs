@@ -2,7 +2,7 @@
 //!
 //! A build with the feature `planted-bugs` contains all of them, and the environment variable
 //! [`VARIABLE`] activates one by its number. In any other build [`Bug::is_active`] is always
-//! false, so the compiler removes them. See `docs/drills/validation.md`.
+//! false, so the compiler removes them. See `docs/contributing/validation.md`.
 //!
 //! A bug takes one line at its site. If it needs a body or an explanation, those are in a module
 //! named `planted` in the site's crate.

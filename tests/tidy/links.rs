@@ -79,26 +79,30 @@ fn links_and_paths_in_the_manual_exist() {
 
 #[test]
 fn broken_links_anchors_and_paths_are_found() {
-    let page = "docs/reference/development.md";
+    let page = "docs/contributing/development.md";
     assert_eq!(
         broken(page, "[a](../../README.md) [b](#profiles) `src/lib.rs` [c](https://example.org)"),
         [""; 0]
     );
     assert_eq!(
-        broken(page, "[a](README.md) [b](cli.md#profiles) ![c](no.png) `src/no.rs`").len(),
+        broken(page, "[a](README.md) [b](storage.md#profiles) ![c](no.png) `src/no.rs`").len(),
         4
     );
 }
 
 #[test]
-fn readme_lists_every_page() {
-    let readme = read("README.md");
-    let missing = files_under(&["docs"], "md")
-        .into_iter()
-        .filter(|page| page != SUMMARY && !readme.contains(&format!("({page})")));
-    assert_clean(
-        &missing.map(|page| format!("README.md does not link {page}")).collect::<Vec<_>>(),
-    );
+fn links_that_releases_print_still_work() {
+    let printed = read("tests/tidy/printed-links.txt");
+    let links = printed.lines().filter(|line| !line.starts_with('#'));
+    let broken = links.filter(|link| !link_resolves("README.md", link));
+
+    assert_clean(&broken.map(|link| format!("{link} does not exist")).collect::<Vec<_>>());
+}
+
+/// Whether the book redirects this path. A file there only links to the page's new place.
+fn has_moved(page: &str) -> bool {
+    let redirect = format!("\"/{}\" =", page.replace(".md", ".html"));
+    read("docs/book.toml").contains(&redirect)
 }
 
 /// mdBook leaves out a page that its summary does not list. `.ci/book` adds the runbooks, and the
@@ -114,7 +118,8 @@ fn summary_lists_every_page() {
     };
     let is_chapter =
         |page: &str| page != SUMMARY && !page.contains("/runbooks/") && !page.starts_with("chaos/");
-    let missing = pages().into_iter().filter(|page| is_chapter(page) && !is_listed(page));
+    let missing =
+        pages().into_iter().filter(|page| is_chapter(page) && !is_listed(page) && !has_moved(page));
     assert_clean(
         &missing.map(|page| format!("{SUMMARY} does not list {page}")).collect::<Vec<_>>(),
     );
@@ -130,12 +135,12 @@ fn pages_cited_in_code_and_configuration_exist() {
     for path in files.filter(|path| !path.contains("/released/")) {
         let text = read(&path);
         let words = text
-            .split(|c: char| !c.is_alphanumeric() && !"/-_.".contains(c))
+            .split(|c: char| !c.is_alphanumeric() && !"/-_.#".contains(c))
             .map(|word| word.trim_end_matches('.'));
-        let cited = words.filter(|word| word.starts_with("docs/") && word.ends_with(".md"));
+        let cited = words.filter(|word| word.starts_with("docs/") && word.contains(".md"));
         violations.extend(
             cited
-                .filter(|page| !root().join(page).exists())
+                .filter(|page| !link_resolves("README.md", page) || has_moved(page))
                 .map(|page| format!("{path}: {page} does not exist")),
         );
     }

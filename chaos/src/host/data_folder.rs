@@ -80,7 +80,7 @@ pub fn destroy_snapshots(data: &Path, choice: u32) -> std::io::Result<bool> {
 }
 
 /// Replaces a stopped node's `MARK` file with a copy. As after a real reboot, the node then cannot
-/// tell whether all writes to its log mark have survived (`docs/reference/repair-protocol.md`).
+/// tell whether all writes to its log mark have survived (`docs/contributing/repair-protocol.md`).
 pub fn simulate_reboot(data: &Path) -> anyhow::Result<()> {
     let mark = data.join("MARK");
     // The earliest releases have no log mark.

@@ -39,7 +39,7 @@ fn programs(scratch: &Path) -> PathBuf {
     scratch.to_owned()
 }
 
-/// Packs the programs, then verifies and unpacks the archive as docs/operate/install.md says.
+/// Packs the programs, then verifies and unpacks the archive as docs/operate/deploy.md says.
 /// Returns the prefix.
 fn install(scratch: &Path) -> PathBuf {
     let dist = scratch.join("dist");

@@ -8,7 +8,7 @@ pub(super) const MEMBERS_INVALID: &str = "MEMBERS_INVALID";
 /// The next step when `init` would replace an earlier cluster with empty nodes.
 pub(super) const RESTORE_INSTEAD: &str = "nothing was changed; if that cluster's disks are lost, use `stampede backup restore` \
      (docs/operate/disaster-recovery.md); a separate cluster needs both a new serial key and an \
-     empty target (docs/operate/new-cluster.md)";
+     empty target (docs/operate/deploy.md#new-cluster-or-restore)";
 
 pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
     match (reason, status) {
@@ -43,7 +43,7 @@ pub(super) fn advice(reason: &str, status: GrpcCode) -> (Code, &'static str) {
         ),
         ("KEYS_FULL", _) => (
             Code::RefusedForSafety,
-            "revoke unused keys, or revoke by other means: see docs/operate/credentials.md",
+            "revoke unused keys, or revoke by other means: see docs/operate/security.md",
         ),
         ("UNSUPPORTED", _) => (
             Code::Failed,

@@ -59,7 +59,8 @@ impl Source {
                 "--confirm" => source.confirm = Some(value()?),
                 "--rehearsal" | "--dry-run" => {
                     let message = "a rehearsal is not installed on the cluster's machines";
-                    return Err(Failure::new(Code::Usage, message, "see docs/operate/rehearse.md"));
+                    let next = "see docs/operate/backup.md#rehearse-a-restore";
+                    return Err(Failure::new(Code::Usage, message, next));
                 }
                 "--replace" | "--any-host" | "--wait" | "--program" => {
                     return Err(usage(format!("{flag} must come before --restore")));

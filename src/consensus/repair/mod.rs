@@ -1,5 +1,5 @@
 //! Protocol-aware recovery: a node that may have lost votes or entries takes no part in Raft until
-//! that is safe. `docs/reference/repair-protocol.md` has the protocol and its safety argument.
+//! that is safe. `docs/contributing/repair-protocol.md` has the protocol and its safety argument.
 
 pub(super) mod gate;
 pub mod give_up;

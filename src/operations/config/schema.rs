@@ -463,7 +463,7 @@ sections! {
     /// Behaviour of earlier releases, for programs that rely on it.
     compatibility: Compatibility {
         /// Ignores the header `Idempotency-Key` on stampings, as release 0.3.0 did. Use the same
-        /// value on all nodes, and read docs/reference/stamping.md before you change it.
+        /// value on all nodes, and read docs/integrate/documents.md before you change it.
         /// If wrong: with `false`, a portal that sends one key for several documents is refused
         /// (DOCUMENT_REF_REUSED). With `true`, a retry with other bytes and no `document_ref` uses
         /// a second stamp.

@@ -1,6 +1,6 @@
 //! The REST client: the unary calls of the public API as JSON over HTTP/1.1.
 //!
-//! It is written from `docs/integrate/rest.md`. `share` chooses the calls, `request` and `response`
+//! It is written from `docs/integrate/api.md`. `share` chooses the calls, `request` and `response`
 //! convert them, and `messages` reads the JSON strictly. A response is classified as its gRPC form
 //! would be, so the checks treat both alike.
 

@@ -3,7 +3,7 @@
 //!
 //! Each bug's scenario runs with one seed after another, until the verdict is *violated* and names
 //! an invariant that this bug violates. The validation fails if no seed exposes a bug, or if a run
-//! fails only for another reason. See `docs/drills/validation.md`.
+//! fails only for another reason. See `docs/contributing/validation.md`.
 
 mod table;
 

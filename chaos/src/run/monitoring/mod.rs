@@ -1,5 +1,5 @@
 //! A drill's use of the monitoring: it watches the alerts of a Prometheus, and pushes its result to
-//! a Pushgateway. See `docs/drills/alerts.md`.
+//! a Pushgateway. See `docs/drills/game-day.md`.
 
 mod http;
 mod prometheus;

@@ -1,4 +1,4 @@
-//! Guards for a cluster with customers. See `docs/drills/guards.md`.
+//! Guards for a cluster with customers. See `docs/drills/external-cluster.md`.
 //!
 //! [`Consent::admit`] decides before the run whether it may start. `real_traffic` stops it.
 
