@@ -138,6 +138,14 @@ fn unknown_one_query_lists_payments_without_stamps() {
         due("stray", "order_unknown"),
     ];
     assert_eq!(refunds_due(&cluster), expected, "oldest first");
+
+    // The books list only the payments that never had stamps.
+    let query = ["books", "yesterday", "--through", "today", "--records", "unapplied_payment"];
+    let records = cluster.json(None, &query);
+    let records = records.as_array().unwrap();
+    let payments: Vec<_> = records.iter().map(|record| &record["payment"]).collect();
+    assert_eq!(payments, ["midtrans/twice", "midtrans/after-cancel", "midtrans/stray"]);
+
     // And one metric, with the same answer on each node: how many, why, and how much.
     until("all hold the same", || cluster.same_digest());
     let reasons = [

@@ -1,7 +1,7 @@
 //! Serial leases: ceilings for the series, recorded in the backup target before the ledger issues
 //! up to them, so that a restore can continue above every serial that was issued.
 //!
-//! `docs/operate/backup.md` has the format and the rules. A restore relies on one invariant:
+//! `docs/reference/backup-format.md` has the format and the rules. A restore relies on one invariant:
 //! while a target's newest record is *bounded*, the cluster that holds the lease issues no serial
 //! at or above that record's ceilings.
 //!

@@ -163,7 +163,7 @@ fn choose_target(dir: &Path, saved: &Config, args: &ClusterArgs) -> Result<Strin
     if !current.is_empty() && given.is_some_and(|target| target != current) {
         let message = format!("{} already has the backup target {current}", dir.display());
         let next = "if the cluster is lost, add --restore; to move a running cluster's backups, \
-                    see docs/operate/backup.md#serial-leases";
+                    see docs/operate/backup.md#changing-the-target";
         return Err(Failure::new(Code::RefusedForSafety, message, next));
     }
     Ok(given.unwrap_or(current).to_owned())
