@@ -1,9 +1,9 @@
 //! Serial leases: ceilings for the series, recorded in the backup target before the ledger issues
 //! up to them, so that a restore can continue above every serial that was issued.
 //!
-//! `docs/reference/backup-format.md` has the format and the rules. A restore relies on one invariant:
-//! while a target's newest record is *bounded*, the cluster that holds the lease issues no serial
-//! at or above that record's ceilings.
+//! `docs/reference/backup-format.md` has the format and the rules. A restore relies on one
+//! invariant: while a target's newest record is *bounded*, the cluster that holds the lease issues
+//! no serial at or above that record's ceilings.
 //!
 //! `log` and `record` are the stored form. A restore uses `chain` and `takeover`. A node runs the
 //! `task`: the `keeper` with its `renewal`, the `withdrawal` of abandoned leases, the `heartbeat`,
