@@ -164,8 +164,9 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
     },
     PlantedBug {
         number: 16,
-        what: "keeps leading with a stalled disk",
-        scenario: "stall-disk-leader",
+        what: "keeps leading while it is slow or its disk stalls",
+        // Buyers do not notice a short stall alone, because the followers' disks are a majority.
+        scenario: "grey-failures",
         breaks: &[Recovery.id()],
     },
     PlantedBug {
@@ -375,7 +376,7 @@ const CLEAN_SCENARIOS: [&str; 23] = [
     "snapshot-churn",
     "power-cut",
     "isolate-leader",
-    "stall-disk-leader",
+    "grey-failures",
     "clock-jump",
     "bit-flips",
     "casn2024-leader-kill",
