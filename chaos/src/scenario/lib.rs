@@ -251,8 +251,8 @@ pub struct TimeBounds {
     /// The fraction of its peak rate of issued orders that the cluster must keep in a surge, such
     /// as `0.8` (V22).
     pub goodput_share: Option<f64>,
-    /// The share by which a node's memory, descriptors and disk use may grow from the middle third
-    /// of the fault phase to the last (V23).
+    /// The share by which a node's memory, descriptors and disk use may grow between the middle
+    /// third and the final third of the fault phase (V23).
     pub growth: Option<Share>,
     /// The most resident memory that a node may use (V23).
     pub memory: Option<Size>,
