@@ -2,6 +2,9 @@
 
 use std::io::{Read as _, Write as _};
 
+use stampede_chaos_cluster::ClusterFile;
+use stampede_chaos_cluster::live::lease::Lease;
+
 use super::live::{LiveCluster, scenario};
 use super::*;
 use crate::support::until_some;
@@ -123,6 +126,23 @@ fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(l
         std::thread::sleep(Duration::from_secs(1));
         text(&heal(&[])) == "nothing is left behind\n"
     });
+}
+
+#[test]
+fn lease_is_released_whichever_node_is_drained() {
+    let live = LiveCluster::without_orders(node_program().to_str().unwrap());
+    let file = ClusterFile::load(&live.0.root.join("cluster.toml")).unwrap();
+
+    let mut lease = Lease::acquire(&file).unwrap();
+    for node in 1..=3 {
+        live.cli(&format!("drain {node}"));
+        assert!(Lease::acquire(&file).is_err(), "the lease is held");
+
+        drop(lease);
+        lease = Lease::acquire(&file).unwrap();
+        live.cli(&format!("undrain {node}"));
+        live.cli("health --wait");
+    }
 }
 
 #[test]
