@@ -119,7 +119,8 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
         Command::Heal { folder, cluster, force, target } => {
             heal_runs(&folder, cluster.as_deref(), &target, force)
         }
-        Command::Discover { target } => match target.discover(&std::env::current_exe()?, false) {
+        Command::Discover { target } => match target.discover_for_saving(&std::env::current_exe()?)
+        {
             Ok(found) => print_output(&found.map(|found| found.text).unwrap_or_default())
                 .map(|()| Exit::Held),
             Err(error) => Ok(usage(&error)),

@@ -316,6 +316,18 @@ fn node_with_a_lost_volume_is_replaced(release: &Release) {
     release.until_healthy();
 }
 
+fn discovered_ids_are_reported_or_marked_as_guesses(release: &Release) {
+    let discover = |flags: &str| {
+        let text = release.run(&format!("stampede-chaos discover --target kubernetes{flags}"));
+        let ids: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("id = ")).collect();
+        (ids.join(" "), text.matches("is a guess").count())
+    };
+
+    assert_eq!(discover(" --credentials certs/drill-weekly"), ("2 3 4".to_owned(), 0));
+    assert_eq!(discover(" --credentials elsewhere"), ("1 2 3".to_owned(), 3));
+    assert_eq!(discover(""), ("1 2 3".to_owned(), 3));
+}
+
 fn node_is_added_and_removed(release: &mut Release) {
     let token = release.ask("member add")["token"].as_str().unwrap().to_owned();
     release.run(&format!("kubectl create secret generic rush-join --from-literal token={token}"));
@@ -409,6 +421,7 @@ fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
     node_with_a_lost_volume_is_replaced(&release);
     release.sell();
     // Pod 0 is now node 4.
+    discovered_ids_are_reported_or_marked_as_guesses(&release);
     drill_holds_and_the_leader_returns_at_a_new_address(&release);
     leftover_cut_is_reported_and_healed(&release);
     release.sell();

@@ -48,6 +48,14 @@ pub struct Target {
     pub credentials: Option<PathBuf>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Run,
+    Saving,
+    /// Calls no node.
+    CleanUp,
+}
+
 /// A discovered cluster.
 pub struct Discovered {
     /// The text of its cluster file.
@@ -96,20 +104,28 @@ impl Target {
     /// The platform's program is missing or fails, or the flags do not select exactly one cluster.
     /// With `is_for_run`, an active fault of a running drill is an error too.
     pub fn discover(&self, tool: &Path, is_for_run: bool) -> anyhow::Result<Option<Discovered>> {
-        self.find(tool, is_for_run, is_for_run)
+        let purpose = if is_for_run { Purpose::Run } else { Purpose::CleanUp };
+        self.find(tool, is_for_run, purpose)
+    }
+
+    /// As [`Self::discover`], for a file that the user saves. A comment at its top names each pod
+    /// whose node did not report its id.
+    pub fn discover_for_saving(&self, tool: &Path) -> anyhow::Result<Option<Discovered>> {
+        self.find(tool, false, Purpose::Saving)
     }
 
     /// As [`Self::discover`], but calls no node, and continues without the platform's credentials
     /// if they cannot be copied.
     pub fn discover_for_clean_up(&self, tool: &Path) -> anyhow::Result<Option<Discovered>> {
-        self.find(tool, true, false).or_else(|_| self.find(tool, false, false))
+        self.find(tool, true, Purpose::CleanUp)
+            .or_else(|_| self.find(tool, false, Purpose::CleanUp))
     }
 
     fn find(
         &self,
         tool: &Path,
         takes_credentials: bool,
-        calls_nodes: bool,
+        purpose: Purpose,
     ) -> anyhow::Result<Option<Discovered>> {
         let (mut file, copied) = match self.platform {
             None => return Ok(None),
@@ -134,7 +150,7 @@ impl Target {
                         self.namespace.as_deref(),
                         self.release.as_deref(),
                         tool,
-                        calls_nodes,
+                        purpose == Purpose::Run,
                     )?,
                     None,
                 )
@@ -145,17 +161,21 @@ impl Target {
         if file.tls_dir.is_none() {
             file.nodes.iter_mut().for_each(|node| node.tls_name = None);
         }
-        if calls_nodes && !file.leftovers.is_empty() {
+
+        if purpose == Purpose::Run && !file.leftovers.is_empty() {
             // The faults may belong to a drill that is still running, and must then not be treated
             // as leftovers.
             block_on(lease::ensure_free(&file.parsed()?))??;
         }
-        if calls_nodes && self.platform == Some(Platform::Kubernetes) {
-            take_reported_ids(&mut file)?;
+
+        let mut comments = String::new();
+        if purpose != Purpose::CleanUp && self.platform == Some(Platform::Kubernetes) {
+            comments = take_reported_ids(&mut file)?;
         }
         file.nodes.sort_by_key(|node| node.id);
+
         Ok(Some(Discovered {
-            text: toml::to_string(&file)?,
+            text: comments + toml::to_string(&file)?.as_str(),
             leftovers: file.leftovers,
             _copied: copied,
         }))
@@ -198,14 +218,32 @@ impl File {
 
 /// Replaces the guessed ids with those that the nodes report. A replacement node keeps the old
 /// pod's name, but has a new id. The commands need no change, because they name only pods.
-fn take_reported_ids(file: &mut File) -> anyhow::Result<()> {
-    let reported = block_on(reported_ids(&file.parsed()?))?;
+/// Returns a comment for each id that is still a guess.
+fn take_reported_ids(file: &mut File) -> anyhow::Result<String> {
+    // A saved file may name credentials that only another machine has. A run parses the file again,
+    // and reports the error then.
+    let reported = match file.parsed() {
+        Ok(parsed) => block_on(reported_ids(&parsed))?,
+        Err(_) => vec![None; file.nodes.len()],
+    };
+
     // A node that does not respond gets an unused id, under which the health check reports it.
-    let mut free = (1..).filter(|id| !reported.contains(&Some(*id)));
-    for (node, id) in file.nodes.iter_mut().zip(&reported) {
-        node.id = id.or_else(|| free.next()).context("no id is free")?;
+    let mut taken: Vec<u16> = reported.iter().flatten().copied().collect();
+    let mut comments = Vec::new();
+    for (node, id) in file.nodes.iter_mut().zip(reported) {
+        if let Some(id) = id {
+            node.id = id;
+            continue;
+        }
+
+        node.id = (node.id..=u16::MAX).find(|id| !taken.contains(id)).context("no id is free")?;
+        taken.push(node.id);
+        comments.push(format!(
+            "# {} did not report its id, so {} is a guess. Check it with `stampede member list`.\n",
+            node.variables["pod"], node.id
+        ));
     }
-    Ok(())
+    Ok(comments.concat())
 }
 
 pub fn block_on<T>(work: impl Future<Output = T>) -> std::io::Result<T> {
