@@ -15,6 +15,7 @@
 //! so hide the wrong list.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -40,6 +41,8 @@ const CONFLICT_ONE_IN: u32 = 50;
 /// For one refund in this many, a rival clerk retries and claims the refund first. For another one
 /// in this many, the payout bounces.
 const MISHAP_ONE_IN: u32 = 10;
+const RIVAL_CLAIMS: u32 = 0;
+const PAYOUT_BOUNCES: u32 = 1;
 /// The batch name in all of the clerk's claims. With a single name, a claim that arrives late
 /// cannot conflict with the clerk's other claims.
 pub(crate) const BATCH: &str = "drill";
@@ -65,13 +68,22 @@ pub struct Clerk {
     /// Refunds whose claim or settlement got no response. The clerk must remember them, because the
     /// list of refunds due omits a claimed refund.
     unfinished: Mutex<Map<PaymentName, RefundSeen>>,
+    has_drawn_mishap: AtomicBool,
 }
 
 impl Clerk {
     #[must_use]
     pub fn new(workload: &Arc<Workload>, seed: u64, share: Share) -> Self {
-        let (wrong_share, books, unfinished) = Default::default();
-        Self { workload: Arc::clone(workload), seed, share, wrong_share, books, unfinished }
+        let (wrong_share, books, unfinished, has_drawn_mishap) = Default::default();
+        Self {
+            workload: Arc::clone(workload),
+            seed,
+            share,
+            wrong_share,
+            books,
+            unfinished,
+            has_drawn_mishap,
+        }
     }
 
     /// Makes the clerk first settle this share of its refunds without paying them, and then correct
@@ -185,7 +197,7 @@ impl Clerk {
         let is_manual =
             refund.payout.as_ref().is_some_and(|payout| payout.obstacle == "automatic_off");
         let mishap = (claims && is_new && is_manual && !sends_conflicts && !is_mistaken)
-            .then_some(drawn_again % MISHAP_ONE_IN);
+            .then(|| self.draw_mishap(drawn_again));
         if sends_conflicts {
             self.send(Purpose::Conflict, settlement(payment, amount_idr + 1, &reference)).await?;
         }
@@ -195,7 +207,7 @@ impl Clerk {
         {
             self.workload.correct(payment, entry).await?;
         }
-        if claims && !self.claim(&refund, mishap == Some(0)).await? {
+        if claims && !self.claim(&refund, mishap == Some(RIVAL_CLAIMS)).await? {
             return Ok(());
         }
         if let Some(records) = &self.workload.records {
@@ -214,7 +226,17 @@ impl Clerk {
             )
             .await?;
         }
-        if is_settled && mishap == Some(1) { self.bounce(&refund, reference).await } else { Ok(()) }
+        if is_settled && mishap == Some(PAYOUT_BOUNCES) {
+            self.bounce(&refund, reference).await
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The first mishap is always the rival's claim, so that even a short run sends its commands.
+    fn draw_mishap(&self, drawn: u32) -> u32 {
+        let is_first = !self.has_drawn_mishap.swap(true, Ordering::Relaxed);
+        if is_first { RIVAL_CLAIMS } else { drawn % MISHAP_ONE_IN }
     }
 
     /// Claims the refund, and returns whether the clerk may pay it. With `is_contested`, a rival

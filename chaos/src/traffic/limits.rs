@@ -99,6 +99,8 @@ pub(crate) const ACCOUNT_PAGES_MAX: usize = 16;
 pub(crate) const LARGE_ACCOUNT_ORDERS_MIN: usize = 20;
 /// All orders of the large account. The checker goes through them for each read of its balance.
 pub(crate) const LARGE_ACCOUNT_ORDERS_MAX: u32 = 200;
+/// The large account's pause after its portal's quota has refused an order.
+pub(crate) const LARGE_ACCOUNT_QUOTA_PAUSE: Duration = Duration::from_millis(100);
 /// Maximum number of calls that a buyer makes for one console report. They read further pages, or
 /// ask again while the node is still counting its sales.
 pub(crate) const CONSOLE_READS_MAX: usize = 4;

@@ -15,6 +15,7 @@ use crate::{Workload, limits};
 
 /// The account's place among the account buyers. It is the last, which no arrival reaches.
 const PLACE: u32 = (1 << 25) - 1;
+const QUOTA_IS_FULL: &str = "PORTAL_QUOTA_EXCEEDED";
 
 pub(super) struct LargeAccount {
     buyer: AccountBuyer,
@@ -47,7 +48,7 @@ impl LargeAccount {
 
         while self.buy().await? {
             self.buyer.read_balance().await?;
-            if self.paid.len() >= limits::LARGE_ACCOUNT_ORDERS_MIN {
+            if self.is_large() {
                 self.use_stamp().await?;
                 break;
             }
@@ -55,17 +56,28 @@ impl LargeAccount {
         self.buyer.read_balance().await
     }
 
-    /// Places and pays the next order. Returns false if it is refused, or if none is left.
-    async fn buy(&mut self) -> Result<bool, HistoryClosed> {
-        let Some((place, charge)) = self.planned.pop() else { return Ok(false) };
-        let placed = self.buyer.send(Purpose::Traffic, place).await?;
-        if !matches!(placed, Outcome::Written(_)) {
-            return Ok(false);
-        }
+    fn is_large(&self) -> bool {
+        self.paid.len() >= limits::LARGE_ACCOUNT_ORDERS_MIN
+    }
 
-        self.paid.push(charge.order);
-        self.buyer.pay(charge).await?;
-        Ok(true)
+    /// Places and pays the next order. Returns false if it is refused, or if none is left. Until
+    /// the account is large, it waits for room in its portal's quota, because this visit may be
+    /// the last.
+    async fn buy(&mut self) -> Result<bool, HistoryClosed> {
+        while let Some((place, charge)) = self.planned.pop() {
+            match self.buyer.send(Purpose::Traffic, place).await? {
+                Outcome::Written(_) => {
+                    self.paid.push(charge.order);
+                    self.buyer.pay(charge).await?;
+                    return Ok(true);
+                }
+                Outcome::Refused { reason, .. } if reason == QUOTA_IS_FULL && !self.is_large() => {
+                    tokio::time::sleep(limits::LARGE_ACCOUNT_QUOTA_PAUSE).await;
+                }
+                _ => break,
+            }
+        }
+        Ok(false)
     }
 
     /// Takes a stamp from the front of the account's queue, or from an order anywhere in it.
