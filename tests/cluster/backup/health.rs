@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use super::prune::make_old;
 use super::schedule::{ARCHIVED_AT, BACKUP_AT, scheduled_with, sell_and_archive};
 use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
 use crate::harness::{Cluster, until};
@@ -285,6 +286,11 @@ fn node_that_made_the_last_backup_makes_the_next_until_it_is_gone() {
             && cluster.metric_as(maker, BACKUP_AT) == Some(0.0)
     });
 
+    // A kill during a backup leaves a marker, and the leader waits until that is five minutes old.
+    fs::write(target.path("pending/interrupted"), "\n").unwrap();
     cluster.kill(maker);
+    for marker in target.names("pending") {
+        make_old(&target.path("pending").join(marker));
+    }
     until("another node takes over", || newest(&cluster).node_id != maker);
 }

@@ -16,7 +16,7 @@ fn sell_and_back_up(cluster: &Cluster, target: &Folder) -> String {
     id_of(&target.json(cluster, "create", &[])).to_owned()
 }
 
-fn make_old(path: &Path) {
+pub(super) fn make_old(path: &Path) {
     File::open(path).unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(1)).unwrap();
 }
 
