@@ -25,11 +25,13 @@ jobs:
       matrix:
         # Every change runs .ci/run. The rest runs nightly, or when started by hand.
         # With the upgrade's seed, release 0.3.0 leaves refunds that the new program must pay.
+        # Plain `cargo test` runs without the tests' tools, and with `CI` set it could skip nothing.
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
           && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make upgrade-drill",
           "make upgrade-drill FROM=0.3.0 DRILL_ARGS=--seed=958107", "make regression-drills",
-          "make installer-test", "make install-check", "make msrv", "make advisories"]') }}
+          "make installer-test", "make install-check", "make msrv", "make advisories",
+          "make setup && CI= cargo test --locked"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.
       RUSTUP_TOOLCHAIN: "1.95.0"
