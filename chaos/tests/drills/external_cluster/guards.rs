@@ -3,7 +3,7 @@
 use std::io::{Read as _, Write as _};
 
 use stampede_chaos_cluster::ClusterFile;
-use stampede_chaos_cluster::live::lease::Lease;
+use stampede_chaos_cluster::live::lease::{Lease, LeaseHeld};
 
 use super::live::{LiveCluster, scenario};
 use super::*;
@@ -133,13 +133,16 @@ fn lease_is_released_whichever_node_is_drained() {
     let live = LiveCluster::without_orders(node_program().to_str().unwrap());
     let file = ClusterFile::load(&live.0.root.join("cluster.toml")).unwrap();
 
-    let mut lease = Lease::acquire(&file).unwrap();
+    // Each round takes a new lease, so that its release goes first to the same node.
     for node in 1..=3 {
+        let lease = Lease::acquire(&file).unwrap();
         live.cli(&format!("drain {node}"));
-        assert!(Lease::acquire(&file).is_err(), "the lease is held");
+        let error = Lease::acquire(&file).err().expect("the lease is held");
+        assert!(error.is::<LeaseHeld>(), "{error:#}");
 
         drop(lease);
-        lease = Lease::acquire(&file).unwrap();
+        drop(Lease::acquire(&file).expect("the lease was released"));
+
         live.cli(&format!("undrain {node}"));
         live.cli("health --wait");
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use rand::RngExt;
 use stampede_chaos_history::wire::uploads::mark_direct;
 use stampede_chaos_history::{HistoryClosed, OrderId, Outcome, Purpose, Request};
+use stampede_chaos_model::PORTAL_QUOTA_EXCEEDED;
 use stampede_chaos_scenario::Scenario;
 
 use super::{AccountBuyer, Purchase, draw_purchase};
@@ -15,7 +16,6 @@ use crate::{Workload, limits};
 
 /// The account's place among the account buyers. It is the last, which no arrival reaches.
 const PLACE: u32 = (1 << 25) - 1;
-const QUOTA_IS_FULL: &str = "PORTAL_QUOTA_EXCEEDED";
 
 pub(super) struct LargeAccount {
     buyer: AccountBuyer,
@@ -71,7 +71,9 @@ impl LargeAccount {
                     self.buyer.pay(charge).await?;
                     return Ok(true);
                 }
-                Outcome::Refused { reason, .. } if reason == QUOTA_IS_FULL && !self.is_large() => {
+                Outcome::Refused { reason, .. }
+                    if reason == PORTAL_QUOTA_EXCEEDED && !self.is_large() =>
+                {
                     tokio::time::sleep(limits::LARGE_ACCOUNT_QUOTA_PAUSE).await;
                 }
                 _ => break,
