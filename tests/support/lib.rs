@@ -4,6 +4,7 @@
 //! a node calls. The drill tool has its own, so that it shares no mistake with these tests.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+pub mod files;
 pub mod gateways;
 pub mod harness;
 pub mod http;

@@ -21,6 +21,7 @@ use stampede_storage::{
     CommandBatch, DataDir, EntryBody, LogPosition, LogRecord, LogStore as _, LogWrite,
     MemoryBudget, keys,
 };
+use stampede_test_support::files::copy;
 
 use super::restored::{NewCluster, code_of, serial_status, sold};
 use super::{assert_refused, flip_a_bit, one_node};
@@ -31,17 +32,6 @@ const HINT: &str = "start them instead";
 fn stop(cluster: &mut Cluster) {
     cluster.send_sigterm(1);
     assert!(cluster.wait(1).success());
-}
-
-fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) {
-    assert!(
-        std::process::Command::new("cp")
-            .arg("-a")
-            .args([from.as_ref(), to.as_ref()])
-            .status()
-            .unwrap()
-            .success()
-    );
 }
 
 /// Copies the data directory of the stopped node.

@@ -1,20 +1,15 @@
 //! Two histories of one cluster, from a node that was started on an old copy of its disk.
 
 use std::fs;
-use std::path::Path;
-use std::process::Command;
 
 use serde_json::json;
+use stampede_test_support::files::copy;
 
 use super::schedule::{BACKUP_AT, scheduled_with, sell_and_archive};
 use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
 use crate::harness::{Cluster, until};
 
 const NOT_CONTINUED: &str = "does not continue the one in";
-
-fn copy(from: &Path, to: &Path) {
-    assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
-}
 
 fn stop(cluster: &mut Cluster) {
     cluster.send_sigterm(1);
@@ -36,12 +31,12 @@ fn reverted() -> (Cluster, Folder) {
     let target = Folder::new();
     target.json(&cluster, "create", &[]);
     stop(&mut cluster);
-    copy(&cluster.data_dir(1), &cluster.path("old"));
+    copy(cluster.data_dir(1), cluster.path("old"));
     start_archiving(&mut cluster, &target);
     (0..2).for_each(|_| sell_and_archive(&cluster));
     stop(&mut cluster);
     cluster.wipe_disk(1);
-    copy(&cluster.path("old"), &cluster.data_dir(1));
+    copy(cluster.path("old"), cluster.data_dir(1));
     cluster.start(1);
     cluster.until_leader();
     (cluster, target)

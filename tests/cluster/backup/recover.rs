@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::json;
 use stampede_domain::FeatureLevel;
+use stampede_test_support::files;
 
 use super::restored::{NewCluster, code_of, serial_status, sold};
 use super::{assert_refused, one_node};
@@ -123,15 +124,7 @@ fn committed_entries_that_only_the_log_has_are_kept() {
     let dir = dir_of(&old, 1);
     let stale = old.path("stale-ledger");
     old.kill(1);
-    assert!(
-        std::process::Command::new("cp")
-            .arg("-a")
-            .arg(old.data_dir(1).join("ledger"))
-            .arg(&stale)
-            .status()
-            .unwrap()
-            .success()
-    );
+    files::copy(old.data_dir(1).join("ledger"), &stale);
     old.start(1);
     old.until_leader();
     let order = sold(&old, "CPN");

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output};
 
 use serde_json::Value;
+use stampede_test_support::files;
 
 use super::Folder;
 use crate::harness::{Cluster, until};
@@ -67,13 +68,7 @@ impl Folder {
     /// Returns a copy, so that a test can restore one history several times without a mark between.
     pub(super) fn copy(&self) -> Self {
         let copy = Self::new();
-        assert!(
-            Command::new("cp")
-                .args(["-a", &format!("{}/.", self.arg()), copy.arg()])
-                .status()
-                .unwrap()
-                .success()
-        );
+        files::copy(format!("{}/.", self.arg()), copy.arg());
         copy
     }
 }

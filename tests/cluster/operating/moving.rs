@@ -1,9 +1,10 @@
 //! Tests of `member set-address`, online and offline.
 
 use std::ffi::OsStr;
-use std::process::{Command, Output};
+use std::process::Output;
 
 use serde_json::Value;
+use stampede_test_support::files;
 
 use super::{restart_all, stderr, until_healthy};
 use crate::harness::{Cluster, free_port, until};
@@ -150,14 +151,7 @@ fn copy_that_was_moved_offline_is_refused_while_the_original_runs() {
     let mut cluster = Cluster::running();
     cluster.kill(1);
     let copy = cluster.add();
-    assert!(
-        Command::new("cp")
-            .arg("-r")
-            .args([cluster.data_dir(1), cluster.data_dir(copy)])
-            .status()
-            .unwrap()
-            .success()
-    );
+    files::copy(cluster.data_dir(1), cluster.data_dir(copy));
     cluster.start(1);
     cluster.until_started(1);
     let members = format!(

@@ -6,9 +6,8 @@ pub(crate) mod level_three;
 pub(crate) mod level_two;
 pub(crate) mod secure;
 
-use std::process::Command;
-
 use serde_json::{Deserializer, Value};
+use stampede_test_support::files;
 
 use crate::harness::{Cluster, until};
 use crate::support::contract::{ADVICE, Facts};
@@ -34,13 +33,7 @@ impl Client {
 
     /// Copies a folder inside the cluster's.
     pub(crate) fn copy(&self, from: &str, to: &str) {
-        assert!(
-            Command::new("cp")
-                .args(["-R", &self.file(from), &self.file(to)])
-                .status()
-                .unwrap()
-                .success()
-        );
+        files::copy(self.file(from), self.file(to));
     }
 
     /// Returns the arguments that configure a node, for the commands that work on its files.

@@ -316,15 +316,7 @@ async fn applies_lost_in_power_cut_are_replayed_from_log() {
     ledger.apply(all[..50].to_vec()).await.unwrap();
     ledger.flush().await.unwrap();
     ledger.apply(all[50..].to_vec()).await.unwrap();
-    assert!(
-        std::process::Command::new("cp")
-            .arg("-R")
-            .arg(dir.path().join("."))
-            .arg(after_cut.path())
-            .status()
-            .unwrap()
-            .success()
-    );
+    stampede_test_support::files::copy(dir.path().join("."), after_cut.path());
 
     let (log, ledger) = DataDir::open(after_cut.path(), 1)
         .unwrap()

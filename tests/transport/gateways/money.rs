@@ -1,18 +1,13 @@
 //! Fees, second ids, refunds and chargebacks in the gateways' notifications.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
-
-use axum::extract::State;
-use axum::http::Uri;
-use axum::{Json, Router};
 use serde_json::{Value, json};
 use stampede_gateways::{Gateways, Outcome, Source};
 use stampede_proto::admin::GetStatusRequest;
 use stampede_proto::v1::{
     GetOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest, VoidOrderRequest,
 };
-use tokio::net::TcpListener;
+use stampede_test_support::gateways::Gateways as Mocks;
+use stampede_test_support::gateways::script::Script;
 
 use super::{ORDER, midtrans, midtrans_notice, place, recorded, xendit};
 use crate::support::{
@@ -22,32 +17,15 @@ use crate::support::{
 const OTHER_ORDER: &str = "0192f8c0-0000-7000-8000-000000000002";
 const UUID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c001";
 
-/// The status of each charge, by the id under which Midtrans finds it.
-type Charges = Arc<Mutex<BTreeMap<String, Value>>>;
+async fn start(has_status_api: bool) -> (TestNode, Mocks) {
+    let mocks = Mocks::scripted(Script::default());
+    let midtrans_status = has_status_api.then(|| mocks.midtrans.to_string());
 
-async fn start(has_status_api: bool) -> (TestNode, Charges) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let charges = Charges::default();
-    let midtrans_status = has_status_api.then(|| listener.local_addr().unwrap().to_string());
-    let answer = async |State(charges): State<Charges>, uri: Uri| {
-        Json(
-            charges
-                .lock()
-                .unwrap()
-                .get(uri.path().split('/').nth(2).unwrap())
-                .cloned()
-                .unwrap_or(json!({"status_code": "404"})),
-        )
-    };
-    tokio::spawn(
-        axum::serve(listener, Router::new().fallback(answer).with_state(charges.clone()))
-            .into_future(),
-    );
     let mut node =
         start_with_series_and_gateways(Gateways { secrets: secrets(), midtrans_status }).await;
     place(&mut node, ORDER).await;
     place(&mut node, OTHER_ORDER).await;
-    (node, charges)
+    (node, mocks)
 }
 
 pub(super) fn merged(mut base: Value, more: Value) -> Value {
@@ -107,8 +85,8 @@ async fn unconfirmed_fee_is_bounded() {
 
 #[tokio::test]
 async fn status_decides_the_fee() {
-    let (mut node, charges) = start(true).await;
-    charges.lock().unwrap().insert(ORDER.to_owned(), with_fee(ORDER, 10_000));
+    let (mut node, mocks) = start(true).await;
+    mocks.script().statuses.insert(ORDER.to_owned(), with_fee(ORDER, 10_000));
     let altered = merged(with_fee(ORDER, 10_000), json!({"metadata": "the merchant's own text"}));
     assert_eq!(midtrans(&node, altered.to_string()).await, recorded());
     assert_eq!(sums(&mut node).await, [20_000, 10_000, 0, 0, 0, 0]);
@@ -129,11 +107,11 @@ async fn invoice_fees_are_the_sum_of_its_items() {
 
 #[tokio::test]
 async fn one_dana_transaction_confirms_one_notification() {
-    let (mut node, charges) = start(true).await;
+    let (mut node, mocks) = start(true).await;
     let dana = |order: &str, id: &str| {
         notice(order, 20_000, "settlement", json!({"payment_type": "dana", "transaction_id": id}))
     };
-    charges.lock().unwrap().extend([
+    mocks.script().statuses.extend([
         ("A1ID".to_owned(), dana("A1ID", "A1ID")),
         ("T2".to_owned(), dana("another-order", "T2")),
     ]);
@@ -153,7 +131,7 @@ async fn one_dana_transaction_confirms_one_notification() {
 
 #[tokio::test]
 async fn denied_card_attempt_neither_hides_nor_reverses_a_later_dana_payment() {
-    let (mut node, charges) = start(true).await;
+    let (mut node, mocks) = start(true).await;
     let card = notice(
         ORDER,
         20_000,
@@ -163,9 +141,9 @@ async fn denied_card_attempt_neither_hides_nor_reverses_a_later_dana_payment() {
     let dana = |order| {
         notice(order, 20_000, "settlement", json!({"payment_type": "dana", "transaction_id": "T2"}))
     };
-    charges
-        .lock()
-        .unwrap()
+    mocks
+        .script()
+        .statuses
         .extend([(ORDER.to_owned(), card.clone()), ("T2".to_owned(), dana("T2"))]);
     assert_eq!(midtrans(&node, dana(ORDER).to_string()).await, recorded());
     assert_eq!(midtrans(&node, card.to_string()).await, answer(200, "ignored"));
@@ -246,9 +224,9 @@ async fn payment_that_arrives_after_its_refund_leaves_no_valid_stamp() {
 
 #[tokio::test]
 async fn status_decides_a_reversal_and_its_amount() {
-    let (mut node, charges) = start(true).await;
+    let (mut node, mocks) = start(true).await;
     let set = |status, more| {
-        charges.lock().unwrap().insert(ORDER.to_owned(), notice(ORDER, 20_000, status, more))
+        mocks.script().statuses.insert(ORDER.to_owned(), notice(ORDER, 20_000, status, more))
     };
     let notification =
         |status| notice(ORDER, 20_000, status, json!({"payment_type": "credit_card"})).to_string();

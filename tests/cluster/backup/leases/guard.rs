@@ -3,8 +3,10 @@
 use std::fs;
 use std::path::Path;
 
+use stampede_test_support::files::copy;
+
 use super::{
-    FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says,
+    FREE, LEASES, Volume, formed, kill_all, pay, place, placed, start_all, until_status_says,
 };
 use crate::backup::restored::NewCluster;
 use crate::backup::{assert_refused, flip_a_bit};
@@ -30,7 +32,7 @@ fn revert_all_disks(cluster: &mut Cluster, lost: impl FnOnce(&Cluster)) {
     cluster
         .nodes()
         .into_iter()
-        .for_each(|node| copy(&cluster.data_dir(node), &copy_of(cluster, node)));
+        .for_each(|node| copy(cluster.data_dir(node), copy_of(cluster, node)));
     start_all(cluster, &[]);
     lost(cluster);
     kill_all(cluster);

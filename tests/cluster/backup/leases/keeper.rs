@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use serde_json::Value;
+use stampede_test_support::files::copy;
 
 use super::{
-    FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says,
+    FREE, LEASES, Volume, formed, kill_all, pay, place, placed, start_all, until_status_says,
 };
 use crate::backup::{assert_refused, flip_a_bit};
 use crate::harness::{Cluster, until};
@@ -116,7 +117,7 @@ fn copy_of_the_target_gets_no_lease_until_the_original_is_abandoned() {
     let original = volume.0.path("original");
     let name = volume.newest()["target"].as_str().unwrap().to_owned();
     fs::rename(volume.target(), &original).unwrap();
-    copy(&original, &volume.target());
+    copy(&original, volume.target());
     let records = volume.records();
 
     start_all(&mut cluster, &[]);

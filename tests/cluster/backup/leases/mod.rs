@@ -7,8 +7,8 @@ mod new_cluster;
 mod s3;
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::path::PathBuf;
+use std::process::Output;
 
 use serde_json::Value;
 
@@ -128,8 +128,4 @@ fn until_status_says(cluster: &Cluster, phrases: &[&str]) -> Output {
         phrases.iter().all(|phrase| String::from_utf8_lossy(&output.stderr).contains(phrase))
     });
     last.unwrap()
-}
-
-fn copy(from: &Path, to: &Path) {
-    assert!(Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
 }

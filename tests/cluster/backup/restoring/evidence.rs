@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::json;
+use stampede_test_support::files;
 
 use super::super::fork::{append, sale};
 use super::super::restored::{NewCluster, serial_status, sold};
@@ -15,16 +16,10 @@ use crate::harness::{Cluster, until};
 fn snapshot(cluster: &mut Cluster) -> String {
     cluster.kill(1);
     let copy = cluster.path("copy");
-    copy_dir(&cluster.data_dir(1), &copy);
+    files::copy(cluster.data_dir(1), &copy);
     cluster.start(1);
     cluster.until_leader();
     copy.display().to_string()
-}
-
-fn copy_dir(from: &Path, to: &Path) {
-    assert!(
-        std::process::Command::new("cp").arg("-a").args([from, to]).status().unwrap().success()
-    );
 }
 
 #[test]
@@ -163,7 +158,7 @@ fn cluster_that_its_target_has_halted_is_recovered_above_the_archive() {
     until_archived(&old, &folder);
     old.kill(1);
     old.wipe_disk(1);
-    copy_dir(copy.as_ref(), &old.data_dir(1));
+    files::copy(&copy, old.data_dir(1));
     old.start(1);
     until("the cluster has halted", || {
         String::from_utf8_lossy(&old.stampede(&["status"]).stderr).contains("stampede recover")
