@@ -103,7 +103,7 @@ const EXCLUSIONS: &[Exclusion] = &[
     Exclusion {
         any_of: &[BALANCER_PROGRAM],
         excludes: &[UPGRADE],
-        reason: "releases before 0.5.0 do not answer the load balancer's health checks",
+        reason: "the previous program may not answer the load balancer's health checks",
     },
     Exclusion {
         any_of: &[SURGE],
