@@ -14,7 +14,8 @@ fn first_sentence_quotes_a_panic() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let scenario = base().phases("1s", "10s", "2s");
+    // If every node dies, only this guard ends the run, and a busy machine multiplies its time.
+    let scenario = base().phases("1s", "10s", "2s").with("guards.no_contact = '10s'");
     std::fs::write(folder.path().join("short.toml"), scenario.to_string()).unwrap();
 
     // The nodes inherit these variables, and panic at their first snapshot.
