@@ -25,7 +25,7 @@ jobs:
       matrix:
         # Every change runs .ci/run. The rest runs nightly, or when started by hand.
         # With the upgrade's seed, release 0.3.0 leaves refunds that the new program must pay.
-        # Plain `cargo test` runs without the tests' tools, and with `CI` set it could skip nothing.
+        # Plain `cargo test` skips some tests. `CI` is cleared, because it makes a skip a failure.
         command: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
           && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make upgrade-drill",
