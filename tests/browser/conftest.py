@@ -76,13 +76,16 @@ class Tabs:
         page.goto(url)
         return page
 
+    def close(self) -> None:
+        for context in self.browser.contexts:
+            context.close()
+
 
 @pytest.fixture
 def tabs(browser: Browser) -> Iterator[Tabs]:
     opened = Tabs(browser)
     yield opened
-    for context in browser.contexts:
-        context.close()
+    opened.close()
     assert opened.faults == []
 
 

@@ -17,6 +17,9 @@ STALE = re.compile(r"These figures are stale: they are from \d\d:\d\d:\d\d\sWIB"
 def cluster(new_cluster: Callable[..., Cluster], tabs: Tabs) -> Iterator[Cluster]:
     created = new_cluster(3).init().open_series()
     yield created
+
+    # An open page keeps polling, and would record a failed request once its node is gone.
+    tabs.close()
     created.close()
 
 
