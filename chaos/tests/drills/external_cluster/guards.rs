@@ -1,6 +1,6 @@
 //! The guards of a drill on a cluster with customers.
 
-use std::io::{Read as _, Write as _};
+use std::io::Write as _;
 
 use stampede_chaos_cluster::ClusterFile;
 use stampede_chaos_cluster::live::lease::{Lease, LeaseHeld};
@@ -27,6 +27,11 @@ fn at_a_terminal(mut command: Command, answer: &str) -> Output {
     let mut keyboard = std::fs::File::from(terminal.master);
     writeln!(keyboard, "{answer}").unwrap();
     command.stdin(terminal.slave).output().unwrap()
+}
+
+/// What a tool that has ended wrote to its standard output.
+fn output_of(tool: &mut Killed) -> String {
+    std::io::read_to_string(tool.stdout.take().unwrap()).unwrap()
 }
 
 #[test]
@@ -83,16 +88,17 @@ fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(l
     let names = ["one", "other"];
     let root = &live.0.root;
     let commands = names.map(|name| live.0.run_scenario(&long_drain, name));
-    let mut tools = commands.map(|mut command| {
-        Killed::spawn(command.args(["--confirm", "found"]).stdout(Stdio::piped()))
-    });
+    // On a busy machine the nodes respond too late to count as a healthy majority, and the drain
+    // would be refused. That guard has a test of its own.
+    let flags = ["--confirm", "found", "--allow-majority-loss"];
+    let mut tools =
+        commands.map(|mut command| Killed::spawn(command.args(flags).stdout(Stdio::piped())));
     let refused = until_some("one is refused", || {
         tools.iter_mut().position(|tool| tool.try_wait().unwrap().is_some())
     });
     let run = root.join(names[1 - refused]);
     let holder = format!("process {} on ", tools[1 - refused].id());
-    let mut said = String::new();
-    tools[refused].stdout.take().unwrap().read_to_string(&mut said).unwrap();
+    let said = output_of(&mut tools[refused]);
     assert_eq!(tools[refused].wait().unwrap().code(), Some(4), "{said}");
     assert!(
         said.contains(&holder)
@@ -101,7 +107,11 @@ fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(l
         "{said}"
     );
 
-    until("the leader is drained", || live.has_drained_node());
+    until("the leader is drained", || {
+        let tool = &mut tools[1 - refused];
+        assert!(tool.try_wait().unwrap().is_none(), "the drill ended: {}", output_of(tool));
+        live.has_drained_node()
+    });
     let heal = |flags: &[&str]| {
         Command::new(TOOL)
             .arg("heal")
