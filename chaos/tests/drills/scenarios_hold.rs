@@ -24,11 +24,7 @@ use crate::support::{TOOL, machine, node_program, verdict};
 pub fn base() -> ScenarioBuilder {
     ScenarioBuilder::new("short", "nothing is lost, doubled or wrong, and service comes back")
         .long_election_timeouts()
-        // Snapshots and purges happen during the run, so that a fault can interrupt one.
-        .with(
-            "cluster.config.raft = { snapshot_after_entries = 200, entries_kept_after_snapshot = \
-             100 }",
-        )
+        .frequent_snapshots()
         .long_deadline()
         .ordinary_traffic("30/s")
         .with("guards = { wall_time = '5min', no_contact = '1min' }")
@@ -287,12 +283,17 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     // One late response would fail this test.
     machine::reserve();
 
-    // The built-in scenario, with the light traffic and the timeouts of the other tests.
-    let mut scenario: toml::Table =
+    // The built-in scenario, with light traffic. Its timeouts are longer than those of `base`, so
+    // that a busy machine fails no call.
+    let mut built_in: toml::Table =
         toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();
-    let light = base().with("cluster.tls = true").with("traffic.shares.through_rest = '30%'");
-    scenario.extend(toml::from_str::<toml::Table>(&light.to_string()).unwrap());
-    assert_eq!(scenario["bounds"]["failed_calls"].as_integer(), Some(0));
+    assert_eq!(built_in["bounds"]["failed_calls"].as_integer(), Some(0));
+    built_in.remove("traffic");
+    let scenario = ScenarioBuilder::from(built_in)
+        .frequent_snapshots()
+        .ordinary_traffic("30/s")
+        .with("traffic.shares.through_rest = '30%'");
+
     let (_folder, run) =
         run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--keep-data"]);
     assert_eq!(

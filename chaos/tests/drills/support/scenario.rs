@@ -53,6 +53,12 @@ impl ScenarioBuilder {
         self.with(&format!("[cluster.config.raft]{LONG_ELECTION_TIMEOUTS}"))
     }
 
+    /// Snapshots and purges happen during the run, so that a fault can interrupt one.
+    pub fn frequent_snapshots(self) -> Self {
+        self.with("cluster.config.raft.snapshot_after_entries = 200")
+            .with("cluster.config.raft.entries_kept_after_snapshot = 100")
+    }
+
     /// Unoptimised nodes on a busy machine would miss the default deadline, and the retries would
     /// swamp them.
     pub fn long_deadline(self) -> Self {
@@ -81,6 +87,12 @@ impl ScenarioBuilder {
             .unwrap()
             .push(fault.into());
         self.with(&format!("required.{kind} = 1"))
+    }
+}
+
+impl From<Table> for ScenarioBuilder {
+    fn from(scenario: Table) -> Self {
+        Self(scenario)
     }
 }
 
