@@ -283,8 +283,8 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     // One late response would fail this test.
     machine::reserve();
 
-    // The built-in scenario, with light traffic. Its timeouts are longer than those of `base`, so
-    // that a busy machine fails no call.
+    // The built-in scenario, with light traffic. Its timeouts are longer than those of `base`,
+    // which makes a failed call less likely on a busy machine.
     let mut built_in: toml::Table =
         toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();
     assert_eq!(built_in["bounds"]["failed_calls"].as_integer(), Some(0));

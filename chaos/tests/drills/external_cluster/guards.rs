@@ -12,6 +12,10 @@ use crate::support::until_some;
 const MAJORITY: &str = "[faults]\nat = [{ kind = 'kill-majority', at = '100ms', lasts = '50s' \
                         }]\n[guards]\nreal_traffic = { lasts = '3s' }\n";
 
+/// On a busy machine the nodes respond too late to count as a healthy majority, and a drain would
+/// be refused. That guard has a test of its own.
+const WITHOUT_MAJORITY_GUARD: &str = "--allow-majority-loss";
+
 #[track_caller]
 fn assert_ends(output: &Output, code: i32, expected: &str) {
     assert!(
@@ -69,7 +73,7 @@ fn run_starts_only_on_a_healthy_cluster_whose_name_was_given() {
     let output = live
         .0
         .run_scenario(&drain, "drain")
-        .args(["--confirm", "found", "--allow-unhealthy"])
+        .args(["--confirm", "found", "--allow-unhealthy", WITHOUT_MAJORITY_GUARD])
         .output()
         .unwrap();
     assert!(
@@ -88,9 +92,7 @@ fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(l
     let names = ["one", "other"];
     let root = &live.0.root;
     let commands = names.map(|name| live.0.run_scenario(&long_drain, name));
-    // On a busy machine the nodes respond too late to count as a healthy majority, and the drain
-    // would be refused. That guard has a test of its own.
-    let flags = ["--confirm", "found", "--allow-majority-loss"];
+    let flags = ["--confirm", "found", WITHOUT_MAJORITY_GUARD];
     let mut tools =
         commands.map(|mut command| Killed::spawn(command.args(flags).stdout(Stdio::piped())));
     let refused = until_some("one is refused", || {
