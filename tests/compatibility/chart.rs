@@ -1,5 +1,6 @@
 //! Values of the Helm chart: each stays in `values.yaml`, is accepted, and has an effect.
 
+use std::cmp::Reverse;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -14,7 +15,7 @@ const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/helm/st
 const EVERYTHING: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/everything.yml");
 /// Some values matter only with one of these.
-const MODES: [&str; 6] = [
+const MODES: [&str; 7] = [
     "init=false",
     "init=true",
     r#"restore.target="s3://backups/old""#,
@@ -26,6 +27,11 @@ const MODES: [&str; 6] = [
          create=true,",
         r#"networkPolicy={"enabled":true,"from":{"webhook":[{"podSelector":{}}],"metrics":[{"podSelector":{}}]}},"#,
         r#"drill.scenario="other",backup.work.volume=true,maintenance.args=["version"]"#,
+    ),
+    concat!(
+        r#"balancer.enabled=true,balancer.tlsSecret="public",gateways.tlsSecret="",sealer.httpsSecret="","#,
+        r#"balancer.service.type="LoadBalancer",balancer.publicService.type="LoadBalancer","#,
+        r#"monitoring.alertmanager={"enabled":true,"receivers":{"page":{"webhookConfigs":[]}}}"#,
     ),
 ];
 
@@ -112,7 +118,12 @@ fn released_values_are_accepted_and_change_the_objects() {
         let differs = |mode, before| {
             render(&everything, &format!("{mode},{setting}")).is_ok_and(|after| after != before)
         };
-        unchanged.iter().any(|(mode, before)| differs(mode, &before[..]))
+
+        // Helm is slow, so the modes that name the setting's section come first.
+        let section = setting.split(['.', '=']).next().unwrap();
+        let mut likely_first: Vec<_> = unchanged.iter().collect();
+        likely_first.sort_by_key(|(mode, _)| Reverse(mode.matches(&format!("{section}.")).count()));
+        likely_first.iter().any(|(mode, before)| differs(mode, &before[..]))
     };
     let mut today = Facts::new();
     if contract::is_recording() {

@@ -39,6 +39,13 @@ api_key_file = "drill.key"
 webhook_tls = true
 rest = false
 nodes = [{ id = 1, client = "127.0.0.1:1", admin = "127.0.0.1:2", tls_name = "node1.example" }]
+
+[balancer]
+portals = "127.0.0.1:3"
+public = "127.0.0.1:4"
+api_key_file = "drill.key"
+tls_dir = "certs/drill-weekly"
+tls_name = "stamps.example"
 "#;
 
 /// This stops loading when a key becomes mandatory.

@@ -27,6 +27,12 @@ const CALLS: &str = r#"
 account_buyers = "1/s"
 "#;
 
+const SURGE_BEHIND_A_BALANCER: &str = r#"
+[calls]
+balancer = { purchases = { rate = "5/s" } }
+surge = { at = "0s", ramp = "500ms", lasts = "1s", orders = "20/s", drained_within = "1500ms" }
+"#;
+
 const DOCUMENTS: &str = r#"
 [documents]
 sealers = 2
@@ -65,7 +71,8 @@ at = "1s"
 lag = "2s"
 "#;
 
-const SCENARIOS: [(&str, &str); 5] = [
+const SCENARIOS: [(&str, &str); 6] = [
+    ("balancer", SURGE_BEHIND_A_BALANCER),
     ("calls", CALLS),
     ("documents", DOCUMENTS),
     ("portals", PORTALS),

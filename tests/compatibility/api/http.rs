@@ -50,6 +50,8 @@ fn released_routes_answer_as_before() {
         cluster.http(1, "/readyz").is_some_and(|(code, _)| code == 200)
     });
     routes.extend(probe(&cluster, "ready"));
+    let ready = request(&cluster.webhook_address(1), "GET", "/readyz", "Accept: */*", "");
+    routes.insert(format!("GET /readyz (webhook port): {}", ready.status));
 
     let place = || cluster.place(1);
     let invoice =

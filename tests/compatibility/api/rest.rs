@@ -88,6 +88,7 @@ fn call_client_port(caller: &mut Caller) {
         "/v1/payments/bank/twice",
         "/v1/accounts/buyer/orders?states=issued&page_size=1",
         "/v1/accounts/buyer/balance",
+        "/readyz",
         "/v1/stock",
         "/v1/stamps/{code}",
         "/v1/stamps/{code}/qr",
@@ -165,6 +166,7 @@ fn released_routes_respond_as_before() {
         None,
         &["portal", "quota", "set", "shop", "--portal-limit", "500", "--account-limit", "50"],
     );
+    until("the node is ready", || cluster.http(1, "/readyz").is_some_and(|(code, _)| code == 200));
     let mut caller = Caller { address: cluster.client_address(1), ..Caller::default() };
     call_client_port(&mut caller);
     call_level_two_routes(&mut caller);

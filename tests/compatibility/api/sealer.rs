@@ -1,6 +1,7 @@
 //! The sealer's routes and probes: status codes, content types, headers and the keys of a problem.
 
 use super::{one_node, request, summary};
+use crate::harness::until;
 use crate::support::contract::{self, Facts};
 use crate::support::json;
 use crate::workload::Client;
@@ -12,6 +13,9 @@ fn released_routes_respond_as_before() {
     let mut client = Client::new(one_node());
     let order = level_two::buy(&mut client, 1, 2);
     let sealer = Sealer::plain(&client.cluster);
+    until("the sealer is ready", || {
+        request(&sealer.address, "GET", "/readyz", "Accept: */*", "").status == 200
+    });
     let mut routes = Facts::new();
     let mut keys = Facts::new();
     for (route, body) in [
@@ -34,7 +38,7 @@ fn released_routes_respond_as_before() {
             keys.extend(json::keys(&format!("POST {route}"), &response.json()));
         }
     }
-    for path in ["/docs", "/openapi.json"] {
+    for path in ["/docs", "/openapi.json", "/readyz"] {
         let response = request(&sealer.address, "GET", path, "Accept: */*", "");
         routes.insert(format!("GET {path}: {}", summary(&response)));
     }

@@ -13,7 +13,7 @@ const HOSTS: [&str; 3] = ["node1.example", "node2.example", "node3.example"];
 const SECRETS: [&str; 5] =
     ["serial.key", "certs/ca.crt", "certs/ca.key", "backup.env", "backup-identity.txt"];
 
-fn run(folder: &Path, line: &str) {
+pub(super) fn run(folder: &Path, line: &str) {
     let mut command = Command::new(PROGRAM);
     command.current_dir(folder).env("STAMPEDE_CONTEXTS_FILE", folder.join("contexts.toml"));
 

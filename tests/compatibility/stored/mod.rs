@@ -1,8 +1,9 @@
-//! Files that a release stored: data directories, audit exports, backups, certificates, contexts
-//! and cluster folders.
+//! Files that a release stored: data directories, audit exports, backups, certificates, contexts,
+//! cluster folders and the balancer's settings.
 
 mod audit_export;
 mod backups;
+mod balancer;
 mod cluster_folders;
 mod data_directories;
 mod fixture;

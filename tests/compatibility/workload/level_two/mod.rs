@@ -13,7 +13,7 @@ use std::fs;
 
 use stampede_test_support::gateways::Gateways;
 
-use super::{Client, level_three, order_id, secure};
+use super::{Client, level_four, level_three, order_id, secure};
 use crate::harness::{Cluster, until};
 
 pub(crate) const ACCOUNT: &str = "shop.budi";
@@ -61,6 +61,8 @@ pub(crate) fn run(gateways: &Gateways) -> (Client, Vec<String>) {
     buy(&mut client, 11, 1);
     level_three::stamp_with_key(&client, ACCOUNT);
     level_three::set_selective_endpoint(&mut client);
+    level_four::pay_refunds_twice(&mut client);
+    level_four::reject_link(&mut client, gateways);
 
     client.run(&format!("backup create backups --recipient {recipient}"));
     (client, retries)

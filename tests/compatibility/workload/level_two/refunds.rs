@@ -78,10 +78,7 @@ pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
     ] {
         gateways.add(charge(id, method));
         gateways.charge(id).fates = fates.into();
-        client.run(&format!(
-            "order pay {} --gateway xendit --payment-id {id} --amount-idr 10000",
-            order(ORDER)
-        ));
+        overpay(client, "xendit", id);
         until_state(client, id, state);
     }
     client.run("refund retry xendit/py-retried");
@@ -91,6 +88,14 @@ pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
     request_link(&client.cluster, OPEN_LINK);
     gateways.charge("py-paid-link").links[0].state = LinkState::Claimed(Status::Succeeded);
     until_state(client, "py-paid-link", "paid");
+}
+
+/// Pays the paid order again, so that a refund is due.
+pub(crate) fn overpay(client: &mut Client, gateway: &str, id: &str) {
+    let order = order(ORDER);
+    client.run(&format!(
+        "order pay {order} --gateway {gateway} --payment-id {id} --amount-idr 10000"
+    ));
 }
 
 /// Returns a payment as the gateway's books have it.
@@ -103,13 +108,16 @@ pub(crate) fn until_state(client: &mut Client, id: &str, state: &str) {
     until(&format!("the refund of {id} is {state}"), || client.run(&line)["refund_state"] == state);
 }
 
-fn request_link(cluster: &Cluster, id: &str) {
-    let request = RequestPayoutLinkRequest {
+pub(crate) fn link_request(id: &str) -> RequestPayoutLinkRequest {
+    RequestPayoutLinkRequest {
         gateway: "xendit".into(),
         payment_id: id.into(),
         email: "budi@buyer.example".into(),
-    };
+    }
+}
+
+fn request_link(cluster: &Cluster, id: &str) {
     secure::call(cluster, &cluster.client_address(1), async |channel| {
-        PayoutLinkServiceClient::new(channel).request_payout_link(request).await
+        PayoutLinkServiceClient::new(channel).request_payout_link(link_request(id)).await
     });
 }
