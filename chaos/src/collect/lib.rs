@@ -73,7 +73,7 @@ pub fn read_all_data<'a>(
         // Read the audit trail separately, because a scan does not touch its files.
         let _may_exit = audit::hashes(node, 0).await;
         match log.add_all_of(node).await {
-            Ok(()) | Err(ReadError::Node(_)) => Ok(()),
+            Ok(()) | Err(ReadError::Node(_) | ReadError::Purged { .. }) => Ok(()),
             Err(ReadError::File(error)) => Err(error).context("writing log.bin"),
         }
     })

@@ -20,7 +20,7 @@ use stampede_chaos_proto::admin::{ExportLogRequest, ExportLogResponse};
 use stampede_chaos_scenario::limits::EXPORT_INTERVAL;
 use stampede_chaos_util::slowdown::timeout;
 use tokio::sync::watch;
-use tonic::Code;
+use tonic_types::StatusExt;
 
 use super::{interval, stopped};
 use crate::limits;
@@ -42,9 +42,7 @@ impl LogFile {
 
     /// Appends every entry that the node has not purged.
     pub(crate) async fn add_all_of(&self, node: &Node) -> Result<(), ReadError> {
-        let status = node.status_patiently().await.ok_or_else(|| no_response(node.id()))?;
-        let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
-        self.add_range_of(node, from_index..=u64::MAX).await
+        skip_purged(|from_index| self.add_range_of(node, from_index..=u64::MAX)).await
     }
 
     async fn add_range_of(
@@ -120,7 +118,7 @@ impl LogTail {
                     "the exported log ends before index {}, but must reach {index}",
                     self.next_index
                 ),
-                Err(ReadError::Node(error)) => bail!(error),
+                Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => bail!(error),
                 Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
             }
             self.file.finish().context("closing log.bin")?;
@@ -162,7 +160,9 @@ impl LogTail {
                         Ok(()) => {}
                         // Try the next node, which may be up, or may not have purged these entries
                         // yet.
-                        Err(ReadError::Node(error)) => self.last_error = Some(error),
+                        Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => {
+                            self.last_error = Some(error)
+                        }
                         Err(ReadError::File(error)) => {
                             return Err(error).context("writing log.bin");
                         }
@@ -197,7 +197,9 @@ impl LogTail {
                 }
                 match self.read_from(node, ADMIN_DEADLINE).await {
                     Ok(()) => {}
-                    Err(ReadError::Node(error)) => self.last_error = Some(error),
+                    Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => {
+                        self.last_error = Some(error)
+                    }
                     Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
                 }
             }
@@ -216,7 +218,7 @@ impl LogTail {
                 };
                 match added {
                     Ok(()) => {}
-                    Err(ReadError::Node(error)) => errors
+                    Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => errors
                         .push(format!("failed to export a node's log for comparison: {error}")),
                     Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
                 }
@@ -245,6 +247,23 @@ impl LogTail {
             self.file.add(&entry)?;
         }
         Ok(())
+    }
+}
+
+/// Exports from the start of a node's log. The node may purge entries before or during an export,
+/// which then goes on from the new first index. The tail has the skipped entries, or reports a gap.
+async fn skip_purged<F>(export_from: impl Fn(u64) -> F) -> Result<(), ReadError>
+where
+    F: Future<Output = Result<(), ReadError>>,
+{
+    let mut from_index = 0;
+    loop {
+        match export_from(from_index).await {
+            Err(ReadError::Purged { first_index, .. }) if first_index > from_index => {
+                from_index = first_index;
+            }
+            result => return result,
+        }
     }
 }
 
@@ -277,11 +296,62 @@ fn no_response(node: u16) -> ReadError {
 }
 
 fn refused(node: u16, status: &tonic::Status) -> ReadError {
-    let purged = if status.code() == Code::OutOfRange { " (purged)" } else { "" };
-    ReadError::Node(format!("node {node}: {}{purged}", status.message()))
+    let error = format!("node {node}: {}", status.message());
+    let purge = status.get_details_error_info().filter(|info| info.reason == "LOG_PURGED");
+
+    match purge.and_then(|info| info.metadata.get("first_index")?.parse().ok()) {
+        Some(first_index) => ReadError::Purged { error: format!("{error} (purged)"), first_index },
+        None => ReadError::Node(error),
+    }
 }
 
 pub(crate) enum ReadError {
     Node(String),
+    /// The node's log now begins at `first_index`, after the entry that was due.
+    Purged {
+        error: String,
+        first_index: u64,
+    },
     File(std::io::Error),
+}
+
+#[cfg(test)]
+mod tests {
+    use tonic::{Code, Status};
+    use tonic_types::ErrorDetails;
+
+    use super::*;
+
+    fn purged(first_index: u64) -> Status {
+        let metadata = [("first_index".to_owned(), first_index.to_string())];
+        let details = ErrorDetails::with_error_info("LOG_PURGED", "stampede", metadata);
+        Status::with_error_details(Code::OutOfRange, "the log is purged", details)
+    }
+
+    /// Exports from a node that first fails with each of `errors`. Returns the start of each
+    /// export, and whether the last one succeeded.
+    async fn export(errors: Vec<Status>) -> (Vec<u64>, bool) {
+        let errors = Mutex::new(errors.into_iter());
+        let starts = Mutex::new(Vec::new());
+
+        let result = skip_purged(|from_index| {
+            starts.lock().push(from_index);
+            let error = errors.lock().next();
+            async move { error.map_or(Ok(()), |status| Err(refused(1, &status))) }
+        })
+        .await;
+        (starts.into_inner(), result.is_ok())
+    }
+
+    #[tokio::test]
+    async fn comparison_goes_on_after_a_snapshot_at_the_end_of_the_run() {
+        assert_eq!(export(vec![purged(100), purged(300)]).await, (vec![0, 100, 300], true));
+    }
+
+    #[tokio::test]
+    async fn comparison_fails_for_any_other_error() {
+        let too_large = Status::out_of_range("the message is too large");
+        assert_eq!(export(vec![purged(100), too_large]).await, (vec![0, 100], false));
+        assert_eq!(export(vec![purged(100), purged(100)]).await, (vec![0, 100], false));
+    }
 }
