@@ -11,12 +11,12 @@ use clap::Subcommand;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
-use stampede_proto::admin::{GetStatusRequest, NodeRole, TransferLeaderRequest};
+use stampede_proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole, TransferLeaderRequest};
 use status::status_of;
-use tonic::Status;
+use tonic::{Response, Status};
 
 use super::Global;
-use super::connection::{self, Call, Servers};
+use super::connection::{self, Attempt, Call, Servers};
 use super::output;
 use crate::help::examples;
 
@@ -41,20 +41,11 @@ pub(super) async fn leader(global: &Global, command: LeaderCommand) -> Result<()
     let leader_id = match command {
         LeaderCommand::Show => {
             let call = Call::read("finding the leader");
-            let answer = global
-                .admins()
-                .call(&call, async |to| {
-                    let answer = Client::new(to.channel())
-                        .get_status(to.request(GetStatusRequest {}))
-                        .await?;
-                    if answer.get_ref().hears_leader {
-                        Ok(answer)
-                    } else {
-                        Err(Status::unavailable("not in contact with a leader"))
-                    }
-                })
-                .await?;
-            answer.leader_id
+            let ask = async |to: Attempt| {
+                let mut client = Client::new(to.channel());
+                known_leader(client.get_status(to.request(GetStatusRequest {})).await?)
+            };
+            global.admins().call(&call, ask).await?
         }
         LeaderCommand::Transfer { to } => transfer(global, to).await?,
     };
@@ -68,23 +59,63 @@ async fn transfer(global: &Global, to: Option<u64>) -> Result<u64, Failure> {
     for address in &global.admin {
         let status = status_of(global, address).await;
         connection::fail_if_denied(status.as_ref().err())?;
-        if status.is_ok_and(|status| status.role() == NodeRole::Leader) {
-            leader = Some(address.clone());
+        if let Ok(status) = status
+            && status.role() == NodeRole::Leader
+        {
+            leader = Some((address.clone(), status));
         }
     }
-    let Some(leader) = leader else {
+    let Some((address, before)) = leader else {
         return Err(Failure::new(
             Code::Failed,
             "none of the nodes in --admin is the leader",
             "pass all nodes to --admin",
         ));
     };
-    let servers = Servers { addresses: vec![leader], ..global.admins() };
+
+    let servers = Servers { addresses: vec![address], ..global.admins() };
     let again = to.map_or("stampede leader transfer".to_owned(), |to| {
         format!("stampede leader transfer --to {to}")
     });
-    let call = Call::write("transferring leadership", "stampede leader show", again);
+    let call = Call::write("transferring leadership", "stampede leader show", &again);
+    let leader_id =
+        servers.call(&call, async |at| transfer_in_term(at, before.term, to).await).await?;
+
+    let problem = match to {
+        Some(to) if leader_id != to => format!("node {leader_id} now leads, and not node {to}"),
+        None if leader_id == before.node_id => format!("node {leader_id} was elected again"),
+        Some(_) | None => return Ok(leader_id),
+    };
+    Err(Failure::new(
+        Code::Failed,
+        format!("{}: {problem}", call.action),
+        format!("check the nodes with `stampede status`, then run `{again}` again"),
+    ))
+}
+
+/// Asks the leader of `term` to transfer its leadership, and returns the next leader.
+///
+/// A transfer is not idempotent. If the term has ended, an earlier attempt may have succeeded and
+/// leadership may have returned since, so this only reports who leads.
+async fn transfer_in_term(
+    attempt: Attempt,
+    term: u64,
+    to: Option<u64>,
+) -> Result<Response<u64>, Status> {
+    let mut client = Client::new(attempt.channel());
+    let status = client.get_status(attempt.request(GetStatusRequest {})).await?;
+    if status.get_ref().term > term {
+        return known_leader(status);
+    }
+
     let message = TransferLeaderRequest { to_node_id: to.unwrap_or(0) };
-    let moved = servers.send(&call, Client::transfer_leader, &message).await?;
-    Ok(moved.leader_id)
+    let moved = client.transfer_leader(attempt.request(message)).await?;
+    Ok(moved.map(|moved| moved.leader_id))
+}
+
+fn known_leader(status: Response<GetStatusResponse>) -> Result<Response<u64>, Status> {
+    if !status.get_ref().hears_leader {
+        return Err(Status::unavailable("not in contact with a leader"));
+    }
+    Ok(status.map(|status| status.leader_id))
 }

@@ -1,6 +1,6 @@
 //! Operator commands as people type them: twice, with other spellings, and with mistakes.
 
-use crate::harness::Cluster;
+use crate::harness::{Cluster, until};
 
 #[track_caller]
 fn assert_exits(cluster: &Cluster, line: &str, code: i32) -> String {
@@ -8,6 +8,31 @@ fn assert_exits(cluster: &Cluster, line: &str, code: i32) -> String {
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(code), "{line}: {stderr}");
     stderr
+}
+
+#[test]
+fn transfer_is_not_repeated_after_leadership_has_moved() {
+    let mut cluster = Cluster::running();
+    let leader = cluster.until_leader();
+    let absent = leader % 3 + 1;
+    let other = absent % 3 + 1;
+    cluster.kill(absent);
+
+    let line = format!("leader transfer --to {absent} --timeout 60s");
+    let waiting = cluster.spawn_command(&line.split(' ').collect::<Vec<_>>());
+    let calls = concat!(
+        r#"grpc_server_started_total{grpc_method="TransferLeader","#,
+        r#"grpc_service="stampede.admin.v1.AdminService",grpc_type="unary"}"#
+    );
+    until("the leader has got the call", || cluster.metric(leader, calls) > Some(0));
+    until("the other node leads", || {
+        cluster.stampede(&["leader", "transfer", "--to", &other.to_string()]);
+        cluster.leader() == Some(other)
+    });
+
+    let (code, stderr) = waiting.wait();
+    assert_eq!(code, Some(1), "{stderr}");
+    assert!(stderr.contains(&format!("now leads, and not node {absent}")), "{stderr}");
 }
 
 #[test]

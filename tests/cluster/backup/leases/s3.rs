@@ -339,9 +339,15 @@ fn node_that_alone_cannot_write_is_reported_and_does_not_keep_the_lead() {
     start_node(&mut cluster, 3, &variables);
     until_status_says(&cluster, &["backups on node 3", "unfit to lead"]);
 
+    // After a second transfer, node 3 would wait out its backoff as the leader. It logs a hand-over
+    // before it makes one, so the log is read after the leader.
     until("node 3 has led and handed over", || {
-        cluster.stampede(&["leader", "transfer", "--to", "3", "--timeout", "2s"]);
-        cluster.log(3).contains("\"event\":\"unfit_hand_over\"")
+        let other_leads = cluster.leader().is_some_and(|leader| leader != 3);
+        let has_handed_over = cluster.log(3).contains("\"event\":\"unfit_hand_over\"");
+        if other_leads && !has_handed_over {
+            cluster.stampede(&["leader", "transfer", "--to", "3"]);
+        }
+        has_handed_over
     });
     // This order needs a new lease.
     pay(&cluster, &placed(&cluster, "CPN", 100));
