@@ -264,37 +264,37 @@ fn wiped_follower_rejoins_as_a_new_voter() {
     assert!(stderr.contains(&way_back), "started as before, it says how it comes back: {stderr}");
 }
 
-/// One fault lasts for several scrapes, the other hardly for one.
+/// One fault lasts hardly for a scrape. The other lasts until Prometheus has seen it.
 #[test]
 fn prometheus_sees_the_faults_that_dashboards_mark() {
     let port = crate::support::ports::free_port();
     let Some(prometheus) = Prometheus::start(port) else { return };
     // Prometheus sees no increase for a fault that fired before its first scrape.
     prometheus.wait_for("it tries to scrape", "up", |series| series.len() == 1);
+
     let unhurried = without_faults()
-        .with("phases.warm_up = '4s'")
-        .required_fault("kill-leader", "100ms", "1500ms")
-        .required_fault("stop-leader", "2500ms", "200ms");
+        .phases("4s", "5min", "1s")
+        .required_fault("stop-leader", "100ms", "200ms")
+        .required_fault("kill-follower", "2500ms", "4min");
     let mut drill = Drill::start_with(&unhurried, &["--metrics", &format!("127.0.0.1:{port}")]);
-    let kinds = ["kill-leader", "stop-leader"];
-    prometheus.wait_for("the run is scraped", "stampede_drill_info", |series| series.len() == 1);
-    prometheus.wait_for("no fault has fired yet", "stampede_drill_faults_total==0", |series| {
-        kinds.iter().all(|kind| series.iter().any(|labels| labels["fault"] == *kind))
-    });
     drill.wait_for_phase("faults");
-    prometheus.wait_for("both kinds have fired", "stampede_drill_faults_total>0", |series| {
-        series.len() == kinds.len()
+
+    let has_both = |series: &[serde_json::Value]| {
+        let has = |kind: &str| series.iter().any(|labels| labels["fault"] == kind);
+        has("stop-leader") && has("kill-follower")
+    };
+    prometheus.wait_for("the run is scraped", "stampede_drill_info", |series| series.len() == 1);
+    let before_the_faults = "min_over_time(stampede_drill_faults_total[10m])==0";
+    prometheus.wait_for("each counter began at zero", before_the_faults, has_both);
+    prometheus.wait_for("both kinds have fired", "stampede_drill_faults_total>0", has_both);
+    prometheus.wait_for("the long one is on", "stampede_drill_active==1", |series| {
+        series.iter().any(|labels| labels["fault"] == "kill-follower")
     });
-    prometheus.wait_for(
-        "the long one was seen to be on",
-        "max_over_time(stampede_drill_active[5m])==1",
-        |series| series.iter().any(|labels| labels["fault"] == "kill-leader"),
-    );
     let marks = prometheus::annotation("Drill faults");
-    prometheus.wait_for("the dashboards have a mark for each", &marks, |series| {
-        kinds.iter().all(|kind| series.iter().any(|labels| labels["fault"] == *kind))
-    });
-    drill.has_held();
+    prometheus.wait_for("the dashboards have a mark for each", &marks, has_both);
+
+    drill.signal(Signal::SIGINT);
+    assert_eq!(drill.tool.wait().unwrap().code(), Some(130));
     prometheus.wait_for(
         "with the tool its series go",
         "stampede_drill_active",

@@ -19,6 +19,7 @@ mod accounts;
 mod http;
 mod losses;
 mod midtrans;
+mod mishaps;
 mod notify;
 mod policy;
 mod portal;
@@ -42,6 +43,7 @@ use stampede_chaos_scenario::{RefundTimes, Refunds, Scenario};
 use stampede_chaos_util::slowdown::Deadline;
 use stampede_chaos_util::task_group::TaskGroup;
 
+use self::mishaps::Mishaps;
 use self::notify::Notifier;
 use self::portal::Portal;
 use super::Workload;
@@ -53,6 +55,7 @@ pub struct RefundProvider {
     workload: Arc<Workload>,
     terms: Refunds,
     seed: u64,
+    mishaps: Mishaps,
     times: RefundTimes,
     secrets: GatewaySecrets,
     notifier: Notifier,
@@ -76,6 +79,7 @@ impl RefundProvider {
             workload: Arc::clone(workload),
             terms: scenario.refunds?,
             seed,
+            mishaps: Mishaps::default(),
             times: scenario.refund_times(),
             secrets: GatewaySecrets::default(),
             notifier: Notifier::new(nodes),

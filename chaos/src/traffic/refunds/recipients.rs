@@ -9,7 +9,6 @@ use std::sync::atomic::Ordering;
 
 use stampede_chaos_history::ProviderStep;
 use stampede_chaos_scenario::Mishap;
-use stampede_chaos_scenario::arrivals::draw;
 
 use super::RefundProvider;
 use super::accounts::{Account, SharedAccount, Stage};
@@ -33,7 +32,8 @@ impl RefundProvider {
 
         let is_stranger = link.address.as_str() != account.buyer_address();
         let expiring = self.terms.share_of(Mishap::ExpiredLink);
-        let is_ignored = !is_stranger && draw(&mut random, expiring);
+        let is_ignored =
+            !is_stranger && self.mishaps.draw(Mishap::ExpiredLink, expiring, &mut random);
         let delay = if is_stranger {
             // The buyer's correction usually comes before the stranger's claim, but sometimes the
             // two race.

@@ -8,7 +8,6 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos_client::Gateway;
 use stampede_chaos_history::{ProviderStep, ReversalKind, Text};
-use stampede_chaos_scenario::arrivals::draw;
 use stampede_chaos_scenario::{Mishap, Span};
 
 use super::RefundProvider;
@@ -98,7 +97,7 @@ impl RefundProvider {
         mishap: Mishap,
         random: &mut ChaCha8Rng,
     ) -> bool {
-        let happens = draw(random, self.terms.share_of(mishap));
+        let happens = self.mishaps.draw(mishap, self.terms.share_of(mishap), random);
         if happens {
             self.note(account, mishap);
         }
