@@ -15,7 +15,7 @@ use stampede_chaos_scenario::BUILT_IN;
 
 use crate::scenarios_hold::base;
 use crate::support::requires::has_program;
-use crate::support::{Killed, TOOL, machine, node_program, until};
+use crate::support::{Killed, machine, node_program, until};
 
 const PROGRAMS: [&str; 2] = ["stampede", "stampede-chaos"];
 
@@ -27,47 +27,58 @@ fn succeeds(command: &mut Command) -> String {
     stdout.into_owned()
 }
 
-/// The folder with the two programs to pack.
-fn programs(scratch: &Path) -> PathBuf {
-    if let Some(folder) = std::env::var_os("PROGRAMS_TO_PACK") {
-        return folder.into();
-    }
-    // Compressing the debug information would take most of this test's time.
-    for (name, built) in PROGRAMS.into_iter().zip([node_program(), TOOL.into()]) {
-        succeeds(Command::new("strip").arg("-o").arg(scratch.join(name)).arg(built));
-    }
-    scratch.to_owned()
+fn script(name: &str) -> Command {
+    Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci").join(name))
 }
 
-/// Packs the programs, then verifies and unpacks the archive as docs/operate/deploy.md says.
-/// Returns the prefix.
-fn install(scratch: &Path) -> PathBuf {
-    let dist = scratch.join("dist");
-    let prefix = scratch.join("a prefix");
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci/dist");
+/// Packs the programs as `make dist` does. Returns the paths of their archive and its debug data.
+fn pack(scratch: &Path) -> [String; 2] {
+    let test_build = node_program().parent().unwrap().to_owned();
+    let built = std::env::var_os("PROGRAMS_TO_PACK").map_or(test_build, PathBuf::from);
+    succeeds(script("split-debug").arg(built).arg(scratch));
+
     // `make docs` builds and checks the real manual, with tools that this test does not need.
     let manual = scratch.join("book");
     fs::create_dir_all(manual.join("docs")).unwrap();
     fs::write(manual.join("docs/tutorial.html"), "<h1>Tutorial</h1>").unwrap();
-    let archive = succeeds(Command::new(script).arg(programs(scratch)).arg(manual).arg(&dist));
-    let archive = archive.trim_end();
-    succeeds(
-        Command::new("sha256sum")
-            .args(["--check", &format!("{archive}.sha256")])
-            .current_dir(&dist),
-    );
-    fs::create_dir(&prefix).unwrap();
-    succeeds(
-        Command::new("tar")
-            .args(["--extract", "--strip-components", "1", "--file", archive])
-            .current_dir(&prefix),
-    );
-    succeeds(
-        Command::new("sha256sum")
-            .args(["--check", "share/doc/stampede/SHA256SUMS"])
-            .current_dir(&prefix),
-    );
-    prefix
+
+    let printed = succeeds(script("dist").arg(scratch).arg(manual).arg(scratch.join("dist")));
+    let archives: Vec<String> = printed.lines().map(str::to_owned).collect();
+    archives.try_into().unwrap()
+}
+
+/// Verifies and unpacks an archive as docs/operate/deploy.md says.
+fn unpack(archive: &str, prefix: &Path) {
+    let dist = Path::new(archive).parent().unwrap();
+    let checksum = format!("{archive}.sha256");
+    succeeds(Command::new("sha256sum").args(["--check", &checksum]).current_dir(dist));
+
+    fs::create_dir_all(prefix).unwrap();
+    let extract = ["--extract", "--strip-components", "1", "--file", archive];
+    succeeds(Command::new("tar").args(extract).current_dir(prefix));
+    let checksums = "share/doc/stampede/SHA256SUMS";
+    succeeds(Command::new("sha256sum").args(["--check", checksums]).current_dir(prefix));
+}
+
+/// The programs keep their symbols, and name the files that the second archive brings.
+fn assert_debug_data_is_apart(prefix: &Path, debug_archive: &str) {
+    let bin = prefix.join("bin");
+    assert!(debug_archive.contains("/debug-stampede-"), "{debug_archive}");
+    assert!(!bin.join(".debug").exists());
+    unpack(debug_archive, prefix);
+
+    for program in PROGRAMS {
+        let readelf = |option: &str| {
+            succeeds(Command::new("readelf").args(["--wide", option, program]).current_dir(&bin))
+        };
+        let sections = readelf("--section-headers");
+        assert!(sections.contains(" .symtab "), "{sections}");
+        assert!(!sections.contains(" .debug_"), "{sections}");
+
+        let debug_file = format!("{program}.debug");
+        assert!(readelf("--string-dump=.gnu_debuglink").contains(&debug_file));
+        assert!(bin.join(".debug").join(debug_file).is_file());
+    }
 }
 
 fn assert_complete(prefix: &Path) {
@@ -157,13 +168,17 @@ fn smoke(scratch: &Path) -> PathBuf {
 #[test]
 fn archive_is_complete_and_runs_demo_and_drill() {
     machine::reserve();
-    if !has_program("strip") {
+    if !has_program("objcopy") {
         return;
     }
     let scratch = tempfile::tempdir().unwrap();
     let empty = tempfile::tempdir().unwrap();
-    let prefix = install(scratch.path());
+    let prefix = scratch.path().join("a prefix");
+    let [archive, debug_archive] = pack(scratch.path());
+    unpack(&archive, &prefix);
     assert_complete(&prefix);
+    assert_debug_data_is_apart(&prefix, &debug_archive);
+
     // Nothing of cargo's environment: it puts the build's libraries on the loader's path.
     let command = |program: &str| {
         let mut command = Command::new(prefix.join("bin").join(program));
