@@ -22,10 +22,13 @@ impl FeatureLevel {
     /// Release 0.4.0. Has compression, mandatory checksums, idempotency keys for stampings, notes
     /// on refund attempts and selective webhooks.
     pub const THREE: Self = Self(3);
-    /// Not yet released, so every new command, field and rule belongs here.
+    /// Release 0.5.0. Has refunds that were paid twice, obstacles of payout links, lasting doubts
+    /// and restores that are booked on their own day.
     pub const FOUR: Self = Self(4);
+    /// Not yet released, so every new command, field and rule belongs here.
+    pub const FIVE: Self = Self(5);
     /// The highest level that this program implements.
-    pub const LATEST: Self = Self::FOUR;
+    pub const LATEST: Self = Self::FIVE;
 
     /// Returns the higher of two levels. `Ord::max` cannot be called in a `const fn`.
     pub(crate) const fn at_least(self, other: Self) -> Self {

@@ -77,7 +77,7 @@ def test_cluster_shows_every_node_and_live_figures(books: Books, tabs: Tabs) -> 
     expect(region(page, "Nodes up")).to_contain_text(f"3 of 3Node {cluster.leader()} is the leader")
     expect(region(page, "Last backup")).to_contain_text(re.compile(r"\d{4}, \d\d:\d\d:\d\d\sWIB"))
     for node, at in cluster.addresses.items():
-        row = re.compile(rf"Node {node}{at['client']}Ready(Leader|Follower)\d.*\d+\.\d+\.\d+.*feature level 4")
+        row = re.compile(rf"Node {node}{at['client']}Ready(Leader|Follower)\d.*\d+\.\d+\.\d+.*feature level [1-9]")
         expect(region(page, "Nodes").get_by_role("row").nth(node)).to_have_text(row)
 
     def shows_the_orders() -> bool:

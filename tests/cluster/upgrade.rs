@@ -1,18 +1,23 @@
-//! Rolling upgrades. A process whose feature level is capped at 3 stands in for the older program.
+//! Rolling upgrades. A process with a cap on its feature level stands in for the older program.
 
 use std::ffi::OsStr;
 use std::process::Output;
 
 use serde_json::{Value, json};
+use stampede_domain::FeatureLevel;
 use stampede_storage::DataDir;
 
 use crate::harness::{Cluster, until};
 use crate::support::drill_controls::arm_crash_point;
 
 const CAP: &str = "STAMPEDE_LEVEL_CAP";
+const NEW: u64 = FeatureLevel::LATEST.0 as u64;
+const OLD: u64 = NEW - 1;
+const NEW_FORMAT: u32 = FeatureLevel::LATEST.0 + 4;
+const OLD_FORMAT: u32 = NEW_FORMAT - 1;
 
 fn start_old(cluster: &mut Cluster, node: u64) {
-    cluster.start_in(node, &[(CAP, OsStr::new("3"))]);
+    cluster.start_in(node, &[(CAP, OsStr::new(&OLD.to_string()))]);
 }
 
 /// Forms a cluster of three in which the nodes in `old` run the older program.
@@ -64,16 +69,21 @@ fn assert_finalize_refused(cluster: &Cluster, cause: &str) {
         "{status}: {stderr}"
     );
     for node in 1..=3 {
-        assert_eq!(format_of(cluster, node), 7, "a refusal changes nothing on node {node}");
+        assert_eq!(
+            format_of(cluster, node),
+            OLD_FORMAT,
+            "a refusal changes nothing on node {node}"
+        );
     }
 }
 
 fn assert_old_program_refuses(cluster: &mut Cluster, node: u64) {
     start_old(cluster, node);
     assert_eq!(cluster.wait(node).code(), Some(22));
-    assert!(
-        cluster.log(node).contains("has format 8, but this program supports only formats 3 to 7")
+    let refusal = format!(
+        "has format {NEW_FORMAT}, but this program supports only formats 3 to {OLD_FORMAT}"
     );
+    assert!(cluster.log(node).contains(&refusal));
 }
 
 #[test]
@@ -87,9 +97,10 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
     restart(&mut cluster, 2, start_old);
     cluster.buy(2);
     until("the mixed cluster agrees", || cluster.same_digest());
-    assert_eq!(column(&cluster, "supported_level"), [4, 3, 4]);
+    assert_eq!(column(&cluster, "supported_level"), [NEW, OLD, NEW]);
     assert_eq!(status(&cluster)["can_finalize"], false);
-    assert_finalize_refused(&cluster, "the program on node 2 does not support feature level 4");
+    let too_old = format!("the program on node 2 does not support feature level {NEW}");
+    assert_finalize_refused(&cluster, &too_old);
     cluster.kill(2);
     assert_finalize_refused(&cluster, "no response from node 2");
     cluster.start(2);
@@ -98,14 +109,14 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
         ["stampede_feature_level", "stampede_feature_level_supported"]
             .map(|name| cluster.metric(node, name))
     };
-    assert_eq!(gauges(1), [Some(3), Some(4)]);
+    assert_eq!(gauges(1), [Some(OLD), Some(NEW)]);
 
-    assert_eq!(finalize(&cluster), json!({"previous_level": 3, "level": 4}));
-    assert_eq!(finalize(&cluster), json!({"previous_level": 4, "level": 4}));
-    assert_eq!(column(&cluster, "data_level"), [4, 4, 4]);
+    assert_eq!(finalize(&cluster), json!({"previous_level": OLD, "level": NEW}));
+    assert_eq!(finalize(&cluster), json!({"previous_level": NEW, "level": NEW}));
+    assert_eq!(column(&cluster, "data_level"), [NEW; 3]);
     cluster.buy(2);
-    until("all are at level 4", || {
-        cluster.nodes().into_iter().all(|node| gauges(node) == [Some(4); 2])
+    until("all are at the new level", || {
+        cluster.nodes().into_iter().all(|node| gauges(node) == [Some(NEW); 2])
     });
     cluster.json(None, &["check", "hash"]);
     let export = cluster.data_dir(1).with_file_name("audit.jsonl");
@@ -127,25 +138,28 @@ fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback
     let mut cluster = cluster_with_old(&[3], &[]);
     assert_eq!(
         status(&cluster)["level"],
-        3,
+        OLD,
         "a new cluster starts at the level of its oldest member"
     );
     restart(&mut cluster, 3, Cluster::start);
     let token = cluster.token();
     let learner = cluster.add();
-    cluster.start_in(learner, &[(CAP, OsStr::new("3")), ("STAMPEDE_JOIN", OsStr::new(&token))]);
+    cluster.start_in(
+        learner,
+        &[(CAP, OsStr::new(&OLD.to_string())), ("STAMPEDE_JOIN", OsStr::new(&token))],
+    );
     cluster.until_caught_up(learner);
     assert_finalize_refused(&cluster, "the program on node 4 does not support");
 
     restart(&mut cluster, learner, Cluster::start);
     until("it has applied everything", || cluster.same_digest());
     arm_crash_point(&cluster, learner, "log.append.before_write");
-    assert_eq!(finalize(&cluster)["level"], 4);
+    assert_eq!(finalize(&cluster)["level"], NEW);
     assert!(!cluster.wait(learner).success());
     assert_old_program_refuses(&mut cluster, learner);
     cluster.start(learner);
     until("it has caught up", || {
-        cluster.metric(learner, "stampede_feature_level") == Some(4) && cluster.same_digest()
+        cluster.metric(learner, "stampede_feature_level") == Some(NEW) && cluster.same_digest()
     });
 }
 
@@ -156,17 +170,17 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
         &[],
         &["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"],
     );
-    assert_eq!(status(&cluster)["level"], 4);
+    assert_eq!(status(&cluster)["level"], NEW);
     let token = cluster.token();
     let by_log = cluster.add();
-    for level in ["0", "1", "2", "3"] {
+    for level in (0..NEW).map(|level| level.to_string()) {
         cluster
-            .start_in(by_log, &[(CAP, OsStr::new(level)), ("STAMPEDE_JOIN", OsStr::new(&token))]);
+            .start_in(by_log, &[(CAP, OsStr::new(&level)), ("STAMPEDE_JOIN", OsStr::new(&token))]);
         assert_eq!(cluster.wait(by_log).code(), Some(5));
         let log = cluster.log(by_log);
         assert!(
             log.contains(&format!(
-                "supports only feature level {level}, but the cluster is at level 4"
+                "supports only feature level {level}, but the cluster is at level {NEW}"
             )),
             "{log}"
         );
@@ -177,8 +191,8 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
 
     // The token is still unused.
     cluster.start_joining(by_log, &token);
-    until("it has the log", || cluster.metric(by_log, "stampede_feature_level") == Some(4));
-    assert_eq!(format_of(&cluster, by_log), 8);
+    until("it has the log", || cluster.metric(by_log, "stampede_feature_level") == Some(NEW));
+    assert_eq!(format_of(&cluster, by_log), NEW_FORMAT);
 
     until("the leader has purged its log", || {
         for _ in 0..10 {
@@ -190,7 +204,7 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     let by_snapshot = cluster.add();
     cluster.start_joining(by_snapshot, &token);
     until("it has the snapshot", || {
-        cluster.metric(by_snapshot, "stampede_feature_level") == Some(4)
+        cluster.metric(by_snapshot, "stampede_feature_level") == Some(NEW)
     });
-    assert_eq!(format_of(&cluster, by_snapshot), 8);
+    assert_eq!(format_of(&cluster, by_snapshot), NEW_FORMAT);
 }

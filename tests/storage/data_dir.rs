@@ -41,8 +41,8 @@ fn directory_is_bound_to_node_and_cluster() {
 fn unsupported_format_and_corrupt_identity_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     for (format_version, expected) in [
-        (FORMAT_VERSION + 1, "has format 9, but this program supports only formats 3 to 8"),
-        (2, "has format 2, but this program supports only formats 3 to 8"),
+        (FORMAT_VERSION + 1, "has format 10, but this program supports only formats 3 to 9"),
+        (2, "has format 2, but this program supports only formats 3 to 9"),
     ] {
         let other = NodeIdentity { format_version, node_id: 1, ..NodeIdentity::default() };
         fs::write(dir.path().join("NODE"), other.encode_to_vec()).unwrap();

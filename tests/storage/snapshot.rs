@@ -291,7 +291,7 @@ async fn snapshot_in_unsupported_format_is_rejected() {
     let newer =
         SnapshotManifest { format_version: FORMAT_VERSION + 1, ..snapshot.manifest().clone() };
     let expected = StorageError::Unusable(
-        "the snapshot has format 9, but this program supports only formats 3 to 8".to_owned(),
+        "the snapshot has format 10, but this program supports only formats 3 to 9".to_owned(),
     );
     assert_eq!(ledger.receive_snapshot(newer.clone()).err(), Some(expected.clone()), "from a peer");
     drop(ledger);

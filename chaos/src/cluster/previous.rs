@@ -11,7 +11,7 @@ use super::local::LocalProcess;
 use super::{Binaries, node_version};
 
 /// The prefix of each earlier release's version text. The array index is the release's feature
-/// level. Release 0.4.0 knows every setting and scenario table, so it counts as the current one.
+/// level. Later releases know every setting and scenario table, so they count as the current one.
 const RELEASES: [&str; 3] = ["version 0.1.", "version 0.2.", "version 0.3."];
 
 #[derive(Debug, Clone, Copy)]

@@ -1,7 +1,7 @@
 //! Tests of the Helm chart in `cluster-config/helm/stampede`, at three depths: its rendered text,
 //! its objects in a real API server, and its pods under a real kubelet.
 //!
-//! `make test` installs the tools. A test whose tools are missing is skipped.
+//! `make test-tools` installs the tools. A test whose tools are missing is skipped.
 
 mod api_server;
 mod one_node;

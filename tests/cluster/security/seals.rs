@@ -1,6 +1,7 @@
 //! What each role may do with stamped documents, and what needs feature level 2.
 
 use serde_json::{Value, json};
+use stampede_domain::FeatureLevel;
 use stampede_test_support::has_program;
 
 use super::rest::{ORDER, bearer, curl};
@@ -91,11 +92,11 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
     let sealer = bearer(&cluster, "sealer", "east");
     assert_eq!(
         get(&shop, "sealing"),
-        json!({ "may_stamp": true, "may_record_seals": false, "feature_level": 4 })
+        json!({ "may_stamp": true, "may_record_seals": false, "feature_level": FeatureLevel::LATEST.0 })
     );
     assert_eq!(
         get(&sealer, "sealing"),
-        json!({ "may_stamp": false, "may_record_seals": true, "feature_level": 4 })
+        json!({ "may_stamp": false, "may_record_seals": true, "feature_level": FeatureLevel::LATEST.0 })
     );
     for refusal in [
         post(&shop, &seals, &seal),

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use stampede_domain::FeatureLevel;
 use stampede_proto::admin::MemberContact::{self, Responded, Unreachable};
 use stampede_proto::admin::{
     GetClusterRequest, GetClusterResponse, GetNodesRequest, NodeDetails, NodeRole,
@@ -64,7 +65,8 @@ fn any_node_reports_all_members_and_the_calls_that_other_nodes_served() {
                 member.node_id == seen.leader_id,
                 "{seen:?}"
             );
-            assert_eq!((report.version.as_str(), report.level), (env!("CARGO_PKG_VERSION"), 4));
+            assert_eq!(report.version, env!("CARGO_PKG_VERSION"));
+            assert_eq!(report.level, FeatureLevel::LATEST.0);
             assert_eq!(member.client_address, cluster.client_address(member.node_id));
         }
     }
