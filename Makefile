@@ -26,7 +26,8 @@ BIN := $(CARGO_TARGET_DIR)/drill
 ROCKSDB ?=
 $(if $(filter-out static,$(ROCKSDB)),$(error ROCKSDB must be empty or static))
 WITH_STATIC_ROCKSDB := ROCKSDB_LIB_DIR="$$($(CURDIR)/.ci/rocksdb static)" ROCKSDB_STATIC=1
-WITH_ROCKSDB := $(if $(ROCKSDB),$(WITH_STATIC_ROCKSDB),ROCKSDB_LIB_DIR="$$(.ci/rocksdb chosen)")
+WITH_CHOSEN_ROCKSDB := ROCKSDB_LIB_DIR="$$(.ci/rocksdb chosen)" env $$(! .ci/rocksdb is-static || echo ROCKSDB_STATIC=1)
+WITH_ROCKSDB := $(if $(ROCKSDB),$(WITH_STATIC_ROCKSDB),$(WITH_CHOSEN_ROCKSDB))
 CARGO := STAMPEDE_REVISION=unknown $(WITH_ROCKSDB) cargo
 CARGO_DRILL := $(WITH_REVISION) $(WITH_ROCKSDB) cargo
 CARGO_RELEASE := $(WITH_REVISION) $(WITH_STATIC_ROCKSDB) cargo
@@ -48,12 +49,13 @@ PYTHON_SOURCES += $(wildcard tests/installer/*.py)
 PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 
 # The release from which `make upgrade-drill` and `make installer-test` upgrade.
-FROM ?= 0.4.0
+FROM ?= 0.5.0
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
 # Which verdicts make a drill fail: `safety`, or `any` for the objectives too.
 FAIL_ON ?= safety
 TEST ?=
+GROUP ?=
 CRATE ?=
 SEEDS ?= 200
 # The first seed of `make drills` and `make simulation`. The nightly run sets a new one.
@@ -120,7 +122,7 @@ check: setup ## Type-check all code, including the tests
 
 # Written by tests/support/skip.rs. The path is absolute, because each crate's tests run in its folder.
 SKIPPED := $(abspath $(CARGO_TARGET_DIR))/skipped-tests
-# Many tests mostly wait, so more run at once than there are cores. .config/nextest.toml has the groups.
+# Many tests mostly wait, so more run at once than there are cores. .config/nextest.toml has the exceptions.
 TEST_THREADS ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
 # Tests start thousands of short processes, and each would spend its time zeroing huge pages.
 RUN_TESTS := SKIPPED_TESTS_FILE=$(SKIPPED) MIMALLOC_ALLOW_THP=0 MAKEFLAGS= NEXTEST_TEST_THREADS=$(TEST_THREADS) \
@@ -136,10 +138,37 @@ rules: nextest ## Test the ledger's rules, which needs only the crate domain (TE
 test-build: setup
 	$(CARGO) test $(ALL) --no-run $(if $(TEST),--test tidy --test checker)
 
-test: test-tools test-build ## Run every test, and list those that were skipped (TEST=name, or TEST="--test cluster name")
-	@rm -f $(SKIPPED)
-	@trap '[ ! -s $(SKIPPED) ] || { echo "Skipped, although shown as passed:"; sort -u $(SKIPPED) | sed "s/^/  /"; }' EXIT; \
-	$(RUN_TESTS) $(ALL) $(TEST)
+# The slow groups: every profile in .config/nextest.toml but these two.
+TEST_GROUPS := $(filter-out default quick,$(shell sed -n 's/^\[profile\.\([a-z]*\)\]$$/\1/p' .config/nextest.toml))
+# With this list, tests/tidy/test_groups.rs can ask nextest for the tests without starting a build.
+TEST_BINARIES := $(abspath $(CARGO_TARGET_DIR))/test-binaries.json
+
+# Runs the tests that its argument selects, and lists those that were skipped.
+define run_tests
+@rm -f $(SKIPPED) $(TEST_BINARIES)
+@$(if $(TEST),,$(CARGO) nextest list $(ALL) --list-type binaries-only --message-format json --cargo-quiet >$(TEST_BINARIES))
+@trap '[ ! -s $(SKIPPED) ] || { echo "Skipped, although shown as passed (make test-tools installs the tools):"; sort -u $(SKIPPED) | sed "s/^/  /"; }' EXIT; \
+TEST_BINARIES_FILE=$(TEST_BINARIES) $(RUN_TESTS) $(ALL) $(1)
+endef
+
+test: nextest test-build ## Run the quick tier of the tests, or any tests by name (TEST=name, or TEST="--test cluster name")
+	@.ci/tools want helm
+	$(call run_tests,$(or $(TEST),--profile quick))
+
+ifneq ($(filter test-group,$(MAKECMDGOALS)),)
+ifneq ($(words $(GROUP)) $(filter $(TEST_GROUPS),$(GROUP)),1 $(GROUP))
+$(error GROUP must be one of: $(TEST_GROUPS))
+endif
+endif
+test-group: test-tools test-build ## Run one slow group of tests; some need root or Docker (GROUP=backups)
+	$(call run_tests,--profile $(GROUP) $(TEST))
+
+test-groups: ## List the slow groups
+	@echo $(TEST_GROUPS)
+
+test-all: test-tools test-build ## Run the quick tier, every group, and `make verify`
+	$(call run_tests,$(TEST))
+	$(MAKE) verify
 
 # RocksDB stores the host name in its files, so the fixtures are written under another. Tests share
 # fixtures, so they run one at a time.
@@ -153,7 +182,7 @@ demo: build ## Run a local three-node cluster until Ctrl-C, and print commands t
 cargo: setup ## Run any cargo command with the tests' tools on the PATH (ARGS="tree --duplicates")
 	$(CARGO) $(ARGS)
 
-verify: setup verify-pages docs ## Check formatting, lints, docs and licences, without changing any file
+lint: setup verify-pages docs ## Check formatting, lints, the manual and licences, without changing any file
 	@.ci/tools need lints
 	cargo fmt --all --check
 	shellcheck .ci/* cluster-config/containers/image.sh examples/purchase.sh cluster-config/systemd/*.sh tests/cluster/security/*.sh tests/installer/*.sh
@@ -163,14 +192,15 @@ verify: setup verify-pages docs ## Check formatting, lints, docs and licences, w
 	  --mypy_out=quiet:$(PYTHON_STUBS) --mypy_grpc_out=quiet:$(PYTHON_STUBS) stampede/v1/issuance.proto
 	MYPYPATH=$(PYTHON_STUBS) mypy --strict --cache-dir /dev/null $(PYTHON_SOURCES)
 	$(CARGO) clippy $(ALL) --all-targets -- -D warnings
-	@# As plain cargo and an editor see the code: no flags, and no drill controls.
+	cargo-deny check bans licenses sources
+
+verify: lint ## Run `make lint`, then check the code as plain Cargo, a release and rustdoc see it
 	$(CARGO) clippy --locked --all-targets -- -D warnings
 	$(CARGO) check --locked --workspace --bins $(AS_IN_A_RELEASE)
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(ALL) --no-deps
-	cargo-deny check bans licenses sources
 
 verify-pages docs: export PATH := $(shell CACHE="$(CACHE)" .ci/tools page-path):$(PATH)
-verify-pages: ## Type-check and lint the web pages and their tests (part of verify)
+verify-pages: ## Type-check and lint the web pages and their tests (part of lint)
 	@.ci/tools need pages
 	@# The package's script expects an activated conda environment.
 	CONDA_PREFIX="$$(dirname "$$(command -v tsc)")/.." tsc --project $(PAGES)
@@ -267,9 +297,6 @@ fuzz: setup ## Fuzz each parser for ten seconds (FUZZ_SECONDS=300 FUZZ_TARGET=st
 	  echo "$$target: $$(grep '^Done' "$$folder/log")"; \
 	done
 
-report-check: ## Test the drill report in headless Chromium, which must be installed (CHROMIUM=program)
-	cargo test --locked --package stampede-chaos --test report_in_browser -- --nocapture
-
 build: setup ## Build stampede and stampede-chaos, and print their folder
 	$(CARGO_DRILL) build $(ALL) --bins
 	@mkdir -p $(BIN) && ln -f $(BUILT)/stampede $(BUILT)/stampede-chaos $(BIN)/
@@ -277,11 +304,11 @@ build: setup ## Build stampede and stampede-chaos, and print their folder
 
 RELEASE := $(CARGO_TARGET_DIR)/release
 PROGRAM := $(CARGO_TARGET_DIR)/stampede
-release: setup ## Build both programs for production: release profile, no drill controls, static RocksDB
+release: setup ## Build both programs for production: release profile, no drill controls, static RocksDB, debug data apart
 	@.ci/rocksdb static >/dev/null
 	$(CARGO_RELEASE) build --locked --release $(SHIPPED) --bins
 	@if ldd $(RELEASE)/stampede 2>/dev/null | grep -F -e rocksdb -e $(CACHE); then echo "A release must not need these libraries." >&2; exit 1; fi
-	ln -f $(RELEASE)/stampede $(RELEASE)/stampede-chaos $(CARGO_TARGET_DIR)/
+	.ci/split-debug $(RELEASE) $(CARGO_TARGET_DIR)
 	@echo "The programs are $(PROGRAM) and $(PROGRAM)-chaos"
 
 image: release ## Build the container image of stampede; needs Docker but no registry (IMAGE=name:tag)
@@ -292,8 +319,8 @@ drill-image: release ## Build the image of the Helm chart's drill, with stampede
 	@[ -x "$(KUBECTL)" ] || { echo "There is no kubectl: pass the path of one in KUBECTL." >&2; exit 1; }
 	cluster-config/containers/image.sh $(DRILL_IMAGE) $(PROGRAM)-chaos cluster-config/containers/drill.Dockerfile $(KUBECTL)
 
-dist: docs release ## Pack both programs with the manual, completions, man pages, licences and checksums into target/dist/
-	.ci/dist $(RELEASE) $(MANUAL) $(CARGO_TARGET_DIR)/dist
+dist: docs release ## Pack both programs with the manual, completions, man pages, licences and checksums into target/dist/, and their debug data apart
+	.ci/dist $(CARGO_TARGET_DIR) $(MANUAL) $(CARGO_TARGET_DIR)/dist
 
 INSTALLED := $(CARGO_TARGET_DIR)/installed
 install-check: setup nextest release ## Test the archive of `make dist` and a `cargo install` of the last commit, each with the demo and a drill

@@ -10,5 +10,6 @@ mod tidy {
     mod links;
     mod log_events;
     mod source;
+    mod test_groups;
     mod wording;
 }

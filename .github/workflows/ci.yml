@@ -7,6 +7,12 @@ on:
   schedule:
     - cron: "17 19 * * *" # 02:17 in Jakarta
   workflow_dispatch:
+  workflow_call:
+    inputs:
+      commands:
+        description: The commands to run, as a JSON list
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -19,26 +25,30 @@ jobs:
   run:
     name: ${{ matrix.command }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
-        # Every change runs .ci/run. The rest runs nightly, or when started by hand.
+        # A release names its commands, and every change runs .ci/run. The rest runs nightly, or
+        # when started by hand.
         # With the upgrade's seed, release 0.3.0 leaves refunds that the new program must pay.
         # Plain `cargo test` skips some tests. `CI` is cleared, because it makes a skip a failure.
         command: >-
-          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[".ci/run"]' || '["make drills", "make explore", "make simulation", "make upgrade-drill",
+          ${{ fromJSON(inputs.commands
+          || ((github.event_name == 'push' || github.event_name == 'pull_request') && '[".ci/run"]')
+          || '["make test-all", "make planted-bugs", "make simulated-bugs",
+          "make drills", "make explore", "make simulation", "make upgrade-drill",
           "make upgrade-drill FROM=0.3.0 DRILL_ARGS=--seed=958107", "make regression-drills",
           "make installer-test", "make install-check", "make msrv", "make advisories",
           "make setup && CI= cargo test --locked"]') }}
     env:
       # Pinned, because each Rust release brings new clippy warnings.
       RUSTUP_TOOLCHAIN: "1.95.0"
+      RUNS_DRILLS: ${{ contains(matrix.command, 'drill') || matrix.command == 'make explore' || matrix.command == 'make planted-bugs' }}
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # `cargo install --git` needs a complete clone
+          fetch-depth: 0 # for the count of commits, the earlier releases and `cargo install --git`
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       # With micromamba on the PATH, make downloads SeaweedFS, and RocksDB instead of compiling it.
       - uses: mamba-org/setup-micromamba@v2
@@ -64,7 +74,7 @@ jobs:
         if: always()
         run: sudo chown --recursive "$USER" . ~/.cache ~/.cargo
       - name: Keep the verdicts and reports
-        if: always() && (contains(matrix.command, 'drill') || matrix.command == 'make explore')
+        if: always() && env.RUNS_DRILLS == 'true'
         uses: actions/upload-artifact@v4
         with:
           name: reports of ${{ matrix.command }}
@@ -76,7 +86,7 @@ jobs:
             target/drills/*/nodes/*/stderr.log
       # tar keeps the disk images sparse, which the upload would not.
       - name: Pack the whole folder of each run that did not hold
-        if: (failure() || cancelled()) && (contains(matrix.command, 'drill') || matrix.command == 'make explore')
+        if: (failure() || cancelled()) && env.RUNS_DRILLS == 'true'
         run: |
           shopt -s nullglob
           mkdir -p target/failed

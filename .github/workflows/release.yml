@@ -11,16 +11,20 @@ env:
   RUSTUP_TOOLCHAIN: "1.95.0"
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+    with:
+      commands: '["make test-all", "make planted-bugs", "make upgrade-drill ROCKSDB=static"]'
+
   build:
     name: ${{ matrix.architecture }}
-    # The programs need C and C++ libraries as new as the builder's, so the builder is an old one.
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 180
     strategy:
       matrix:
         include:
-          - { architecture: amd64, runner: ubuntu-22.04 }
-          - { architecture: arm64, runner: ubuntu-22.04-arm }
+          - { architecture: amd64, runner: ubuntu-24.04 }
+          - { architecture: arm64, runner: ubuntu-24.04-arm }
     env:
       ARCHITECTURE: ${{ matrix.architecture }}
     steps:
@@ -37,11 +41,25 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: make dist image "IMAGE=stampede:$ARCHITECTURE"
+      # The programs need C and C++ libraries as new as the builder's, so the builder is an old one.
+      - name: Build the archives on Ubuntu 22.04
+        run: |
+          docker run --rm --volume "$PWD:/source" --workdir /source \
+            --volume "$HOME/.cargo:/root/.cargo" --volume "$HOME/.rustup:/root/.rustup" \
+            --volume "$(type -P micromamba):/usr/local/bin/micromamba" \
+            --env RUSTUP_TOOLCHAIN --env DEBIAN_FRONTEND=noninteractive \
+            ubuntu:22.04 bash -ec '
+              apt-get update
+              apt-get install -y --no-install-recommends ca-certificates git make
+              git config --global --add safe.directory /source
+              PATH=/root/.cargo/bin:$PATH make dist
+            '
+          sudo chown --recursive "$USER" .
+      - run: cluster-config/containers/image.sh "stampede:$ARCHITECTURE" target/stampede
       - name: Try the archive and the image
         run: |
           mkdir target/unpacked
-          tar --extract --strip-components 1 --file target/dist/*.tar.gz --directory target/unpacked
+          tar --extract --strip-components 1 --file target/dist/stampede-*.tar.gz --directory target/unpacked
           target/unpacked/bin/stampede-chaos run smoke --fail-on safety
           docker run --rm "stampede:$ARCHITECTURE" version
       - run: docker save "stampede:$ARCHITECTURE" | gzip >"target/dist/image-stampede-${GITHUB_REF_NAME#v}-$ARCHITECTURE.tar.gz"
@@ -50,12 +68,12 @@ jobs:
         run: for image in image-stampede-*.tar.gz; do sha256sum "$image" >"$image.sha256"; done
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.architecture }}
+          name: dist-${{ matrix.architecture }}
           path: target/dist/
           if-no-files-found: error
 
   publish:
-    needs: build
+    needs: [test, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -63,6 +81,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with:
+          pattern: dist-*
           path: dist
           merge-multiple: true
       - name: Publish the release

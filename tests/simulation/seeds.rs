@@ -262,11 +262,21 @@ fn first_violations(plan: impl Fn(&World) -> Swarm) -> impl Iterator<Item = Viol
 #[test]
 fn leader_restore_makes_replicas_diverge() {
     let without = Some(Safeguard::NoLeaderRestore);
-    let mut restored =
-        first_violations(|world| Swarm { without, ..Swarm::fast_leader_restarts(world) });
-    assert!(restored.any(|violation| violation.name == "CommittedEntriesDiffer"));
-    let plain: Vec<_> = first_violations(Swarm::fast_leader_restarts).collect();
-    assert!(plain.is_empty(), "the same schedule must hold without leader restore: {plain:?}");
+    let restoring = |world: &World| Swarm { without, ..Swarm::fast_leader_restarts(world) };
+    let diverges = |seed: &u64| {
+        let report = run(*seed, restoring);
+        report.violations.first().is_some_and(|first| first.name == "CommittedEntriesDiffer")
+    };
+    let seed = (0..DEFECT_SEEDS).find(diverges).expect("the replicas diverge with some seed");
+
+    let plain = run(seed, Swarm::fast_leader_restarts).violations;
+    assert!(plain.is_empty(), "seed {seed} must hold without leader restore: {plain:?}");
+}
+
+#[test]
+fn fast_leader_restarts_hold() {
+    let found: Vec<_> = first_violations(Swarm::fast_leader_restarts).collect();
+    assert!(found.is_empty(), "{found:?}");
 }
 
 /// Validates the checks: they must detect a fault that no cluster can survive.

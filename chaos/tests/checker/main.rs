@@ -2,10 +2,13 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 mod fixtures;
+#[path = "../drills/support/skip.rs"]
+mod skip;
 
 mod earlier_runs;
 mod explanation;
 mod export;
 mod mutations;
 mod order_counts;
+mod report_in_browser;
 mod report_page;

@@ -20,6 +20,7 @@ mod explore;
 mod external_cluster;
 mod full_screen;
 mod installed;
+mod leader_kill;
 mod lost_writes;
 mod networks;
 mod operator_mistakes;

@@ -21,7 +21,8 @@ pub(crate) fn skip(reason: &str) {
 
     let thread = std::thread::current();
     let test = thread.name().unwrap_or("an unnamed thread");
-    let line = format!("drills {test}: needs {}\n", reason.replace('\n', " "));
+    let target = env!("CARGO_CRATE_NAME");
+    let line = format!("{target} {test}: needs {}\n", reason.replace('\n', " "));
     // `cargo test` would capture `eprintln!`, and hide it because the test passes.
     std::io::stderr().write_all(format!("skipped: {line}").as_bytes()).unwrap();
 

@@ -1,14 +1,8 @@
-//! `make report-check`: the report in headless Chromium. `cargo test` omits it, as it needs a
-//! browser.
+//! The report in headless Chromium.
 //!
 //! An injected script drags, double-clicks and follows a link as a reader would, and reports what
-//! it saw. The screenshots are for manual review: wide and narrow, light and dark, of a passing run
-//! and of a failing one.
-
-#![allow(clippy::unwrap_used, reason = "a test fails where it unwraps")]
-
-#[path = "checker/fixtures/mod.rs"]
-mod fixtures;
+//! it saw. With `SCREENSHOTS=folder`, the test also saves pictures for review: wide and narrow,
+//! light and dark, of a passing run and of a failing one.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -17,7 +11,8 @@ use serde_json::Value;
 use stampede_chaos_history::{Outcome, Record};
 use stampede_chaos_run::recheck::recheck;
 
-use fixtures::{Run, clean};
+use crate::fixtures::{Run, clean};
+use crate::skip::skip;
 
 const PROGRAMS: [&str; 4] =
     ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
@@ -68,19 +63,12 @@ pre.textContent = JSON.stringify(observed);
 document.body.append(pre);
 </script>";
 
-fn browser() -> PathBuf {
-    if let Some(named) = std::env::var_os("CHROMIUM").map(PathBuf::from) {
-        assert!(named.is_file(), "CHROMIUM names {}, which is not a file", named.display());
-        return named;
-    }
-    let folders: Vec<PathBuf> =
-        std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect();
+fn find_browser() -> Option<PathBuf> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let folders: Vec<PathBuf> = std::env::split_paths(&path).collect();
     let mut programs =
         PROGRAMS.iter().flat_map(|program| folders.iter().map(move |folder| folder.join(program)));
-    programs.find(|program| program.is_file()).expect(
-        "this check needs Chromium, which is not in PATH; install it (Debian: apt-get install \
-         chromium), or set CHROMIUM to its path",
-    )
+    programs.find(|program| program.is_file())
 }
 
 struct Browser {
@@ -100,6 +88,8 @@ impl Browser {
                 "--hide-scrollbars",
                 "--no-first-run",
             ])
+            // The browser must reach no other host.
+            .args(["--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND"])
             .arg(format!("--user-data-dir={}", self.profile.path().display()))
             .arg(format!("--window-size={width},{height}"))
             .args(arguments)
@@ -168,20 +158,21 @@ fn runs() -> [(&'static str, Run); 2] {
 
 #[test]
 fn report_renders_and_zooms_in_a_browser() {
-    let browser = Browser { program: browser(), profile: tempfile::tempdir().unwrap() };
-    let pictures = Path::new(env!("CARGO_TARGET_TMPDIR")).join("report-check");
-    std::fs::create_dir_all(&pictures).unwrap();
+    let Some(program) = find_browser() else { return skip("Chromium") };
+    let browser = Browser { program, profile: tempfile::tempdir().unwrap() };
+    let screenshots = std::env::var_os("SCREENSHOTS").map(PathBuf::from);
+
     for (name, run) in runs() {
         let folder = tempfile::tempdir().unwrap();
         let written = run.write(&folder.path().join("run"));
         assert_eq!(recheck(&written).unwrap().verdict.word(), name);
         for (window, width, height, is_dark) in WINDOWS {
-            browser.picture(
-                &written.report(),
-                &pictures.join(format!("{name}-{window}.png")),
-                (width, height),
-                is_dark,
-            );
+            if let Some(folder) = &screenshots {
+                std::fs::create_dir_all(folder).unwrap();
+                let file = folder.join(format!("report-{name}-{window}.png"));
+                browser.picture(&written.report(), &file, (width, height), is_dark);
+            }
+
             let observed = browser.read(&written.report(), width);
             assert_eq!(observed["failures"], serde_json::json!([]), "{window}");
             assert!(
@@ -217,5 +208,4 @@ fn report_renders_and_zooms_in_a_browser() {
             );
         }
     }
-    println!("Review the screenshots in {}", pictures.display());
 }

@@ -1,0 +1,27 @@
+//! The quick tier's drill: the leader is killed under load, and no order is lost or issued twice.
+
+use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_history::Record;
+
+use crate::scenarios_hold::{base, history, run_scenario};
+
+#[test]
+fn no_order_is_lost_or_issued_twice_when_the_leader_is_killed() {
+    // A busy cluster may be without a leader, so the kill is tried twice and must take effect once.
+    let scenario = base()
+        .with("traffic.orders = '100/s'")
+        .phases("2s", "6s", "2s")
+        .required_fault("kill-leader", "200ms", "500ms")
+        .required_fault("kill-leader", "3s", "500ms");
+
+    // This fails unless every safety check is conclusive and holds.
+    let (_evidence, run) = run_scenario(&scenario);
+
+    let json = std::fs::read(run.join("verdict.json")).unwrap();
+    let verdict: Verdict = serde_json::from_slice(&json).unwrap();
+    assert!(verdict.leader_kills > 0 && verdict.orders_issued > 0);
+
+    // So the final comparison of the logs had to skip purged entries.
+    let has_purged = |record| matches!(record, Record::Status(node) if node.purged_index > 0);
+    assert!(history(&run).any(has_purged), "no node has purged its log");
+}
