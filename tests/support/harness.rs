@@ -252,13 +252,7 @@ impl Cluster {
 
     pub fn signal(&self, node: u64, signal: &str) {
         let child = self.processes[index(node)].as_ref().expect("is running");
-        assert!(
-            Command::new("kill")
-                .args([signal, &child.id().to_string()])
-                .status()
-                .unwrap()
-                .success()
-        );
+        send_signal(child, signal);
     }
 
     /// Starts an operator command in the background.
@@ -573,7 +567,16 @@ pub struct BackgroundCommand {
     stderr_path: PathBuf,
 }
 
+fn send_signal(child: &Child, signal: &str) {
+    let status = Command::new("kill").args([signal, &child.id().to_string()]).status().unwrap();
+    assert!(status.success());
+}
+
 impl BackgroundCommand {
+    pub fn signal(&self, signal: &str) {
+        send_signal(&self.child, signal);
+    }
+
     /// Returns its standard error so far.
     pub fn stderr(&self) -> String {
         fs::read_to_string(&self.stderr_path).unwrap_or_default()

@@ -7,6 +7,8 @@ pub(super) mod quotas;
 pub(super) mod status;
 pub(super) mod upgrade;
 
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use clap::Subcommand;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
@@ -74,12 +76,12 @@ async fn transfer(global: &Global, to: Option<u64>) -> Result<u64, Failure> {
     };
 
     let servers = Servers { addresses: vec![address], ..global.admins() };
-    let again = to.map_or("stampede leader transfer".to_owned(), |to| {
-        format!("stampede leader transfer --to {to}")
-    });
+    // Only a transfer that names its target is safe to repeat.
+    let target = to.map_or("ID".to_owned(), |to| to.to_string());
+    let again = format!("stampede leader transfer --to {target}");
     let call = Call::write("transferring leadership", "stampede leader show", &again);
-    let leader_id =
-        servers.call(&call, async |at| transfer_in_term(at, before.term, to).await).await?;
+    let term = AtomicU64::new(before.term);
+    let leader_id = servers.call(&call, async |at| transfer_once(at, &term, to).await).await?;
 
     let problem = match to {
         Some(to) if leader_id != to => format!("node {leader_id} now leads, and not node {to}"),
@@ -89,28 +91,37 @@ async fn transfer(global: &Global, to: Option<u64>) -> Result<u64, Failure> {
     Err(Failure::new(
         Code::Failed,
         format!("{}: {problem}", call.action),
-        format!("check the nodes with `stampede status`, then run `{again}` again"),
+        format!("check the nodes with `stampede status`, then run `{again}`"),
     ))
 }
 
-/// Asks the leader of `term` to transfer its leadership, and returns the next leader.
+/// Makes one attempt at a transfer, and returns the next leader. `term` is the latest term in which
+/// the node led.
 ///
-/// A transfer is not idempotent. If the term has ended, an earlier attempt may have succeeded and
-/// leadership may have returned since, so this only reports who leads.
-async fn transfer_in_term(
+/// If another node may have led since then, an earlier attempt may have succeeded, even if
+/// leadership has returned. This attempt then only reports who leads.
+async fn transfer_once(
     attempt: Attempt,
-    term: u64,
+    term: &AtomicU64,
     to: Option<u64>,
 ) -> Result<Response<u64>, Status> {
     let mut client = Client::new(attempt.channel());
     let status = client.get_status(attempt.request(GetStatusRequest {})).await?;
-    if status.get_ref().term > term {
+    if may_have_lost_lead(status.get_ref(), term.load(Ordering::Relaxed)) {
         return known_leader(status);
     }
+    term.store(status.get_ref().term, Ordering::Relaxed);
 
     let message = TransferLeaderRequest { to_node_id: to.unwrap_or(0) };
     let moved = client.transfer_leader(attempt.request(message)).await?;
     Ok(moved.map(|moved| moved.leader_id))
+}
+
+/// Whether another node may have led since this node led in `term`. A term has only one leader, so
+/// no other node has if this one has won the very next term.
+fn may_have_lost_lead(status: &GetStatusResponse, term: u64) -> bool {
+    let has_won_next_term = status.term == term + 1 && status.role() == NodeRole::Leader;
+    status.term > term && !has_won_next_term
 }
 
 fn known_leader(status: Response<GetStatusResponse>) -> Result<Response<u64>, Status> {
@@ -118,4 +129,22 @@ fn known_leader(status: Response<GetStatusResponse>) -> Result<Response<u64>, St
         return Err(Status::unavailable("not in contact with a leader"));
     }
     Ok(status.map(|status| status.leader_id))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn transfer_is_sent_again_only_if_no_other_node_can_have_led() {
+        for (term, role, may_have_lost) in [
+            (7, NodeRole::Leader, false),
+            (8, NodeRole::Leader, false),
+            (8, NodeRole::Follower, true),
+            (9, NodeRole::Leader, true),
+        ] {
+            let status = GetStatusResponse { term, role: role.into(), ..Default::default() };
+            assert_eq!(may_have_lost_lead(&status, 7), may_have_lost, "{role:?} in term {term}");
+        }
+    }
 }

@@ -11,7 +11,7 @@ fn assert_exits(cluster: &Cluster, line: &str, code: i32) -> String {
 }
 
 #[test]
-fn transfer_is_not_repeated_after_leadership_has_moved() {
+fn transfer_is_not_repeated_after_leadership_has_moved_and_returned() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
     let absent = leader % 3 + 1;
@@ -25,10 +25,16 @@ fn transfer_is_not_repeated_after_leadership_has_moved() {
         r#"grpc_service="stampede.admin.v1.AdminService",grpc_type="unary"}"#
     );
     until("the leader has got the call", || cluster.metric(leader, calls) > Some(0));
-    until("the other node leads", || {
-        cluster.stampede(&["leader", "transfer", "--to", &other.to_string()]);
-        cluster.leader() == Some(other)
-    });
+
+    // The command misses both changes, as if their responses were lost.
+    waiting.signal("-STOP");
+    for next in [other, leader] {
+        until(&format!("node {next} leads"), || {
+            cluster.stampede(&["leader", "transfer", "--to", &next.to_string()]);
+            cluster.leader() == Some(next)
+        });
+    }
+    waiting.signal("-CONT");
 
     let (code, stderr) = waiting.wait();
     assert_eq!(code, Some(1), "{stderr}");
