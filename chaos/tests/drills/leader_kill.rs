@@ -10,6 +10,7 @@ fn no_order_is_lost_or_issued_twice_when_the_leader_is_killed() {
     // A busy cluster may be without a leader, so the kill is tried twice and must take effect once.
     let scenario = base()
         .with("traffic.orders = '100/s'")
+        .with("cluster.config.raft = { snapshot_after_entries = 100, entries_kept_after_snapshot = 100 }")
         .phases("2s", "6s", "2s")
         .required_fault("kill-leader", "200ms", "500ms")
         .required_fault("kill-leader", "3s", "500ms");

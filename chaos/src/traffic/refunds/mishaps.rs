@@ -28,10 +28,12 @@ impl Mishaps {
 
         let is_expected = draws.count * u64::from(share.ppm()) >= u64::from(Share::WHOLE);
         let is_overdue = is_expected && !draws.has_happened;
-        let happens = draw(random, share) || is_overdue;
+        draw(random, share) || is_overdue
+    }
 
-        draws.has_happened |= happens;
-        happens
+    /// Records that the mishap took effect, which not every drawn one does.
+    pub(super) fn record(&self, mishap: Mishap) {
+        self.0.lock().entry(mishap.name()).or_default().has_happened = true;
     }
 }
 
@@ -45,12 +47,25 @@ mod tests {
         let mishaps = Mishaps::default();
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let share = Share::from_percent(percent);
-        (0..draws).filter(|_| mishaps.draw(Mishap::Bounce, share, &mut random)).count()
+
+        let drawn = (0..draws).filter(|_| mishaps.draw(Mishap::Bounce, share, &mut random));
+        drawn.inspect(|_| mishaps.record(Mishap::Bounce)).count()
     }
 
     #[test]
     fn mishap_happens_by_the_draw_at_which_one_is_expected() {
         assert!((0..200).all(|seed| count(seed, 10, 10) > 0));
+    }
+
+    #[test]
+    fn overdue_mishap_is_drawn_until_it_takes_effect() {
+        let mishaps = Mishaps::default();
+        let mut random = ChaCha8Rng::seed_from_u64(1);
+        let mut expires =
+            || mishaps.draw(Mishap::ExpiredLink, Share::from_percent(50), &mut random);
+
+        expires();
+        assert!((0..100).all(|_| expires()));
     }
 
     #[test]

@@ -87,6 +87,7 @@ impl RefundProvider {
     }
 
     pub(super) fn note(&self, account: &Account, mishap: Mishap) {
+        self.mishaps.record(mishap);
         self.book(account, 0, ProviderStep::Mishap { kind: mishap.name().into() });
     }
 
