@@ -17,12 +17,20 @@ fn transfer_is_not_repeated_after_leadership_has_moved_and_returned() {
     let absent = leader % 3 + 1;
     let other = absent % 3 + 1;
     cluster.kill(absent);
+    until("the leader misses the node", || {
+        let members = cluster.json(None, &["member", "list"]);
+        members
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|row| row["node"] == absent && row["reachable"] == false)
+    });
 
     let line = format!("leader transfer --to {absent} --timeout 60s");
     let waiting = cluster.spawn_command(&line.split(' ').collect::<Vec<_>>());
     let calls = concat!(
-        r#"grpc_server_started_total{grpc_method="TransferLeader","#,
-        r#"grpc_service="stampede.admin.v1.AdminService",grpc_type="unary"}"#
+        r#"grpc_server_started_total{grpc_type="unary","#,
+        r#"grpc_service="stampede.admin.v1.AdminService",grpc_method="TransferLeader"}"#
     );
     until("the leader has got the call", || cluster.metric(leader, calls) > Some(0));
 

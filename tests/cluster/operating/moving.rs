@@ -117,7 +117,12 @@ fn member_that_missed_the_move_follows_the_moved_node() {
     cluster.move_node(moved);
     set_address(&cluster, moved);
     cluster.start(moved);
-    cluster.until_caught_up(moved);
+    // The leader's view would not do: it counts a node as reachable for a while after it stops.
+    until("the moved node has applied its move", || {
+        let statuses = cluster.statuses();
+        statuses.len() == 4 && statuses.iter().all(|node| node["applied"] == statuses[0]["applied"])
+    });
+
     cluster.json(None, &["leader", "transfer", "--to", "4", "--timeout", "60s"]);
     cluster.start(lagging);
     assert_at_configured_addresses(&cluster);

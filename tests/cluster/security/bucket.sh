@@ -15,9 +15,11 @@ cat >s3.json <<END
 {"identities": [{"name": "test", "actions": ["Admin"],
   "credentials": [{"accessKey": "test", "secretKey": "secret-of-the-test"}]}]}
 END
-# It gets a /tmp of its own, because it puts sockets with fixed names there.
+# It gets a /tmp of its own, because it puts sockets with fixed names there. That would hide a
+# program in a cache under /tmp, so the program is opened first.
+exec 3<"$(command -v weed)"
 unshare --mount sh -ec 'mount -t tmpfs tmpfs /tmp; cp s3.json /tmp; cd /tmp; exec "$@"' sh \
-    weed -logtostderr server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false \
+    /proc/self/fd/3 -logtostderr server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false \
     -master.peers=none -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 \
     -s3 -s3.config=s3.json -s3.port.iceberg=0 >log 2>&1 &
 until curl -s http://127.0.0.1:8333 && curl -sf -X POST http://127.0.0.1:8888/buckets/backups/; do
