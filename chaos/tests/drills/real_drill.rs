@@ -264,7 +264,7 @@ fn wiped_follower_rejoins_as_a_new_voter() {
     assert!(stderr.contains(&way_back), "started as before, it says how it comes back: {stderr}");
 }
 
-/// One fault lasts hardly for a scrape. The other lasts until Prometheus has seen it.
+/// One fault may end between two scrapes. The other lasts until Prometheus has seen it.
 #[test]
 fn prometheus_sees_the_faults_that_dashboards_mark() {
     let port = crate::support::ports::free_port();
