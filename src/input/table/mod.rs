@@ -251,7 +251,8 @@ impl Table {
         }
     }
 
-    fn place(&self, column: Column) -> Option<usize> {
+    /// Returns the column's index, counted from 0.
+    pub fn place(&self, column: Column) -> Option<usize> {
         self.header.places(column).map(|(at, _)| at)
     }
 

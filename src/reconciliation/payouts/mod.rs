@@ -4,6 +4,8 @@
 //! payout with the same reference, whether that payout is in the file or in the ledger. A
 //! [`Recorder`] decides what to record for each row, and in which order.
 
+mod credit;
+mod name;
 mod recorder;
 mod status;
 mod step;
@@ -15,11 +17,11 @@ use std::ops::Range;
 use std::path::Path;
 
 use stampede_domain::refund::key::link_of_key;
-use stampede_domain::{Gateway, PaymentId};
-use stampede_input::table::{self, Column, Layout, Location, Mapping, Notify, Table};
+use stampede_input::table::{self, Cell, Column, Layout, Location, Mapping, Notify, Table};
 use stampede_input::typed::time::Zone;
 use stampede_input::typed::{self, Sign};
 
+use self::name::{Name, Unnamed};
 pub use self::recorder::{Ledger, Mode, Recorder, RowOutcome, is_refusal, settlement_entry};
 pub use self::status::Status;
 use self::status::{Doubts, STATUS};
@@ -88,6 +90,11 @@ pub struct Payout {
 }
 
 impl Payout {
+    /// Returns what the rows of one payment have in common, even if a bank has written capitals.
+    fn payment_key(&self) -> (String, String) {
+        (self.gateway.clone(), self.payment_id.to_ascii_lowercase())
+    }
+
     /// Whether the row names a transfer and says how the transfer ended.
     fn has_result(&self) -> bool {
         self.status != Status::Pending && !self.reference.is_empty()
@@ -169,7 +176,7 @@ fn first_unclear_pair(payouts: &[Payout], is_history: bool) -> Option<[usize; 2]
 fn by_payment(payouts: &[Payout]) -> Vec<Vec<usize>> {
     let mut groups = HashMap::<_, Vec<usize>>::new();
     for (index, payout) in payouts.iter().enumerate() {
-        groups.entry((&payout.gateway, &payout.payment_id)).or_default().push(index);
+        groups.entry(payout.payment_key()).or_default().push(index);
     }
     let mut groups: Vec<_> = groups.into_values().filter(|rows| rows.len() > 1).collect();
     groups.sort_unstable();
@@ -291,18 +298,20 @@ impl Reader {
         let link = [REFERENCE, PAYMENT]
             .into_iter()
             .find_map(|column| Some((link_of_key(table.raw(column))?, column)));
-        if let Some(why) = why_no_payout(table).filter(|_| link.is_none()) {
+        if link.is_none()
+            && let Some(why) = why_no_payout(table)
+        {
             return Ok(Err(why));
         }
         table.check_width()?;
-        let (gateway, payment_id) = match &link {
-            Some(((name, _), _)) => (name.gateway.to_string(), name.payment_id.to_string()),
-            None => {
-                let unnamed = || {
-                    table.bad(PAYMENT, "must be GATEWAY/PAYMENT_ID, as in `stampede refund list`")
-                };
-                payment_name(table.id(PAYMENT)?, table.text(GATEWAY)?).ok_or_else(unnamed)?
-            }
+        let name = match &link {
+            Some(((name, _), _)) => Name {
+                gateway: name.gateway.to_string(),
+                payment_id: name.payment_id.to_string(),
+                remark: None,
+            },
+            None => Name::parse(table.id(PAYMENT)?, table.text(GATEWAY)?)
+                .map_err(|unnamed| table.bad(PAYMENT, unnamed.why()))?,
         };
         let status = status::read(table)?;
         let column = if link.as_ref().is_some_and(|(_, column)| column.name == REFERENCE.name) {
@@ -312,7 +321,7 @@ impl Reader {
         };
         let reference = reference(table, column, status)?;
         let amount_idr = if status == Status::Paid {
-            Some(self.paid_idr(table)?)
+            Some(self.paid_idr(table, description(table, &name).as_ref())?)
         } else {
             table.rupiah(AMOUNT).ok().map(|(_, idr)| idr)
         };
@@ -326,8 +335,8 @@ impl Reader {
         let is_replaced = false;
         Ok(Ok(Payout {
             location,
-            gateway,
-            payment_id,
+            gateway: name.gateway,
+            payment_id: name.payment_id,
             amount_idr,
             reference,
             status,
@@ -341,7 +350,18 @@ impl Reader {
     }
 
     /// Returns the amount of a row that counts as paid, unless anything in the row denies that.
-    fn paid_idr(&mut self, table: &Table) -> Result<i64, String> {
+    fn paid_idr(&mut self, table: &Table, description: Option<&Cell<'_>>) -> Result<i64, String> {
+        let next = "give a transfer that came back the status returned";
+        if let Some(index) = credit::find(table, description) {
+            return Err(format!(
+                "{} would count as paid, but column {} marks it as a credit, which may be a \
+                 return: {next}, and any other success; if the money left your account, remove \
+                 that mark",
+                table.location(),
+                index + 1
+            ));
+        }
+
         let (sign, idr) = table.rupiah(AMOUNT)?;
         if !["", "idr", "rp"].contains(&table.word(CURRENCY)?.as_str()) {
             return Err(table.bad(CURRENCY, "must be IDR"));
@@ -350,7 +370,6 @@ impl Reader {
         // back. So the paid rows must all have the same sign.
         let is_negative = sign == Sign::Negative;
         let (first, was_negative) = *self.first_sign.get_or_insert((table.location(), is_negative));
-        let next = "give a transfer that came back the status returned";
         if was_negative != is_negative {
             return Err(table.bad(AMOUNT, format!("has another sign than {first}: {next}")));
         }
@@ -360,18 +379,17 @@ impl Reader {
                 format!("has a sign that may mean a return: {next}, and any other success"),
             ));
         }
-        self.doubts.check(table, &[PAYMENT, GATEWAY, AMOUNT, REFERENCE, STATUS])?;
+        self.doubts.check(table, &[PAYMENT, GATEWAY, AMOUNT, REFERENCE, STATUS], description)?;
         self.assumes_paid |= !table.has(STATUS);
         Ok(idr)
     }
 }
 
-fn payment_name(payment: &str, gateway: &str) -> Option<(String, String)> {
-    let (gateway, payment_id) = payment.split_once('/').unwrap_or((gateway, payment));
-    let gateway = gateway.trim().to_ascii_lowercase();
-    let payment_id = payment_id.trim().to_owned();
-    (Gateway::new(&gateway).is_ok() && PaymentId::new(&payment_id).is_ok())
-        .then_some((gateway, payment_id))
+/// Returns the cell of the payment without its name, if the cell has other words.
+fn description<'a>(table: &'a Table, name: &'a Name) -> Option<Cell<'a>> {
+    let index = table.place(PAYMENT)?;
+    let text = name.remark.as_ref()?.into();
+    Some(Cell { index, heading: PAYMENT.name, text })
 }
 
 /// Returns why the row is not a payout, if it is a total, a signature or a remark. A payout with a
@@ -381,7 +399,10 @@ fn why_no_payout(table: &Table) -> Option<&'static str> {
         return Some("it is not a payout link of a refund, and there is no column for payment");
     }
     let payment = table.raw(PAYMENT);
-    let is_named = payment_name(payment, table.raw(GATEWAY)).is_some();
+    let name = Name::parse(payment, table.raw(GATEWAY));
+    let is_named = !matches!(name, Err(Unnamed::Missing));
+    let is_only_name = name.is_ok_and(|name| name.remark.is_none());
+    let has_reference = !table.raw(REFERENCE).is_empty();
     let has_status = Status::named(table.raw(STATUS)).is_some();
     let has_amount = table.rupiah(AMOUNT).is_ok();
     let has_label = || {
@@ -392,10 +413,16 @@ fn why_no_payout(table: &Table) -> Option<&'static str> {
     if !is_named && (table::is_total(payment) || has_label()) {
         return Some("it is a total");
     }
-    let has_id = is_named && payment.contains(|c: char| c.is_ascii_digit());
-    let has_transfer =
-        has_amount && (is_named || payment.contains('/') || !table.raw(REFERENCE).is_empty());
-    (!has_id && !has_status && !has_transfer).then_some("it is not a payout")
+
+    // A remark below the table may mention a payment too, but it has no reference.
+    let has_id = is_named
+        && payment.contains(|c: char| c.is_ascii_digit())
+        && (is_only_name || has_reference);
+    let has_transfer = has_amount && (is_named || payment.contains('/') || has_reference);
+    // A credit may leave the column of the amount empty.
+    let is_credit = || is_named && credit::find(table, None).is_some();
+    let is_payout = has_id || has_status || has_transfer || is_credit();
+    (!is_payout).then_some("it is not a payout")
 }
 
 fn reference(table: &Table, column: Column, status: Status) -> Result<String, String> {

@@ -17,6 +17,7 @@ use stampede_proto::admin::{
 };
 use stampede_proto::v1::{GetPaymentRequest, Payment};
 
+use super::name::spellings_before_capitals;
 use super::{Payout, Status, Step};
 
 /// The calls to a cluster that a [`Recorder`] needs.
@@ -175,7 +176,7 @@ impl<L: Ledger> Recorder<L> {
         payout: &Payout,
         is_at_gateway: bool,
     ) -> Result<RowOutcome, Failure> {
-        let payment = (payout.gateway.clone(), payout.payment_id.clone());
+        let payment = payout.payment_key();
         if payout.has_arrived() && self.deferred.borrow().contains(&payment) {
             return Ok(RowOutcome::Deferred);
         }
@@ -192,7 +193,7 @@ impl<L: Ledger> Recorder<L> {
         payout: &Payout,
         is_at_gateway: bool,
     ) -> Result<RowOutcome, Failure> {
-        match self.record(payout, is_at_gateway).await {
+        match self.record_in_any_case(payout, is_at_gateway).await {
             Err(failure)
                 if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status == Status::Failed =>
             {
@@ -208,6 +209,30 @@ impl<L: Ledger> Recorder<L> {
             Err(failure) if is_refusal(&failure) => Ok(RowOutcome::Refused(failure.message)),
             other => other,
         }
+    }
+
+    /// Tries the id as it is written first, because the ledger's ids may have capitals too.
+    async fn record_in_any_case(
+        &self,
+        payout: &Payout,
+        is_at_gateway: bool,
+    ) -> Result<RowOutcome, Failure> {
+        let is_unknown = |result: &Result<RowOutcome, Failure>| {
+            result.as_ref().is_err_and(|failure| has_reason(failure, "PAYMENT_UNKNOWN"))
+        };
+        let as_written = self.record(payout, is_at_gateway).await;
+        if !is_unknown(&as_written) {
+            return as_written;
+        }
+
+        for payment_id in spellings_before_capitals(&payout.payment_id) {
+            let respelled = Payout { payment_id, ..payout.clone() };
+            let result = self.record(&respelled, is_at_gateway).await;
+            if !is_unknown(&result) {
+                return result;
+            }
+        }
+        as_written
     }
 
     async fn record(&self, payout: &Payout, is_at_gateway: bool) -> Result<RowOutcome, Failure> {

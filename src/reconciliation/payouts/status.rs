@@ -145,6 +145,7 @@ fn is_from_refund_list(Cell { heading, text, .. }: &Cell<'_>) -> bool {
         "reason" => RefundReason::ALL.iter().any(|reason| reason.name() == text),
         "obstacle" => Obstacle::named(text).is_some(),
         "state" => text == "bounced",
+        "accountid" => true,
         _ => false,
     }
 }
@@ -178,7 +179,12 @@ pub(super) struct Doubts {
 }
 
 impl Doubts {
-    pub(super) fn check(&mut self, table: &Table, used: &[Column]) -> Result<(), String> {
+    pub(super) fn check(
+        &mut self,
+        table: &Table,
+        used: &[Column],
+        description: Option<&Cell<'_>>,
+    ) -> Result<(), String> {
         if table.is_mapped(STATUS) {
             return Ok(());
         }
@@ -189,7 +195,10 @@ impl Doubts {
         };
         let next =
             "name the column of the transfer's result with --column status=HEADING, or add one";
-        if let Some(cell) = cells().find(|cell| denies_success(cell, has_status)) {
+        let in_own_cell = cells().find(|cell| denies_success(cell, has_status));
+        // A statement shows a return as a successful entry, so a status does not excuse its words.
+        let in_description = description.filter(|cell| denies_success(cell, false));
+        if let Some(cell) = in_own_cell.as_ref().or(in_description) {
             return Err(format!(
                 "{at} would count as paid, but column {} suggests otherwise: {next}",
                 cell.index + 1

@@ -197,6 +197,124 @@ fn failure_in_another_column_is_never_settled() {
 }
 
 #[test]
+fn credit_is_never_a_payout() {
+    for (headings, debit, credit) in [
+        ("Db/Cr", "D", "C"),
+        ("Db/Cr", "DB", "Cr."),
+        ("D/K", "D", "K"),
+        ("C/D", "d", "c"),
+        ("Debit/Kredit", "Debet", "Kredit"),
+        ("Debit or Credit", "DEBIT", "CREDIT"),
+        ("CdtDbtInd", "DBIT", "CRDT"),
+        ("Kode D/K", "D", "KR"),
+        ("Jenis Transaksi", "D", "K"),
+        ("Cashflow", "MONEY_OUT", "MONEY_IN"),
+        ("Posting", "DB", "CR"),
+        (",Saldo", "D,9", "C,9"),
+        ("Status,Db/Cr", "Sukses,D", "Sukses,C"),
+        ("Debit,Credit", "20000,", ",20000"),
+        ("Mutasi Debet,Mutasi Kredit", "20000,0.00", "0.00,20000"),
+        ("Debit Amount,Credit Amount (IDR)", "20000,20000", "-,20000"),
+    ] {
+        let file = |cells| format!("payment,amount,reference,{headings}\na/1,20000,r,{cells}");
+        assert_eq!(statuses(&file(debit)), Ok(vec![Status::Paid]), "{headings}");
+        let why = parse(&file(credit)).unwrap_err();
+        assert!(why.contains("marks it as a credit"), "{headings}: {why}");
+    }
+
+    let returned = "payment,amount,reference,Db/Cr,status\na/1,20000,r,C,returned";
+    assert_eq!(statuses(returned), Ok(vec![Status::Returned]));
+}
+
+#[test]
+fn credit_is_refused_whichever_columns_are_mapped() {
+    for mapping in ["amount=Debet", "amount=Kredit"] {
+        for payment in ["a/1", "a/b", "RTN xendit/inv-1"] {
+            let text = format!("payment,reference,Debet,Kredit,Ket\n{payment},r,,20000,Sukses");
+            let mappings = [mapping, "status=Ket"].map(|text| Mapping::parse(text).unwrap());
+            for mappings in [&mappings[..1], &mappings] {
+                let why = read(saved(text.as_bytes()).path(), mappings, false, |_| {}).unwrap_err();
+                assert!(why.contains("column 4 marks it as a credit"), "{mapping}: {why}");
+            }
+        }
+    }
+}
+
+#[test]
+fn unrelated_cell_is_no_credit() {
+    for (headings, cells) in [
+        ("Nama,Blok", "K,C"),
+        ("Account Type", "C"),
+        ("Card Type", "credit"),
+        ("Country", "KR"),
+        ("Credit Account", "1234567890"),
+        ("Keterangan", "Kartu kredit"),
+        ("Type", "C12"),
+        ("Db/Cr,Type", "D,C"),
+        ("Db/Cr,Saldo,", "D,9,CR"),
+    ] {
+        let file = format!("payment,amount,reference,{headings}\na/1,20000,r,{cells}");
+        assert_eq!(statuses(&file), Ok(vec![Status::Paid]), "{headings}");
+    }
+}
+
+#[test]
+fn account_in_a_batch_says_nothing_about_its_transfer() {
+    for account in ["shop.not-set", "retur.17", "paid", "cr"] {
+        let batch = format!(
+            "payment,amount_idr,due_at,account_id,reference\na/1,9,,{account},r\na/2,9,,shop.1,s"
+        );
+        assert_eq!(statuses(&batch), Ok(vec![Status::Paid; 2]), "{account}");
+    }
+}
+
+fn described(description: &str) -> Result<String, String> {
+    let payouts = parse(&format!("payment,amount,reference\n\"{description}\",20000,r"))?;
+    Ok(format!("{}/{}", payouts[0].gateway, payouts[0].payment_id))
+}
+
+#[test]
+fn name_is_found_among_the_words_of_a_bank() {
+    const UUID: &str = "0192F8C0-7B1E-7C3A-9D52-4E6F8A0B1C2D";
+    for description in [
+        "TRSF E-BANKING DB 2912/FTSCY/WS95031 xendit/inv-1 SITI AMINAH",
+        "Transfer a/n Siti, 05/10, rek/1234567890 (Xendit/inv-1)",
+        "BIFAST/20261005/XENDIT/inv-1/SITI",
+        "Berita:xendit/inv-1.",
+        "xendit/inv-1 XENDIT/INV-1",
+    ] {
+        assert_eq!(described(description).as_deref(), Ok("xendit/inv-1"), "{description}");
+    }
+    assert_eq!(described("REF/12A bank/p-1 SITI").as_deref(), Ok("bank/p-1"));
+    assert_eq!(described(&format!("TRF DOKU/{UUID}-2 SITI")), Ok(format!("doku/{UUID}-2")));
+}
+
+#[test]
+fn doubtful_description_is_refused_without_being_quoted() {
+    for (description, cause) in [
+        ("Siti xendit/inv-1 xendit/inv-2", "names several payments"),
+        ("Siti midtrans/p-1, bank/p-1", "names several payments"),
+        ("TRF Siti/Aminah REK/1234567890", "must be GATEWAY/PAYMENT_ID"),
+        ("RETUR xendit/inv-1 Siti", "column 1 suggests otherwise"),
+        ("TRSF E-BANKING CR xendit/inv-1 Siti", "column 1 marks it as a credit"),
+    ] {
+        let why = described(description).unwrap_err();
+        assert!(why.contains(cause) && !why.to_lowercase().contains("siti"), "{why}");
+    }
+    let entry = "payment,amount,reference,status\nRETUR xendit/inv-1,20000,r,Sukses";
+    assert!(parse(entry).unwrap_err().contains("column 1 suggests otherwise"));
+
+    let remark = "payment,amount,reference\na/1,20000,r\nCatatan: xendit/inv-3 menyusul";
+    assert_eq!(statuses(remark), Ok(vec![Status::Paid]));
+}
+
+#[test]
+fn capitals_do_not_hide_that_two_rows_refund_one_payment() {
+    let twice = "payment,amount,reference\nxendit/inv-1,9,r\nTRF XENDIT/INV-1,9,s";
+    assert!(parse(twice).unwrap_err().contains(UNCLEAR));
+}
+
+#[test]
 fn totals_and_signatures_are_no_payouts_on_any_sheet() {
     let day = |row: &str| {
         let footer = "Total berhasil,20000,1,Sukses\n\n\"Jakarta, 3/11/2026\"\nDibuat/Prepared,,Disetujui oleh\nSiti,NIP 1980,Adi";

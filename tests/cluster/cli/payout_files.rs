@@ -199,3 +199,40 @@ fn payment_is_found_by_any_id_and_in_any_layout() {
     );
     assert_eq!(due(&cluster), ["bank/b"]);
 }
+
+#[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
+fn credit_with_the_reference_of_a_settlement_is_not_a_repeat() {
+    let cluster = start("2", &["bank/a"]);
+    let header = "payment,amount,reference,Db/Cr";
+    settle(&cluster, &[header, "bank/a,20000,j-1,D"], &[], 0, &["settled"]);
+    let refusal = settle(&cluster, &[header, "bank/a,20000,j-1,C"], &[], 2, &[]);
+    assert!(refusal.contains("column 4 marks it as a credit"), "{refusal}");
+
+    let with_status = [&format!("{header},status"), "bank/a,20000,j-1,C,returned"];
+    settle(&cluster, &with_status, &[], 0, &["bounced"]);
+    assert_eq!(due(&cluster), ["bank/a"]);
+}
+
+#[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
+fn description_may_have_the_words_and_capitals_of_a_bank() {
+    let by_order = format!("midtrans/{UNKNOWN_ORDER}");
+    let by_wallet = format!("xendit/DANA-{UNKNOWN_ORDER}");
+    let names = [&by_order, &by_wallet, "xendit/inv-1", "xendit/INV-2"];
+    let cluster = start("2", &names);
+    let row = |number: usize, status: &str| {
+        let name = names[number].to_uppercase();
+        format!("TRSF 2912/FTSCY/WS95031 {name} SITI,20000,t-{number},{status}")
+    };
+
+    let paid = [0, 1, 2, 3].map(|number| row(number, "success")).join("\n");
+    let printed = settle(&cluster, &[HEADER, &paid], &[], 0, &["settled"; 4]);
+    assert!(!printed.to_uppercase().contains("SITI"), "{printed}");
+    settle(&cluster, &[HEADER, &paid], &[], 0, &["already_settled"; 4]);
+
+    let undone = [HEADER, &row(0, "returned"), &row(2, "failed")];
+    settle(&cluster, &undone, &[], 0, &["bounced"; 2]);
+    assert_eq!(due(&cluster), [&by_order, "xendit/inv-1"]);
+    settle(&cluster, &[HEADER, "TRSF XENDIT/INV-3,20000,t-9,success"], &[], 12, &["refused"]);
+}
