@@ -69,16 +69,18 @@ pub(super) fn parse(payment: &Payment, body: &Transaction) -> Result<Statement, 
 
     let is_all_returned = matches!(status, Status::Refund | Status::Chargeback);
     let is_part_returned = matches!(status, Status::PartialRefund | Status::PartialChargeback);
-    let is_accepted = body.fraud_status.text().is_none_or(|fraud| fraud == "accept");
+    let is_accepted =
+        body.fraud_status.optional_text("fraud_status")?.is_none_or(|fraud| fraud == "accept");
     let is_kept = matches!(status, Status::Settlement | Status::Capture) && is_accepted;
     let is_paid = is_kept || is_all_returned || is_part_returned;
 
     let (listed, transfers) = parse_refunds(payment, body)?;
-    let stated = body.refund_amount.rupiah().unwrap_or_default();
+    let stated = body.refund_amount.rupiah_or_zero("refund_amount")?;
     let mut returned = listed.max(stated);
     // If a partial refund has no stated amount, assume that the whole payment went back.
     if is_all_returned || (is_part_returned && returned == Rupiah::ZERO) {
-        returned = returned.max(gross.unwrap_or_default());
+        let whole = body.gross_amount.rupiah().ok_or(missing("gross_amount"))?;
+        returned = returned.max(whole);
     }
 
     // Midtrans may put the transaction's id in `order_id`. Report no merchant id then, so that the
@@ -106,12 +108,12 @@ fn parse_refunds(
     let mut listed = Rupiah::ZERO;
     let mut confirmed = Rupiah::ZERO;
     let mut transfers = Vec::new();
-    for refund in body.refunds.get().into_iter().flatten() {
+    for refund in body.refunds.optional("refunds")?.into_iter().flatten() {
         let no_amount = || GatewayError::missing("a refund", "refund_amount");
         let refund = refund.get().ok_or_else(no_amount)?;
         let amount = refund.refund_amount.rupiah().ok_or_else(no_amount)?;
-        let key = refund.refund_key.text().unwrap_or_default();
-        let is_confirmed = refund.bank_confirmed_at.text().is_some();
+        let key = refund.refund_key.optional_text("refund_key")?.unwrap_or_default();
+        let is_confirmed = refund.bank_confirmed_at.optional_text("bank_confirmed_at")?.is_some();
         listed = listed.plus(amount);
         // Leave out a refund that came back, because the ledger's total excludes it too.
         if is_confirmed && !has_come_back(payment, key) {

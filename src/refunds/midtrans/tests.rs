@@ -55,6 +55,30 @@ fn unreadable_refund_fails_the_look_up() {
 }
 
 #[test]
+fn unreadable_field_about_returned_money_fails_the_look_up() {
+    let refund = |changes| json!({"refunds": [with(json!({"refund_amount": "1.00"}), changes)]});
+    for (field, changes) in [
+        ("refunds", json!({"refunds": {"refund_amount": "1.00"}})),
+        ("refunds", json!({"refunds": ""})),
+        ("refund_amount", json!({"refund_amount": "5.000,00"})),
+        ("refund_amount", json!({"refund_amount": ["5000.00"]})),
+        ("gross_amount", json!({"transaction_status": "refund", "gross_amount": true})),
+        ("fraud_status", json!({"fraud_status": ["deny"]})),
+        ("refund_key", refund(json!({"refund_key": 1}))),
+        ("bank_confirmed_at", refund(json!({"bank_confirmed_at": 1_767_236_400}))),
+    ] {
+        let body = read_object(&transaction(changes));
+        let error = status::parse(&payment("midtrans", &[ORDER]), &body).unwrap_err();
+        assert!(error.to_string().contains(field), "{field}: {error}");
+    }
+
+    let blank = refund(json!({"refund_key": "", "bank_confirmed_at": ""}));
+    assert_eq!(parsed(blank).returned.as_idr(), 1);
+    let none = json!({"refunds": null, "refund_amount": "0.00"});
+    assert_eq!(parsed(none).returned.as_idr(), 0);
+}
+
+#[test]
 fn refunds_have_running_totals_and_wait_for_the_bank() {
     let name = payment("midtrans", &[ORDER]).name;
     let key = |number: u32| refund_key(&name, number).to_string();

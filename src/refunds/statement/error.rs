@@ -21,6 +21,8 @@ pub(crate) enum GatewayError {
     Refused { http: StatusCode, field: &'static str, code: String },
     #[error("{object} has no {field}")]
     Missing { object: &'static str, field: &'static str },
+    #[error("the field {0} cannot be read")]
+    Unreadable(&'static str),
     #[error("the response describes a different payment")]
     OtherPayment,
     #[error("the response is about a refund")]

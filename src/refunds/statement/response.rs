@@ -1,7 +1,8 @@
 //! One call to a gateway, and the types of the fields in its JSON response.
 //!
 //! Each client declares its responses as structs of [`Lenient`] fields. An unexpected value thus
-//! spoils only its own field, and the client decides whether it can do without that field.
+//! spoils only its own field, and the client decides whether it can do without that field. It
+//! cannot if the field is about returned money, because a refund that it overlooks is paid twice.
 
 use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
@@ -44,7 +45,9 @@ pub(crate) enum Lenient<T> {
     /// The field is absent or null.
     #[default]
     Missing,
-    /// The value is an empty string, or is not a `T`.
+    /// The value is an empty string.
+    Empty,
+    /// The value is not a `T`.
     Unreadable,
     Valid(T),
 }
@@ -53,7 +56,7 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for Lenient<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Ok(match Value::deserialize(deserializer)? {
             Value::Null => Self::Missing,
-            Value::String(text) if text.is_empty() => Self::Unreadable,
+            Value::String(text) if text.is_empty() => Self::Empty,
             value => T::deserialize(value).map_or(Self::Unreadable, Self::Valid),
         })
     }
@@ -62,6 +65,15 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for Lenient<T> {
 impl<T> Lenient<T> {
     pub(crate) const fn get(&self) -> Option<&T> {
         if let Self::Valid(value) = self { Some(value) } else { None }
+    }
+
+    /// Reads a field that may be absent, but must be readable if it is there.
+    pub(crate) const fn optional(&self, field: &'static str) -> Result<Option<&T>, GatewayError> {
+        match self {
+            Self::Missing => Ok(None),
+            Self::Empty | Self::Unreadable => Err(GatewayError::Unreadable(field)),
+            Self::Valid(value) => Ok(Some(value)),
+        }
     }
 
     pub(crate) const fn is_missing(&self) -> bool {
@@ -81,6 +93,14 @@ pub(crate) type Text = Lenient<String>;
 impl Text {
     pub(crate) fn text(&self) -> Option<&str> {
         self.get().map(String::as_str)
+    }
+
+    /// Like [`Self::optional`], but an empty string counts as absent.
+    pub(crate) fn optional_text(&self, field: &'static str) -> Result<Option<&str>, GatewayError> {
+        if matches!(self, Self::Empty) {
+            return Ok(None);
+        }
+        Ok(self.optional(field)?.map(String::as_str))
     }
 
     /// Reads an id for use in a URL's path. It must not start with a dot, because `..` changes the
@@ -119,6 +139,14 @@ impl Amount {
         };
         let idr = whole_rupiah(Field { name: "amount", text: &digits }).ok()?;
         if idr == 0 { Some(Rupiah::ZERO) } else { Rupiah::payment(idr).ok() }
+    }
+
+    /// Reads an amount that is 0 if it is absent, but must be whole rupiah if it is there.
+    pub(crate) fn rupiah_or_zero(&self, field: &'static str) -> Result<Rupiah, GatewayError> {
+        if self.is_missing() {
+            return Ok(Rupiah::ZERO);
+        }
+        self.rupiah().ok_or(GatewayError::Unreadable(field))
     }
 }
 

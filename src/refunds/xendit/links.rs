@@ -139,7 +139,7 @@ impl Xendit {
         };
         let mut links: Vec<Link> = Vec::new();
         for body in disbursements.iter().map(read_object::<PayoutBody>) {
-            if body.external_id.is(key.as_str()) {
+            if key_of(&body)? == key {
                 links.extend(parse_if_ours(&body, parse_disbursement)?);
             }
         }
@@ -153,15 +153,21 @@ impl Xendit {
     }
 }
 
+fn key_of(body: &PayoutBody) -> Result<&str, GatewayError> {
+    body.external_id.text().ok_or(GatewayError::missing("a payout", "external_id"))
+}
+
 /// A payout that has one of our keys but cannot be read is an error, because it may have paid.
 fn parse_if_ours(
     body: &PayoutBody,
     parse: fn(&PayoutBody) -> Option<Link>,
 ) -> Result<Option<Link>, GatewayError> {
-    let key = body.external_id.text().ok_or(GatewayError::missing("a payout", "external_id"))?;
-    if link_of_key(key).is_none() {
+    if link_of_key(key_of(body)?).is_none() {
         return Ok(None);
     }
+
+    body.claimed_timestamp.optional_text("claimed_timestamp")?;
+    body.disbursement_id.optional_text("disbursement_id")?;
     let link = parse(body).ok_or(GatewayError::missing("a payout", "id, amount or status"))?;
     Ok(Some(link))
 }

@@ -36,6 +36,25 @@ pub(super) struct ChargeBody {
     ewallet_type: Text,
 }
 
+impl ChargeBody {
+    /// Fails unless the fields that show returned money can be read, and also those that decide
+    /// which other records are searched for it.
+    fn check_readable(&self, product: Product) -> Result<(), GatewayError> {
+        self.status.optional("status")?;
+        self.void_status.optional("void_status")?;
+        self.refunded_amount.rupiah_or_zero("refunded_amount")?;
+
+        self.payment_id.optional_text("payment_id")?;
+        if product == Product::PaymentRequest
+            && let Some(Method::Object(method)) = self.payment_method.optional("payment_method")?
+        {
+            method.kind.optional("type")?;
+            method.reusability.optional("reusability")?;
+        }
+        Ok(())
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 enum Status {
@@ -96,6 +115,7 @@ impl Charge {
         if !id.is(resource.id.as_str()) {
             return Err(GatewayError::OtherPayment);
         }
+        body.check_readable(resource.product)?;
         Ok(Self { resource, body })
     }
 

@@ -36,6 +36,22 @@ struct RefundBody {
     failure_code: Text,
 }
 
+impl RefundBody {
+    /// Fails unless the fields that say which refund this is, and what it returns, can be read.
+    fn check_readable(&self) -> Result<(), GatewayError> {
+        self.id.optional_text("id")?;
+        self.refund_id.optional_text("refund_id")?;
+        self.reference_id.optional_text("reference_id")?;
+        self.invoice_id.optional_text("invoice_id")?;
+        self.payment_id.optional_text("payment_id")?;
+        self.payment_request_id.optional_text("payment_request_id")?;
+        self.amount.rupiah_or_zero("amount")?;
+        self.refund_amount.rupiah_or_zero("refund_amount")?;
+        self.status.optional("status")?;
+        Ok(())
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 enum Status {
@@ -221,7 +237,7 @@ impl Xendit {
             };
             let count_before = refunds.len();
             add_page(&mut refunds, resource, &page)?;
-            if !page.has_more.is(true) {
+            if page.has_more.optional("has_more")? != Some(&true) {
                 return Ok(List::Refunds(refunds));
             }
             let last = refunds[count_before..].last().ok_or(GatewayError::ListBreaksOff)?;
@@ -240,6 +256,7 @@ fn add_page(
     let unreadable = || GatewayError::missing("a refund", "id or amount");
     for entry in entries {
         let entry = entry.get().ok_or_else(unreadable)?;
+        entry.check_readable()?;
         if is_of_another_payment(entry, resource) {
             return Err(GatewayError::OtherPayment);
         }

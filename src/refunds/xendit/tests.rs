@@ -314,6 +314,71 @@ async fn every_page_is_read_and_every_refund_that_has_not_failed_counts() {
 }
 
 #[tokio::test]
+async fn unreadable_list_of_refunds_fails_the_look_up() {
+    let case = Case::new(&["qrpy_1", "pr-1"]).await;
+    case.has_request("pr-1", json!({}));
+    let failed = case.refund(1, "FAILED");
+    for has_more in [json!("true"), json!(1), json!("")] {
+        case.stub.answer(REQUEST_REFUNDS, json!({"data": [failed], "has_more": has_more}));
+        assert_eq!(case.inspect().await, Err(GatewayError::Unreadable("has_more")));
+    }
+
+    let fields = ["refund_id", "reference_id", "payment_request_id", "refund_amount", "status"];
+    for field in fields {
+        let entry = with(failed.clone(), json!({field: [1]}));
+        case.stub.answer(REQUEST_REFUNDS, json!({"data": [entry]}));
+        assert_eq!(case.inspect().await, Err(GatewayError::Unreadable(field)));
+    }
+
+    let by_hand = json!({"id": "rfd-9", "reference_id": "", "amount": 4_000});
+    case.stub.answer(REQUEST_REFUNDS, json!({"data": [by_hand], "has_more": null}));
+    assert_eq!(case.statement().await.returned.as_idr(), 4_000);
+}
+
+#[tokio::test]
+async fn charge_that_may_hide_returned_money_fails_the_look_up() {
+    let wallet = Case::new(&["ewc_1"]).await;
+    for (field, value) in [
+        ("refunded_amount", json!("5.000,00")),
+        ("refunded_amount", json!({"value": 5_000})),
+        ("void_status", json!(true)),
+        ("status", json!(["VOIDED"])),
+    ] {
+        wallet.has_wallet_charge(json!({field: value}));
+        assert_eq!(wallet.inspect().await, Err(GatewayError::Unreadable(field)));
+    }
+
+    let invoice = Case::new(&[INVOICE, "pr-1"]).await;
+    invoice.has_invoice(json!({"payment_id": ["ewc_1"]}));
+    assert_eq!(invoice.inspect().await, Err(GatewayError::Unreadable("payment_id")));
+    invoice.has_invoice(json!({}));
+    for (field, method) in [
+        ("payment_method", json!(1)),
+        ("type", json!({"type": 1})),
+        ("reusability", json!({"type": "QR_CODE", "reusability": false})),
+    ] {
+        invoice.has_request("pr-1", json!({"payment_method": method}));
+        assert_eq!(invoice.inspect().await, Err(GatewayError::Unreadable(field)));
+    }
+}
+
+#[tokio::test]
+async fn payout_that_may_have_paid_fails_the_look_up_if_it_is_unreadable() {
+    let case = Case::new(&["py-1"]).await;
+    for field in ["claimed_timestamp", "disbursement_id"] {
+        let link = with(case.payout("link-1", "PENDING"), json!({field: 1}));
+        case.stub.answer("GET /payouts/link-1", link);
+        assert_eq!(case.link("link-1").await, Err(GatewayError::Unreadable(field)));
+    }
+
+    let name = &case.payment.name;
+    let call = format!("GET /disbursements?external_id={}", link_key(name, 1));
+    let paid = with(case.payout("d2", "COMPLETED"), json!({"external_id": 1}));
+    case.stub.answer(&call, json!([case.payout("d1", "FAILED"), paid]));
+    assert!(case.xendit.link_by_key(name, 1, deadline()).await.is_err());
+}
+
+#[tokio::test]
 async fn link_is_read_by_its_own_id_or_by_its_disbursements() {
     let case = Case::new(&["py-1"]).await;
     let open = with(case.payout("link-1", "PENDING"), json!({"email": "buyer@example.com"}));
