@@ -863,8 +863,8 @@ groups:
           description: 'Rp{{ $value }} were lost in the last hour: stamps are valid although their money is gone, or money was returned twice.'
           runbook_url: runbooks/StampedeMoneyLost.md
       - alert: StampedeRefundsOverdue
-        # A buyer gets longer to give a destination. Refunds that are held, or that a gateway has
-        # accepted, are left out. The last line is for nodes that are too old to name the payer.
+        # A buyer gets longer to give a destination. Refunds that are held, parked, or accepted by a
+        # gateway are left out. The last line is for nodes that are too old to name the payer.
         expr: |
           cluster:stampede_oldest_refund_waiting_age_seconds:max{payer=~"clerk|automatic"} > 86400
           or cluster:stampede_oldest_refund_waiting_age_seconds:max{payer="portal"} > 3 * 86400

@@ -111,7 +111,8 @@ fn publish_times(page: &mut Page, survey: &RefundSurvey, now: LedgerTime) {
     let age = |since: Option<&LedgerTime>| since.map_or(0.0, |since| seconds(*since, now));
     page.gauges(
         "stampede_oldest_refund_waiting_age_seconds",
-        "Survey: age of the oldest refund due that no gateway has accepted; 0 if there is none",
+        "Survey: age of the oldest refund due that no gateway has accepted and no clerk has \
+         parked; 0 if there is none",
         Payer::ALL.map(|payer| ([("payer", payer.name())], age(survey.waiting_since.get(&payer)))),
     );
     page.gauges(

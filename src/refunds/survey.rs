@@ -17,6 +17,9 @@ use tokio::time::sleep;
 
 use crate::limits::{REFUND_SURVEY_PAGE_PAUSE, REFUND_SURVEY_PAGE_SIZE};
 
+/// The batch in which clerks park the refunds of buyers whom they cannot reach.
+pub const UNREACHABLE_BATCH: &str = "unreachable";
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RefundSurvey {
     /// When the survey ended, in Unix milliseconds. It is 0 until the first survey ends.
@@ -26,7 +29,8 @@ pub struct RefundSurvey {
     /// The earliest `due_at` of all refunds. This need not be the first refund in the ledger's
     /// list, because a refund that falls due again moves to the end but keeps its age.
     pub oldest_due_at: Option<LedgerTime>,
-    /// The earliest `due_at` of the refunds that no gateway has accepted.
+    /// The earliest `due_at` of the refunds that no gateway has accepted. Parked refunds are left
+    /// out, because one of them would keep the overdue alert firing and hide all later refunds.
     pub waiting_since: BTreeMap<Payer, LedgerTime>,
     /// The earliest start of an open attempt, by whether the gateway has accepted it.
     pub open_since: BTreeMap<bool, LedgerTime>,
@@ -107,7 +111,13 @@ impl RefundSurvey {
         if is_accepted {
             return;
         }
-        keep_earliest(&mut self.waiting_since, status.payer, refund.due_at);
+
+        let claim = refund.payout.claim.as_ref();
+        let is_parked = claim.is_some_and(|claim| claim.batch.as_str() == UNREACHABLE_BATCH);
+        if !is_parked {
+            keep_earliest(&mut self.waiting_since, status.payer, refund.due_at);
+        }
+
         let is_beyond_api =
             refund.payout.obstacle.is_some_and(|obstacle| obstacle.remedy() == Remedy::Destination);
         if let Some(method) = payment.method.filter(|_| !is_beyond_api)
@@ -272,6 +282,24 @@ mod tests {
             (survey.oldest_due_at, survey.by_status[&(RefundState::Bounced, Payer::Clerk)]),
             (Some(day(1)), due(1))
         );
+    }
+
+    #[test]
+    fn parked_refund_is_owed_but_not_overdue() {
+        let mut books = Books::default();
+        let batch = |name: &str| SettlementReference::new(name).unwrap();
+        books.pay(day(1), "parked", PaymentMethod::VirtualAccount);
+        books.pay(day(2), "claimed", PaymentMethod::VirtualAccount);
+        books.step(day(3), "parked", RefundStep::Claim { batch: batch(UNREACHABLE_BATCH) });
+        books.step(day(3), "claimed", RefundStep::Claim { batch: batch("monday") });
+
+        let survey = books.survey(day(4));
+        assert_eq!(survey.waiting_since, [(Payer::Clerk, day(2))].into());
+        assert_eq!(survey.by_status, [((RefundState::InFlight, Payer::Clerk), due(2))].into());
+        assert_eq!(survey.oldest_due_at, Some(day(1)));
+
+        books.step(day(4), "parked", RefundStep::Unclaim { batch: batch(UNREACHABLE_BATCH) });
+        assert_eq!(books.survey(day(4)).waiting_since, [(Payer::Clerk, day(1))].into());
     }
 
     #[tokio::test]

@@ -20,6 +20,7 @@ macro_rules! clients {
 clients!(
     admin::admin_service_client::AdminServiceClient<Channel>,
     admin::book_service_client::BookServiceClient<Channel>,
+    admin::console_service_client::ConsoleServiceClient<Channel>,
     admin::credential_service_client::CredentialServiceClient<Channel>,
     admin::endpoint_service_client::EndpointServiceClient<Channel>,
     admin::key_service_client::KeyServiceClient<Channel>,

@@ -4,7 +4,7 @@ use std::process::Output;
 
 use serde_json::{Value, json};
 
-use crate::harness::Cluster;
+use crate::harness::{Cluster, free_port};
 
 /// One node with an order that `bank/first` has paid. Each of `due` has paid it again.
 fn start(due: &[&str]) -> (Cluster, String) {
@@ -110,6 +110,45 @@ fn two_batches_never_get_the_same_refund() {
         ["bank/b", "bank/c", "cash/d"],
         "clerks who claim at once share the refunds"
     );
+}
+
+#[test]
+fn batch_names_each_account_without_the_client_port() {
+    const UNKNOWN_ORDER: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
+    let (cluster, _) = start(&[]);
+    let pay = |order: &str, id: &str| {
+        let line = format!("order pay {order} --gateway bank --payment-id {id} --amount-idr 7");
+        ok(&cluster, &line);
+    };
+    for (account, id) in [("shop.siti", "a"), ("007", "b")] {
+        let order = ok(&cluster, &format!("order place --series CPN --account {account}"));
+        pay(order["order_id"].as_str().unwrap(), id);
+    }
+    pay(UNKNOWN_ORDER, "c");
+
+    let claim = format!("refund claim --batch monday --server 127.0.0.1:{}", free_port());
+    assert_eq!(column(&cluster, &claim, "account_id"), json!(["shop.siti", "007", null]));
+    let csv = String::from_utf8(run(&cluster, &format!("{claim} -o csv")).stdout).unwrap();
+    let ends = [",method,batch,doubt,account_id", ",monday,,shop.siti", ",,'007", ",monday,,"];
+    assert_eq!(csv.lines().count(), ends.len(), "{csv}");
+    assert!(csv.lines().zip(ends).all(|(line, end)| line.ends_with(end)), "{csv}");
+}
+
+#[test]
+fn refund_of_an_unreachable_buyer_is_parked_and_paid_later() {
+    let (cluster, _) = start(&["bank/a", "bank/b"]);
+    assert_says(&cluster, "refund claim --batch unreachable", 2, "name the payment");
+    let parked = run(&cluster, "refund claim bank/a --batch unreachable");
+    let advice = String::from_utf8_lossy(&parked.stderr);
+    assert!(advice.contains("Do not pay it now") && !advice.contains("pay them"), "{advice}");
+
+    assert_eq!(column(&cluster, "refund claim --batch monday", "payment"), json!(["bank/b"]));
+    assert_eq!(column(&cluster, "refund list --all", "batch"), json!(["unreachable", "monday"]));
+    assert_says(&cluster, "refund list --all", 0, "total Rp20 000");
+
+    ok(&cluster, "refund unclaim bank/a --yes");
+    assert_says(&cluster, "refund claim bank/a", 0, "pay them");
+    ok(&cluster, "refund settle bank/a --amount-idr 10000 --reference t-1");
 }
 
 #[test]

@@ -1,16 +1,21 @@
 //! `refund claim|unclaim`: reserves refunds for one clerk's batch of transfers, and releases them.
 //!
 //! The output of `claim` is an instruction to pay. So it lists only refunds that the ledger shows
-//! as claimed by this batch, and nothing is printed unless every claim has a known outcome.
+//! as claimed by this batch, and nothing is printed unless every claim has a known outcome. The
+//! exception is the batch `unreachable`, which parks a refund that cannot be paid.
+
+use std::collections::{BTreeSet, HashMap};
 
 use clap::Args;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::SettlementReference;
+use stampede_proto::admin::console_service_client::ConsoleServiceClient;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
-use stampede_proto::admin::{ClaimRefundRequest, ListRefundsRequest};
-use stampede_proto::v1::{Refund, RefundPayer, RefundState};
+use stampede_proto::admin::{ClaimRefundRequest, ListRefundsRequest, SearchRequest};
+use stampede_proto::v1::{Refund, RefundPayer, RefundReason, RefundState};
+use stampede_refunds::survey::UNREACHABLE_BATCH;
 use uuid::Uuid;
 
 use super::list::{self, FilterArgs, each_refund};
@@ -20,7 +25,7 @@ use crate::ledger::payment::status::is_in_doubt;
 use crate::ledger::payment::{self, PaymentArgs, confirm};
 use crate::ledger::{has_reason, recovery};
 use crate::limits::ROWS_IN_FLIGHT;
-use crate::output::{self, counted, note, rupiah};
+use crate::output::{self, Record, counted, note, rupiah};
 
 #[derive(Debug, Args)]
 #[command(mut_arg("payment", |it| it.required(false).conflicts_with_all(["gateway", "account", "from", "until", "limit"])))]
@@ -28,7 +33,8 @@ pub(crate) struct ClaimArgs {
     #[command(flatten)]
     payment: PaymentArgs,
     /// Name of this round of payouts; generated if omitted. With the name of an earlier one, its
-    /// unsettled refunds are printed again
+    /// unsettled refunds are printed again. The name `unreachable` parks one refund whose buyer
+    /// you cannot reach
     #[arg(long, value_parser = parse_batch)]
     batch: Option<String>,
     #[command(flatten)]
@@ -80,15 +86,48 @@ fn total<'a>(refunds: impl IntoIterator<Item = &'a Refund>) -> String {
     rupiah(refunds.into_iter().fold(0, |sum, refund| sum.saturating_add(refund.amount_idr)))
 }
 
-fn print(global: &Global, refunds: &[Refund]) {
-    let describe = |refund: &Refund| {
-        let mut record = list::describe(global.output, refund, &COLUMNS);
-        let doubt = is_in_doubt(refund).then_some(&refund.obstacle);
-        record.push(("doubt", json!(doubt)));
+fn describe(global: &Global, refund: &Refund) -> Record {
+    let mut record = list::describe(global.output, refund, &COLUMNS);
+    let doubt = is_in_doubt(refund).then_some(&refund.obstacle);
+    record.push(("doubt", json!(doubt)));
+    record
+}
+
+/// Prints the claimed refunds, each with its buyer's account.
+async fn print_batch(global: &Global, refunds: &[Refund]) {
+    // The claims have taken effect, so a failed look-up must not withhold the batch.
+    let accounts = find_accounts(global, refunds).await.unwrap_or_else(|failure| {
+        note!("warning: account_id is empty, so use `stampede order get`: {}", failure.message);
+        HashMap::new()
+    });
+
+    let with_account = |refund: &Refund| {
+        let mut record = describe(global, refund);
+        record.push(("account_id", json!(accounts.get(&refund.order_id))));
         record
     };
-    let records = refunds.iter().map(describe).collect();
-    output::print_records(global.output, &COLUMNS, records);
+    let columns = [&COLUMNS[..], &["account_id"]].concat();
+    output::print_records(global.output, &columns, refunds.iter().map(with_account).collect());
+}
+
+/// Returns the accounts of the refunds' orders, by order id. It uses the console's search, because
+/// `GetOrder` is on the client port, whose address a claim does not need.
+async fn find_accounts(
+    global: &Global,
+    refunds: &[Refund],
+) -> Result<HashMap<String, String>, Failure> {
+    let with_order = refunds.iter().filter(|refund| refund.reason() != RefundReason::OrderUnknown);
+    let order_ids: BTreeSet<_> = with_order.map(|refund| refund.order_id.clone()).collect();
+
+    let call = Call::read("reading the buyer's account");
+    let find = async |query: String| {
+        let message = SearchRequest { query };
+        let found = global.admins().send(&call, ConsoleServiceClient::search, &message).await?;
+        let order = found.history.and_then(|history| history.order);
+        Ok(order.map(|order| (order.order_id, order.account_id)))
+    };
+    let found = stream::iter(order_ids).map(find).buffered(ROWS_IN_FLIGHT);
+    found.try_filter_map(async |account| Ok(account)).try_collect().await
 }
 
 /// Returns the refund to pay, and whether the batch may have claimed it before.
@@ -221,6 +260,15 @@ async fn claim_many(
 
 pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failure> {
     let batch = args.batch.clone().unwrap_or_else(|| format!("batch-{}", Uuid::now_v7().simple()));
+    let is_parking = batch == UNREACHABLE_BATCH;
+    if is_parking && args.payment.optional_name().is_none() {
+        return Err(Failure::new(
+            Code::Usage,
+            format!("the batch {batch} ends the overdue alert, so it takes one refund at a time"),
+            format!("name the payment, or see the parked refunds with `{LIST_CLAIMS}`"),
+        ));
+    }
+
     note!("claiming for batch {batch}");
     let claimed = match args.payment.optional_name() {
         Some((gateway, payment_id)) => {
@@ -230,7 +278,16 @@ pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failur
         None => claim_many(global, &args.filter, &batch).await?,
     };
     let (refunds, repeats): (Vec<_>, Vec<_>) = claimed.into_iter().unzip();
-    print(global, &refunds);
+    print_batch(global, &refunds).await;
+    if is_parking {
+        note!(
+            "refund parked: {} stays owed. Do not pay it now: when you reach the buyer, run \
+             `stampede refund unclaim` for this payment, and claim it again",
+            total(&refunds)
+        );
+        return Ok(());
+    }
+
     note!(
         "refunds claimed: {}, total {}; pay them, and then run `stampede refund settle`",
         refunds.len(),
@@ -290,7 +347,8 @@ pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Fa
         send_unclaim(global, &message).await
     };
     stream::iter(&claimed).map(end).buffered(ROWS_IN_FLIGHT).try_collect::<()>().await?;
-    print(global, &claimed);
+    let records = claimed.iter().map(|refund| describe(global, refund)).collect();
+    output::print_records(global.output, &COLUMNS, records);
     note!("claims ended: {}, total {}", claimed.len(), total(&claimed));
     Ok(())
 }
