@@ -1,17 +1,19 @@
-//! Calendar days, which end at midnight in Jakarta.
+//! Calendar days, which end at midnight in Jakarta, and the periods that requests name.
 
 use std::fmt;
 use std::ops::{Range, RangeInclusive};
 
-use chrono::{Datelike as _, NaiveDate};
+use chrono::{Datelike as _, NaiveDate, NaiveTime, Timelike as _};
 use stampede_domain::LedgerTime;
 use stampede_domain::refund::policy::{day_of, start_of_day};
+use stampede_proto::admin::ListNewestRequest;
 use stampede_transport::errors::Failure;
 
 pub(super) const ZONE: &str = "Asia/Jakarta";
 
 /// The number that `chrono` gives to 1970-01-01.
 const EPOCH_DAYS_FROM_CE: i32 = 719_163;
+const MINUTE_MS: u64 = 60_000;
 
 /// A calendar day, as the number of days since 1970-01-01.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,6 +44,25 @@ impl Day {
         start_of_day(self.0 as u64)
     }
 
+    /// Parses a minute of this day, such as `14:05`, and returns the times that it covers. An empty
+    /// text covers the whole day.
+    fn times(self, field: &str, minute: &str) -> Result<Range<LedgerTime>, Failure> {
+        if minute.trim().is_empty() {
+            return Ok(self.start()..self.end());
+        }
+        // These two days stand for an empty field.
+        if self == Self::FIRST || self == Self::LAST {
+            return Err(Failure::invalid(field, "needs its day"));
+        }
+        let Ok(time) = NaiveTime::parse_from_str(minute.trim(), "%H:%M") else {
+            return Err(Failure::invalid(field, "must be a time such as 14:05"));
+        };
+
+        let minutes = u64::from(time.hour() * 60 + time.minute());
+        let start = self.start().0 + minutes * MINUTE_MS;
+        Ok(LedgerTime(start)..LedgerTime(start + MINUTE_MS))
+    }
+
     /// The start of the next day.
     pub(super) const fn end(self) -> LedgerTime {
         start_of_day(self.0 as u64 + 1)
@@ -63,6 +84,18 @@ pub(super) fn period(first: &str, last: &str) -> Result<RangeInclusive<Day>, Fai
         return Err(Failure::invalid("last_day", "must not be before first_day"));
     }
     Ok(days)
+}
+
+/// Parses the days and minutes of a list's request, and returns the times that they cover.
+pub(super) fn list_period(request: &ListNewestRequest) -> Result<Range<LedgerTime>, Failure> {
+    let days = period(&request.first_day, &request.last_day)?;
+    let first = days.start().times("first_minute", &request.first_minute)?;
+    let last = days.end().times("last_minute", &request.last_minute)?;
+
+    if last.end <= first.start {
+        return Err(Failure::invalid("last_minute", "must not be before first_minute"));
+    }
+    Ok(first.start..last.end)
 }
 
 /// Returns the days of a period as the ledger counts them.
@@ -99,6 +132,41 @@ mod tests {
             ("2024-09-02", "2024-09-01"),
         ] {
             assert!(period(first, last).is_err(), "{first} to {last}");
+        }
+    }
+
+    /// Each end is a day and a minute.
+    fn listed(first: [&str; 2], last: [&str; 2]) -> Result<Range<LedgerTime>, Failure> {
+        list_period(&ListNewestRequest {
+            first_day: first[0].to_owned(),
+            first_minute: first[1].to_owned(),
+            last_day: last[0].to_owned(),
+            last_minute: last[1].to_owned(),
+            ..ListNewestRequest::default()
+        })
+    }
+
+    #[test]
+    fn list_period_includes_all_of_its_last_minute() {
+        // 2024-09-02T07:05:00Z.
+        let start = 1_725_260_700_000;
+        let minute = ["2024-09-02", "14:05"];
+        assert_eq!(listed(minute, minute).unwrap(), LedgerTime(start)..LedgerTime(start + 60_000));
+
+        let whole_day = listed(["2024-09-02", ""], ["2024-09-02", ""]).unwrap();
+        assert_eq!(listed(["2024-09-02", "00:00"], ["2024-09-02", "23:59"]).unwrap(), whole_day);
+    }
+
+    #[test]
+    fn impossible_minutes_are_refused() {
+        for (first, last) in [
+            (["2024-09-02", "24:00"], ["", ""]),
+            (["2024-09-02", "14:05:09"], ["", ""]),
+            (["", "14:05"], ["2024-09-02", ""]),
+            (["2024-09-02", ""], ["", "14:05"]),
+            (["2024-09-02", "14:05"], ["2024-09-02", "14:04"]),
+        ] {
+            assert!(listed(first, last).is_err(), "{first:?} to {last:?}");
         }
     }
 }

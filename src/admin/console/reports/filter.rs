@@ -1,7 +1,7 @@
 //! Validated filters of the console's lists.
 
 use std::fmt::Display;
-use std::ops::RangeInclusive;
+use std::ops::Range;
 
 use stampede_domain::portal::PortalName;
 use stampede_domain::{AccountId, Gateway, LedgerTime, Order, Payment, Rupiah, SeriesCode};
@@ -10,8 +10,7 @@ use stampede_proto::v1::{OrderState, RefundState};
 use stampede_transport::errors::Failure;
 use stampede_transport::wire;
 
-use super::days::{self, Day};
-use super::{disputes, portal_of};
+use super::{days, disputes, portal_of};
 
 // Two extra states by which payments can be filtered. A payment has them in addition to its
 // `PaymentState`, so their numbers are negative to avoid that enum's values.
@@ -48,7 +47,7 @@ impl List {
 }
 
 pub(super) struct Filter {
-    pub(super) days: RangeInclusive<Day>,
+    pub(super) period: Range<LedgerTime>,
     /// The wanted states, as numbered by `List::states`. An empty list matches every state.
     states: Vec<i32>,
     gateway: Option<Gateway>,
@@ -88,7 +87,7 @@ impl Filter {
         }
         Ok(Self {
             amount_idr: request.amount_idr,
-            days: days::period(&request.first_day, &request.last_day)?,
+            period: days::list_period(request)?,
             states: known
                 .iter()
                 .filter(|(_, name)| asked(name))
@@ -106,7 +105,7 @@ impl Filter {
     }
 
     pub(super) fn has_time(&self, at: LedgerTime) -> bool {
-        self.days.contains(&Day::containing(at))
+        self.period.contains(&at)
     }
 
     pub(super) fn has_state(&self, state: impl Into<i32>) -> bool {

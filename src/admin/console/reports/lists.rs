@@ -74,7 +74,7 @@ impl Reader<'_> {
     fn page(&self, list: List, from: Option<Place>) -> Result<RecordPage, StorageError> {
         let from = match from {
             Some(from) => from,
-            None => match self.view.audit_index_at(self.filter.days.end().end())?.checked_sub(1) {
+            None => match self.view.audit_index_at(self.filter.period.end)?.checked_sub(1) {
                 Some(last) => trail::end_of(last),
                 None => return Ok(RecordPage::default()),
             },
@@ -88,17 +88,16 @@ impl Reader<'_> {
             return self.sorted_refunds(&refunds, from);
         }
         let mut records = Vec::new();
-        let next =
-            trail::walk_back(self.view, from, self.filter.days.start().start(), |command| {
-                let Some(record) = self.created_by(list, command)? else {
-                    return Ok(ControlFlow::Continue(()));
-                };
-                if records.len() == self.size {
-                    return Ok(ControlFlow::Break(()));
-                }
-                records.push(record);
-                Ok(ControlFlow::Continue(()))
-            })?;
+        let next = trail::walk_back(self.view, from, self.filter.period.start, |command| {
+            let Some(record) = self.created_by(list, command)? else {
+                return Ok(ControlFlow::Continue(()));
+            };
+            if records.len() == self.size {
+                return Ok(ControlFlow::Break(()));
+            }
+            records.push(record);
+            Ok(ControlFlow::Continue(()))
+        })?;
         Ok((records, next))
     }
 
@@ -157,7 +156,7 @@ impl Reader<'_> {
             .transpose()?;
         let records =
             orders.iter().map(|order| self.order_record(order)).collect::<Result<_, _>>()?;
-        Ok((records, next.filter(|(_, at)| *at >= self.filter.days.start().start())))
+        Ok((records, next.filter(|(_, at)| *at >= self.filter.period.start)))
     }
 
     /// Returns all refunds that might match the filter, or `None` if there are too many to sort in
@@ -198,7 +197,7 @@ impl Reader<'_> {
         let paid = payment
             .map(|payment| self.view.refund(&payment.name).map(|refund| (payment, refund)))
             .transpose()?;
-        Ok(self.record(order.placed_at, Some(order), paid.as_ref()))
+        self.record(order.placed_at, Some(order), paid.as_ref())
     }
 
     fn payment_record(&self, payment: Payment) -> Result<Option<ListedRecord>, StorageError> {
@@ -212,8 +211,8 @@ impl Reader<'_> {
         }
         let order = self.view.order(payment.order)?;
         let is_wanted = self.filter.has_order(order.as_ref());
-        Ok(is_wanted
-            .then(|| self.record(payment.recorded_at, order.as_ref(), Some(&(payment, refund)))))
+        let record = || self.record(payment.recorded_at, order.as_ref(), Some(&(payment, refund)));
+        is_wanted.then(record).transpose()
     }
 
     /// Returns a refund that matches, with its position in the list.
@@ -225,15 +224,16 @@ impl Reader<'_> {
         if !self.filter.has_amount(refund.amount) && !self.filter.has_amount(refund.total()) {
             return Ok(None);
         }
-        let state = wire::refund_state(self.context.status(&refund, &payment).state);
+        let state = wire::refund_state(self.context.status_in(self.view, &refund, &payment)?.state);
         if !self.filter.has_state(state) || !self.filter.has_gateway(Some(&payment.name.gateway)) {
             return Ok(None);
         }
         let order = self.view.order(payment.order)?;
         let (place, at) = first_due(&refund, &payment, order.as_ref());
-        let is_wanted = self.filter.has_time(at) && self.filter.has_order(order.as_ref());
-        Ok(is_wanted
-            .then(|| (place, self.record(at, order.as_ref(), Some(&(payment, Some(refund)))))))
+        if !self.filter.has_time(at) || !self.filter.has_order(order.as_ref()) {
+            return Ok(None);
+        }
+        Ok(Some((place, self.record(at, order.as_ref(), Some(&(payment, Some(refund))))?)))
     }
 
     fn record(
@@ -241,16 +241,17 @@ impl Reader<'_> {
         at: LedgerTime,
         order: Option<&Order>,
         paid: Option<&(Payment, Option<Refund>)>,
-    ) -> ListedRecord {
-        ListedRecord {
+    ) -> Result<ListedRecord, StorageError> {
+        let payment = paid.map(|paid| wire::payment_with_refund(self.view, paid, &self.context));
+        Ok(ListedRecord {
             at_ms: wire::ms(at.0),
             order: order.map(|order| wire::order(order, Vec::new())),
             portal: order.map(|order| portal_of(order).to_string()).unwrap_or_default(),
-            payment: paid.map(|paid| wire::payment_with_refund(paid, &self.context)),
+            payment: payment.transpose()?,
             payment_state: paid.map_or(0, |(payment, refund)| {
                 wire::payment_state_of(payment, refund.as_ref()).into()
             }),
-        }
+        })
     }
 }
 

@@ -58,7 +58,9 @@ fn page(
     };
     let request = unhurried(ListNewestRequest {
         first_day: of("from"),
+        first_minute: of("from_minute"),
         last_day: of("to"),
+        last_minute: of("to_minute"),
         states: of("states").split(',').map(str::to_owned).collect(),
         gateway: of("gateway"),
         portal: of("portal"),
@@ -406,6 +408,15 @@ fn period_has_whole_jakarta_days_and_a_void_lowers_the_day_of_the_sale() {
             ["", "2 1", "3", "4 3"],
             "{kind}"
         );
+
+        for (minutes, expected) in [
+            ("from=2035-01-02 from_minute=00:30 to=2035-01-02 to_minute=23:29", "1"),
+            ("from=2035-01-02 from_minute=23:30 to=2035-01-03 to_minute=00:40", "3 2"),
+            ("from=2035-01-03 from_minute=00:40", "4"),
+            ("to=2035-01-02 to_minute=00:29", ""),
+        ] {
+            assert_eq!(list(&cluster, &format!("{kind} {minutes}")), expected, "{kind} {minutes}");
+        }
     }
     assert_eq!(
         ["refunds to=2035-01-04", "refunds from=2035-01-05"].map(|query| list(&cluster, query)),
