@@ -100,3 +100,26 @@ def test_attempt_window_and_dry_run_are_shown(cluster: Cluster, tabs: Tabs) -> N
         expect(page.get_by_role("region", name="Refund policy")).to_contain_text(text)
     assert_no_markup(page)
     pictures(page, "refunds-in-flight")
+
+
+def test_doubt_about_another_payment_is_decided_before_any_claim(cluster: Cluster, tabs: Tabs) -> None:
+    """The node's response is altered in the browser, so that one order shows every case."""
+    page = tabs.open(cluster.url("admin", "/console/#money"))
+    money = page.request.get(cluster.url("admin", "/console/api/money")).json()
+    page.route("**/console/api/money", lambda route: route.fulfill(json=money))
+    due = money["oldest_due"][0]
+    claimed = money["oldest_others"][1]
+    money["oldest_others"] = [
+        due | {"obstacle": "same_money"},
+        due | {"obstacle": "first_payment_returned"},
+        claimed | {"obstacle": "same_money"},
+    ]
+
+    others = refunds(page, OTHERS)
+    expect(others).to_contain_text(["may be the same money", "is disputed or has gone back", "only if the buyer paid twice"])
+    expect(others.filter(has_text="Check before you pay")).to_have_count(2)
+    correct = "stampede payment correct bank/bounced --reason same-money"
+    retry = "stampede refund retry bank/bounced"
+    expect(others.nth(0).locator(".step code")).to_have_text([correct, retry])
+    expect(others.nth(1).locator(".step code")).to_have_text([retry])
+    pictures(page, "refunds-second-payment")

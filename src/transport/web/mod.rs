@@ -45,6 +45,7 @@ const CONSOLE: &[File] = files![
     "console/ledger/money.js",
     "console/ledger/movements.js",
     "console/ledger/order.js",
+    "console/ledger/receipt.js",
     "console/ledger/records.js",
     "console/ledger/refunds.js",
     "console/ledger/sales.js",

@@ -64,6 +64,16 @@ export function bookPaidTwice(payment, index, offset) {
   return line("payment correct", payment, { entry: `${index}.${offset}`, reason: "paid-twice" });
 }
 
+/** @param {string} payment */
+export function correctSameMoney(payment) {
+  return line("payment correct", payment, { reason: "same-money" });
+}
+
+/** @param {string} payment */
+export function retry(payment) {
+  return line("refund retry", payment);
+}
+
 /**
  * @param {string} payment
  * @param {number} attempt

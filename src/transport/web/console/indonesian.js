@@ -18,6 +18,8 @@ export const INDONESIAN = {
   "An API key is one word that starts with stampede_. Paste it again.":
     "Kunci API berupa satu kata yang diawali stampede_. Tempel sekali lagi.",
   "Another method": "Metode lain",
+  "Another payment of the order may be the same money":
+    "Pembayaran lain untuk pesanan ini mungkin merupakan dana yang sama",
   "API key": "Kunci API",
   Applied: "Berhasil",
   "Automatic refunds are off for this gateway": "Pengembalian otomatis nonaktif untuk gateway ini",
@@ -108,6 +110,8 @@ export const INDONESIAN = {
   "The payment names no known order": "Pembayaran merujuk pesanan yang tidak dikenal",
   "The payment or its refunds cannot be read at the gateway":
     "Pembayaran atau pengembalian dananya tidak dapat dibaca di gateway",
+  "The payment that bought the stamps is disputed or has gone back":
+    "Pembayaran yang menerbitkan meterai sedang disanggah atau dananya sudah kembali ke pembeli",
   "The request was refused:": "Permintaan ditolak:",
   "The seller voided the stamps": "Penjual mencabut meterai",
   "The seller's balance at the gateway is too low": "Saldo penjual di gateway tidak cukup",

@@ -114,6 +114,8 @@ export const obstacleText = namer({
   link_low_balance: t("The seller's balance at Xendit is too low for a payout link"),
   link_call_failed: t("The last call to a gateway for the payout link failed"),
   status_unknown: t("The gateway shows an unknown status, and may have paid the refund"),
+  same_money: t("Another payment of the order may be the same money"),
+  first_payment_returned: t("The payment that bought the stamps is disputed or has gone back"),
 });
 
 /** @param {string} portal */

@@ -59,6 +59,11 @@ fn desk() {
 }
 
 #[test]
+fn receipts() {
+    pytest("test_receipts.py");
+}
+
+#[test]
 fn failures() {
     pytest("test_failures.py");
 }

@@ -129,7 +129,9 @@ export class Export {
       rows += page.records.length;
       if (!page_token) break;
     }
-    download([route, filters.first_day, filters.last_day].filter(Boolean).join("_"), columns, parts);
+    const period = [filters.first_day, filters.first_minute, filters.last_day, filters.last_minute];
+    const name = [route, ...period].filter(Boolean).join("_");
+    download(name.replaceAll(":", ""), columns, parts);
     const isTooLong = rows > SHEET_ROWS_MAX;
     const advice = isTooLong && t("A spreadsheet cannot open so many: export a shorter period for one.");
     this.stop(t("Exported {rows}.", { rows: rowCount(rows) }), " ", advice);

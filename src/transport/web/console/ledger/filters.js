@@ -98,36 +98,70 @@ function recentPeriods() {
 }
 
 /**
- * @param {string} view
+ * The inputs of one end of the period.
  * @param {Filters} filters
+ * @param {"first" | "last"} end
+ */
+function periodEnd(filters, end) {
+  /** @param {string} name */
+  const named = (name) => ({ name, value: filters[name] ?? "" });
+  return {
+    day: el("input", { type: "date", ...named(`${end}_day`), min: "1970-01-01", max: "9999-12-31" }),
+    minute: el("input", { type: "time", ...named(`${end}_minute`) }),
+  };
+}
+
+/**
+ * @param {ReturnType<typeof periodEnd>} first
+ * @param {ReturnType<typeof periodEnd>} last
+ */
+function validatePeriod(first, last) {
+  for (const { day, minute } of [first, last]) {
+    const lacksDay = minute.value !== "" && day.value === "";
+    day.setCustomValidity(lacksDay ? t("Choose the day of this time.") : "");
+  }
+
+  if (last.day.value !== "" && last.day.value < first.day.value) {
+    last.day.setCustomValidity(t("The last day must not be before the first."));
+  }
+
+  const isOneDay = first.day.value === last.day.value;
+  const isReversed = isOneDay && last.minute.value !== "" && last.minute.value < first.minute.value;
+  last.minute.setCustomValidity(isReversed ? t("The last time must not be before the first.") : "");
+}
+
+/**
+ * @param {string} view
+ * @param {Filters} filters The form has fields for minutes if these have `first_minute`.
  * @param {Element[]} fields Those besides the period.
  * @param {Filters} always Parameters that every address of the form has.
  * @param {[string, Filters][]} periods The shortcuts, each with its title.
  */
 export function filterForm(view, filters, fields, always = {}, periods = recentPeriods()) {
+  const isWholeDays = !filters.first_minute && !filters.last_minute;
   const shortcuts = periods.map(([title, period]) => {
-    const isCurrent = period.first_day === filters.first_day && period.last_day === filters.last_day;
-    const href = address(view, { ...filters, ...period, ...always });
-    return el("a", { href, ...(isCurrent && { "aria-current": "true" }) }, title);
+    const hasSameDays = period.first_day === filters.first_day && period.last_day === filters.last_day;
+    const href = address(view, { ...filters, first_minute: "", last_minute: "", ...period, ...always });
+    return el("a", { href, ...(hasSameDays && isWholeDays && { "aria-current": "true" }) }, title);
   });
-  /** @param {string} name */
-  const day = (name) =>
-    el("input", { type: "date", name, value: filters[name] ?? "", min: "1970-01-01", max: "9999-12-31" });
-  const [first, last] = [day("first_day"), day("last_day")];
+
+  const first = periodEnd(filters, "first");
+  const last = periodEnd(filters, "last");
+  const takesMinutes = "first_minute" in filters;
   const form = el(
     "form",
     { class: "card filters", "aria-label": t("Filters") },
     group("periods", ...shortcuts, el("span", { class: "note" }, t("A day ends at midnight in Jakarta."))),
     unfolder(filters),
-    field(t("From"), first),
-    field(t("To"), last),
+    field(t("From"), first.day),
+    takesMinutes && field(t("From time (WIB)"), first.minute),
+    field(t("To"), last.day),
+    takesMinutes && field(t("To time (WIB)"), last.minute),
     ...fields,
     el("button", { type: "submit", class: "primary" }, t("Apply")),
   );
-  form.addEventListener("input", () => {
-    const isReversed = last.value !== "" && last.value < first.value;
-    last.setCustomValidity(isReversed ? t("The last day must not be before the first.") : "");
-  });
+
+  form.addEventListener("input", () => validatePeriod(first, last));
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     const typed = [...new FormData(form)].map(([name, value]) => [name, `${value}`.trim()]);

@@ -62,6 +62,7 @@ export const LEDGER = {
   "Charged back": "Terkena chargeback",
   "Check before you pay": "Periksa sebelum membayar",
   "Check its 22 characters.": "Periksa kembali ke-22 karakternya.",
+  "Choose the day of this time.": "Pilih tanggal untuk jam ini.",
   "Claim a batch, and pay exactly the rows that this prints:":
     "Klaim satu batch, lalu bayar hanya baris yang ditampilkan perintah ini:",
   "Claim it before you pay:": "Klaim dahulu sebelum membayar:",
@@ -94,6 +95,7 @@ export const LEDGER = {
   Document: "Dokumen",
   "Document SHA-256": "SHA-256 dokumen",
   "Document stamped": "Meterai dibubuhkan",
+  "Does the buyer have a receipt?": "Pembeli punya bukti bayar?",
   "Dry run": "Uji coba",
   "Enter an account, 8 or more characters of an order id, a payment id, a serial code, a reference, an amount or a document's SHA-256.":
     "Masukkan akun, minimal 8 karakter awal ID pesanan, ID pembayaran, kode seri, referensi, nominal, atau SHA-256 dokumen.",
@@ -115,6 +117,7 @@ export const LEDGER = {
   "Found as": "Ditemukan sebagai",
   Free: "Tersedia",
   "Free stock": "Stok tersedia",
+  "From time (WIB)": "Dari jam (WIB)",
   From: "Dari",
   "{from} or more": "{from} atau lebih",
   "{from} to {to}": "{from} sampai {to}",
@@ -123,6 +126,8 @@ export const LEDGER = {
   "Gateway's id": "ID di gateway",
   Held: "Ditahan",
   History: "Riwayat",
+  "If the buyer paid only once, undo this payment:":
+    "Jika pembeli hanya membayar sekali, anulir pembayaran ini:",
   "If the claim is yours and you have paid:": "Jika klaim ini milik Anda dan Anda sudah membayar:",
   "If the seller loses {dispute}:": "Jika penjual kalah dalam sanggahan {dispute}:",
   "If the seller wins {dispute}:": "Jika penjual menang dalam sanggahan {dispute}:",
@@ -150,6 +155,7 @@ export const LEDGER = {
   Money: "Keuangan",
   "Money that came back": "Dana yang kembali ke penjual",
   "More ids start like this.": "Masih ada ID lain dengan awalan ini.",
+  "Narrow by day and time": "Persempit menurut tanggal dan jam",
   "Never placed": "Tidak pernah dibuat",
   "Next page": "Halaman berikutnya",
   "No order matches.": "Tidak ada pesanan yang cocok.",
@@ -174,6 +180,8 @@ export const LEDGER = {
   Off: "Nonaktif",
   On: "Aktif",
   "Only if no transfer was or will be made:": "Hanya jika transfer belum dan tidak akan dilakukan:",
+  "Only if the buyer really paid twice, release the refund:":
+    "Hanya jika pembeli benar-benar membayar dua kali, lanjutkan pengembalian dananya:",
   "Only if the gateway confirms that it has not paid this attempt, and never will:":
     "Hanya jika gateway memastikan percobaan ini belum dan tidak akan dibayar:",
   "Only if the gateway confirms that this money is ours and has not gone back, claim it:":
@@ -199,6 +207,8 @@ export const LEDGER = {
   "Partly reversed": "Dana ditarik sebagian",
   "Partly void": "Dicabut sebagian",
   "Pay by hand": "Bayar manual",
+  "Pay only if the buyer paid twice, and is still owed the whole refund.":
+    "Bayar hanya jika pembeli membayar dua kali dan masih berhak atas seluruh pengembalian ini.",
   "Pay only if the gateway confirms that this money is ours and has not gone back.":
     "Bayar hanya jika gateway memastikan dana ini milik kita dan belum dikembalikan.",
   "Pay out no refunds.": "Jangan cairkan pengembalian dana.",
@@ -221,6 +231,8 @@ export const LEDGER = {
   Price: "Harga",
   "Put back after a restore": "Dicatat ulang setelah pemulihan",
   Reason: "Alasan",
+  "Receipt numbers are not stored here. Find the receipt in the gateway's dashboard, and resend its notification. Do not record it as {manual}.":
+    "Nomor pada bukti bayar tidak disimpan di sini. Cari transaksinya di dasbor gateway, lalu kirim ulang notifikasinya. Jangan catat sebagai {manual}.",
   Received: "Dana diterima",
   Recorded: "Dicatat",
   Records: "Catatan",
@@ -312,6 +324,7 @@ export const LEDGER = {
   "The gateway's refund {reference} of {amount} is assumed to be this payout. Only if the buyer got both, book the loss:":
     "Pengembalian dana {reference} sebesar {amount} di gateway dianggap sama dengan pembayaran ini. Bukukan kerugian hanya jika pembeli menerima keduanya:",
   "The last day must not be before the first.": "Tanggal akhir tidak boleh sebelum tanggal awal.",
+  "The last time must not be before the first.": "Jam akhir tidak boleh sebelum jam awal.",
   "The ledger had not counted it as paid.": "Buku besar belum mencatatnya sebagai dibayar.",
   "The ledger's total is {amount}. Tell an operator now.":
     "Total di buku besar {amount}. Segera laporkan kepada operator.",
@@ -339,6 +352,9 @@ export const LEDGER = {
   "This search is incomplete.": "Pencarian ini belum lengkap.",
   "This system never issued it.": "Sistem ini tidak pernah menerbitkannya.",
   "Those from {first} on are void.": "Nomor {first} dan seterusnya telah dicabut.",
+  "Times say when a payment was recorded, not when the buyer paid.":
+    "Waktu di sini adalah saat pembayaran dicatat, bukan saat pembeli membayar.",
+  "To time (WIB)": "Sampai jam (WIB)",
   To: "Sampai",
   Today: "Hari ini",
   "Transfer failed": "Transfer gagal",
@@ -358,6 +374,8 @@ export const LEDGER = {
   "Why refunds are due": "Alasan pengembalian dana",
   "Will be paid automatically": "Akan dibayar otomatis",
   "Without a claim, two payers can both send the money.": "Tanpa klaim, dana bisa terkirim dua kali.",
+  "Work out what the buyer is still owed. Only if it is the whole refund, release it:":
+    "Hitung sisa hak pembeli. Lanjutkan pengembalian ini hanya jika pembeli berhak atas seluruhnya:",
   Yesterday: "Kemarin",
   "You searched for {query}": "Anda mencari {query}",
   "Your role may not search for documents.": "Peran Anda tidak berhak mencari dokumen.",

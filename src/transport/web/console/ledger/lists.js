@@ -7,6 +7,7 @@ import { t } from "../text.js";
 import { address, group, heading, note, table } from "../widgets.js";
 import { Export } from "./csv.js";
 import { amountField, choiceField, filterForm, pick, textField } from "./filters.js";
+import { receiptNotice } from "./receipt.js";
 import { KINDS } from "./records.js";
 import { claimNotice, heldNotice } from "./refunds.js";
 import { Total } from "./total.js";
@@ -16,7 +17,9 @@ import { Total } from "./total.js";
 
 const FILTERS = [
   "first_day",
+  "first_minute",
   "last_day",
+  "last_minute",
   "states",
   "portal",
   "gateway",
@@ -51,6 +54,14 @@ export function pageFeed(route, parameters, rows, render) {
   /** @type {(page: P, more: P) => P} */
   const merge = (page, more) => ({ ...more, records: [...page.records, ...more.records] });
   return new Feed({ path: withQuery(route, { ...parameters, page_size: `${rows}` }), next, merge }, render);
+}
+
+/**
+ * Whether the search for a page has ended without a record.
+ * @param {Feed<ListPage>} feed
+ */
+export function foundNothing({ data, isContinuing }) {
+  return data?.records.length === 0 && !isContinuing;
 }
 
 /**
@@ -104,7 +115,10 @@ export function listView(name, { parameters, render }) {
   const total = new Total(name, filters, kind.amount);
   const feed = pageFeed(name, { ...filters, page_token: token }, ROWS, render);
   const exporter = new Export(name, filters, kind.csv);
-  const title = group("titled", heading(kind.title, null, ""), exporter.element);
+  const isPayments = name === "payments";
+  const subtitle = isPayments ? t("Times say when a payment was recorded, not when the buyer paid.") : "";
+  const title = group("titled", heading(kind.title, null, subtitle), exporter.element);
+  const isReceiptSearch = isPayments && filters.amount_idr !== "" && !token;
   /** @type {(values: string[] | undefined) => [string, string][]} */
   const asChoices = (values = []) => values.map((value) => [value, value]);
   /** @type {[string, string][]} */
@@ -126,6 +140,7 @@ export function listView(name, { parameters, render }) {
     top: () => [title, filterForm(name, filters, fields())],
     draw: () => [
       name === "refunds" && (feed.data?.refunds_held ? heldNotice() : claimNotice()),
+      isReceiptSearch && foundNothing(feed) && receiptNotice(),
       feed.data && total.draw(feed.data, !token),
       el(
         "section",

@@ -16,6 +16,7 @@ import {
   paymentLink,
 } from "../widgets.js";
 import { disputeSteps } from "./disputes.js";
+import { receiptNotice } from "./receipt.js";
 import { refundList } from "./refunds.js";
 import { standing } from "./standing.js";
 import { timeline } from "./timeline.js";
@@ -106,8 +107,10 @@ function reversalsOf(events) {
 export function orderPage({ order_id, order, events, refunds, now_ms }) {
   const state = order ? standing(order, reversalsOf(events)) : badge("bad", t("Never placed"));
   const missing = order ? "" : t("Payments name this order, but it does not exist.");
+  const isUnpaid = order && !order.serials && !events.some(({ payment }) => payment);
   return [
     heading(t("Order {order}", { order: order_id }), state, missing),
+    isUnpaid && receiptNotice(),
     ...events.map(disputeNotice),
     order && summary(order),
     refunds.length > 0 && panel(t("Refunds"), "", refundList(refunds, now_ms, false)),

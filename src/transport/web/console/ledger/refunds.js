@@ -26,6 +26,8 @@ import {
 
 /** The alert StampedeRefundWindowClosing has the same margin. */
 const WINDOW_CLOSING_MS = 2 * DAY_MS;
+/** With these obstacles, another payment of the order decides whether the refund is owed. */
+const DOUBTFUL_BY_ORDER = ["same_money", "first_payment_returned"];
 /** With these obstacles, the money may never have come, or may already have gone back. */
 const DOUBTFUL = [
   "order_unknown",
@@ -38,6 +40,7 @@ const DOUBTFUL = [
   "outcome_unknown",
   "duplicate_request",
   "status_unknown",
+  ...DOUBTFUL_BY_ORDER,
 ];
 
 const attemptState = namer({
@@ -93,6 +96,29 @@ function assumedDuplicateSteps({ payment, assumed_duplicates = [] }) {
 }
 
 /**
+ * The commands for a refund that waits for a clerk.
+ * @param {string} payment
+ * @param {string} obstacle
+ */
+function clerkSteps(payment, obstacle) {
+  if (obstacle === "same_money") {
+    return [
+      step(t("If the buyer paid only once, undo this payment:"), commands.correctSameMoney(payment)),
+      step(t("Only if the buyer really paid twice, release the refund:"), commands.retry(payment)),
+    ];
+  }
+  if (obstacle === "first_payment_returned") {
+    const advice = t("Work out what the buyer is still owed. Only if it is the whole refund, release it:");
+    return [step(advice, commands.retry(payment))];
+  }
+
+  const advice = DOUBTFUL.includes(obstacle)
+    ? t("Only if the gateway confirms that this money is ours and has not gone back, claim it:")
+    : t("Claim it before you pay:");
+  return [step(advice, commands.claim(payment))];
+}
+
+/**
  * The commands that may come next. A refund is offered for settling only once it is claimed.
  * @param {Refund} refund
  */
@@ -100,12 +126,7 @@ export function refundSteps(refund) {
   const { state, payer, obstacle, claim, attempt } = refund;
   const payment = paymentText(refund.payment);
   if (state === "paid") return assumedDuplicateSteps(refund);
-  if (isForClerk(refund)) {
-    const advice = DOUBTFUL.includes(obstacle)
-      ? t("Only if the gateway confirms that this money is ours and has not gone back, claim it:")
-      : t("Claim it before you pay:");
-    return [step(advice, commands.claim(payment))];
-  }
+  if (isForClerk(refund)) return clerkSteps(payment, obstacle);
   if (payer !== "clerk" || state !== "in_flight") return [];
   if (attempt?.state === "open") {
     return [
@@ -116,9 +137,12 @@ export function refundSteps(refund) {
     ];
   }
   if (!claim) return [];
+
+  const condition = DOUBTFUL_BY_ORDER.includes(obstacle)
+    ? t("Pay only if the buyer paid twice, and is still owed the whole refund.")
+    : t("Pay only if the gateway confirms that this money is ours and has not gone back.");
   return [
-    DOUBTFUL.includes(obstacle) &&
-      note(t("Pay only if the gateway confirms that this money is ours and has not gone back.")),
+    DOUBTFUL.includes(obstacle) && note(condition),
     step(t("If the claim is yours and you have paid:"), commands.settle(payment, claim.amount_idr)),
     step(t("Only if no transfer was or will be made:"), commands.unclaim(payment, claim.batch)),
   ];

@@ -17,8 +17,9 @@ import {
   table,
   wide,
 } from "../widgets.js";
-import { pageFeed, pageOf } from "./lists.js";
+import { foundNothing, pageFeed, pageOf } from "./lists.js";
 import { orderPage } from "./order.js";
+import { receiptNotice } from "./receipt.js";
 import { KINDS } from "./records.js";
 
 /** @import { Found, ListPage, Matches, Stamp } from "../../shared/api.d.ts" */
@@ -32,6 +33,11 @@ export const QUERY_CHARS_MAX = 512;
  */
 const CALLS_MAX = 50;
 const PAYMENT_ROWS = 20;
+/**
+ * A number with ten digits or more, such as that of a virtual account. As an amount it would be at
+ * least a billion rupiah, so it counts as one only after `Rp`.
+ */
+const RECEIPT_NUMBER = /^\s*\d([\s.,-]*\d){9,}[\s.,-]*$/;
 
 const mentionName = namer({
   reversal: t("Reference of a reversal"),
@@ -41,6 +47,16 @@ const mentionName = namer({
   document: t("Stamped document"),
   sealed_file: t("Sealed file"),
 });
+
+/**
+ * Returns the digits of the amount that a query names, or else an empty text.
+ * @param {string} query
+ */
+function amountOf(query) {
+  const digits = parseRupiah(query) ?? "";
+  const hasCurrency = /rp|idr/i.test(query);
+  return hasCurrency || !RECEIPT_NUMBER.test(digits) ? digits : "";
+}
 
 /** @param {Stamp} stamp */
 function stampNotice(stamp) {
@@ -112,8 +128,9 @@ function matchFeed(query, page_token, render) {
  * @param {Feed<Matches>} feed
  * @param {string} query
  * @param {boolean} isFirstPage
+ * @param {Feed<ListPage> | undefined} byAmount
  */
-function matchesOf({ data, isContinuing }, query, isFirstPage) {
+function matchesOf({ data, isContinuing }, query, isFirstPage, byAmount) {
   if (!data) return [];
   const time = dateTime(data.next_at_ms);
   const href = address("search", { query, page_token: data.next_page_token });
@@ -127,16 +144,18 @@ function matchesOf({ data, isContinuing }, query, isFirstPage) {
   ]);
   const mentions = data.mentions.map((it) => [link(it.order_id), mentionName(it.kind), dateTime(it.at_ms)]);
   let title = isFirstPage && !data.next_page_token ? t("Nothing found") : t("Nothing found in this part");
-  const hasResults = hasMatches(data) || parseRupiah(query) !== undefined;
+  const hasResults = hasMatches(data) || (byAmount && !foundNothing(byAmount));
   if (hasResults) title = t("Search results");
   else if (isContinuing) title = t("Searching… now at {time}", { time });
+  const isEmpty = !hasResults && !isContinuing;
   const hint = t(
     "Enter an account, 8 or more characters of an order id, a payment id, a serial code, a reference, an amount or a document's SHA-256.",
   );
   return [
     heading(title, null, ""),
     el("p", {}, ...rich("You searched for {query}", { query: el("code", {}, el("bdi", {}, query)) })),
-    !hasResults && !isContinuing && note(hint),
+    isEmpty && note(hint),
+    isEmpty && receiptNotice(),
     data.digest_withheld &&
       notice("info", t("Your role may not search for documents."), t("An auditor can.")),
     data.has_more_ids && notice("warn", t("More ids start like this."), t("Type more characters.")),
@@ -170,7 +189,8 @@ function amountPanel(feed, amount_idr) {
   /** @param {string} page_token */
   const addressOf = (page_token) => address("payments", { amount_idr, page_token });
   const title = t("Payments of {amount}", { amount: rupiah(Number(amount_idr)) });
-  return panel(title, "", ...pageOf(KINDS.payments, feed, PAYMENT_ROWS, addressOf, ""));
+  const narrow = !foundNothing(feed) && note(el("a", { href: addressOf("") }, t("Narrow by day and time")));
+  return panel(title, "", narrow, ...pageOf(KINDS.payments, feed, PAYMENT_ROWS, addressOf, ""));
 }
 
 /**
@@ -194,7 +214,7 @@ export function searchView({ parameters, render }) {
     render();
   });
   feeds.push(found);
-  const amount_idr = parseRupiah(query) ?? "";
+  const amount_idr = amountOf(query);
   /** @type {Feed<ListPage> | undefined} */
   const byAmount = amount_idr ? pageFeed("payments", { amount_idr }, PAYMENT_ROWS, render) : undefined;
   if (byAmount) feeds.push(byAmount);
@@ -204,8 +224,10 @@ export function searchView({ parameters, render }) {
     const others = payments
       .filter(({ order_id }) => order_id !== history?.order_id)
       .map(({ payment, order_id }) => [paymentLink(payment), link(order_id)]);
-    // An account id or a reference may look like a code. If it matched, do not call it forged.
-    const isOther = stamp?.status === "forged" && matches?.data && hasMatches(matches.data);
+    // A receipt's number, or an account id or a reference that matched, may look like a code. Do not
+    // call it forged.
+    const isMatched = matches?.data && hasMatches(matches.data);
+    const isOther = stamp?.status === "forged" && (isMatched || RECEIPT_NUMBER.test(query));
     return [
       incomplete && notice("warn", t("This result may be incomplete."), t("The search reached a limit.")),
       stamp && !isOther && stampNotice(stamp),
@@ -216,7 +238,7 @@ export function searchView({ parameters, render }) {
           table([wide(t("Payment")), wide(t("Order"))], others),
         ),
       ...(history ? orderPage(history) : []),
-      ...(matches ? matchesOf(matches, query, !token) : []),
+      ...(matches ? matchesOf(matches, query, !token, byAmount) : []),
       byAmount && amountPanel(byAmount, amount_idr),
     ];
   };
