@@ -887,12 +887,12 @@ groups:
           runbook_url: runbooks/StampedeRefundWindowClosing.md
       - alert: StampedeRefundsBlocked
         # A refund has no obstacle while it is being tried again.
-        expr: max_over_time(cluster:stampede_refunds_blocked:max{obstacle=~"low_balance|daily_cap_reached|books_differ|not_confirmed|look_up_failing|outcome_unknown|duplicate_request|status_unknown|not_received|link_low_balance|link_call_failed"}[5m]) > 0
+        expr: max_over_time(cluster:stampede_refunds_blocked:max{obstacle=~"low_balance|daily_cap_reached|books_differ|same_money|first_payment_returned|not_confirmed|look_up_failing|outcome_unknown|duplicate_request|status_unknown|not_received|link_low_balance|link_call_failed"}[5m]) > 0
         for: 30m
         labels:
           severity: warning
         annotations:
-          summary: 'Automatic refunds in {{ $labels.cluster }} are blocked by {{ $labels.obstacle }}'
+          summary: 'Refunds in {{ $labels.cluster }} are blocked by {{ $labels.obstacle }}'
           description: '{{ $value }} refunds have the obstacle {{ $labels.obstacle }}.'
           runbook_url: runbooks/StampedeRefundsBlocked.md
       - alert: StampedeRefundAttemptStuck

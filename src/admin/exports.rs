@@ -10,6 +10,7 @@ use stampede_consensus::ExportError;
 use stampede_domain::{Change, Command, Totals};
 use stampede_proto::admin;
 use stampede_proto::admin::scan_ledger_response::Item;
+use stampede_storage::cluster::ClusterCommand;
 use stampede_storage::codec::decode_audit_record;
 use stampede_storage::ledger::RebuildRequests;
 use stampede_storage::{CommittedEntry, EntryBody, LedgerScan, StorageError};
@@ -64,19 +65,18 @@ pub(crate) fn send_scan(
             Change::Series(series) => Item::Series(wire::series(&series)),
             Change::Order(order) => Item::Order(wire::order(&order, Vec::new())),
             Change::Payment(payment) => Item::Payment(wire::payment(&payment, None)),
-            Change::Refund(refund) => match scan.payment(&refund.payment) {
-                Ok(Some(payment)) => {
-                    Item::Refund(wire::refund_with_status(&refund, &payment, &context))
-                }
-                // Send the refund although its payment is missing. The client reports that fault
-                // when it checks the invariants.
-                Ok(None) => Item::Refund(wire::refund(&refund)),
+            Change::Refund(refund) => match wire::refund_in(scan.records(), &refund, &context) {
+                Ok(refund) => Item::Refund(refund),
                 Err(error) => {
                     unread = Err(error);
                     return ControlFlow::Break(());
                 }
             },
-            Change::Approval(approval) => Item::Approval(wire::approval(&approval)),
+            // A scan omits corrected entries, which `ListCorrectedEntries` returns.
+            Change::Approval(record) => match &record.approval {
+                Some(approval) => Item::Approval(wire::approval(&record.payment, approval)),
+                None => return ControlFlow::Continue(()),
+            },
             Change::Stamping(stamping) => Item::Stamping(wire::stamping(&stamping)),
             Change::Seals(seals) => Item::Seals(wire::seals(&seals)),
             Change::Policy(policy) => Item::Policy(wire::policy(Some(&policy))),
@@ -150,7 +150,8 @@ pub(crate) fn export_of_drill(
     let convert = move |stored: admin::ExportAuditResponse| {
         let record = decode_audit_record(&stored.record)
             .map_err(|error| handler.stop_for(error).status())?;
-        Ok(export_response(record.entry(), own))
+        let feature_level = handler.node().level().0;
+        Ok(admin::ExportLogResponse { feature_level, ..export_response(record.entry(), own) })
     };
     records.map(move |stored| stored.and_then(&convert)).boxed()
 }
@@ -168,18 +169,19 @@ fn export_response(
     entry: CommittedEntry,
     convert: impl Fn(&Command) -> admin::LoggedCommand,
 ) -> admin::ExportLogResponse {
-    let (proposed_at_ms, commands) = match entry.body {
-        EntryBody::Commands(batch) => {
-            (wire::ms(batch.proposed_at.0), batch.commands.iter().map(convert).collect())
-        }
-        EntryBody::Blank | EntryBody::Membership(_) => (0, Vec::new()),
-    };
-    admin::ExportLogResponse {
+    let mut response = admin::ExportLogResponse {
         log_index: entry.position.index,
         term: entry.position.term,
-        proposed_at_ms,
-        commands,
+        ..Default::default()
+    };
+    let EntryBody::Commands(batch) = entry.body else { return response };
+
+    response.proposed_at_ms = wire::ms(batch.proposed_at.0);
+    response.commands = batch.commands.iter().map(convert).collect();
+    if let Some(ClusterCommand::RaiseLevel { level }) = batch.cluster {
+        response.feature_level = level.0;
     }
+    response
 }
 
 fn logged_command(command: &Command) -> admin::LoggedCommand {

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::refund::command::RefundOutcome;
+use stampede_domain::refund::command::{RefundCommand, RefundOutcome};
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{RefundContext, RefundStatus};
-use stampede_domain::{Command, LedgerView, Outcome, Place};
+use stampede_domain::{Command, FeatureLevel, LedgerView, Outcome, Place, Refund};
 use stampede_proto::admin::refund_service_server::RefundService;
 use stampede_proto::admin::{ListRefundsDueResponse, RefundStepResponse};
 use stampede_proto::{admin, v1};
@@ -45,6 +45,21 @@ impl Listed {
             Self::Held => true,
             Self::Matching(filter, _) => filter.matches(status),
         }
+    }
+
+    /// Converts the refund, if the list has it.
+    fn entry(
+        &self,
+        view: &RocksView,
+        context: &RefundContext,
+        refund: &Refund,
+    ) -> Result<Option<v1::Refund>, StorageError> {
+        // Only a planted bug leaves a refund without its payment.
+        let Some(payment) = view.payment(&refund.payment)? else {
+            return Ok(Some(wire::refund(refund)));
+        };
+        let status = context.status_in(view, refund, &payment)?;
+        Ok(self.has(&status).then(|| wire::refund_with_status(refund, &payment, status)))
     }
 
     fn page(
@@ -85,22 +100,15 @@ impl Listed {
             // One extra record shows whether there is another page.
             let due = view.refunds_due(after, size + 1)?;
             for refund in &due {
-                // Only a planted bug leaves a refund without its payment.
-                let payment = view.payment(&refund.payment)?;
-                let is_listed = payment
-                    .as_ref()
-                    .is_none_or(|payment| self.has(&context.status(refund, payment)));
-                let starts_next_page = is_listed && page.refunds.len() == size;
+                let listed = self.entry(view, context, refund)?;
+                let starts_next_page = listed.is_some() && page.refunds.len() == size;
                 if starts_next_page || examined == limits::REFUNDS_EXAMINED_PER_PAGE_MAX {
                     page.next_page_token = after.map(|last| last.to_string()).unwrap_or_default();
                     return Ok(page);
                 }
-                match payment {
-                    _ if !is_listed => page.refunds_skipped += 1,
-                    Some(payment) => {
-                        page.refunds.push(wire::refund_with_status(refund, &payment, context))
-                    }
-                    None => page.refunds.push(wire::refund(refund)),
+                match listed {
+                    Some(listed) => page.refunds.push(listed),
+                    None => page.refunds_skipped += 1,
                 }
                 after = Some(refund.due);
                 examined += 1;
@@ -136,7 +144,15 @@ impl Admin {
         request: &Request<Q>,
         validate: Validate<Q>,
     ) -> Result<(v1::Receipt, RefundOutcome, Option<v1::PresentState>), Failure> {
-        let command = validate(request.get_ref())?;
+        let mut command = validate(request.get_ref())?;
+        // Below feature level 5, the log cannot hold the index that the clerk has read.
+        if self.node().level() < FeatureLevel::FIVE
+            && let Command::Refund(refund_command) = &command
+            && let RefundCommand::AsOf(_, payment, step) = &**refund_command
+        {
+            command = step.clone().into_command(payment.clone());
+        }
+
         let within = deadline::budget(request.metadata());
         let (receipt, outcome, present) = self
             .handler
@@ -171,7 +187,8 @@ impl Admin {
                 .map(|payment| view.refund(&payment.name))
                 .transpose()?
                 .flatten();
-            refund.map(|refund| wire::refund_in(view, &refund)).transpose()
+            let context = wire::refund_context(&view.totals()?);
+            refund.map(|refund| wire::refund_in(view, &refund, &context)).transpose()
         };
         let read = self.handler.read(
             Consistency::Linearizable,
@@ -303,5 +320,40 @@ impl RefundService for Admin {
         request: Request<admin::ApproveEntryRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
         self.calls.approve_entry.count(self.refund_step(request, validate_refunds::approve)).await
+    }
+
+    async fn list_corrected_entries(
+        &self,
+        request: Request<admin::ListCorrectedEntriesRequest>,
+    ) -> Result<Response<admin::ListCorrectedEntriesResponse>, Status> {
+        let within = deadline::budget(request.metadata());
+        let request = request.get_ref();
+        let listed = async {
+            let size = validate::page_size(request.page_size).map_err(Failure::from)?;
+            let shown = format!("corrected entries {:?}", self.handler.drill());
+            let read = move |view: &RocksView, from: &[u8]| view.corrected_entries_page(from, size);
+            let (mark, records, next_page_token) =
+                self.lists.page(&self.handler, &request.page_token, shown, within, read).await?;
+
+            let mut entries = Vec::new();
+            for record in &records {
+                let own = record.own_entries();
+                entries.extend(own.map(|entry| wire::corrected_entry(&record.payment, entry)));
+            }
+            let mark = Some(mark);
+            Ok(Response::new(admin::ListCorrectedEntriesResponse {
+                mark,
+                entries,
+                next_page_token,
+            }))
+        };
+        self.calls.list_corrected_entries.count(listed).await
+    }
+
+    async fn allow_entry(
+        &self,
+        request: Request<admin::AllowEntryRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        self.calls.allow_entry.count(self.refund_step(request, validate_refunds::allow)).await
     }
 }

@@ -289,9 +289,10 @@ impl AdminService for Admin {
                 let read = move |view: &RocksView, from: &[u8]| {
                     let context = wire::refund_context(&view.totals()?);
                     let pick = |payment| {
-                        Ok(filter
-                            .select(view, payment)?
-                            .map(|it| wire::payment_with_refund(&it, &context)))
+                        let selected = filter.select(view, payment)?;
+                        selected
+                            .map(|it| wire::payment_with_refund(view, &it, &context))
+                            .transpose()
                     };
                     match filter.order {
                         Some(order) => view.order_payments_page(order, from, size, pick),

@@ -22,9 +22,12 @@ pub(super) fn command(command: &RefundCommand) -> Value {
             "daily_cap_idr": policy.daily_cap.as_idr(),
             "second_clerk_above_idr": policy.second_clerk_above.map(Rupiah::as_idr),
         }),
-        RefundCommand::Of(payment, action) => {
+        RefundCommand::Of(payment, action) | RefundCommand::AsOf(_, payment, action) => {
             let mut fields = step(action);
             fields["payment"] = json!(payment.to_string());
+            if let Some(read_index) = command.read_index() {
+                fields["read_index"] = json!(read_index);
+            }
             fields
         }
     }
@@ -34,6 +37,9 @@ fn step(step: &RefundStep) -> Value {
     match step {
         RefundStep::Approve(entry) => {
             json!({"command": "APPROVE_ENTRY", "approved": manual_entry(entry)})
+        }
+        RefundStep::Allow { entry } => {
+            json!({"command": "ALLOW_ENTRY", "entry": entry.to_string()})
         }
         RefundStep::Claim { batch } => json!({"command": "CLAIM_REFUND", "batch": batch.as_str()}),
         RefundStep::Unclaim { batch } => {

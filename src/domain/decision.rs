@@ -13,7 +13,7 @@ use super::refund::Refund;
 use super::series::{SerialGap, Series};
 use super::stamping::{Seals, Stamping};
 use super::totals::Totals;
-use crate::refund::approval::Approval;
+use crate::payment::clerk_record::ClerkRecord;
 use crate::refund::command::RefundOutcome;
 
 /// A record's new value, or its removal. Storage derives its indexes from these.
@@ -32,7 +32,8 @@ pub enum Change {
     RefundRemoved(PaymentName),
     /// A change of a drill's ledger.
     Drill(Box<(DrillId, Self)>),
-    Approval(Box<Approval>),
+    /// The approval and the corrected entries under one payment id.
+    Approval(Box<ClerkRecord>),
     Seals(Seals),
     Quota(Quota),
     /// Removes a quota whose holder has neither unpaid stamps nor a setting.
@@ -193,6 +194,9 @@ macro_rules! refusals {
 
         impl fmt::Display for Refusal {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                if self.is_corrected_entry() {
+                    return f.write_str(CORRECTED_ENTRY);
+                }
                 match self { $( Self::$variant $({ $field })? => write!(f, $message), )* }
             }
         }
@@ -313,7 +317,21 @@ refusals! {
 
 impl std::error::Error for Refusal {}
 
+/// The message of the refusals for a repeat of a corrected entry.
+const CORRECTED_ENTRY: &str = "a clerk has corrected this entry, so it is not recorded again: if it \
+                               is right after all, run `stampede payment allow` and then repeat it";
+
 impl Refusal {
+    /// The command repeats a payment that was corrected. [`Refusal`] is released and cannot gain a
+    /// variant, so this is the refusal for a used id, with a field of its own.
+    pub const PAYMENT_CORRECTED: Self = Self::PaymentIdReused { field: "correction" };
+    /// The command repeats a settlement that was corrected.
+    pub const SETTLEMENT_CORRECTED: Self = Self::RefundReused { field: "correction" };
+
+    pub fn is_corrected_entry(self) -> bool {
+        self == Self::PAYMENT_CORRECTED || self == Self::SETTLEMENT_CORRECTED
+    }
+
     /// Parses a wire name. `field` is used only by the refusals that name a field.
     #[must_use]
     pub fn of_reason(reason: &str, field: &'static str) -> Option<Self> {

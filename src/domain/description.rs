@@ -159,6 +159,11 @@ impl Command {
                 RefundCommand::Of(payment, step) => {
                     Description { payment: Some(payment), ..describe_refund_step(step) }
                 }
+                RefundCommand::AsOf(_, payment, step) => Description {
+                    level: FeatureLevel::FIVE,
+                    payment: Some(payment),
+                    ..describe_refund_step(step)
+                },
                 RefundCommand::SetPolicy(_) => {
                     rules(FeatureLevel::TWO, Confirmation, Never, &[Admin])
                 }
@@ -243,6 +248,9 @@ const fn describe_refund_step(step: &RefundStep) -> Description<'_> {
         | RefundStep::Claim { .. }
         | RefundStep::Unclaim { .. }
         | RefundStep::Retry => by_clerk,
+        RefundStep::Allow { .. } => {
+            Description { level: FeatureLevel::FIVE, hold: Never, ..by_clerk }
+        }
         RefundStep::Abandon { number } => {
             Description { effect: Effect::AbandonedAttempt { number: *number }, ..by_clerk }
         }

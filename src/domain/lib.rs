@@ -65,6 +65,7 @@ pub mod command;
 pub mod commands;
 pub mod decision;
 pub mod description;
+pub mod doubt;
 pub mod drill;
 pub mod invariants;
 pub mod ledger;

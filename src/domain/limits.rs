@@ -99,6 +99,12 @@ pub const REFUND_WAIT_BOUNDS_MS: [u64; 10] = [
 pub(crate) const ABANDON_AFTER_MS: u64 = 10 * 60 * 1_000;
 /// How long an approval holds: a week covers a bank transfer across a long holiday.
 pub(crate) const APPROVAL_VALID_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
+/// Corrected entries that are kept under one payment id. Each needs a clerk's correction, so only a
+/// script that is stuck in a loop makes this many. The oldest is then forgotten.
+pub const CORRECTED_ENTRIES_MAX: usize = 64;
+/// Payments without stamps that are compared with a refund's payment, oldest first. A buyer rarely
+/// makes more than three, and each costs a read whenever the refund is shown.
+pub(crate) const ORDER_PAYMENTS_COMPARED_MAX: usize = 16;
 /// Bytes in the reason for a correction: a sentence or two.
 pub const CORRECTION_REASON_BYTES_MAX: usize = 200;
 /// Serials that receipts can add to one stamping: one for each lost history that stamped the same

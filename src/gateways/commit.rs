@@ -4,10 +4,10 @@ use stampede_base::return_if_planted;
 use stampede_consensus::Consistency;
 use stampede_consensus::admission::PriorityClass;
 use stampede_domain as domain;
-use stampede_domain::refund::command::{RefundCommand, RefundOutcome};
+use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerView as _, PaymentName, Refusal, Reply,
-    ReversedPayment, Role, Rupiah,
+    Caller, Command, Credential, FeatureLevel, LedgerView as _, PaymentName, Refund, Refusal,
+    Reply, ReversedPayment, Role, Rupiah, doubt,
 };
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::ledger_node::LedgerNode;
@@ -25,10 +25,7 @@ fn payment_of(command: &Command) -> Option<&PaymentName> {
         Command::RecordPayment { payment, .. }
         | Command::RecordDetailedPayment { payment, .. }
         | Command::ReversePayment { payment, .. } => Some(payment),
-        Command::Refund(command) => match &**command {
-            RefundCommand::Of(payment, _) => Some(payment),
-            RefundCommand::SetPolicy(_) => None,
-        },
+        Command::Refund(command) => command.step().map(|(payment, _)| payment),
         _ => None,
     }
 }
@@ -128,19 +125,25 @@ impl<N: LedgerNode> WebhookServer<N> {
 
         for reply in &replies {
             if let domain::Outcome::PaymentReversed(reversed) = &reply.outcome
-                && self.is_assumed_duplicate(reversed, deadline).await
+                && self.may_be_paid_twice(reversed, deadline).await
             {
-                return response.needing_review("the refund may have been paid twice");
+                return response
+                    .needing_review("the refund may have been paid twice, or not be owed");
             }
         }
         response
     }
 
-    /// Whether the ledger took this reversal for a payout that was already settled. If the ledger
-    /// cannot be read, the answer is yes, because a needless review costs less than a hidden loss.
-    async fn is_assumed_duplicate(&self, reversed: &ReversedPayment, deadline: &Deadline) -> bool {
+    /// Whether the ledger took this reversal for a payout that was already settled, or for the
+    /// payout of a refund in doubt. If the ledger cannot be read, the answer is yes, because a
+    /// needless review costs less than a hidden loss.
+    async fn may_be_paid_twice(&self, reversed: &ReversedPayment, deadline: &Deadline) -> bool {
         let reversal = &reversed.reversal;
-        if reversal.refund_part == Rupiah::ZERO || reversal.settles_refund {
+        if reversal.refund_part == Rupiah::ZERO {
+            return false;
+        }
+        let level = self.handler.node().level();
+        if reversal.settles_refund && level < FeatureLevel::FIVE {
             return false;
         }
 
@@ -150,10 +153,15 @@ impl<N: LedgerNode> WebhookServer<N> {
             let Some(payment) = view.payment(&name)? else { return Ok(false) };
             let Some(refund) = view.refund(&name)? else { return Ok(false) };
             let duplicates = refund.assumed_duplicates(&payment);
-            Ok(duplicates.iter().any(|duplicate| duplicate.settlement.place == place))
+            if duplicates.iter().any(|duplicate| duplicate.settlement.place == place) {
+                return Ok(true);
+            }
+
+            let unpaid = Refund { settled: None, ..refund };
+            Ok(doubt::from_other_payments(view, level, &unpaid, &payment)?.is_some())
         };
         let read = self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await;
-        read.ok().is_none_or(|(_, is_assumed)| is_assumed)
+        read.ok().is_none_or(|(_, needs_review)| needs_review)
     }
 }
 

@@ -6,6 +6,7 @@
 
 use std::ops::Range;
 
+use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::{FeatureLevel, OrderId};
 use stampede_input::gateway::{Source, parse_own_order};
 
@@ -223,6 +224,12 @@ impl Scope {
         let mut unpaired =
             Unpaired { rows: order.rows.payments.clone(), ledger: ledger.iter().collect() };
         let mut findings = self.pair(id, &mut unpaired);
+        let doubts = self.refunds_in_doubt(&order, &unpaired.ledger);
+        findings.extend(unpaired.pair(|entry, recorded| {
+            // Such a row does not show the id that the ledger had for it.
+            let may_be_duplicate = entry.notified_as.is_none() && !recorded.duplicates.is_empty();
+            may_be_duplicate || self.names_duplicate_of(entry, recorded)
+        }));
         let (owned, ownerless) = self.assign_returns(&order, &findings);
         let returns_of = |recorded: &Recorded| {
             ledger
@@ -275,7 +282,39 @@ impl Scope {
                 .filter(|recorded| !self.was_paid_earlier(&order, earlier, recorded))
                 .filter_map(|recorded| self.missing_at_gateway(recorded, returns_of(recorded))),
         );
+        findings.extend(doubts);
         findings
+    }
+
+    /// Whether the row names a payment that a clerk has corrected, and so found to be the same
+    /// money as `recorded`.
+    fn names_duplicate_of(&self, entry: &Entry, recorded: &Recorded) -> bool {
+        let is_named = |it| self.has_same_transaction(entry, it) || self.has_same_id(entry, it);
+        recorded.duplicates.iter().any(is_named)
+    }
+
+    /// Reports the refunds that the order's other payments put in doubt, whatever their period.
+    /// `without_row` has the payments that the statement does not confirm.
+    fn refunds_in_doubt<'a>(
+        &self,
+        order: &Order<'a>,
+        without_row: &[&Recorded],
+    ) -> Vec<Finding<'a>> {
+        if !order.ledger.iter().any(|recorded| self.is_ours(recorded)) {
+            return Vec::new();
+        }
+
+        let report = |recorded: &'a Recorded| {
+            let problem = match Obstacle::named(&recorded.obstacle)? {
+                Obstacle::SameMoney if !without_row.is_empty() => Problem::PossibleDuplicate,
+                Obstacle::FirstPaymentReturned => Problem::FirstPaymentReturned,
+                _ => return None,
+            };
+            let next = format!("stampede payment get {}", recorded.name());
+            let finding = Finding::new(FindingKind::Differs, None, Some(recorded), Some(problem));
+            Some(Finding { next: Some(next), ..finding })
+        };
+        order.ledger.iter().filter_map(report).collect()
     }
 
     /// Returns the index of the payment that a row of returned money names.
@@ -292,6 +331,7 @@ impl Scope {
                     .position(|it| has_transfer(it) || self.has_same_transaction(entry, it))
             })
             .or_else(|| ledger.iter().position(|it| self.has_same_id(entry, it)))
+            .or_else(|| ledger.iter().position(|it| self.names_duplicate_of(entry, it)))
     }
 
     /// Assigns each row of returned money to a payment. Returns the rows for each payment of
@@ -333,7 +373,8 @@ impl Scope {
             let recorded = &order.ledger[*at];
             let is_free =
                 entry.movement.is_transfer() || row_of(*at).is_none() || has_same_charge(at);
-            self.is_ours(recorded) && !self.is_charge_of(order.id, recorded) && is_free
+            let is_ours = self.is_ours(recorded) || !recorded.duplicates.is_empty();
+            is_ours && !self.is_charge_of(order.id, recorded) && is_free
         };
         let candidates = || (0..order.ledger.len()).filter(may_be_owner);
 

@@ -23,12 +23,14 @@ pub mod sums;
 mod tests;
 mod unplaced;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
 use stampede_domain::{FeatureLevel, OrderId};
 use stampede_input::gateway::{Source, is_reserved_order_id};
 use stampede_input::table::Location;
+use stampede_proto::admin::{CorrectedEntry, manual_entry};
 use stampede_proto::v1::{Payment, RecordPaymentRequest};
 
 pub use self::compare::FindingKind;
@@ -55,6 +57,8 @@ pub struct Intake {
     period: Range<i64>,
     spool: Spool,
     unplaced: Unplaced,
+    /// The corrected payments of this gateway, by order id and amount.
+    corrected: BTreeMap<(String, i64), Vec<Recorded>>,
     not_compared: Sum,
 }
 
@@ -97,7 +101,7 @@ impl Intake {
         let start = if from > 0 { from } else { span.start };
         let end = if until > 0 { until } else { span.end };
         let period = start..end;
-        Ok(Self { source, period, spool, unplaced, not_compared })
+        Ok(Self { source, period, spool, unplaced, corrected: BTreeMap::new(), not_compared })
     }
 
     /// Reads a statement of an earlier period. Its rows are not compared: they only show which
@@ -118,13 +122,35 @@ impl Intake {
     /// Adds a payment of the ledger. The caller must add all payments, whatever their gateway and
     /// time, because a row may have been recorded by hand, or long after it was paid.
     pub fn add(&mut self, payment: &Payment) -> io::Result<()> {
-        let recorded = Recorded::from_payment(payment);
+        let mut recorded = Recorded::from_payment(payment);
+        let is_notified = Source::ALL.iter().any(|source| source.name() == recorded.gateway)
+            && !(payment.method.is_empty() && payment.aliases.is_empty());
+        if !is_notified && !self.corrected.is_empty() {
+            let key = (payment.order_id.clone(), payment.amount_idr);
+            recorded.duplicates = self.corrected.get(&key).cloned().unwrap_or_default();
+        }
+
         let transfers = self.unplaced.take(&recorded);
         if OrderId::parse(&payment.order_id).is_ok_and(is_reserved_order_id) {
             return Ok(());
         }
         let mut items = transfers.into_iter().map(Item::Statement).chain([Item::Ledger(recorded)]);
         items.try_for_each(|item| self.spool.add(&payment.order_id, &item))
+    }
+
+    /// Adds an entry that a clerk has corrected. All of them must be added before the payments.
+    pub fn add_corrected(&mut self, corrected: CorrectedEntry) {
+        let name = corrected.payment.filter(|name| name.gateway == self.source.name());
+        let entry = corrected.entry.and_then(|entry| entry.entry);
+        let (Some(name), Some(manual_entry::Entry::Payment(paid))) = (name, entry) else { return };
+
+        let recorded = Recorded {
+            gateway: name.gateway,
+            payment_id: name.payment_id,
+            aliases: corrected.aliases,
+            ..Recorded::default()
+        };
+        self.corrected.entry((paid.order_id, paid.amount_idr)).or_default().push(recorded);
     }
 
     /// `level` is the cluster's feature level.

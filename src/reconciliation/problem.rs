@@ -37,4 +37,6 @@ pub enum Problem {
     DisputeOpen,
     #[error("a payout link has paid, and the ledger does not have its payout")]
     LinkNotRecorded,
+    #[error("its refund is in doubt: the payment that bought the stamps may have gone back")]
+    FirstPaymentReturned,
 }

@@ -1,6 +1,7 @@
 //! A payment of the ledger, reduced to what statements and payout files can confirm.
 
 use serde::{Deserialize, Serialize};
+use stampede_domain::refund::payout::UNREACHABLE_BATCH;
 use stampede_input::gateway::Source;
 use stampede_proto::v1::{Payment, ReversalKind, Settlement};
 
@@ -21,6 +22,10 @@ pub(crate) struct Recorded {
     pub(super) due_idr: i64,
     /// The number and reference of the payout link, if the latest attempt is a link.
     pub(super) link: Option<(u32, String)>,
+    /// The name of its refund's obstacle. It is empty if there is none, or the refund is parked.
+    pub(super) obstacle: String,
+    /// The gateway's own records of the same money, which a clerk has corrected as duplicates.
+    pub(super) duplicates: Vec<Recorded>,
 }
 
 /// Money that went, or may go, back to the buyer.
@@ -63,6 +68,7 @@ impl Recorded {
         let name = payment.name.clone().unwrap_or_default();
         let refund = payment.refund.clone().unwrap_or_default();
         let attempt = refund.attempt.unwrap_or_default();
+        let is_parked = refund.claim.is_some_and(|claim| claim.batch == UNREACHABLE_BATCH);
         let mut transfers = Vec::new();
         let mut add = |kind, reference: &String, amount_idr, at_ms| {
             let is_link = matches!(kind, Kind::Refund | Kind::ByHand)
@@ -112,6 +118,8 @@ impl Recorded {
             due_idr,
             by_hand_idr: (paid_idr - paid_by_reversals_idr).max(0),
             link: (attempt.link > 0).then_some((attempt.link, attempt.reference)),
+            obstacle: if is_parked { String::new() } else { refund.obstacle },
+            duplicates: Vec::new(),
         }
     }
 

@@ -116,10 +116,10 @@ impl<N: LedgerNode> Refunder<N> {
         // Evaluate `is_overdue` before the look-up. A look-up that starts too early can miss a
         // request, however late it ends.
         let mut is_overdue = progress.is_overdue(self.settings);
-        let mut found = self.look_up(records).await?;
+        let mut found = self.look_up(&records.payment).await?;
         planted::ignore_look_up(records, &mut found, &mut is_overdue);
         let action = machine::after_look_up(records, found.shown(), is_overdue);
-        let action = self.unless_an_earlier_link_pays(records, action).await?;
+        let action = self.check_before_paying(records, action).await?;
         match (action, &found) {
             (Action::Send(request), LookUp::Found(statement, route)) => {
                 self.send(records, request, statement, route, progress).await
@@ -165,8 +165,8 @@ impl<N: LedgerNode> Refunder<N> {
         Ok(gateway_wide_failure(response).map_or(next, Next::AfterFailure))
     }
 
-    /// Records the state of an open link. If the payment is disputed or the link's amount is no
-    /// longer owed, this first tries to void the link, unless the buyer has claimed it.
+    /// Records the state of an open link. If the refund is held or in doubt, or the link's amount
+    /// is no longer owed, this first tries to void the link, unless the buyer has claimed it.
     async fn follow_link(
         &self,
         records: &Records,
@@ -178,7 +178,8 @@ impl<N: LedgerNode> Refunder<N> {
             let action = machine::links::when_not_shown(records, attempt);
             return self.update_ledger(records, action, progress).await;
         };
-        let is_owed = !records.payment.is_disputed() && records.refund.owed() >= attempt.amount;
+        let is_held = records.payment.is_disputed() || records.doubt.is_some();
+        let is_owed = !is_held && records.refund.owed() >= attempt.amount;
         if !is_owed && link.is_unclaimed {
             let sent = self.xendit()?.void_link(&link, self.deadline()).await;
             if matches!(sent, Sent::Accepted(voided) if voided.state == TransferState::Failed) {
@@ -223,7 +224,8 @@ impl<N: LedgerNode> Refunder<N> {
             Committed::Refused(
                 refusal @ (Refusal::ReversalTooLarge
                 | Refusal::ReversalsFull
-                | Refusal::ReversalReused { .. }),
+                | Refusal::ReversalReused { .. }
+                | Refusal::SETTLEMENT_CORRECTED),
             ) => {
                 let payment = &records.payment.name;
                 let obstacle = Obstacle::BooksDiffer.name();

@@ -3,7 +3,7 @@
 use stampede_consensus::Consistency;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::refund::obstacle::Obstacle;
+use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::payout::{AttemptState, Channel};
 use stampede_domain::{LedgerView, Payment, SettlementReference};
 use stampede_gateways::fields::{Field, charge_of, order_of};
@@ -13,7 +13,7 @@ use stampede_transport::errors::Failure;
 use stampede_transport::ledger_node::LedgerNode;
 
 use crate::machine::{self, Action, Shown};
-use crate::records::Records;
+use crate::records::{Records, source_of};
 use crate::statement::{LookUp, Statement};
 use crate::xendit::Link;
 use crate::{Refunder, midtrans, unavailable, xendit};
@@ -44,9 +44,8 @@ impl<R> LookUp<R> {
 
 impl<N: LedgerNode> Refunder<N> {
     /// Looks the payment and its refunds up at its gateway.
-    pub(crate) async fn look_up(&self, records: &Records) -> Result<LookUp<Route>, Failure> {
-        let Some(source) = records.source() else { return Ok(LookUp::NotTraceable) };
-        let payment = &records.payment;
+    pub(crate) async fn look_up(&self, payment: &Payment) -> Result<LookUp<Route>, Failure> {
+        let Some(source) = source_of(payment) else { return Ok(LookUp::NotTraceable) };
         let failed = |why| unavailable(source, why);
         let found = match source {
             Source::Midtrans => {
@@ -143,22 +142,49 @@ impl<N: LedgerNode> Refunder<N> {
         found.await.map_err(|why| unavailable(Source::Xendit, why))
     }
 
-    /// Checks the refund's earlier links before `action` sends money. If Xendit and the ledger
-    /// disagree about one of them, returns the action that deals with that link. Otherwise returns
-    /// `action`.
-    pub(crate) async fn unless_an_earlier_link_pays(
+    /// Checks the refund's earlier links before `action` sends money, and the payment that bought
+    /// the stamps before `action` lets anyone pay. If a gateway and the ledger disagree, returns
+    /// the action that deals with that. Otherwise returns `action`.
+    pub(crate) async fn check_before_paying(
         &self,
         records: &Records,
         action: Action,
     ) -> Result<Action, Failure> {
-        let Action::Send(_) = action else { return Ok(action) };
-        for link in self.earlier_links(records).await? {
-            let first = machine::links::when_shown(records, &link);
-            if first != Action::Wait {
-                return Ok(first);
+        match action {
+            Action::Send(_) => {
+                for link in self.earlier_links(records).await? {
+                    let first = machine::links::when_shown(records, &link);
+                    if first != Action::Wait {
+                        return Ok(first);
+                    }
+                }
             }
+            // With these obstacles, a clerk or a portal pays the refund.
+            Action::Explain(Obstacle::DryRun) => {}
+            Action::Explain(obstacle) if obstacle.remedy() == Remedy::Destination => {}
+            Action::Explain(_) | Action::Record(_) | Action::Wait => return Ok(action),
         }
-        Ok(action)
+
+        let doubt = self.check_first_payment(records).await?;
+        Ok(doubt.map_or(action, Action::Explain))
+    }
+
+    /// Asks the gateway whether the seller holds the payment that bought the stamps. The ledger
+    /// lacks a reversal whose notification is late or lost.
+    async fn check_first_payment(&self, records: &Records) -> Result<Option<Obstacle>, Failure> {
+        let Some(first) = &records.first_payment else { return Ok(None) };
+        let has_api = match source_of(first) {
+            Some(Source::Midtrans) => self.midtrans.is_some(),
+            Some(Source::Xendit) => self.xendit.is_some(),
+            None => false,
+        };
+        let is_checked = records.refund.payout.is_released || records.open_attempt().is_some();
+        if !has_api || is_checked {
+            return Ok(None);
+        }
+
+        let found = self.look_up(first).await?;
+        Ok(machine::doubt_about_first_payment(records, first, found.shown()))
     }
 
     /// Looks up the links that have paid, and the one that ended last.

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use stampede_domain::doubt;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{Attempt, Channel};
-use stampede_domain::refund::status::{Payer, RefundContext};
-use stampede_domain::{FeatureLevel, LedgerTime, LedgerView, Payment, Refund, Rupiah};
+use stampede_domain::refund::status::{Payer, RefundContext, RefundStatus};
+use stampede_domain::{FeatureLevel, LedgerTime, LedgerView, Payment, Refund};
 use stampede_input::gateway::Source;
 use stampede_transport::wire;
 
@@ -40,9 +41,11 @@ pub(crate) struct Records {
     pub(crate) context: RefundContext,
     /// When the latest recovery was finished, or 0.
     pub(crate) recovered_at: LedgerTime,
-    /// Whether another payment issued the order's stamps and was then reversed in full, although
-    /// some of the stamps were used.
-    pub(crate) has_unpaid_stamps: bool,
+    /// The payment that issued the order's stamps, unless that is `payment` itself.
+    pub(crate) first_payment: Option<Payment>,
+    pub(crate) has_valid_stamps: bool,
+    /// The doubt that the ledger derives from the order's other payments.
+    pub(crate) doubt: Option<Obstacle>,
     pub(crate) rules: Rules,
 }
 
@@ -57,9 +60,26 @@ impl Records {
         let totals = view.totals()?;
         let context = wire::refund_context(&totals);
         let recovered_at = totals.recovery.finished_at;
-        let has_unpaid_stamps = other_issuing_payment(view, &payment)?
-            .is_some_and(|other| other.reversed() >= other.amount && other.lost > Rupiah::ZERO);
-        Ok(Some(Self { payment, refund, context, recovered_at, has_unpaid_stamps, rules }))
+
+        let order = view.order(payment.order)?;
+        let issuing = order.as_ref().map_or(Ok(None), |it| doubt::issuing_payment(view, it))?;
+        let first_payment = issuing.filter(|first| first.name != payment.name);
+        let has_valid_stamps = order.is_some_and(|order| order.valid_stamps() > 0);
+        let doubt = doubt::from_other_payments(view, rules.level, &refund, &payment)?;
+        Ok(Some(Self {
+            payment,
+            refund,
+            context,
+            recovered_at,
+            first_payment,
+            has_valid_stamps,
+            doubt,
+            rules,
+        }))
+    }
+
+    pub(crate) fn status(&self) -> RefundStatus {
+        self.context.status(&self.refund, &self.payment, self.doubt)
     }
 
     /// Returns the refund's phase. An open attempt takes precedence over a settlement, because the
@@ -84,7 +104,7 @@ impl Records {
 
     /// The payment's gateway, if it is one with a refund API.
     pub(crate) fn source(&self) -> Option<Source> {
-        Source::ALL.into_iter().find(|source| source.name() == self.payment.name.gateway.as_str())
+        source_of(&self.payment)
     }
 
     /// The time from `event` until these records were read.
@@ -111,7 +131,7 @@ impl Records {
     }
 
     fn waits_for_leader(&self) -> bool {
-        let status = self.context.status_without_dry_run(&self.refund, &self.payment);
+        let status = self.context.status_without_dry_run(&self.refund, &self.payment, self.doubt);
         if status.payer != Payer::Leader {
             return false;
         }
@@ -124,14 +144,7 @@ impl Records {
     }
 }
 
-/// Returns the payment that issued the order of `payment`, unless that is `payment` itself.
-fn other_issuing_payment<V: LedgerView>(
-    view: &V,
-    payment: &Payment,
-) -> Result<Option<Payment>, V::Error> {
-    let Some(order) = view.order(payment.order)? else { return Ok(None) };
-    match order.issue() {
-        Some(issue) if issue.paid_by != payment.name => view.payment(&issue.paid_by),
-        _ => Ok(None),
-    }
+/// Returns the payment's gateway, if it is one with a refund API.
+pub(crate) fn source_of(payment: &Payment) -> Option<Source> {
+    Source::ALL.into_iter().find(|source| source.name() == payment.name.gateway.as_str())
 }

@@ -10,15 +10,12 @@ use std::collections::BTreeMap;
 use stampede_base::clock;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
-use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
+use stampede_domain::refund::status::{Payer, RefundContext, RefundState, RefundStatus};
 use stampede_domain::{LedgerTime, LedgerView, Payment, Place, Refund};
 use stampede_storage::DueTotal;
 use tokio::time::sleep;
 
 use crate::limits::{REFUND_SURVEY_PAGE_PAUSE, REFUND_SURVEY_PAGE_SIZE};
-
-/// The batch in which clerks park the refunds of buyers whom they cannot reach.
-pub const UNREACHABLE_BATCH: &str = "unreachable";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RefundSurvey {
@@ -84,20 +81,28 @@ impl RefundSurvey {
         for refund in &page {
             // Skip a refund whose payment is missing. `check invariants` reports that case.
             if let Some(payment) = view.payment(&refund.payment)? {
-                self.add(&context, refund, &payment);
+                let status = context.status_in(view, refund, &payment)?;
+                self.add(&context, refund, &payment, status);
             }
         }
         Ok(page.get(REFUND_SURVEY_PAGE_SIZE - 1).map(|last| last.due))
     }
 
-    fn add(&mut self, context: &RefundContext, refund: &Refund, payment: &Payment) {
-        let status = context.status(refund, payment);
+    fn add(
+        &mut self,
+        context: &RefundContext,
+        refund: &Refund,
+        payment: &Payment,
+        status: RefundStatus,
+    ) {
         let count = |due: &mut DueTotal| {
             due.refunds += 1;
             due.amount_idr += u128::from(refund.amount.as_idr());
         };
         count(self.by_status.entry((status.state, status.payer)).or_default());
-        if let Some(obstacle) = status.obstacle {
+        let is_parked = refund.payout.is_parked();
+        let obstacle = if is_parked { Some(Obstacle::Claimed) } else { status.obstacle };
+        if let Some(obstacle) = obstacle {
             count(self.by_obstacle.entry(obstacle).or_default());
         }
         self.oldest_due_at =
@@ -112,8 +117,6 @@ impl RefundSurvey {
             return;
         }
 
-        let claim = refund.payout.claim.as_ref();
-        let is_parked = claim.is_some_and(|claim| claim.batch.as_str() == UNREACHABLE_BATCH);
         if !is_parked {
             keep_earliest(&mut self.waiting_since, status.payer, refund.due_at);
         }
@@ -137,7 +140,7 @@ fn keep_earliest<K: Ord>(times: &mut BTreeMap<K, LedgerTime>, key: K, time: Ledg
 mod tests {
     use stampede_domain as domain;
     use stampede_domain::refund::command::{RefundCommand, RefundStep};
-    use stampede_domain::refund::payout::Channel;
+    use stampede_domain::refund::payout::{Channel, UNREACHABLE_BATCH};
     use stampede_domain::refund::policy::RefundPolicy;
     use stampede_domain::{
         Command, Gateway, MemoryLedger, OrderId, Outcome, PaymentDetails, PaymentId, PaymentName,

@@ -23,7 +23,7 @@
 use stampede_domain::Change;
 
 use super::codec::{
-    encode_approval, encode_correction, encode_endpoint, encode_order, encode_payment,
+    encode_clerk_record, encode_correction, encode_endpoint, encode_order, encode_payment,
     encode_policy, encode_quota, encode_refund, encode_seals, encode_series, encode_stamping,
     encode_totals, write_order, write_payment, write_quota, write_stamping,
 };
@@ -78,9 +78,10 @@ impl EncodedRecord {
             Change::QuotaRemoved(holder) => {
                 Self { key: Key::quota(holder).to_vec(), value: Vec::new() }
             }
-            Change::Approval(approval) => {
-                Self { key: keys::approval(&approval.payment), value: encode_approval(approval) }
-            }
+            Change::Approval(record) => Self {
+                key: Key::clerk_record(&record.payment).to_vec(),
+                value: encode_clerk_record(record),
+            },
             Change::Drill(drill) => {
                 let Self { key, value } = Self::of(&drill.1);
                 Self { key: keys::in_ledger(Some(drill.0), key), value }

@@ -34,7 +34,7 @@
 //!         10 drill id(8)                empty: index of drills that have unpaid orders
 //!         11, 13, 14, 15, 1a            indexes of earlier releases, which a start removes
 //!         12 order id(16) [place(12)]   PaymentRecord key: index of payments that issued nothing
-//!         16 gateway 2f payment id      ApprovalRecord
+//!         16 gateway 2f payment id      ApprovalRecord: an approval, and corrected entries
 //!         17 code(3) number(8)          SealsRecord
 //!         18 "a" account, "d" or "p" portal       QuotaRecord
 //!         19 portal                     EndpointRecord
@@ -343,10 +343,6 @@ pub fn decode_alias_value(value: &[u8]) -> Result<PaymentId, StorageError> {
 #[must_use]
 pub fn correction(entry: Place) -> Vec<u8> {
     tagged(Table::Corrections, &[&entry.log_index.to_be_bytes(), &entry.offset.to_be_bytes()])
-}
-
-pub(super) fn approval(payment: &PaymentName) -> Vec<u8> {
-    Key::payment_in(Table::Approvals, payment).to_vec()
 }
 
 pub(super) fn seals(series: SeriesCode, number: StampNumber) -> Vec<u8> {

@@ -22,6 +22,9 @@ def cluster(new_cluster: Callable[..., Cluster]) -> Cluster:
         gateway, payment_id = name.split("/")
         payment = {"gateway": gateway, "payment_id": payment_id, "order_id": order, "amount_idr": 10_000, "method": method}
         cluster.rest("/v1/payments", payment)
+    # The payments do not look alike, so a clerk confirms that each one arrived.
+    for name in ["xendit/automatic", "bank/claimed", "bank/disputed", "bank/bounced"]:
+        cluster.run("refund", "retry", name, "--yes")
     for line in [
         "settings set --automatic-refunds xendit --daily-refund-cap-idr 5000000 --yes",
         "refund claim bank/claimed --batch monday-1",
@@ -30,6 +33,7 @@ def cluster(new_cluster: Callable[..., Cluster]) -> Cluster:
         "refund bounce bank/bounced --reference trf-1 --yes",
         "payment reverse bank/first --kind chargeback --reference d-2 --amount-idr 10000 --yes",
         "payment reinstate bank/first --reference d-2 --yes",
+        "refund retry bank/first --yes",
     ]:
         cluster.run(*line.split())
     return cluster

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use rand::RngExt;
+use stampede_domain::payment::clerk_record::ClerkRecord;
 use stampede_domain::portal::endpoint::Endpoint;
 use stampede_domain::portal::name::PortalName;
 use stampede_domain::portal::quota::{Quota, QuotaHolder};
@@ -522,6 +523,11 @@ impl LedgerView for SimView {
 
     fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
         let Ok(found) = self.0.records.alias(alias);
+        Ok(found)
+    }
+
+    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, StorageError> {
+        let Ok(found) = self.0.records.clerk_record(payment);
         Ok(found)
     }
 

@@ -4,6 +4,7 @@
 mod attempt_notes;
 mod credentials;
 pub(crate) mod endpoints;
+mod level_five;
 mod level_one;
 mod level_two;
 
@@ -410,6 +411,7 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.extend(credentials::encodings());
     all.extend(attempt_notes::encodings());
     all.extend(endpoints::level_three_encodings());
+    all.extend(level_five::encodings());
     all
 }
 

@@ -253,6 +253,11 @@ impl Cluster {
     pub fn signal(&self, node: u64, signal: &str) {
         let child = self.processes[index(node)].as_ref().expect("is running");
         send_signal(child, signal);
+
+        // The threads of a process go on until one of them has handled the signal.
+        if signal == "-STOP" {
+            until("the node is frozen", || is_stopped(child));
+        }
     }
 
     /// Starts an operator command in the background.
@@ -565,6 +570,11 @@ impl Cluster {
 pub struct BackgroundCommand {
     child: Child,
     stderr_path: PathBuf,
+}
+
+fn is_stopped(child: &Child) -> bool {
+    let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap();
+    status.contains("State:\tT")
 }
 
 fn send_signal(child: &Child, signal: &str) {

@@ -4,7 +4,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use stampede_chaos_history::{Outcome, RefundStep, Request, WriteAnswer, wire};
+use stampede_chaos_history::{
+    ORDER_DOUBTS, Outcome, PaymentName, RefundStep, Request, WriteAnswer, wire,
+};
 use stampede_chaos_proto::admin::refund_service_client::RefundServiceClient;
 use stampede_chaos_proto::{admin, v1};
 
@@ -13,6 +15,8 @@ use super::{Channel, Client, NodeClient, call};
 
 /// The feature level that brought the refund service.
 const LEVEL: u32 = 2;
+/// Time for one node to list all unpaid refunds, page by page.
+const LIST_DEADLINE: Duration = Duration::from_secs(30);
 
 /// One client for each caller.
 #[derive(Clone)]
@@ -29,9 +33,23 @@ impl RefundClients {
         Self { admin, clerk, second_clerk }
     }
 
+    async fn in_doubt(mut self) -> Option<Vec<PaymentName>> {
+        let mut found = Vec::new();
+        let mut request = admin::ListRefundsRequest::default();
+        loop {
+            let page = self.clerk.list_refunds(request.clone()).await.ok()?.into_inner();
+            let in_doubt = page.refunds.iter().filter(|it| ORDER_DOUBTS.contains(&&*it.obstacle));
+            found.extend(in_doubt.filter_map(|it| it.payment.as_ref()).map(wire::payment_name));
+            if page.next_page_token.is_empty() {
+                return Some(found);
+            }
+            request.page_token = page.next_page_token;
+        }
+    }
+
     pub(crate) async fn call(self, request: Request, deadline: Option<Duration>) -> Outcome {
         let Self { admin: mut operator, mut clerk, mut second_clerk } = self;
-        let admin::RefundCommand { payment, command } =
+        let admin::RefundCommand { payment, command, .. } =
             wire::refund_command_message(&request).expect("matched by the caller");
         let v1::PaymentName { gateway, payment_id } = payment.unwrap_or_default();
         macro_rules! send {
@@ -53,16 +71,21 @@ impl RefundClients {
             RefundStep::Approve(entry) => send!(
                 second_clerk,
                 approve_entry,
-                ApproveEntryRequest { entry: Some(entry) },
+                ApproveEntryRequest { entry: Some(entry), read_index: 0 },
                 taken
             ),
+            RefundStep::Allow(entry) => {
+                send!(clerk, allow_entry, AllowEntryRequest { entry: Some(entry) }, taken)
+            }
             RefundStep::Claim(batch) => {
-                send!(clerk, claim_refund, ClaimRefundRequest { batch }, claimed)
+                send!(clerk, claim_refund, ClaimRefundRequest { batch, read_index: 0 }, claimed)
             }
             RefundStep::Unclaim(batch) => {
-                send!(clerk, unclaim_refund, ClaimRefundRequest { batch }, taken)
+                send!(clerk, unclaim_refund, ClaimRefundRequest { batch, read_index: 0 }, taken)
             }
-            RefundStep::Retry(_) => send!(clerk, retry_refund, RetryRefundRequest {}, taken),
+            RefundStep::Retry(_) => {
+                send!(clerk, retry_refund, RetryRefundRequest { read_index: 0 }, taken)
+            }
             RefundStep::Abandon(number) => {
                 send!(clerk, abandon_attempt, AbandonAttemptRequest { number }, taken)
             }
@@ -78,6 +101,18 @@ impl RefundClients {
 }
 
 impl Client {
+    /// Returns the payments whose refunds are in doubt because of their orders' other payments, or
+    /// `None` if no node lists them. These calls are not in the history.
+    pub async fn refunds_in_doubt(&self) -> Option<Vec<PaymentName>> {
+        for node in &self.nodes {
+            let listing = node.unary.get().refunds.in_doubt();
+            if let Ok(Some(found)) = tokio::time::timeout(LIST_DEADLINE, listing).await {
+                return Some(found);
+            }
+        }
+        None
+    }
+
     /// Whether every node is at the feature level that the refund service needs.
     pub async fn finds_refund_service(&self) -> bool {
         self.finds_level(LEVEL).await

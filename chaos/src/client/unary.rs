@@ -63,7 +63,7 @@ pub(crate) struct Unary {
     redemptions: ReceiptServiceClient<Channel>,
     pub(crate) operators: AdminServiceClient<Channel>,
     clerks: PaymentServiceClient<Channel>,
-    refunds: RefundClients,
+    pub(crate) refunds: RefundClients,
     accounts: AccountClients,
 }
 

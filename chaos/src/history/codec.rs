@@ -102,7 +102,8 @@ impl Coded for CodesSeen {
 /// Encoded as its protocol message.
 impl Coded for RefundStep {
     fn put(&self, out: &mut Vec<u8>) {
-        RefundCommand { payment: None, command: Some(self.clone()) }.encode_to_vec().put(out);
+        let command = RefundCommand { command: Some(self.clone()), ..RefundCommand::default() };
+        command.encode_to_vec().put(out);
     }
 
     fn get(input: &mut &[u8]) -> Decoded<Self> {

@@ -58,7 +58,8 @@ pub use record::{
     SeriesCode, Text, WriteAnswer, Written,
 };
 pub use refunds::{
-    AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed, undone_reversals,
+    AttemptSeen, FailureSeen, ORDER_DOUBTS, PartSeen, PayoutSeen, RefundStep, TransferFailed,
+    undone_reversals,
 };
 pub use restore::{AnnouncedGap, Announcement, CursorRefusal, RestoreFacts};
 pub use values::{PaymentId, order_id, order_text, series_code, series_text};

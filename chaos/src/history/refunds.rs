@@ -9,6 +9,9 @@ use super::values::{OrderId, PaymentName, Place, Text};
 /// A step that concerns one payment. The history keeps it in the form of the log export.
 pub use stampede_chaos_proto::admin::refund_command::Command as RefundStep;
 
+/// The obstacles by which an order's other payments leave a refund to a clerk.
+pub const ORDER_DOUBTS: [&str; 2] = ["same_money", "first_payment_returned"];
+
 /// A transfer to the buyer that came back, or never left.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FailureSeen {

@@ -6,6 +6,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_proto::admin::RefundPolicy;
 
+use super::corrections::WrongEntry;
 use super::ledger::{FIRST_POLICY, Issued, Ledger, Order, Policy, Refund, Settled};
 use super::recovery::Stamping;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
@@ -184,9 +185,15 @@ impl Ledger {
         }
         // The refund may have grown since the clerk claimed it. The claimed amount then settles
         // only a part.
-        if amount_idr < due_idr
-            && progress.claim.as_ref().is_some_and(|claim| claim.amount_idr == amount_idr)
+        let claimed_idr = progress.claim.as_ref().map(|claim| claim.amount_idr);
+        let is_part = amount_idr < due_idr && claimed_idr == Some(amount_idr);
+        let entry = WrongEntry::Settlement { amount_idr, reference: reference.clone() };
+        if (is_part || amount_idr == due_idr)
+            && let Some(refusal) = self.refuse_if_corrected(place, payment, &entry)
         {
+            return refusal;
+        }
+        if is_part {
             self.change_progress(payment, |progress| progress.claim = None);
             self.settle_part(place, payment, reference, amount_idr);
             return executed(place, Answer::RefundSettled);

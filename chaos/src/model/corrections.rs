@@ -1,18 +1,98 @@
 //! Model rules for undoing a wrong payment or settlement, and for a refund that was paid twice.
 //!
-//! The last rule needs feature level 4. The log does not show the level, so the model always
-//! applies it. No drill corrects a reversal below that level.
+//! The last rule needs feature level 4. The model always applies it, because no drill corrects a
+//! reversal below that level.
+//!
+//! From feature level 5, a repeat of a corrected entry is refused. A drill repeats an entry under
+//! the id that it first had, so the model keeps it under that id alone.
 
 use stampede_chaos_history::{
-    CorrectionSeen, OrderState, PaymentName, Place, Text, undone_reversals,
+    CorrectionSeen, OrderId, OrderState, PaymentName, Place, Text, undone_reversals,
 };
 
 use super::balance::Balance;
-use super::ledger::Ledger;
+use super::ledger::{Ledger, Payment};
 use super::payouts::Progress;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
+/// The fields by which a repeat of a corrected entry is recognised.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum WrongEntry {
+    Payment { order: OrderId, amount_idr: i64, fee_idr: i64 },
+    Settlement { amount_idr: i64, reference: Text },
+}
+
+impl WrongEntry {
+    /// A repeat of a payment may leave the fee out.
+    fn repeats(&self, wrong: &Self) -> bool {
+        match *wrong {
+            _ if self == wrong => true,
+            Self::Payment { order, amount_idr, .. } => {
+                *self == Self::Payment { order, amount_idr, fee_idr: 0 }
+            }
+            Self::Settlement { .. } => false,
+        }
+    }
+}
+
 impl Ledger {
+    /// Makes a clerk's correction, and remembers the entry that it undoes.
+    pub(crate) fn correct_for_good(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        entry: Place,
+        reason: &Text,
+    ) -> Reply {
+        let wrong = self.entry_at(name, entry).filter(|_| self.has_level_five);
+        let reply = self.correct_entry(place, name, entry, reason);
+        if let Some(wrong) = wrong
+            && reply.answer.has_effect()
+            && !reply.replayed
+        {
+            self.wrong_entries.entry(name.clone()).or_default().push((entry, wrong));
+        }
+        reply
+    }
+
+    fn entry_at(&self, name: &PaymentName, entry: Place) -> Option<WrongEntry> {
+        let &Payment { order, amount_idr, fee_idr, recorded, .. } = self.payments.get(name)?;
+        if recorded == entry {
+            return Some(WrongEntry::Payment { order, amount_idr, fee_idr });
+        }
+
+        let refund = self.refunds.get(name)?;
+        let (reference, _) = refund.settled.as_ref().filter(|(_, at)| at.place == entry)?;
+        Some(WrongEntry::Settlement { amount_idr: refund.amount_idr, reference: reference.clone() })
+    }
+
+    pub(crate) fn refuse_if_corrected(
+        &self,
+        place: Place,
+        name: &PaymentName,
+        entry: &WrongEntry,
+    ) -> Option<Reply> {
+        self.wrong_entries.get(name)?.iter().find(|(_, wrong)| entry.repeats(wrong))?;
+        let reason = match entry {
+            WrongEntry::Payment { .. } => "PAYMENT_ID_REUSED",
+            WrongEntry::Settlement { .. } => "REFUND_REUSED",
+        };
+        Some(refused(place, reason, vec!["correction".into()]))
+    }
+
+    pub(crate) fn allow_entry(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        entry: Place,
+    ) -> Result<Reply, &'static str> {
+        self.corrections.get(&entry).filter(|it| it.payment == *name).ok_or("ENTRY_UNKNOWN")?;
+        let kept = self.wrong_entries.entry(name.clone()).or_default();
+        let replayed = kept.iter().all(|(at, _)| *at != entry);
+        kept.retain(|(at, _)| *at != entry);
+        Ok(Reply { place, replayed, answer: Answer::StepTaken })
+    }
+
     pub(crate) fn correct_entry(
         &mut self,
         place: Place,

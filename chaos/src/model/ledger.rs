@@ -13,6 +13,7 @@ use stampede_chaos_history::{
 use stampede_chaos_util::hash::{Map, Table};
 
 use self::quotas::Quotas;
+use super::corrections::WrongEntry;
 use super::documents::Documents;
 use super::log::LoggedCommand;
 use super::payouts::Payouts;
@@ -179,6 +180,10 @@ pub struct Ledger {
     pub aliases: Map<PaymentName, PaymentName>,
     /// The corrections, by the position of the wrong entry.
     pub corrections: BTreeMap<Place, CorrectionSeen>,
+    /// The corrected entries whose repeats are refused, each with its position.
+    pub(crate) wrong_entries: Map<PaymentName, Vec<(Place, WrongEntry)>>,
+    /// Whether the rules of feature level 5 are in force.
+    pub has_level_five: bool,
     /// Version n is at index n - 1.
     pub policies: Vec<Policy>,
     pub totals: LedgerTotals,
@@ -287,7 +292,7 @@ impl Ledger {
                 self.reverse_payment(place, payment, reference, *kind, *amount)
             }
             Request::CorrectEntry { payment, entry, reason } => {
-                self.correct_entry(place, payment, *entry, reason)
+                self.correct_for_good(place, payment, *entry, reason)
             }
             Request::VoidForSellerFault { order } => {
                 self.void_order(place, *order, RefundReason::SellerFault)

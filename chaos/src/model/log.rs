@@ -107,6 +107,8 @@ pub struct Log {
     pub recovery_began: Option<u64>,
     pub recovery_finished: Option<u64>,
     pub sets_quotas: bool,
+    /// The index of the first entry that shows feature level 5 or a later one.
+    level_five_index: Option<u64>,
 }
 
 /// The part of an entry that is kept in memory.
@@ -147,6 +149,9 @@ impl Log {
             }
             let message = message?;
             let index = message.log_index;
+            if message.feature_level >= 5 {
+                log.level_five_index = Some(log.level_five_index.map_or(index, |it| it.min(index)));
+            }
             let entry = Entry::parse(message, live_index.is_some())?;
             log.note_recovery(index, &entry);
             log.sets_quotas |=
@@ -179,6 +184,12 @@ impl Log {
             };
             *first = Some(first.map_or(index, |first| first.min(index)));
         }
+    }
+
+    /// Whether the rules of feature level 5 are in force at this index.
+    #[must_use]
+    pub fn has_level_five(&self, index: u64) -> bool {
+        self.level_five_index.is_some_and(|first| first <= index)
     }
 
     /// An empty log, for an export that cannot be read.

@@ -5,6 +5,7 @@ use stampede_chaos_history::{
     RefundReason, Text,
 };
 
+use super::corrections::WrongEntry;
 use super::ledger::{Ledger, Payment, Series};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
@@ -116,6 +117,10 @@ impl Ledger {
         if self.awaits_lease(id, amount_idr - details.fee_idr) {
             return refused(place, "LEASE_EXHAUSTED", vec![]);
         }
+        let entry = WrongEntry::Payment { order: id, amount_idr, fee_idr: details.fee_idr };
+        if let Some(refusal) = self.refuse_if_corrected(place, name, &entry) {
+            return refusal;
+        }
         executed(place, self.record_new(place, name, id, amount_idr, details, None))
     }
 
@@ -135,6 +140,7 @@ impl Ledger {
         self.totals.received_idr += amount_idr;
         let serials = if let Some(reason) = RefundReason::of(outcome) {
             self.totals.payments_refund_due += 1;
+            self.payouts.unapplied.entry(id).or_default().push(name.clone());
             self.owe(place, name, id, amount_idr, reason);
             None
         } else {
@@ -190,7 +196,11 @@ impl Ledger {
     pub(crate) fn remove_payment(&mut self, name: &PaymentName) {
         self.payouts.forget(name);
         // `shift_remove` keeps the remaining payments in chronological order.
-        for id in self.payments.shift_remove(name).into_iter().flat_map(|payment| payment.aliases) {
+        let Some(payment) = self.payments.shift_remove(name) else { return };
+        if let Some(unapplied) = self.payouts.unapplied.get_mut(&payment.order) {
+            unapplied.retain(|other| other != name);
+        }
+        for id in payment.aliases {
             self.aliases.remove(&with_id(name, id));
         }
     }

@@ -1,6 +1,8 @@
 //! The model's state of payouts. The rules that change it are in `refunds`.
 
-use stampede_chaos_history::{AttemptSeen, FailureSeen, PartSeen, PaymentName, Place, Text};
+use stampede_chaos_history::{
+    AttemptSeen, FailureSeen, OrderId, PartSeen, PaymentName, Place, Text,
+};
 use stampede_chaos_proto::admin::{ManualEntry, RefundPolicy};
 use stampede_chaos_util::hash::Map;
 
@@ -36,6 +38,8 @@ pub struct Payouts {
     /// The second clerk's approvals, by payment id. An approval applies only to an entry that names
     /// the payment by the same id.
     pub(crate) approvals: Map<PaymentName, (ManualEntry, Settled)>,
+    /// The payments that issued no stamps, by their order, oldest first.
+    pub(crate) unapplied: Map<OrderId, Vec<PaymentName>>,
     /// Each payment method that the log has named. A payment stores its method's position in this
     /// list, counted from 1.
     pub(crate) methods: Vec<Text>,
@@ -60,6 +64,8 @@ pub struct Progress {
     pub(crate) noted_obstacle: Text,
     /// The digest of the address of the open attempt's link.
     pub(crate) recipient: Option<u64>,
+    /// The position of the latest retry by which a clerk ended a doubt about the order's payments.
+    pub(crate) checked: Option<Place>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,6 +87,7 @@ pub(crate) static UNTRIED: Progress = Progress {
     parts: Vec::new(),
     noted_obstacle: Text::new(),
     recipient: None,
+    checked: None,
 };
 
 impl Progress {
@@ -91,12 +98,15 @@ impl Progress {
             .or(self.claim.as_ref().map(|_| "REFUND_CLAIMED"))
     }
 
+    /// The stored obstacle, if it is a doubt that only a clerk can end.
+    pub(crate) fn doubt_for_clerk(&self) -> Option<&str> {
+        Some(self.obstacle.as_str()).filter(|it| DOUBTS.contains(it) && *it != "status_lagging")
+    }
+
     /// Leaves the next payout of this refund to a clerk. This is for a bounced payout that only a
     /// clerk has reported.
     pub(crate) fn leave_to_clerk(&mut self) {
-        let stored = self.obstacle.as_str();
-        let keeps_doubt = DOUBTS.contains(&stored) && stored != "status_lagging";
-        if !keeps_doubt {
+        if self.doubt_for_clerk().is_none() {
             self.obstacle = "payout_bounced".into();
         }
     }

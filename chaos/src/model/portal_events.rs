@@ -152,6 +152,7 @@ impl Ledger {
             | RefundStep::FailTransfer(..)
             | RefundStep::RecordPayout(..) => true,
             RefundStep::Approve(..)
+            | RefundStep::Allow(..)
             | RefundStep::Claim(..)
             | RefundStep::Retry(..)
             | RefundStep::Abandon(..)

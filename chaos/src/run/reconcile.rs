@@ -8,7 +8,7 @@ use anyhow::Context;
 use stampede_chaos_cluster::Cluster;
 use stampede_chaos_history::{ReconcileRun, RunFolder};
 use stampede_chaos_scenario::Traffic;
-use stampede_chaos_traffic::Workload;
+use stampede_chaos_traffic::{Workload, incidents};
 
 use super::RunProblems;
 
@@ -40,6 +40,7 @@ pub(crate) async fn reconcile(
     let _recorded_by_command = lost.iter().map(expect).collect::<Result<Vec<_>, _>>()?;
     workload.left_unknown.lock().extend(lost);
     for nth in 1..=2 {
+        aftermath.note(incidents::decide_doubts(workload).await);
         let after_index = applied_index(cluster).await;
         let exit = aftermath.note(run_once(cluster, folder, nth).await).flatten();
         aftermath.reconciliations.push(ReconcileRun {

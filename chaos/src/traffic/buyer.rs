@@ -63,10 +63,15 @@ pub(crate) async fn after_order(
     }
     // The incident's futures are boxed, because they are large and few buyers have one.
     let incident = plan.incident.as_deref().filter(|_| !visit.has_left);
+    let mut unnoticed = None;
     if let Some(incident) = incident {
-        Box::pin(incidents::before_payment(workload, plan, incident)).await?;
+        unnoticed =
+            Box::pin(incidents::before_payment(workload, plan, incident)).await?.map(Box::new);
     }
     let issued = visit.pay().await?;
+    if let Some(wrong) = &unnoticed {
+        Box::pin(incidents::after_late_notification(workload, plan, wrong)).await?;
+    }
     visit.after_issue(issued).await?;
     let Some(incident) = incident else { return Ok(()) };
     Box::pin(incidents::after_use(workload, plan, incident)).await

@@ -201,11 +201,13 @@ impl Clerk {
         if sends_conflicts {
             self.send(Purpose::Conflict, settlement(payment, amount_idr + 1, &reference)).await?;
         }
-        if is_mistaken
-            && let Some(entry) =
-                self.workload.enter_wrongly(settlement(payment, amount_idr, "never-paid")).await?
-        {
-            self.workload.correct(payment, entry).await?;
+        let mut wrong = None;
+        if is_mistaken {
+            let request = settlement(payment, amount_idr, "never-paid");
+            wrong = self.workload.enter_wrongly(payment, request).await?;
+        }
+        if let Some(wrong) = &wrong {
+            self.workload.correct(wrong).await?;
         }
         if claims && !self.claim(&refund, mishap == Some(RIVAL_CLAIMS)).await? {
             return Ok(());
@@ -225,6 +227,9 @@ impl Clerk {
                 settlement(payment, amount_idr, &format!("{reference}-b")),
             )
             .await?;
+        }
+        if is_settled && let Some(wrong) = &wrong {
+            self.workload.allow(wrong).await?;
         }
         if is_settled && mishap == Some(PAYOUT_BOUNCES) {
             self.bounce(&refund, reference).await

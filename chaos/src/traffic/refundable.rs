@@ -23,7 +23,7 @@ const THROUGH_BANK_ONE_IN: u32 = 4;
 /// Gives each charge a method that the nodes can refund, or moves it to the bank.
 pub(crate) fn divide_charges(buyer: &mut Buyer, shares: &Shares, rng: &mut ChaCha8Rng) {
     let has_clerk = shares.settle_refund > Share::default();
-    let has_incident = buyer.incident.is_some();
+    let has_incident = has_racing_incident(buyer);
     for charge in buyer.payments.iter_mut().chain(&mut buyer.pays_after_void) {
         let is_for_clerk = has_clerk && rng.random_ratio(1, THROUGH_BANK_ONE_IN);
         // A charge with a fee goes to the bank too, because the provider's status APIs show no fee.
@@ -38,6 +38,11 @@ pub(crate) fn divide_charges(buyer: &mut Buyer, shares: &Shares, rng: &mut ChaCh
             reversal.way = UNARY;
         }
     }
+}
+
+/// A clerk's entry under an id of its own does not race with the refund of the buyer's charge.
+fn has_racing_incident(buyer: &Buyer) -> bool {
+    buyer.incident.as_deref().is_some_and(|it| !matches!(it, Incident::WrongOrder { .. }))
 }
 
 pub(crate) fn draw_method(charge: &mut Charge, rng: &mut ChaCha8Rng) {
@@ -81,7 +86,7 @@ mod tests {
                 provider.accounts.open(charge);
                 let is_automatic = charge.payment.gateway != BANK;
                 assert_eq!(provider.is_kept_from_clerk(&charge.payment), is_automatic);
-                assert!(buyer.incident.is_none() || !is_automatic, "{buyer:?}");
+                assert!(!has_racing_incident(buyer) || !is_automatic, "{buyer:?}");
             }
         }
     }
@@ -97,7 +102,8 @@ mod tests {
 
     #[test]
     fn bank_is_unused_without_a_clerk_or_incidents() {
-        let buyers = buyers("refund-rush");
+        let mut buyers = buyers("refund-rush");
+        buyers.retain(|buyer| !has_racing_incident(buyer));
         assert!(buyers.iter().flat_map(charges).all(|charge| charge.method.is_some()));
     }
 }

@@ -143,8 +143,8 @@ impl Workload {
         let outcome = self
             .retry_until(retryable, self.client.node_ids().collect(), u32::MAX, is_last)
             .await?;
-        // Wait until the unanswered attempts have expired. Otherwise a node could apply one of them
-        // late, and so make the wrong entry again after its correction.
+        // Wait until the unanswered attempts have expired. Otherwise one could take effect after
+        // its retry was refused or, below feature level 5, after its entry was corrected.
         if is_mistake && was_unknown.into_inner() {
             tokio::time::sleep(limits::SERVER_DEADLINE).await;
         }

@@ -81,22 +81,22 @@ tests:
             exp_annotations:
               description: '1 refunds have the obstacle low_balance.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by low_balance'
+              summary: 'Refunds in c are blocked by low_balance'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'daily_cap_reached'}
             exp_annotations:
               description: '40 refunds have the obstacle daily_cap_reached.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by daily_cap_reached'
+              summary: 'Refunds in c are blocked by daily_cap_reached'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'books_differ'}
             exp_annotations:
               description: '2 refunds have the obstacle books_differ.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by books_differ'
+              summary: 'Refunds in c are blocked by books_differ'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'not_confirmed'}
             exp_annotations:
               description: '3 refunds have the obstacle not_confirmed.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by not_confirmed'
+              summary: 'Refunds in c are blocked by not_confirmed'
   - name: 'A look-up that keeps failing and an attempt in doubt fire; causes that pass by themselves do not'
     interval: 1m
     input_series:
@@ -115,17 +115,17 @@ tests:
             exp_annotations:
               description: '2 refunds have the obstacle look_up_failing.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by look_up_failing'
+              summary: 'Refunds in c are blocked by look_up_failing'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'outcome_unknown'}
             exp_annotations:
               description: '2 refunds have the obstacle outcome_unknown.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by outcome_unknown'
+              summary: 'Refunds in c are blocked by outcome_unknown'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'duplicate_request'}
             exp_annotations:
               description: '2 refunds have the obstacle duplicate_request.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by duplicate_request'
+              summary: 'Refunds in c are blocked by duplicate_request'
   - name: 'A refused call and an unknown status fire; a link that a clerk replaces does not'
     interval: 1m
     input_series:
@@ -144,22 +144,22 @@ tests:
             exp_annotations:
               description: '2 refunds have the obstacle status_unknown.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by status_unknown'
+              summary: 'Refunds in c are blocked by status_unknown'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'not_received'}
             exp_annotations:
               description: '2 refunds have the obstacle not_received.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by not_received'
+              summary: 'Refunds in c are blocked by not_received'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'link_low_balance'}
             exp_annotations:
               description: '2 refunds have the obstacle link_low_balance.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by link_low_balance'
+              summary: 'Refunds in c are blocked by link_low_balance'
           - exp_labels: {severity: 'warning', cluster: 'c', job: 'stampede', obstacle: 'link_call_failed'}
             exp_annotations:
               description: '2 refunds have the obstacle link_call_failed.'
               runbook_url: 'runbooks/StampedeRefundsBlocked.md'
-              summary: 'Automatic refunds in c are blocked by link_call_failed'
+              summary: 'Refunds in c are blocked by link_call_failed'
   - name: 'An attempt fires after an hour without an answer, and after a week once it is accepted'
     interval: 1m
     input_series:

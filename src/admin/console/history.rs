@@ -59,9 +59,9 @@ pub(super) fn read(
         events.extend(
             refund.iter().flat_map(|refund| refund_events(refund, payment, order.as_ref())),
         );
-        refunds.extend(
-            refund.iter().map(|refund| wire::refund_with_status(refund, payment, &context)),
-        );
+        if let Some(refund) = refund {
+            refunds.push(wire::refund_in(view, refund, &context)?);
+        }
     }
     for correction in &corrections.records {
         events.extend(correction_events(view, correction)?);

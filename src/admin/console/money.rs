@@ -97,12 +97,12 @@ fn statuses(
     for refund in refunds {
         // Skip a refund whose payment is missing. `check invariants` reports that fault.
         let Some(payment) = view.payment(&refund.payment)? else { continue };
-        let status = context.status(refund, &payment);
+        let status = context.status_in(view, refund, &payment)?;
         let due = groups.entry((status.state, status.payer, status.obstacle)).or_default();
         *due = sum([*due, total_of(refund)].into_iter());
         let list = if status.is_payable_by_hand() { &mut by_hand } else { &mut others };
         if list.len() < listed {
-            list.push(wire::refund_with_status(refund, &payment, context));
+            list.push(wire::refund_with_status(refund, &payment, status));
         }
     }
     let groups = groups.into_iter().map(|((state, payer, obstacle), due)| DueByStatus {

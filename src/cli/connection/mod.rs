@@ -364,6 +364,10 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
     let message = format!("{}: {}", call.action, status.message());
     let message = if reason.is_empty() { message } else { format!("{message} ({reason})") };
     let (code, next) = advice(&reason, status.code());
+    if detail(status, "field").as_deref() == Refusal::PAYMENT_CORRECTED.field() {
+        let next = "nothing was changed; `stampede payment get` shows what the ledger has now";
+        return Failure::new(code, message, next);
+    }
     if let Some(prefix) = detail(status, "account_prefix") {
         return Failure::new(
             code,

@@ -13,6 +13,7 @@ use stampede_proto::admin::{
 use stampede_proto::v1::{Receipt, RecordPaymentRequest};
 
 use super::describe_commit_info;
+use super::read_index;
 use crate::Global;
 use crate::connection::Call;
 use crate::output::{self, Record, note};
@@ -58,6 +59,7 @@ pub(super) async fn send(
         gateway: gateway.to_owned(),
         payment_id: payment_id.to_owned(),
         entry,
+        read_index: read_index(global).await?,
     };
     Ok(global.admins().send(&call, Client::approve_entry, &message).await?.receipt)
 }

@@ -247,6 +247,9 @@ fn refund_step(step: &RefundCommand) -> (&'static str, Value) {
         Some(Step::Approve(approved)) => {
             ("entry_approved", approved.entry.iter().flat_map(approve::describe).collect())
         }
+        Some(Step::Allow(at)) => {
+            ("entry_allowed", json!({"entry": format!("{}.{}", at.log_index, at.offset)}))
+        }
         Some(Step::Claim(batch)) => ("refund_claimed", json!({"batch": batch})),
         Some(Step::Unclaim(batch)) => ("refund_unclaimed", json!({"batch": batch})),
         Some(Step::Retry(_)) => ("refund_retried", json!({})),

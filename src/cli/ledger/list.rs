@@ -7,7 +7,11 @@ use serde_json::json;
 use stampede_base::exit::Failure;
 use stampede_input::typed;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
-use stampede_proto::admin::{ListOrdersRequest, ListPaymentsRequest, PaymentState};
+use stampede_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_proto::admin::{
+    CorrectedEntry, ListCorrectedEntriesRequest, ListOrdersRequest, ListPaymentsRequest,
+    PaymentState,
+};
 use stampede_proto::v1::{Order, OrderState, Payment, ReadMark};
 use tonic::{Response, Status};
 
@@ -197,6 +201,27 @@ pub(super) async fn each_payment(
         page.payments.into_iter().for_each(&mut take);
         if page.next_page_token.is_empty() {
             return Ok(page.mark.unwrap_or_default().read_index);
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+/// Returns the corrected entries whose repeats the ledger refuses.
+pub(super) async fn corrected_entries(global: &Global) -> Result<Vec<CorrectedEntry>, Failure> {
+    let mut list = List::new(global, "listing corrected entries");
+    let mut request =
+        ListCorrectedEntriesRequest { page_size: page_size(None), ..Default::default() };
+    let mut entries = Vec::new();
+    loop {
+        let page = list
+            .fetch_page(async |to| {
+                let mut client = RefundServiceClient::new(to.channel());
+                client.list_corrected_entries(to.request(request.clone())).await
+            })
+            .await?;
+        entries.extend(page.entries);
+        if page.next_page_token.is_empty() {
+            return Ok(entries);
         }
         request.page_token = page.next_page_token;
     }

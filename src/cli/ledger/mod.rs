@@ -22,8 +22,9 @@ pub(super) mod webhook;
 use serde_json::{Value, json};
 use stampede_base::exit::{Failure, has_reason};
 use stampede_domain::FeatureLevel;
-use stampede_proto::admin::GetStatusRequest;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_proto::admin::{GetRefundPolicyRequest, GetStatusRequest};
 use stampede_proto::v1::{PresentState, Receipt};
 
 use super::Global;
@@ -80,4 +81,13 @@ async fn feature_level(global: &Global) -> Result<FeatureLevel, Failure> {
             .await?
             .level,
     ))
+}
+
+/// Returns the log index of the ledger's present state. A claim, a retry or an approval states it,
+/// so that a repeat which arrives late cannot undo a later step.
+async fn read_index(global: &Global) -> Result<u64, Failure> {
+    let call = Call::read("reading the ledger's position");
+    let request = GetRefundPolicyRequest {};
+    let got = global.admins().send(&call, RefundServiceClient::get_refund_policy, &request).await?;
+    Ok(got.mark.unwrap_or_default().read_index)
 }

@@ -4,22 +4,64 @@
 //! payment can be recorded under the same id. Stamps that the wrong payment issued are voided, or
 //! are a loss if they are used. After a corrected settlement the refund is due again. The request
 //! names the entry by its position, so a late retry cannot undo a later entry for the same payment.
+//! From feature level 5, [`corrected_entries`] refuses every repeat of the wrong entry.
 //!
 //! From feature level 4, the entry may be a reversal that was wrongly assumed to report a settled
 //! payout. Both transfers then stay in the ledger, and the seller bears the second one.
 
 use super::paid_records::PaidRecords;
-use super::{Step, first_unequal};
+use super::{Step, corrected_entries, first_unequal};
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
 use crate::level::FeatureLevel;
 use crate::names::{PaymentName, Place, Rupiah};
 use crate::order::Revoked;
+use crate::payment::clerk_record::{CorrectedEntry, EntryContent};
 use crate::payment::{Balance, Correction, CorrectionReason, Payment, Undone};
 use crate::refund::Refund;
 use crate::refund::payout::Payout;
 
 pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+    entry: Place,
+    reason: &CorrectionReason,
+) -> Result<Decision, V::Error> {
+    let mut decision = undo(view, step, name, entry, reason)?;
+    if step.level >= FeatureLevel::FIVE
+        && !decision.changes.is_empty()
+        && let Some(corrected) = identify(view, name, entry)?
+    {
+        decision.changes.extend(corrected_entries::keep(view, name, &corrected)?);
+    }
+    Ok(decision)
+}
+
+/// Returns what identifies the payment or the settlement at `entry`. Returns `None` for an assumed
+/// duplicate, which stays in the ledger.
+fn identify<V: LedgerView>(
+    view: &V,
+    name: &PaymentName,
+    entry: Place,
+) -> Result<Option<CorrectedEntry>, V::Error> {
+    let payment_id = name.payment_id.clone();
+    if let Some(refund) = view.refund(name)?
+        && let Some(settled) = refund.settled.as_ref().filter(|settled| settled.place == entry)
+    {
+        let reference = settled.reference.clone();
+        let content = EntryContent::Settlement { amount: refund.settled_amount(), reference };
+        return Ok(Some(CorrectedEntry { entry, payment_id, aliases: Vec::new(), content }));
+    }
+
+    let payment = view.payment(name)?.filter(|payment| payment.recorded == entry);
+    let Some(Payment { order, amount, fee, aliases, .. }) = payment else { return Ok(None) };
+    let content = EntryContent::Payment { order, amount, fee };
+    Ok(Some(CorrectedEntry { entry, payment_id, aliases, content }))
+}
+
+/// Undoes the entry, and leaves it free to be recorded again.
+pub(super) fn undo<V: LedgerView>(
     view: &V,
     step: Step,
     name: &PaymentName,

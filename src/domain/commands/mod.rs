@@ -11,6 +11,7 @@
 mod attributed;
 mod cancel_order;
 mod correct_entry;
+mod corrected_entries;
 mod drill;
 mod expire_orders;
 mod open_series;
@@ -71,7 +72,7 @@ pub fn apply_at_level<V: LedgerView>(
     decide(view, Step { place, now, level }, None, command)
 }
 
-/// Dispatches a command to its handler. If there is a `caller`, its rights are already checked.
+/// Decides a command. If there is a `caller`, its rights are already checked.
 fn decide<V: LedgerView>(
     view: &V,
     step: Step,
@@ -89,6 +90,23 @@ fn decide<V: LedgerView>(
     {
         return Ok(Decision::refused(place, refusal));
     }
+
+    let decision = dispatch(view, step, caller, command)?;
+    if step.level >= FeatureLevel::FIVE
+        && !decision.changes.is_empty()
+        && let Some(refusal) = corrected_entries::refusal(view, step, command)?
+    {
+        return Ok(Decision::refused(place, refusal));
+    }
+    Ok(decision)
+}
+
+fn dispatch<V: LedgerView>(
+    view: &V,
+    step: Step,
+    caller: Option<&Caller>,
+    command: &Command,
+) -> Result<Decision, V::Error> {
     match command {
         Command::OpenSeries(terms) => open_series::decide(view, step, terms),
         Command::PlaceOrder { order, account, series, quantity } => {
@@ -139,7 +157,7 @@ fn decide<V: LedgerView>(
         Command::Attributed(attributed) => {
             let (caller, action) = &**attributed;
             if let Some(refusal) = attributed::refusal(view, caller, action)? {
-                return Ok(Decision::refused(place, refusal));
+                return Ok(Decision::refused(step.place, refusal));
             }
             // Drop the credential id. Rules and records treat all credentials with the same name as
             // one person.

@@ -4,17 +4,18 @@ use std::marker::PhantomData;
 
 use super::{DrillView, LedgerView, MemoryLedger};
 use crate::drill::DrillId;
+use crate::level::FeatureLevel;
 use crate::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
     StampNumber,
 };
 use crate::order::Order;
+use crate::payment::clerk_record::ClerkRecord;
 use crate::payment::{Correction, Payment};
 use crate::policy::Policy;
 use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
 use crate::recovery::RecoveryTerms;
 use crate::refund::Refund;
-use crate::refund::approval::Approval;
 use crate::series::Series;
 use crate::stamping::{Seals, Stamping};
 use crate::totals::Totals;
@@ -40,7 +41,9 @@ macro_rules! forward_look_ups {
             refunds_due(after: Option<Place>, limit: usize) -> Vec<Refund>;
             alias(alias: &PaymentName) -> Option<PaymentId>;
             correction(entry: Place) -> Option<Correction>;
-            approval(payment: &PaymentName) -> Option<Approval>;
+            clerk_record(payment: &PaymentName) -> Option<ClerkRecord>;
+            unapplied_payments(order: OrderId, limit: usize) -> Vec<Payment>;
+            feature_level() -> FeatureLevel;
             seals(series: SeriesCode, number: StampNumber) -> Option<Seals>;
             quota(holder: &QuotaHolder) -> Option<Quota>;
             endpoint(portal: PortalName) -> Option<Endpoint>;

@@ -12,11 +12,11 @@ use crate::names::{
     StampNumber,
 };
 use crate::order::Order;
+use crate::payment::clerk_record::ClerkRecord;
 use crate::payment::{Correction, Payment};
 use crate::policy::Policy;
 use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
 use crate::refund::Refund;
-use crate::refund::approval::Approval;
 use crate::series::Series;
 use crate::stamping::{Seals, Stamping};
 use crate::totals::Totals;
@@ -31,7 +31,7 @@ pub struct MemoryLedger {
     policies: BTreeMap<u32, Policy>,
     totals: Option<Totals>,
     corrections: BTreeMap<Place, Correction>,
-    approvals: BTreeMap<PaymentName, Approval>,
+    clerk_records: BTreeMap<PaymentName, ClerkRecord>,
     seals: BTreeMap<(SeriesCode, StampNumber), Seals>,
     quotas: BTreeMap<QuotaHolder, Quota>,
     endpoints: BTreeMap<PortalName, Endpoint>,
@@ -43,6 +43,8 @@ pub struct MemoryLedger {
     /// before a number is the only one that can hold it.
     issued: BTreeMap<(SeriesCode, StampNumber), OrderId>,
     documents: BTreeMap<(SeriesCode, StampNumber), (OrderId, DocumentDigest)>,
+    /// Payments that issued no stamps, by their order and position.
+    unapplied: BTreeMap<(OrderId, Place), PaymentName>,
     /// Refunds that are not settled.
     due: BTreeMap<Place, PaymentName>,
     /// Orders that have unused stamps, by account and place of issue.
@@ -63,6 +65,9 @@ impl MemoryLedger {
                 self.aliases.extend(
                     payment.alias_names().map(|alias| (alias, payment.name.payment_id.clone())),
                 );
+                if payment.outcome.serials().is_none() {
+                    self.unapplied.insert((payment.order, payment.recorded), payment.name.clone());
+                }
                 self.payments.insert(payment.name.clone(), payment);
             }
             Change::Drill(drill) => self.drills.entry(drill.0).or_default().absorb(drill.1),
@@ -71,8 +76,8 @@ impl MemoryLedger {
             Change::Correction(correction) => {
                 self.corrections.insert(correction.entry, *correction);
             }
-            Change::Approval(approval) => {
-                self.approvals.insert(approval.payment.clone(), *approval);
+            Change::Approval(record) => {
+                self.clerk_records.insert(record.payment.clone(), *record);
             }
             Change::Seals(seals) => {
                 self.seals.insert((seals.series, seals.number), seals);
@@ -137,7 +142,9 @@ impl MemoryLedger {
     }
 
     fn remove_payment(&mut self, name: &PaymentName) {
-        for alias in self.payments.remove(name).iter().flat_map(Payment::alias_names) {
+        let Some(payment) = self.payments.remove(name) else { return };
+        self.unapplied.remove(&(payment.order, payment.recorded));
+        for alias in payment.alias_names() {
             // Remove the alias only if it still names this payment. Another change in the same log
             // entry may have given it to a different payment.
             if self.aliases.get(&alias) == Some(&name.payment_id) {
@@ -247,7 +254,7 @@ impl MemoryLedger {
         let policies = self.policies.into_values().map(Change::Policy);
         let totals = self.totals.map(Change::Totals);
         let corrections = self.corrections.into_values().map(Box::new).map(Change::Correction);
-        let approvals = self.approvals.into_values().map(Box::new).map(Change::Approval);
+        let clerk_records = self.clerk_records.into_values().map(Box::new).map(Change::Approval);
         let drill_changes = |(id, ledger): (DrillId, Self)| {
             ledger.into_changes().into_iter().map(move |change| change.in_drill(id))
         };
@@ -261,7 +268,7 @@ impl MemoryLedger {
         let seals = self.seals.into_values().map(Change::Seals);
         let quotas = self.quotas.into_values().map(Change::Quota);
         real.chain(corrections)
-            .chain(approvals)
+            .chain(clerk_records)
             .chain(seals)
             .chain(quotas)
             .chain(
@@ -374,8 +381,14 @@ impl LedgerView for MemoryLedger {
         Ok(self.quotas.get(holder).cloned())
     }
 
-    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, Infallible> {
-        Ok(self.approvals.get(payment).cloned())
+    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, Infallible> {
+        Ok(self.clerk_records.get(payment).cloned())
+    }
+
+    fn unapplied_payments(&self, order: OrderId, limit: usize) -> Result<Vec<Payment>, Infallible> {
+        let from_first = self.unapplied.range((order, Place { log_index: 0, offset: 0 })..);
+        let of_order = from_first.take_while(|((id, _), _)| *id == order);
+        Ok(of_order.take(limit).map(|(_, name)| self.payments[name].clone()).collect())
     }
 
     fn next_unused(

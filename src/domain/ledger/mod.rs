@@ -30,6 +30,8 @@ use super::refund::Refund;
 use super::series::Series;
 use super::stamping::{Seals, Stamping};
 use super::totals::Totals;
+use crate::level::FeatureLevel;
+use crate::payment::clerk_record::ClerkRecord;
 use crate::refund::approval::Approval;
 
 /// A consistent state of the ledger. An error means that the state could not be read, never that a
@@ -110,10 +112,33 @@ pub trait LedgerView {
         Ok(self.first_series()?.into_iter().collect())
     }
 
-    /// The latest approval for this payment name. The default suits only feature levels below 2.
+    /// The clerk record under this payment name. The default suits only feature levels below 2.
     #[doc(hidden)]
-    fn approval(&self, _payment: &PaymentName) -> Result<Option<Approval>, Self::Error> {
+    fn clerk_record(&self, _payment: &PaymentName) -> Result<Option<ClerkRecord>, Self::Error> {
         Ok(None)
+    }
+
+    /// The latest approval for this payment name.
+    #[doc(hidden)]
+    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, Self::Error> {
+        Ok(self.clerk_record(payment)?.and_then(|record| record.approval))
+    }
+
+    /// The first `limit` payments that name the order and issued no stamps, oldest first. The
+    /// default suits only feature levels below 5.
+    #[doc(hidden)]
+    fn unapplied_payments(
+        &self,
+        _order: OrderId,
+        _limit: usize,
+    ) -> Result<Vec<Payment>, Self::Error> {
+        Ok(Vec::new())
+    }
+
+    /// The feature level by whose rules this state is read. A command is given its level instead.
+    #[doc(hidden)]
+    fn feature_level(&self) -> Result<FeatureLevel, Self::Error> {
+        Ok(FeatureLevel::LATEST)
     }
 
     /// The files that were sealed with a stamp. The default suits only feature levels below 2.

@@ -13,17 +13,18 @@ use super::overlay_table::Table;
 use super::{DrillView, LedgerView};
 use crate::decision::Change;
 use crate::drill::DrillId;
+use crate::level::FeatureLevel;
 use crate::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
     StampNumber,
 };
 use crate::order::Order;
+use crate::payment::clerk_record::ClerkRecord;
 use crate::payment::{Correction, Payment};
 use crate::policy::Policy;
 use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
 use crate::recovery::RecoveryTerms;
 use crate::refund::Refund;
-use crate::refund::approval::Approval;
 use crate::series::Series;
 use crate::stamping::{Seals, Stamping};
 use crate::totals::Totals;
@@ -46,7 +47,7 @@ struct Tables {
     policies: RefCell<Table<u32, Policy>>,
     totals: RefCell<Table<(), Totals>>,
     corrections: RefCell<Table<Place, Correction>>,
-    approvals: RefCell<Table<PaymentName, Approval>>,
+    clerk_records: RefCell<Table<PaymentName, ClerkRecord>>,
     seals: RefCell<Table<(SeriesCode, StampNumber), Seals>>,
     quotas: RefCell<Table<QuotaHolder, Quota>>,
     endpoints: RefCell<Table<PortalName, Endpoint>>,
@@ -177,10 +178,10 @@ impl Tables {
                     .get_mut()
                     .put(correction.entry, *correction, |entry| base.correction(*entry))
             }
-            Change::Approval(approval) => {
-                self.approvals
+            Change::Approval(record) => {
+                self.clerk_records
                     .get_mut()
-                    .put(approval.payment.clone(), *approval, |name| base.approval(name))
+                    .put(record.payment.clone(), *record, |name| base.clerk_record(name))
             }
             Change::Seals(seals) => {
                 self.seals.get_mut().put((seals.series, seals.number), seals, |(series, number)| {
@@ -257,9 +258,9 @@ impl Tables {
         self.corrections
             .get_mut()
             .take_edits(is_last_use, visit, |correction| Change::Correction(Box::new(correction)));
-        self.approvals
+        self.clerk_records
             .get_mut()
-            .take_edits(is_last_use, visit, |approval| Change::Approval(Box::new(approval)));
+            .take_edits(is_last_use, visit, |record| Change::Approval(Box::new(record)));
         self.seals.get_mut().take_edits(is_last_use, visit, Change::Seals);
         self.quotas.get_mut().take_edits_and_removals(
             is_last_use,
@@ -414,8 +415,33 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         self.tables.corrections.borrow_mut().get(&entry, |entry| self.base.correction(*entry))
     }
 
-    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, V::Error> {
-        self.tables.approvals.borrow_mut().get(payment, |name| self.base.approval(name))
+    /// Every sale looks for a record that does not exist, so this look-up is not cached.
+    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, V::Error> {
+        let mut records = self.tables.clerk_records.borrow_mut();
+        if !records.differs(payment) {
+            return self.base.clerk_record(payment);
+        }
+        records.get(payment, |name| self.base.clerk_record(name))
+    }
+
+    /// Scans every payment in the batch. Only the steps of a refund call this.
+    fn unapplied_payments(&self, order: OrderId, limit: usize) -> Result<Vec<Payment>, V::Error> {
+        let payments = self.tables.payments.borrow();
+        // The base still lists payments that this overlay has removed. Ask for enough extra
+        // payments to make up for them.
+        let mut found =
+            self.base.unapplied_payments(order, limit.saturating_add(payments.len()))?;
+        found.retain(|payment| !payments.differs(&payment.name));
+
+        let is_wanted = |it: &&Payment| it.order == order && it.outcome.serials().is_none();
+        found.extend(payments.differing().filter(is_wanted).cloned());
+        found.sort_unstable_by_key(|payment| payment.recorded);
+        found.truncate(limit);
+        Ok(found)
+    }
+
+    fn feature_level(&self) -> Result<FeatureLevel, V::Error> {
+        self.base.feature_level()
     }
 
     fn seals(&self, series: SeriesCode, number: StampNumber) -> Result<Option<Seals>, V::Error> {

@@ -11,6 +11,7 @@ use stampede_base::planted::RepeatBug;
 use super::LedgerView;
 use crate::limits;
 use crate::names::{OrderId, PaymentId, PaymentName};
+use crate::payment::clerk_record::{ClerkRecord, CorrectedEntry};
 use crate::payment::{Payment, PaymentDetails};
 
 /// A look-up of a bare UUID tries each of these prefixes. It thereby also finds payments from
@@ -64,6 +65,16 @@ impl Payment {
     }
 }
 
+impl ClerkRecord {
+    /// Returns the corrected entries for which this is the record of the payment's own id. The
+    /// records of its aliases have copies.
+    pub fn own_entries(&self) -> impl Iterator<Item = &CorrectedEntry> {
+        self.corrected.iter().filter(|entry| {
+            without_prefix(&self.payment.with_id(entry.payment_id.clone())) == self.payment
+        })
+    }
+}
+
 /// Returns the other ways in which the gateway writes the id of `name`.
 pub fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
     let spelled = |spelling: &str| name.with_id(valid_id(spelling));
@@ -71,6 +82,14 @@ pub fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
         Some(("", uuid)) => XENDIT_PREFIXES.map(|prefix| spelled(&[prefix, uuid].concat())).into(),
         Some((_, uuid)) => vec![spelled(uuid)],
         None => Vec::new(),
+    }
+}
+
+/// Returns the spelling that all spellings of `name` have in common.
+pub(crate) fn without_prefix(name: &PaymentName) -> PaymentName {
+    match split(name, &name.payment_id) {
+        Some((_, uuid)) => name.with_id(valid_id(uuid)),
+        None => name.clone(),
     }
 }
 

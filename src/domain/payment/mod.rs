@@ -1,6 +1,7 @@
 //! Payments: their outcomes and refunds, and the reversals and corrections that undo them.
 
 mod balance;
+pub mod clerk_record;
 mod correction;
 pub mod method;
 pub mod refund;

@@ -185,20 +185,26 @@ impl Doubts {
         used: &[Column],
         description: Option<&Cell<'_>>,
     ) -> Result<(), String> {
+        let at = table.location();
+        // A statement shows a return as a successful entry, so a status does not excuse its words.
+        if let Some(cell) = description.filter(|cell| denies_success(cell, false)) {
+            return Err(format!(
+                "{at} would count as paid, but column {} suggests otherwise: give the row the \
+                 status returned if the money came back, or else keep only the payment's name there",
+                cell.index + 1
+            ));
+        }
         if table.is_mapped(STATUS) {
             return Ok(());
         }
+
         let has_status = table.has(STATUS);
-        let at = table.location();
         let cells = || {
             table.other_cells(used).filter(|cell| !(table.has(DUE_AT) && is_from_refund_list(cell)))
         };
         let next =
             "name the column of the transfer's result with --column status=HEADING, or add one";
-        let in_own_cell = cells().find(|cell| denies_success(cell, has_status));
-        // A statement shows a return as a successful entry, so a status does not excuse its words.
-        let in_description = description.filter(|cell| denies_success(cell, false));
-        if let Some(cell) = in_own_cell.as_ref().or(in_description) {
+        if let Some(cell) = cells().find(|cell| denies_success(cell, has_status)) {
             return Err(format!(
                 "{at} would count as paid, but column {} suggests otherwise: {next}",
                 cell.index + 1

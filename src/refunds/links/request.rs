@@ -136,7 +136,7 @@ impl<N: LedgerNode> Refunder<N> {
 
     /// Returns the request for a link, once the gateways show that nothing else pays the refund.
     async fn next_link_request(&self, records: &Records) -> Result<Request, Failure> {
-        let status = records.context.status(&records.refund, &records.payment);
+        let status = records.status();
         if status.payer == Payer::Clerk && records.refund.payout.claim.is_some() {
             return Err(refused(Refusal::RefundClaimed));
         }
@@ -185,9 +185,9 @@ impl<N: LedgerNode> Refunder<N> {
         // A node that cannot call Xendit must not open an attempt.
         self.xendit()?;
 
-        let found = self.look_up(records).await?;
+        let found = self.look_up(&records.payment).await?;
         let action = machine::links::when_requested(records, found.shown());
-        self.unless_an_earlier_link_pays(records, action).await
+        self.check_before_paying(records, action).await
     }
 
     async fn create_link(
@@ -300,7 +300,7 @@ fn not_by_link(obstacle: Option<Obstacle>) -> Failure {
 fn response(records: &Records, link: Link) -> v1::RequestPayoutLinkResponse {
     let refund = v1::Refund {
         claim: None,
-        ..wire::refund_with_status(&records.refund, &records.payment, &records.context)
+        ..wire::refund_with_status(&records.refund, &records.payment, records.status())
     };
     v1::RequestPayoutLinkResponse {
         refund: Some(refund),

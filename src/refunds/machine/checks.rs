@@ -4,12 +4,12 @@ use stampede_domain::limits::REFUND_FAILURES_MAX;
 use stampede_domain::payment::method::{PaymentMethod, RefundSupport};
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{Attempt, AttemptState, Channel};
-use stampede_domain::{RefundReason, ReversalKind, Rupiah};
+use stampede_domain::{Payment, RefundReason, ReversalKind, Rupiah};
 use stampede_input::gateway::Source;
 
 use super::Shown;
 use crate::limits;
-use crate::records::Records;
+use crate::records::{Records, source_of};
 use crate::statement::{Statement, TransferState};
 
 /// Returns the statement if it proves that the money came in and that the refund is unpaid. Every
@@ -18,6 +18,11 @@ pub(super) fn rule_out_doubts<'a>(
     records: &Records,
     shown: Shown<'a>,
 ) -> Result<&'a Statement, Obstacle> {
+    // The ledger starts no attempt with such a doubt, but one may have been open when it arose.
+    if records.doubt.is_some() {
+        return Err(Obstacle::BooksDiffer);
+    }
+
     let payment = &records.payment;
     let confirmed = shown.and_then(|statement| {
         let is_received = statement.received == Some(payment.amount);
@@ -30,7 +35,7 @@ pub(super) fn rule_out_doubts<'a>(
 
     // The gateway must not show less than the ledger either. Otherwise the running total after the
     // next refund could look like money that the ledger has already recorded.
-    let books_differ = statement.returned != listed_reversals(records);
+    let books_differ = statement.returned != listed_reversals(&records.payment);
     if books_differ && has_recent_transfer(records) {
         return Err(Obstacle::StatusLagging);
     }
@@ -65,7 +70,31 @@ fn may_have_paid_for_a_lost_sale(records: &Records) -> bool {
     );
     let precedes_recovery_end = records.payment.recorded_at <= records.recovered_at;
     let is_partly_returned = records.refund.amount < records.payment.amount;
-    !issued_stamps && precedes_recovery_end && (is_partly_returned || records.has_unpaid_stamps)
+    let is_unpaid = |first: &Payment| first.reversed() >= first.amount && first.lost > Rupiah::ZERO;
+    let has_unpaid_stamps = records.first_payment.as_ref().is_some_and(is_unpaid);
+    !issued_stamps && precedes_recovery_end && (is_partly_returned || has_unpaid_stamps)
+}
+
+/// Returns why the seller may not hold `first`, the payment that bought the stamps. `shown` is the
+/// result of its look-up.
+pub(crate) fn doubt_about_first_payment(
+    records: &Records,
+    first: &Payment,
+    shown: Shown<'_>,
+) -> Option<Obstacle> {
+    let is_held = shown.is_ok_and(|statement| {
+        // Money that went back for void stamps is that payment's own refund.
+        let has_gone_back =
+            records.has_valid_stamps && statement.returned > listed_reversals(first);
+        statement.received == Some(first.amount) && !has_gone_back
+    });
+    if is_held {
+        return None;
+    }
+
+    // Wait if the gateway may not show the payment yet, or a refund of it may not be recorded yet.
+    let is_recent = records.is_within_lag(first.recorded_at.max(records.refund.due_at));
+    Some(if is_recent { Obstacle::StatusLagging } else { Obstacle::BooksDiffer })
 }
 
 /// Whether the ledger has a reversal or a failed transfer that the gateway may not show yet.
@@ -108,10 +137,9 @@ pub(super) fn rejected_attempt(records: &Records) -> Option<&Attempt> {
 
 /// Returns the sum of the ledger's reversals that the gateway's statement should list. Xendit's
 /// statement does not list chargebacks.
-pub(super) fn listed_reversals(records: &Records) -> Rupiah {
-    let lists_chargebacks = records.source() == Some(Source::Midtrans);
-    records
-        .payment
+pub(super) fn listed_reversals(payment: &Payment) -> Rupiah {
+    let lists_chargebacks = source_of(payment) == Some(Source::Midtrans);
+    payment
         .gateway_reversals()
         .filter(|reversal| reversal.kind == ReversalKind::Refund || lists_chargebacks)
         .fold(Rupiah::ZERO, |sum, reversal| sum.plus(reversal.amount))
@@ -125,7 +153,7 @@ pub(super) fn listed_reversals(records: &Records) -> Rupiah {
 pub(super) fn awaits_its_order(records: &Records, statement: &Statement) -> bool {
     let is_early =
         records.context.is_recovery_open && records.refund.reason == RefundReason::OrderUnknown;
-    let is_partly_returned = statement.returned > listed_reversals(records)
+    let is_partly_returned = statement.returned > listed_reversals(&records.payment)
         && statement.returned < records.payment.amount;
     is_early && is_partly_returned && records.open_attempt().is_none()
 }

@@ -21,6 +21,7 @@ use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{Attempt, Channel};
 
+pub(crate) use self::checks::doubt_about_first_payment;
 use self::steps::Request;
 use crate::limits;
 use crate::records::{Phase, Records};

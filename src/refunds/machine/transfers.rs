@@ -140,6 +140,6 @@ fn recorded_amount(
         None if records.refund.settled.is_some() => statement.returned,
         None => return None,
     };
-    let is_covered = total > Rupiah::ZERO && checks::listed_reversals(records) >= total;
+    let is_covered = total > Rupiah::ZERO && checks::listed_reversals(&records.payment) >= total;
     is_covered.then_some(ReversedAmount::Total(total))
 }

@@ -61,6 +61,7 @@ impl LedgerView for State {
         holder(series: SeriesCode, number: StampNumber) -> Option<OrderId>;
         document(series: SeriesCode, number: StampNumber) -> Option<DocumentDigest>;
         refunds_due(after: Option<Place>, limit: usize) -> Vec<Refund>;
+        unapplied_payments(order: OrderId, limit: usize) -> Vec<Payment>;
     }
 
     fn totals(&self) -> Result<Totals, StorageError> {

@@ -122,7 +122,7 @@ impl Shop {
     /// Returns the status that the lists and the metrics show.
     pub(super) async fn status(&self) -> RefundStatus {
         let records = self.records().await;
-        records.context.status(&records.refund, &records.payment)
+        records.status()
     }
 
     pub(super) fn gateways(&self) -> MutexGuard<'_, Gateways> {

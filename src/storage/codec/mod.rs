@@ -18,6 +18,7 @@ mod access;
 mod audit;
 mod books;
 mod checksum;
+mod clerk_record;
 mod cluster;
 mod command;
 mod correction;
@@ -43,6 +44,7 @@ pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
 pub(crate) use books::{decode_movement, decode_running_sum, encode_movement, encode_running_sum};
 pub(crate) use checksum::decode_log_record;
 pub use checksum::{entry_checksum, matches_checksum, payload_checksum};
+pub(crate) use clerk_record::{decode_clerk_record, encode_clerk_record};
 pub use cluster::{
     command_from_proto as cluster_command_from_proto, command_to_proto as cluster_command_to_proto,
 };
@@ -52,7 +54,6 @@ pub(crate) use entry::{decode_commands, encode_commands};
 pub use entry::{decode_entry, encode_entry, entry_from_proto, entry_to_proto};
 pub(crate) use payment::write_payment;
 pub use payment::{decode_payment, encode_payment};
-pub(crate) use payout::{decode_approval, encode_approval};
 pub(crate) use portal::{
     decode_endpoint, decode_quota, encode_endpoint, encode_quota, write_quota,
 };

@@ -1,8 +1,7 @@
 //! Encoding of what the ledger stores about the payout of refunds: its progress, its policy and the
-//! clerks' approvals.
+//! entries that clerks approve.
 
-use prost::Message;
-use stampede_domain::refund::approval::{Approval, ManualEntry};
+use stampede_domain::refund::approval::ManualEntry;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{
     Attempt, AttemptNotes, AttemptState, Channel, Claim, PaidPart, Payout,
@@ -16,10 +15,7 @@ use stampede_domain::{
 use super::access::{caller_from_proto, caller_to_proto};
 use super::command::paid_amount;
 use super::payment::reversal_kind;
-use super::{
-    checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto,
-    required,
-};
+use super::{checked, corrupt, order_id, order_id_bytes, place, place_to_proto, required};
 use crate::proto::manual_entry::{self, Entry};
 use crate::proto::stated_amount::Amount;
 use crate::{StorageError, proto};
@@ -105,6 +101,8 @@ pub(super) fn payout_to_proto(payout: &Payout) -> Option<proto::Payout> {
         parts: payout.parts.iter().map(part).collect(),
         noted_obstacle: obstacle_to_proto(payout.notes.obstacle),
         noted_recipient: payout.notes.recipient,
+        checked: payout.checked.map(place_to_proto),
+        step_index: payout.step_index,
     })
 }
 
@@ -138,6 +136,8 @@ pub(super) fn payout_from_proto(payout: &proto::Payout) -> Result<Payout, Storag
             obstacle: optional_obstacle(what, &payout.noted_obstacle)?,
             recipient: payout.noted_recipient,
         },
+        checked: payout.checked.map(|at| place(what, "checked", Some(at))).transpose()?,
+        step_index: payout.step_index,
     })
 }
 
@@ -308,29 +308,5 @@ pub(super) fn entry_from_proto(entry: &proto::ManualEntry) -> Result<ManualEntry
             ManualEntry::FailedTransfer { reference: reference(what, text)? }
         }
         Entry::AbandonedAttempt(number) => ManualEntry::AbandonedAttempt { number: *number },
-    })
-}
-
-pub(crate) fn encode_approval(approval: &Approval) -> Vec<u8> {
-    let record = proto::ApprovalRecord {
-        gateway: approval.payment.gateway.to_string(),
-        payment_id: approval.payment.payment_id.to_string(),
-        entry: Some(entry_to_proto(&approval.entry)),
-        by: Some(caller_to_proto(&approval.by)),
-        place: Some(place_to_proto(approval.place)),
-        at_ms: approval.at.0,
-    };
-    record.encode_to_vec()
-}
-
-pub(crate) fn decode_approval(bytes: &[u8]) -> Result<Approval, StorageError> {
-    let what = "approval record";
-    let record: proto::ApprovalRecord = message(what, bytes)?;
-    Ok(Approval {
-        payment: payment_name(what, &record.gateway, &record.payment_id)?,
-        entry: entry_from_proto(required(what, "entry", record.entry.as_ref())?)?,
-        by: caller_from_proto(required(what, "by", record.by.as_ref())?)?,
-        place: place(what, "place", record.place)?,
-        at: LedgerTime(record.at_ms),
     })
 }

@@ -12,7 +12,7 @@ use super::payout::{
     optional_reference, policy_from_proto, policy_to_proto, reference, stated_from_proto,
     stated_to_proto,
 };
-use super::{corrupt, order_id, order_id_bytes, payment_name, required};
+use super::{corrupt, order_id, order_id_bytes, payment_name, place, place_to_proto, required};
 use crate::proto::refund_command as step;
 use crate::proto::refund_command::Command as Kind;
 use crate::proto::refund_command::note::Fact;
@@ -26,11 +26,14 @@ pub(super) fn command_to_proto(command: &RefundCommand) -> proto::RefundCommand 
             command: Some(Kind::SetPolicy(policy_to_proto(policy))),
             ..Default::default()
         },
-        RefundCommand::Of(payment, step) => proto::RefundCommand {
-            gateway: payment.gateway.to_string(),
-            payment_id: payment.payment_id.to_string(),
-            command: Some(step_to_proto(step)),
-        },
+        RefundCommand::Of(payment, step) | RefundCommand::AsOf(_, payment, step) => {
+            proto::RefundCommand {
+                gateway: payment.gateway.to_string(),
+                payment_id: payment.payment_id.to_string(),
+                command: Some(step_to_proto(step)),
+                read_index: command.read_index(),
+            }
+        }
     }
 }
 
@@ -43,6 +46,7 @@ fn step_to_proto(action: &RefundStep) -> Kind {
     };
     match action {
         RefundStep::Approve(entry) => Kind::Approve(entry_to_proto(entry)),
+        RefundStep::Allow { entry } => Kind::Allow(place_to_proto(*entry)),
         RefundStep::Claim { batch } => Kind::Claim(batch.to_string()),
         RefundStep::Unclaim { batch } => Kind::Unclaim(batch.to_string()),
         RefundStep::Retry => Kind::Retry(step::Retry {}),
@@ -90,6 +94,7 @@ pub(super) fn command_from_proto(
     let action = match required(WHAT, "kind", command.command.as_ref())? {
         Kind::SetPolicy(policy) => return Ok(RefundCommand::SetPolicy(policy_from_proto(policy))),
         Kind::Approve(entry) => RefundStep::Approve(entry_from_proto(entry)?),
+        Kind::Allow(entry) => RefundStep::Allow { entry: place(WHAT, "allow", Some(*entry))? },
         Kind::Claim(batch) => RefundStep::Claim { batch: reference(WHAT, batch)? },
         Kind::Unclaim(batch) => RefundStep::Unclaim { batch: reference(WHAT, batch)? },
         Kind::Retry(_) => RefundStep::Retry,
@@ -137,7 +142,12 @@ pub(super) fn command_from_proto(
             }
         }
     };
-    Ok(RefundCommand::Of(payment_name(WHAT, &command.gateway, &command.payment_id)?, action))
+
+    let payment = payment_name(WHAT, &command.gateway, &command.payment_id)?;
+    Ok(match command.read_index {
+        Some(read_index) => RefundCommand::AsOf(read_index, payment, action),
+        None => RefundCommand::Of(payment, action),
+    })
 }
 
 pub(super) fn outcome_to_proto(outcome: &RefundOutcome) -> proto::RefundOutcome {

@@ -265,7 +265,7 @@ pub(super) fn payment_outcome(
 }
 
 /// Fields that a `*_REUSED` refusal can name.
-const FIELDS: [&str; 20] = [
+const FIELDS: [&str; 21] = [
     "first_number",
     "capacity",
     "face_value_idr",
@@ -286,6 +286,7 @@ const FIELDS: [&str; 20] = [
     "payment_id",
     "reason",
     "document_sha256",
+    "correction",
 ];
 
 fn refusal(refused: &proto::Refused) -> Result<Refusal, StorageError> {

@@ -64,6 +64,10 @@ impl Key {
         Self::payment_in(Table::Aliases, alias)
     }
 
+    pub(crate) fn clerk_record(payment: &PaymentName) -> Self {
+        Self::payment_in(Table::Approvals, payment)
+    }
+
     pub(super) fn payment_in(table: Table, name: &PaymentName) -> Self {
         // A gateway's name contains no slash, so distinct names have distinct keys.
         Self::new(

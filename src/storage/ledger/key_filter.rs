@@ -25,7 +25,8 @@ use crate::files::rocks;
 use crate::keys::Table;
 use crate::{StorageError, StoreStats, limits, planted};
 
-const TABLES: [Table; 4] = [Table::Payments, Table::Aliases, Table::Quotas, Table::AccountRows];
+const TABLES: [Table; 5] =
+    [Table::Payments, Table::Aliases, Table::Approvals, Table::Quotas, Table::AccountRows];
 
 /// Whether this build compares a sample of the filter's answers with the database.
 const IS_CHECKED: bool = cfg!(any(test, feature = "drill-controls"));

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use stampede_domain::payment::Undone;
+use stampede_domain::payment::clerk_record::ClerkRecord;
 use stampede_domain::portal::{Endpoint, Quota, QuotaHolder};
 use stampede_domain::{
     AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment, Place, Refund,
@@ -12,8 +13,8 @@ use stampede_domain::{
 use super::RocksView;
 use super::indexes::AccountIndex;
 use crate::codec::{
-    corrupt, decode_correction, decode_endpoint, decode_order, decode_payment, decode_quota,
-    decode_refund,
+    corrupt, decode_clerk_record, decode_correction, decode_endpoint, decode_order, decode_payment,
+    decode_quota, decode_refund,
 };
 use crate::files::rocks;
 use crate::keys::{self, Key, Table};
@@ -143,6 +144,22 @@ impl RocksView {
     ) -> Result<Page<Correction>, StorageError> {
         let all = (Table::Corrections.start().to_vec(), Table::Corrections.end().to_vec());
         self.page(all, &[], size, |_, value| Ok(Some(decode_correction(value)?).filter(&is_wanted)))
+    }
+
+    /// Returns up to `size` clerk records that have corrected entries, starting at the key `from`.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn corrected_entries_page(
+        &self,
+        from: &[u8],
+        size: usize,
+    ) -> Result<Page<ClerkRecord>, StorageError> {
+        let all = (Table::Approvals.start().to_vec(), Table::Approvals.end().to_vec());
+        let has_entries = |record: &ClerkRecord| record.own_entries().next().is_some();
+        self.page(all, from, size, |_, value| {
+            Ok(Some(decode_clerk_record(value)?).filter(has_entries))
+        })
     }
 
     /// Returns the first `limit` gateways that have payments. Each costs one seek.

@@ -5,13 +5,13 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use rocksdb::DB;
-use stampede_domain::{Change, DrillId, LedgerView, Payment, PaymentName, Totals};
+use stampede_domain::{Change, DrillId, LedgerView, Totals};
 
 use super::RocksView;
 use super::source::{ReadSource, Records};
 use crate::audit::{AuditHash, Chain};
 use crate::codec::{
-    corrupt, decode_approval, decode_correction, decode_endpoint, decode_order, decode_payment,
+    corrupt, decode_clerk_record, decode_correction, decode_endpoint, decode_order, decode_payment,
     decode_policy, decode_quota, decode_refund, decode_seals, decode_series, decode_stamping,
 };
 use crate::files::rocks;
@@ -35,9 +35,9 @@ impl LedgerScan {
         Self::new(self.view.of_ledger(drill))
     }
 
-    /// Reads one payment of the scanned state.
-    pub fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        self.view.payment(name)
+    /// Returns the scanned state, for look-ups of single records.
+    pub const fn records(&self) -> &RocksView {
+        &self.view
     }
 
     /// The stored metadata, including the stored digest.
@@ -120,7 +120,7 @@ impl LedgerScan {
                     Change::Correction(Box::new(decode_correction(value)?))
                 }
                 Some(&tag) if tag == Table::Approvals as u8 => {
-                    Change::Approval(Box::new(decode_approval(value)?))
+                    Change::Approval(Box::new(decode_clerk_record(value)?))
                 }
                 Some(&tag) if tag == Table::Seals as u8 => Change::Seals(decode_seals(value)?),
                 Some(&tag) if tag == Table::Quotas as u8 => Change::Quota(decode_quota(value)?),

@@ -6,20 +6,20 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use rocksdb::{DB, DBRawIterator, ReadOptions};
 use stampede_domain::ledger::DrillView;
+use stampede_domain::payment::clerk_record::ClerkRecord;
 use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use stampede_domain::refund::approval::Approval;
 use stampede_domain::stamping::Seals;
 use stampede_domain::{
-    AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId,
-    Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode, StampNumber,
-    Stamping, Totals,
+    AccountId, Correction, DocumentDigest, DrillId, FeatureLevel, LedgerTime, LedgerView, Order,
+    OrderId, Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode,
+    StampNumber, Stamping, Totals,
 };
 
 use super::buffer::BufferView;
 use super::source::{Layers, ReadSource, Records, would_block};
 use super::{RefundsDue, indexes};
 use crate::codec::{
-    corrupt, decode_approval, decode_correction, decode_endpoint, decode_meta, decode_order,
+    corrupt, decode_clerk_record, decode_correction, decode_endpoint, decode_meta, decode_order,
     decode_payment, decode_policy, decode_quota, decode_refund, decode_seals, decode_series,
     decode_stamping, decode_totals,
 };
@@ -310,8 +310,24 @@ impl LedgerView for RocksView {
         quota(&self.records(), holder)
     }
 
-    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, StorageError> {
-        approval(&self.records(), payment)
+    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, StorageError> {
+        clerk_record(&self.records(), payment)
+    }
+
+    fn unapplied_payments(
+        &self,
+        order: OrderId,
+        limit: usize,
+    ) -> Result<Vec<Payment>, StorageError> {
+        if !indexes::has_unapplied_payments(&self.records(), order)? {
+            return Ok(Vec::new());
+        }
+        self.check_range_reads()?;
+        indexes::unapplied_payments(&self.records(), order, limit)
+    }
+
+    fn feature_level(&self) -> Result<FeatureLevel, StorageError> {
+        Ok(self.meta().cluster.level)
     }
 
     fn next_unused(
@@ -382,11 +398,11 @@ pub(super) fn correction(
     source.read(keys::correction(entry), decode_correction)
 }
 
-pub(super) fn approval(
+pub(super) fn clerk_record(
     source: &Records<'_, impl ReadSource>,
     payment: &PaymentName,
-) -> Result<Option<Approval>, StorageError> {
-    source.read(keys::approval(payment), decode_approval)
+) -> Result<Option<ClerkRecord>, StorageError> {
+    source.read(Key::clerk_record(payment), decode_clerk_record)
 }
 
 pub(super) fn endpoint(

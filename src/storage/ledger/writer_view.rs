@@ -2,8 +2,8 @@
 
 use stampede_base::return_if_planted;
 use stampede_domain::ledger::DrillView;
+use stampede_domain::payment::clerk_record::ClerkRecord;
 use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use stampede_domain::refund::approval::Approval;
 use stampede_domain::stamping::Seals;
 use stampede_domain::{
     AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId,
@@ -146,8 +146,16 @@ impl LedgerView for WriterView<'_> {
         view::quota(&self.records, holder)
     }
 
-    fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, StorageError> {
-        view::approval(&self.records, payment)
+    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, StorageError> {
+        view::clerk_record(&self.records, payment)
+    }
+
+    fn unapplied_payments(
+        &self,
+        order: OrderId,
+        limit: usize,
+    ) -> Result<Vec<Payment>, StorageError> {
+        indexes::unapplied_payments(&self.records, order, limit)
     }
 
     fn next_unused(

@@ -240,7 +240,7 @@ fn refund_step(
             let allows_links = policy.payout_links && !policy.is_dry_run;
             Ok(allows_links.then(|| Fact::new(REFUNDS_RELEASED)))
         }
-        RefundCommand::Of(name, step) => {
+        RefundCommand::Of(name, step) | RefundCommand::AsOf(_, name, step) => {
             if !may_need_destination(step) {
                 return Ok(None);
             }
@@ -259,6 +259,7 @@ fn may_need_destination(step: &RefundStep) -> bool {
         | RefundStep::FailTransfer { .. }
         | RefundStep::RecordPayout { .. } => true,
         RefundStep::Approve(_)
+        | RefundStep::Allow { .. }
         | RefundStep::Claim { .. }
         | RefundStep::Retry
         | RefundStep::Abandon { .. }

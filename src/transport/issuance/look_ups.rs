@@ -56,8 +56,8 @@ impl<N: LedgerNode> Issuance<N> {
             let shown: Vec<_> = payments
                 .payments
                 .iter()
-                .map(|it| with_refund(it, &context, rights.caller()))
-                .collect();
+                .map(|it| with_refund(view, it, &context, rights.caller()))
+                .collect::<Result<_, _>>()?;
             Ok(Some((order, (shown, payments.has_more), sale, unconfirmed)))
         };
         let (mark, found) = self.handler.short_read(consistency, within, look_up).await?;
@@ -99,7 +99,7 @@ impl<N: LedgerNode> Issuance<N> {
             };
             let refund = view.refund(&payment.name)?;
             let context = wire::refund_context(&view.totals()?);
-            Ok(Some(with_refund(&(payment, refund), &context, rights.caller())))
+            with_refund(view, &(payment, refund), &context, rights.caller()).map(Some)
         };
         let (mark, found) = self.handler.short_read(consistency, within, look_up).await?;
         let Some(found) = found else {
@@ -114,18 +114,19 @@ impl<N: LedgerNode> Issuance<N> {
 
 /// Converts a payment and its refund. Portals and gateways do not see the refund's claim, because
 /// it names one of the seller's staff.
-fn with_refund(
+fn with_refund<V: LedgerView>(
+    view: &V,
     found: &(Payment, Option<Refund>),
     context: &RefundContext,
     caller: Option<Caller>,
-) -> v1::Payment {
-    let mut payment = wire::payment_with_refund(found, context);
+) -> Result<v1::Payment, V::Error> {
+    let mut payment = wire::payment_with_refund(view, found, context)?;
     if let Some(refund) = &mut payment.refund
         && caller.is_some_and(|caller| matches!(caller.role, Role::Portal | Role::Gateway))
     {
         refund.claim = None;
     }
-    payment
+    Ok(payment)
 }
 
 /// Reads a payment if the caller may see it. A gateway sees only its own payments, and a portal

@@ -114,14 +114,16 @@ fn read_payment<V: LedgerView>(
     payment: &Payment,
     context: &RefundContext,
 ) -> Result<v1::PresentPayment, V::Error> {
-    let refund = view
-        .refund(&payment.name)?
-        .map(|refund| wire::refund_with_status(&refund, payment, context));
+    let mut refund = None;
+    if let Some(record) = view.refund(&payment.name)? {
+        let state = wire::refund_state(context.status_in(view, &record, payment)?.state);
+        refund =
+            Some(v1::PresentRefund { state: state.into(), amount_idr: wire::idr(record.amount) });
+    }
     Ok(v1::PresentPayment {
         reversed_idr: wire::idr(payment.reversed()),
         disputed: payment.is_disputed(),
-        refund: refund
-            .map(|refund| v1::PresentRefund { state: refund.state, amount_idr: refund.amount_idr }),
+        refund,
     })
 }
 

@@ -183,6 +183,8 @@ methods! {
         pub open_dispute: admin("OpenDispute", Roles(&[Gateway, Clerk, Drill]));
         pub fail_transfer: admin("FailTransfer", Roles(&[Gateway, Clerk, Drill]));
         pub approve_entry: admin("ApproveEntry", Roles(&[Clerk, Drill]));
+        pub list_corrected_entries: admin("ListCorrectedEntries", BOOKKEEPERS);
+        pub allow_entry: admin("AllowEntry", Roles(&[Clerk, Drill]));
     }
     "stampede.admin.v1.QuotaService" {
         pub set_quota: admin("SetQuota", Roles(&[Operator, Drill]));

@@ -19,8 +19,8 @@ pub mod waiting;
 pub use history::{events, logged_command, seals};
 pub use payments::{correction, payment_state_of, reversed_payment};
 pub use refunds::{
-    approval, payment_with_refund, refund, refund_context, refund_in, refund_payer, refund_policy,
-    refund_state, refund_with_status, transfer_failed,
+    approval, corrected_entry, payment_with_refund, refund, refund_context, refund_in,
+    refund_payer, refund_policy, refund_state, refund_with_status, transfer_failed,
 };
 use stampede_domain::stamping::{DocumentRef, SerialOrigin};
 use stampede_domain::{

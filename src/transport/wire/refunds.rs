@@ -1,6 +1,7 @@
 //! Wire forms of refunds with their status, of failed transfers, and of the commands of a payout.
 
 use stampede_base::clock;
+use stampede_domain::payment::clerk_record::{CorrectedEntry, EntryContent};
 use stampede_domain::refund::Settlement;
 use stampede_domain::refund::approval::{Approval, ManualEntry};
 use stampede_domain::refund::command::{RefundCommand, RefundStep};
@@ -9,7 +10,7 @@ use stampede_domain::refund::key::{link_key, refund_key};
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{Attempt, AttemptNote, Channel, Claim, PaidPart};
 use stampede_domain::refund::policy::RefundPolicy;
-use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
+use stampede_domain::refund::status::{Payer, RefundContext, RefundState, RefundStatus};
 use stampede_domain::{
     LedgerTime, LedgerView, Payment, PaymentName, Refund, ReversedAmount, Totals,
 };
@@ -52,12 +53,7 @@ pub fn refund_context(totals: &Totals) -> RefundContext {
     totals.refund_context(totals.ledger_time.max(LedgerTime(clock::unix_ms())))
 }
 
-pub fn refund_with_status(
-    record: &Refund,
-    payment: &Payment,
-    context: &RefundContext,
-) -> v1::Refund {
-    let status = context.status(record, payment);
+pub fn refund_with_status(record: &Refund, payment: &Payment, status: RefundStatus) -> v1::Refund {
     let deadline = payment
         .method
         .and_then(|method| method.refund_deadline(&payment.name.gateway, payment.recorded_at));
@@ -73,23 +69,27 @@ pub fn refund_with_status(
     }
 }
 
-/// Converts a refund of `view`, with its status.
-pub fn refund_in<V: LedgerView>(view: &V, record: &Refund) -> Result<v1::Refund, V::Error> {
-    let context = refund_context(&view.totals()?);
-    Ok(view
-        .payment(&record.payment)?
-        .map_or_else(|| refund(record), |payment| refund_with_status(record, &payment, &context)))
+/// Converts a refund of `view`, with its status. A refund whose payment is missing has no status,
+/// and a check of the invariants reports that fault.
+pub fn refund_in<V: LedgerView>(
+    view: &V,
+    record: &Refund,
+    context: &RefundContext,
+) -> Result<v1::Refund, V::Error> {
+    let Some(payment) = view.payment(&record.payment)? else { return Ok(refund(record)) };
+    let status = context.status_in(view, record, &payment)?;
+    Ok(refund_with_status(record, &payment, status))
 }
 
-/// Converts a payment with its refund, if it has one.
-pub fn payment_with_refund(
+/// Converts a payment of `view` with its refund, if it has one.
+pub fn payment_with_refund<V: LedgerView>(
+    view: &V,
     (payment, refund): &(Payment, Option<Refund>),
     context: &RefundContext,
-) -> v1::Payment {
-    super::payment(
-        payment,
-        refund.as_ref().map(|refund| refund_with_status(refund, payment, context)),
-    )
+) -> Result<v1::Payment, V::Error> {
+    let Some(refund) = refund else { return Ok(super::payment(payment, None)) };
+    let status = context.status_in(view, refund, payment)?;
+    Ok(super::payment(payment, Some(refund_with_status(refund, payment, status))))
 }
 
 pub const fn refund_state(state: RefundState) -> v1::RefundState {
@@ -172,9 +172,25 @@ pub fn refund_policy(policy: &RefundPolicy) -> admin::RefundPolicy {
     }
 }
 
-pub fn approval(approval: &Approval) -> admin::Approval {
+/// `name` supplies the gateway.
+pub fn corrected_entry(name: &PaymentName, corrected: &CorrectedEntry) -> admin::CorrectedEntry {
+    let entry = match corrected.content.clone() {
+        EntryContent::Payment { order, amount, .. } => ManualEntry::Payment { order, amount },
+        EntryContent::Settlement { amount, reference } => {
+            ManualEntry::Settlement { amount, reference }
+        }
+    };
+    admin::CorrectedEntry {
+        payment: Some(payment_name(&name.with_id(corrected.payment_id.clone()))),
+        aliases: corrected.aliases.iter().map(ToString::to_string).collect(),
+        position: Some(position(corrected.entry)),
+        entry: Some(manual_entry(&entry)),
+    }
+}
+
+pub fn approval(payment: &PaymentName, approval: &Approval) -> admin::Approval {
     admin::Approval {
-        payment: Some(payment_name(&approval.payment)),
+        payment: Some(payment_name(payment)),
         entry: Some(manual_entry(&approval.entry)),
         clerk: approval.by.name().to_owned(),
         position: Some(position(approval.place)),
@@ -224,11 +240,14 @@ pub(super) fn stated<T>(
 }
 
 pub(super) fn logged(command: &RefundCommand) -> admin::RefundCommand {
+    let read_index = command.read_index().unwrap_or_default();
     let (payment, command) = match command {
         RefundCommand::SetPolicy(policy) => (None, Logged::SetPolicy(refund_policy(policy))),
-        RefundCommand::Of(payment, step) => (Some(payment_name(payment)), logged_step(step)),
+        RefundCommand::Of(payment, step) | RefundCommand::AsOf(_, payment, step) => {
+            (Some(payment_name(payment)), logged_step(step))
+        }
     };
-    admin::RefundCommand { payment, command: Some(command) }
+    admin::RefundCommand { payment, command: Some(command), read_index }
 }
 
 fn logged_step(step: &RefundStep) -> Logged {
@@ -236,6 +255,7 @@ fn logged_step(step: &RefundStep) -> Logged {
     use logged::record_payout::Amount;
     match step {
         RefundStep::Approve(entry) => Logged::Approve(manual_entry(entry)),
+        RefundStep::Allow { entry } => Logged::Allow(position(*entry)),
         RefundStep::Claim { batch } => Logged::Claim(batch.to_string()),
         RefundStep::Unclaim { batch } => Logged::Unclaim(batch.to_string()),
         RefundStep::Retry => Logged::Retry(logged::Retry {}),

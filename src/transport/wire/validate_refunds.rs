@@ -3,7 +3,7 @@
 use stampede_domain::refund::approval::ManualEntry;
 use stampede_domain::refund::command::{RefundCommand, RefundStep};
 use stampede_domain::refund::policy::RefundPolicy;
-use stampede_domain::{Command, Place, ReversedAmount, Rupiah, SettlementReference};
+use stampede_domain::{Command, PaymentName, Place, ReversedAmount, Rupiah, SettlementReference};
 use stampede_proto::admin::manual_entry::Entry;
 use stampede_proto::admin::manual_entry::reversal::Amount;
 use stampede_proto::{admin, v1};
@@ -67,18 +67,36 @@ fn attempt_number(number: u32, field: &'static str) -> Result<u32, BadField> {
     if number == 0 { Err(BadField::new(field, "must be at least 1")) } else { Ok(number) }
 }
 
+/// Returns the command for a clerk's step. A `read_index` of 0 means that the request has none.
+fn as_of(read_index: u64, payment: PaymentName, step: RefundStep) -> Command {
+    if read_index == 0 {
+        return step.into_command(payment);
+    }
+    RefundCommand::AsOf(read_index, payment, step).into()
+}
+
+pub fn allow(request: &admin::AllowEntryRequest) -> Result<Command, BadField> {
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    let at = request.entry.ok_or(BadField::new("entry", "is missing"))?;
+    let entry = Place { log_index: at.log_index, offset: at.offset };
+    Ok(RefundStep::Allow { entry }.into_command(payment))
+}
+
 pub fn claim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    Ok(RefundStep::Claim { batch: reference(&request.batch, "batch")? }.into_command(payment))
+    let batch = reference(&request.batch, "batch")?;
+    Ok(as_of(request.read_index, payment, RefundStep::Claim { batch }))
 }
 
 pub fn unclaim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    Ok(RefundStep::Unclaim { batch: reference(&request.batch, "batch")? }.into_command(payment))
+    let batch = reference(&request.batch, "batch")?;
+    Ok(as_of(request.read_index, payment, RefundStep::Unclaim { batch }))
 }
 
 pub fn retry(request: &admin::RetryRefundRequest) -> Result<Command, BadField> {
-    Ok(RefundStep::Retry.into_command(payment_name(&request.gateway, &request.payment_id)?))
+    let payment = payment_name(&request.gateway, &request.payment_id)?;
+    Ok(as_of(request.read_index, payment, RefundStep::Retry))
 }
 
 pub fn abandon(request: &admin::AbandonAttemptRequest) -> Result<Command, BadField> {
@@ -139,5 +157,5 @@ pub fn approve(request: &admin::ApproveEntryRequest) -> Result<Command, BadField
             number: attempt_number(*number, "entry.abandoned_attempt")?,
         },
     };
-    Ok(RefundStep::Approve(entry).into_command(payment))
+    Ok(as_of(request.read_index, payment, RefundStep::Approve(entry)))
 }

@@ -12,14 +12,14 @@ fn column(rows: &Value, name: &str) -> Vec<Value> {
 fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     let cluster = Cluster::running();
     let run = |line: &str| cluster.json(None, &line.split(' ').collect::<Vec<_>>());
-    let orders = ["-A1", "b"].map(|account| {
+    let orders = ["-A1", "b", "c"].map(|account| {
         run(&format!("order place --series CPN --account={account}"))["order_id"].clone()
     });
     for (order, gateway, id, amount) in [
         (0, "bank", 1, 10_000),
         (0, "bank", 2, 10_000),
         (1, "wallet", 3, 7_000),
-        (1, "bank", 4, 9_000),
+        (2, "bank", 4, 9_000),
     ] {
         run(&format!(
             "order pay {} --gateway {gateway} --payment-id p-{id} --amount-idr {amount}",
@@ -28,8 +28,8 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     }
     let payments = |line: &str| column(&run(line), "payment");
     assert_eq!(
-        payments(&format!("payment list --order {}", orders[1].as_str().unwrap())),
-        ["bank/p-4", "wallet/p-3"]
+        payments(&format!("payment list --order {}", orders[0].as_str().unwrap())),
+        ["bank/p-1", "bank/p-2"]
     );
     assert_eq!(payments("refund list --gateway bank"), ["bank/p-2", "bank/p-4"]);
     assert_eq!(payments("refund list --account b --limit 1"), ["wallet/p-3"]);

@@ -4,6 +4,7 @@ mod audit;
 mod books;
 mod clerk;
 mod commands;
+mod corrections;
 mod diagnostics;
 mod documents;
 mod finance;

@@ -236,3 +236,30 @@ fn description_may_have_the_words_and_capitals_of_a_bank() {
     assert_eq!(due(&cluster), [&by_order, "xendit/inv-1"]);
     settle(&cluster, &[HEADER, "TRSF XENDIT/INV-3,20000,t-9,success"], &[], 12, &["refused"]);
 }
+
+#[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
+fn file_that_is_recorded_again_does_not_undo_a_correction() {
+    let cluster = start("5", &["bank/a", "bank/b"]);
+    let file = [HEADER, "bank/a,20000,t-1,berhasil", "bank/b,20000,t-2,berhasil"];
+    settle(&cluster, &file, &[], 0, &["settled", "settled"]);
+    let payment = ok(&cluster, "payment get bank/a");
+    let entry = payment["settlement_entry"].as_str().unwrap();
+    ok(
+        &cluster,
+        &format!("payment correct bank/a --settlement --reason unpaid --entry {entry} --yes"),
+    );
+
+    let printed = settle(&cluster, &file, &[], 12, &["refused", "already_settled"]);
+    assert!(printed.contains("a clerk has corrected this entry"), "{printed}");
+    assert_eq!(due(&cluster), ["bank/a"]);
+
+    // Without a terminal, the command names the flags that confirm it.
+    let unconfirmed = cluster.stampede(&["payment", "allow", "bank/a"]);
+    let flags = format!("--entry {entry} --yes");
+    assert!(!unconfirmed.status.success());
+    assert!(String::from_utf8_lossy(&unconfirmed.stderr).contains(&flags), "{unconfirmed:?}");
+
+    ok(&cluster, &format!("payment allow bank/a {flags}"));
+    settle(&cluster, &file, &[], 0, &["settled", "already_settled"]);
+}

@@ -396,3 +396,31 @@ fn order_about_to_expire_is_paid_by_its_status() {
         ["paid", "unpaid", "failed"].map(polls) == [Some(1), Some(1), Some(0)]
     });
 }
+
+#[test]
+fn receipt_and_its_late_notification_are_reported_until_a_clerk_decides() {
+    let (cluster, [once, twice]) = start();
+    let mut statement = "Date & time,Order ID,Amount,Transaction status\n".to_owned();
+    for order in [&once, &twice] {
+        cluster.pay(order);
+        assert_eq!(settlement(&cluster, order), "refund_due");
+        statement += &format!("2024-09-02 10:14:51,{order},20000.00,Settlement\n");
+    }
+    let compare = || counts(&reconcile(&cluster, "midtrans", &statement, "--summary"));
+    assert_eq!(compare(), (12, vec![2, 0, 0, 2, 0]));
+
+    let name = format!("midtrans/{once}");
+    let entry = cluster.json(None, &["payment", "get", &name])["entry"].clone();
+    let entry = entry.as_str().unwrap();
+    let flags = ["--reason", "same-money", "--entry", entry, "--yes"];
+    cluster.json(None, &[&["payment", "correct", &name], &flags[..]].concat());
+    assert_eq!(compare(), (12, vec![2, 0, 0, 1, 0]));
+
+    cluster.json(None, &["refund", "retry", &format!("midtrans/{twice}"), "--yes"]);
+    assert_eq!(compare(), (0, vec![2, 0, 0, 0, 0]));
+
+    // The gateway returns the money that the clerk's entry now stands for.
+    let refunded = statement.replacen("Settlement", "Refund", 1);
+    let report = reconcile(&cluster, "midtrans", &refunded, "");
+    assert!(format!("{report:?}").contains("stampede payment reverse manual/"), "{report:?}");
+}

@@ -1,24 +1,35 @@
 //! A clerk's commands for refunds: claims, bounces, disputes and the refund policy.
 
+use std::collections::BTreeMap;
 use std::process::Output;
 
 use serde_json::{Value, json};
 
 use crate::harness::{Cluster, free_port};
 
-/// One node with an order that `bank/first` has paid. Each of `due` has paid it again.
+/// One node with an order that `bank/first` has paid. Each further gateway in `due` gets such an
+/// order too. Each of `due` has paid its gateway's order again.
 fn start(due: &[&str]) -> (Cluster, String) {
     let mut cluster = Cluster::new(1);
     cluster.start(1);
     cluster.until_started(1);
     cluster.form();
-    let order = ok(&cluster, "order place --series CPN")["order_id"].as_str().unwrap().to_owned();
-    for name in [&["bank/first"], due].concat() {
+
+    let pay = |order: &str, gateway: &str, id: &str| {
+        let names = format!("--gateway {gateway} --payment-id {id}");
+        ok(&cluster, &format!("order pay {order} {names} --method QRIS"));
+    };
+    let buy = |gateway: &str| {
+        let placed = ok(&cluster, "order place --series CPN");
+        let order = placed["order_id"].as_str().unwrap().to_owned();
+        pay(&order, gateway, "first");
+        order
+    };
+    let order = buy("bank");
+    let mut orders = BTreeMap::from([("bank", order.clone())]);
+    for name in due {
         let (gateway, id) = name.split_once('/').unwrap();
-        ok(
-            &cluster,
-            &format!("order pay {order} --gateway {gateway} --payment-id {id} --method QRIS"),
-        );
+        pay(orders.entry(gateway).or_insert_with(|| buy(gateway)), gateway, id);
     }
     (cluster, order)
 }
@@ -248,7 +259,8 @@ fn dispute_holds_a_refund_and_a_won_one_gives_the_money_back_to_the_buyer() {
 
 #[test]
 fn turning_automatic_refunds_on_shows_their_sum_and_asks() {
-    let (cluster, order) = start(&["xendit/a", "xendit/b", "midtrans/c", "bank/d"]);
+    let (cluster, _) = start(&["xendit/a", "xendit/b", "midtrans/c", "bank/d"]);
+    let order = ok(&cluster, "order place --series CPN")["order_id"].as_str().unwrap().to_owned();
     ok(
         &cluster,
         &format!("order pay {order} --gateway xendit --payment-id large --amount-idr 70000"),

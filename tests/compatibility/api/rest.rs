@@ -145,7 +145,11 @@ fn request_payout_link(caller: &mut Caller, cluster: &Cluster, gateways: &Gatewa
     let policy = "settings set --automatic-refunds xendit --payout-links true \
                   --daily-refund-cap-idr 900000 --yes";
     cluster.json(None, &policy.split(' ').collect::<Vec<_>>());
-    let order = order_id(1, 5);
+    let order = order_id(1, 6);
+    caller.post(
+        "/v1/orders",
+        &json!({"order_id": order, "account_id": "shop.ani", "series_code": "CPN", "quantity": 2}),
+    );
     let mut charge = refunds::charge("py-1", "BCA_VIRTUAL_ACCOUNT");
     charge.order.clone_from(&order);
     gateways.add(charge);

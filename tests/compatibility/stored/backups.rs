@@ -6,7 +6,8 @@ use stampede::domain::FeatureLevel;
 use super::fixture::{self, BACKUPS, Fixture};
 use crate::harness::until;
 use crate::support::json::assert_same_values;
-use crate::workload::{level_one, secure};
+use crate::workload::level_two::refunds::OPEN_LINK;
+use crate::workload::{Client, level_one, secure};
 
 fn with_backups() -> Vec<Fixture> {
     let fixtures: Vec<_> = fixture::all().into_iter().filter(Fixture::has_level_one).collect();
@@ -14,11 +15,37 @@ fn with_backups() -> Vec<Fixture> {
     fixtures
 }
 
-/// Leaves out the values that a restore changes.
-pub(super) fn kept_by_restore(answer: &Value) -> Value {
-    let mut answer = answer.clone();
-    fixture::remove_keys(&mut answer, &["unconfirmed", "voidable_until_at_ms"]);
-    answer
+/// Compares what `line` prints after a restore with what the release printed before it.
+///
+/// A restore raises the feature level, and from level 5 an order's other payments can put a refund
+/// in doubt. Such a refund is listed only with `--all`, and the leader voids its payout link.
+pub(super) fn assert_restored(client: &mut Client, line: &str, released: &Value) {
+    let mut released = released.clone();
+    fixture::remove_keys(&mut released, &["unconfirmed", "voidable_until_at_ms"]);
+    let mut today = client.run(line);
+
+    if line == "refund list" {
+        let has = |list: &Value, refund: &Value| {
+            list.as_array().unwrap().iter().any(|it| it["payment"] == refund["payment"])
+        };
+        let mut all = client.run("refund list --all");
+        all.as_array_mut().unwrap().retain(|refund| {
+            has(&today, refund) || refund["obstacle"] == "same_money" && has(&released, refund)
+        });
+        today = all;
+    }
+    leave_out_voided_link(&mut released);
+    assert_same_values(line, &released, &today);
+}
+
+fn leave_out_voided_link(released: &mut Value) {
+    if released["payment"] == format!("xendit/{OPEN_LINK}") {
+        fixture::remove_keys(released, &["attempt_state", "failed_transfers"]);
+    } else if let Value::Array(items) = released {
+        items.iter_mut().for_each(leave_out_voided_link);
+    } else if let Value::Object(members) = released {
+        members.values_mut().for_each(leave_out_voided_link);
+    }
 }
 
 #[test]
@@ -64,7 +91,7 @@ fn each_released_backup_and_its_archive_restore_every_record() {
                 line.split(' ').nth(1).is_none_or(|verb| ["get", "list", "balance"].contains(&verb))
             };
             for (line, released) in answers.by_command.iter().filter(|(line, _)| is_read(line)) {
-                assert_same_values(line, &kept_by_restore(released), &client.run(line));
+                assert_restored(&mut client, line, released);
             }
             secure::check_access(&mut client, &[2, 3]);
             level_one::check_drill_ledgers(&client.cluster, &[2, 3]);

@@ -1,7 +1,7 @@
 //! Compares JSON with what a release printed: by keys and types, or by values. New keys are always
 //! allowed.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::contract::{self, ADVICE, Facts};
 
@@ -61,10 +61,19 @@ pub(crate) fn assert_same_values(source: &str, released: &Value, today: &Value) 
     );
 }
 
+/// Releases before feature level 5 offered a refund for payment although another payment of its
+/// order may be the same money. That was a wrong result, so its obstacle and its payer may differ.
+fn is_corrected(key: &str, today: &Map<String, Value>) -> bool {
+    let is_in_doubt = today.get("obstacle").is_some_and(|obstacle| obstacle == "same_money");
+    let status = ["obstacle", "explanation", "payer", "state", "refund_payer", "refund_state"];
+    is_in_doubt && status.contains(&key)
+}
+
 fn changes(path: &str, released: &Value, today: Option<&Value>) -> Vec<String> {
     match (released, today) {
         (Value::Object(old), Some(Value::Object(new))) => old
             .iter()
+            .filter(|(key, _)| !is_corrected(key, new))
             .flat_map(|(key, old)| changes(&format!("{path}.{key}"), old, new.get(key)))
             .collect(),
         (Value::Array(old), Some(Value::Array(new))) if old.len() == new.len() => {

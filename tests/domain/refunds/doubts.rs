@@ -20,16 +20,9 @@ fn is_offered_to_clerks(books: &Books) -> bool {
     let Ok(totals) = books.ledger.totals();
     let refund = books.ledger.peek_refund(&payment_name("p")).unwrap();
     let payment = books.ledger.peek_payment(&payment_name("p")).unwrap();
-    totals.refund_context(LedgerTime(books.now_ms)).status(refund, payment).is_payable_by_hand()
-}
-
-fn run_at(books: &mut Books, level: FeatureLevel, command: &Command) -> Outcome {
-    let place = Place { log_index: books.next_index, offset: 0 };
-    let now = LedgerTime(books.now_ms);
-    let Ok(decision) = apply_at_level(&books.ledger, level, place, now, command);
-    decision.changes.into_iter().for_each(|change| books.ledger.absorb(change));
-    books.next_index += 1;
-    decision.reply.outcome
+    let context = totals.refund_context(LedgerTime(books.now_ms));
+    let Ok(status) = context.status_in(&books.ledger, refund, payment);
+    status.is_payable_by_hand()
 }
 
 #[test]

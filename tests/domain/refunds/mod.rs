@@ -3,8 +3,11 @@
 
 mod attempts;
 mod clerks;
+mod corrected_entries;
 mod doubts;
 mod failed_transfers;
+mod late_repeats;
+mod second_payments;
 
 use stampede_domain::ReversedAmount::{self, Whole};
 use stampede_domain::invariants::violations;
@@ -101,12 +104,22 @@ impl Books {
             is_recovery_open: totals.recovery.open.is_some(),
             now: LedgerTime(self.now_ms),
         };
-        let status = context.status(
+        let Ok(status) = context.status_in(
+            &self.ledger,
             self.ledger.peek_refund(&name).unwrap(),
             self.ledger.peek_payment(&name).unwrap(),
         );
         (status.state, status.payer, status.obstacle)
     }
+}
+
+fn run_at(books: &mut Books, level: FeatureLevel, command: &Command) -> Outcome {
+    let place = Place { log_index: books.next_index, offset: 0 };
+    let now = LedgerTime(books.now_ms);
+    let Ok(decision) = apply_at_level(&books.ledger, level, place, now, command);
+    decision.changes.into_iter().for_each(|change| books.ledger.absorb(change));
+    books.next_index += 1;
+    decision.reply.outcome
 }
 
 const fn idr(amount: u64) -> Rupiah {

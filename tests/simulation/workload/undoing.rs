@@ -96,9 +96,11 @@ impl Workload {
             order,
             amount: Rupiah::from_idr(price_idr / 10),
         };
-        // Only one attempt, because an earlier one that is still in flight would record the payment
-        // again.
-        let answers = self.call(self.random_member(), vec![mistyped], Duration::from_secs(1)).await;
+        // Only one attempt, because below feature level 5 an earlier one that is still in flight
+        // would record the payment again.
+        let is_lasting = self.has_level(FeatureLevel::FIVE);
+        let member = self.random_member();
+        let answers = self.call(member, vec![mistyped.clone()], Duration::from_secs(1)).await;
         let [Answer::Replied(wrong)] = answers.as_slice() else { return };
         let correct = Command::CorrectEntry {
             payment,
@@ -110,6 +112,9 @@ impl Workload {
             .await
             .is_some_and(|reply| matches!(reply.outcome, Outcome::EntryCorrected(_)))
         {
+            if is_lasting {
+                self.call_with_retries(mistyped).await;
+            }
             self.notify(order, "p", price_idr).await;
             self.call_with_retries(correct).await;
         }

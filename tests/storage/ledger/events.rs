@@ -88,7 +88,7 @@ impl Story {
         let payment = view.payment(&payment_name(payment)).unwrap().unwrap();
         let refund = view.refund(&payment.name).unwrap().unwrap();
         let context = view.totals().unwrap().refund_context(LedgerTime(self.now));
-        context.status(&refund, &payment).state == RefundState::NeedsDestination
+        context.status_in(&view, &refund, &payment).unwrap().state == RefundState::NeedsDestination
     }
 
     /// Buys one stamp for the account `a`, with the payment of the order's number.
@@ -253,7 +253,7 @@ async fn portal_hears_of_every_stamp_that_a_reversal_or_a_correction_voids() {
 #[tokio::test]
 async fn portal_hears_whenever_a_refund_comes_to_need_a_destination() {
     let mut story = Story::new().await;
-    story.buy(1).await;
+    story.one(place(1, "a", "A24", 1), &[]).await;
     story.one(with_details(pay("va", 1, 9), 0, &["alias"]), &["refund.due a 1 va 9"]).await;
     let policy = |version, payout_links| {
         let policy = RefundPolicy {

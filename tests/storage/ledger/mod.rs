@@ -180,6 +180,10 @@ async fn corrections_leave_records_indexes_and_digest_in_step() {
         for alias in (6..9).map(payment_name) {
             assert_eq!(ledger.view().alias(&alias).ok(), twin.ledger.alias(&alias).ok());
         }
+        for order in twin.ledger.all_payments().map(|payment| payment.order) {
+            let Ok(in_memory) = twin.ledger.unapplied_payments(order, 2);
+            assert_eq!(ledger.view().unapplied_payments(order, 2).unwrap(), in_memory);
+        }
         assert_sound(&ledger);
         if log_index == 150 {
             drop(ledger);

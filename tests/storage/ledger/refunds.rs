@@ -343,8 +343,8 @@ async fn every_rupiah_is_accounted_for_and_every_record_is_stored_whole() {
         assert_sound(&ledger);
         assert_refunds_due_counted(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
-        let Ok(approval) = twin.ledger.approval(&payment_name(ORDER));
-        assert_eq!(ledger.view().approval(&payment_name(ORDER)).unwrap(), approval);
+        let Ok(record) = twin.ledger.clerk_record(&payment_name(ORDER));
+        assert_eq!(ledger.view().clerk_record(&payment_name(ORDER)).unwrap(), record);
     }
     assert_eq!(seen.len(), 13, "a kind of step never took effect: {seen:?}");
 }

@@ -18,7 +18,7 @@ use stampede_proto::admin::{
     TransferRequest, WatchLedgerRequest,
 };
 use stampede_proto::v1::{self, RefundPayer as Payer, RefundState as State};
-use stampede_test_support::sales::payment_request;
+use stampede_test_support::sales::{order_request, payment_request};
 use tonic::{Code, Request, Status};
 
 use super::{buy, id};
@@ -54,6 +54,7 @@ fn claim(payment_id: &str, batch: &str) -> ClaimRefundRequest {
         gateway: "midtrans".into(),
         payment_id: payment_id.into(),
         batch: batch.into(),
+        read_index: 0,
     }
 }
 
@@ -75,7 +76,9 @@ fn settlement(payment_id: &str, reference: &str) -> SettleRefundRequest {
 /// A node with a paid order, and these further payments of it, each of which is due back.
 async fn start(due: &[&str]) -> (TestNode, Refunds) {
     let mut node = start_with_series().await;
-    buy(&mut node, 1).await;
+    node.client.place_order(order_request(&id(1), "portal-1", "AAA", 2)).await.unwrap();
+    let first = v1::RecordPaymentRequest { amount_idr: 20_000, ..payment("p-1") };
+    node.client.record_payment(first).await.unwrap();
     for payment_id in due {
         node.client.record_payment(payment(payment_id)).await.unwrap();
     }
@@ -261,7 +264,8 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
     const SKIPPED: u64 = 5_500;
     let (mut node, mut service) = start(&[]).await;
     service.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
-    let order = OrderId::parse(&id(1)).unwrap();
+    buy(&mut node, 2).await;
+    let order = OrderId::parse(&id(2)).unwrap();
     let pay = |number| domain::Command::RecordPayment {
         payment: name(&format!("auto-{number}")),
         order,
@@ -274,10 +278,7 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
     {
         node.execute(commands.to_vec()).await;
     }
-    node.client
-        .record_payment(v1::RecordPaymentRequest { gateway: "bank".into(), ..payment("by-hand") })
-        .await
-        .unwrap();
+    node.client.record_payment(payment_request("bank", "by-hand", &id(3), 5_000)).await.unwrap();
     let first =
         node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner();
     assert!(first.refunds.is_empty() && first.refunds_skipped < SKIPPED, "{first:?}");
@@ -296,6 +297,7 @@ async fn nobody_takes_a_refund_that_is_being_paid() {
     let retry = |payment_id: &str| RetryRefundRequest {
         gateway: "midtrans".into(),
         payment_id: payment_id.into(),
+        read_index: 0,
     };
     let abandon = |number| AbandonAttemptRequest {
         gateway: "midtrans".into(),
@@ -474,6 +476,7 @@ async fn invalid_request_names_its_field() {
         gateway: "bank".into(),
         payment_id: "p".into(),
         entry: Some(ManualEntry { entry }),
+        read_index: 0,
     };
     let reversal = manual_entry::Reversal { reference: "r".into(), ..Default::default() };
     for (entry, expected) in [

@@ -85,6 +85,12 @@ impl<'a> Mistakes<'a> {
         self.corrections.iter().any(|(correction, _)| *correction == place)
     }
 
+    /// The position of the correction that undid a wrong entry at `entry`.
+    #[must_use]
+    pub fn corrected_at(&self, entry: Place) -> Option<Place> {
+        self.corrections.iter().find(|(_, undone)| *undone == entry).map(|(place, _)| *place)
+    }
+
     /// Whether the run ended before the clerk corrected a wrong entry at `place`.
     #[must_use]
     pub fn is_left_uncorrected(&self, place: Place) -> bool {

@@ -161,7 +161,8 @@ fn same_id_finding() -> Finding {
     Finding::of(Invariant::Idempotence)
 }
 
-/// Once a request has succeeded, a repeat must never be refused, unless its transfer has failed.
+/// Once a request has succeeded, a repeat must never be refused, unless its transfer has failed or
+/// its entry was corrected.
 fn never_refused_after_success(
     case: &Case,
     group: &[&Op],
@@ -176,13 +177,15 @@ fn never_refused_after_success(
         }
         _ => None,
     };
-    let has_failed = |reason: &str, place: Place| {
-        reason == "TRANSFER_FAILED" && failed_at.is_some_and(|failed| failed < place)
+    let corrected_at = case.mistakes.corrected_at(first.receipt.place);
+    let is_undone = |reason: &str, place: Place| {
+        let undone_at = if reason == "TRANSFER_FAILED" { failed_at } else { corrected_at };
+        undone_at.is_some_and(|undone| undone < place)
     };
     for op in group.iter().filter(|op| op.invoke.request == first_op.invoke.request) {
         let refused = op.answers.iter().find_map(|answer| match &answer.outcome {
             Outcome::Refused { reason, place: Some(place), .. }
-                if *place > first.receipt.place && !has_failed(reason, *place) =>
+                if *place > first.receipt.place && !is_undone(reason, *place) =>
             {
                 Some((reason, place))
             }

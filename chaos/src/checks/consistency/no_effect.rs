@@ -142,6 +142,7 @@ const fn is_placeless(request: &Request) -> bool {
         Request::Refund { step, .. } => matches!(
             **step,
             RefundStep::Unclaim(_)
+                | RefundStep::Allow(_)
                 | RefundStep::Retry(_)
                 | RefundStep::Abandon(_)
                 | RefundStep::OpenDispute(_)
@@ -348,6 +349,7 @@ const fn refusals_of_step(step: &RefundStep) -> &'static [&'static str] {
             "RECOVERY_OPEN",
             "PAYMENT_DISPUTED",
         ],
+        RefundStep::Allow(_) => &["ENTRY_UNKNOWN"],
         RefundStep::Unclaim(_) => &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN"],
         RefundStep::Retry(_) => {
             &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED"]

@@ -63,6 +63,7 @@ struct Expected {
 impl Expected {
     fn new(
         entries: impl Iterator<Item = io::Result<(u64, model::Entry)>>,
+        has_level_five: impl Fn(u64) -> bool,
         seen: &[Seen],
     ) -> io::Result<Self> {
         let mut expected = Self::default();
@@ -76,6 +77,7 @@ impl Expected {
         for entry in entries {
             let (log_index, entry) = entry?;
             ledger.take_time(entry.proposed_at_ms);
+            ledger.has_level_five = has_level_five(log_index);
             for (offset, command) in (0..).zip(entry.commands) {
                 let place = Place { log_index, offset };
                 let reply = ledger.apply(place, entry.proposed_at_ms, &command);
@@ -190,7 +192,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Vec<Seen>> {
 }
 
 fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected> {
-    let mut expected = Expected::new(log.read_entries()?, seen)?;
+    let mut expected = Expected::new(log.read_entries()?, |index| log.has_level_five(index), seen)?;
     expected.wrong_clocks_ms = wrong_clocks_ms(evidence);
     let faults = timeline::windows(evidence);
     let first = |kind: FaultKind| faults.iter().find(|fault| *fault.kind == *kind.name());

@@ -188,6 +188,7 @@ impl Replay {
             let starts = entry.commands.iter().filter(|command| command.is_of_recovery_start());
             replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
             let term = entry.term;
+            ledger.has_level_five = log.has_level_five(log_index);
             let executed = execute(
                 &mut ledger,
                 log_index,

@@ -7,8 +7,7 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 use stampede_chaos_checks::verdict::outside_promise;
 use stampede_chaos_scenario::{
-    BackEnd, CrashPoint, ExclusionGroup, FaultAt, FaultEffect, FaultKind, Mistake, Scenario, Share,
-    Span,
+    BackEnd, CrashPoint, ExclusionGroup, FaultAt, FaultEffect, FaultKind, Mistake, Scenario, Span,
 };
 
 use super::draft::{Draft, configure};
@@ -137,14 +136,10 @@ fn offer_overlap(draft: &mut Draft<'_>, samples: &[FaultAt], host: &FaultAt) {
 /// Returns false for a fault that is valid in this scenario, but with which the drill cannot be
 /// expected to pass.
 fn suits(scenario: &Scenario, kind: FaultKind) -> bool {
-    // Disk stalls are not combined with a clerk's wrong entries. A node that hangs for seconds may
-    // record such an entry again after the clerk has corrected it.
-    let repeats_wrong_entry = kind.effect() == FaultEffect::StallsDisks
-        && scenario.traffic.shares.wrong_entry > Share::default();
     // In a scenario with a disaster the nodes keep their whole log, so there would be no snapshot
     // install to crash.
     let lacks_install = kind == FaultKind::CrashInstallFollower && scenario.disaster.is_some();
-    !repeats_wrong_entry && !lacks_install
+    !lacks_install
 }
 
 fn add_settings(scenario: &mut Scenario, fault: &FaultAt) {

@@ -186,13 +186,10 @@ fn choose_traffic(draft: &mut Draft<'_>, has_lasting_faults: bool) {
         shares.reversal = Share::from_percent(4);
         shares.seller_fault = Share::from_percent(2);
     });
-    // A node that hangs for seconds may record a wrong entry again after its correction.
-    if !has_lasting_faults {
-        draft.offer("corrections", 50, |scenario| {
-            scenario.traffic.shares.wrong_entry = Share::from_percent(2);
-            scenario.traffic.shares.wrong_settlement = Share::from_percent(5);
-        });
-    }
+    draft.offer("corrections", 50, |scenario| {
+        scenario.traffic.shares.wrong_entry = Share::from_percent(2);
+        scenario.traffic.shares.wrong_settlement = Share::from_percent(5);
+    });
     draft.offer("lost-notices", 15, |scenario| {
         scenario.traffic.shares.lost_notice = Share::from_percent(3);
         scenario.traffic.reconcile = true;

@@ -255,7 +255,7 @@ json_enum! {
     RefundStep {
         SetPolicy(policy), Approve(entry), Claim(batch), Unclaim(batch), Retry(retry), Abandon(number), OpenDispute(reference),
         FailTransfer(reference), Defer(step), Start(step), Resend(step), Accept(step), Fail(step), RecordPayout(step),
-        Note(step),
+        Note(step), Allow(position),
     }
     Fact { Obstacle(name), Recipient(digest) }
     Entry {

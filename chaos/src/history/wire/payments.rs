@@ -22,7 +22,7 @@ pub fn name_message(payment: &PaymentName) -> v1::PaymentName {
     }
 }
 
-pub(super) const fn position(place: Place) -> v1::Position {
+pub const fn position(place: Place) -> v1::Position {
     v1::Position { log_index: place.log_index, offset: place.offset }
 }
 

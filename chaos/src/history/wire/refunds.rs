@@ -23,7 +23,7 @@ pub fn refund_command_message(request: &Request) -> Option<admin::RefundCommand>
         Request::Refund { payment, step } => (Some(name_message(payment)), (**step).clone()),
         _ => return None,
     };
-    Some(admin::RefundCommand { payment, command: Some(step) })
+    Some(admin::RefundCommand { payment, command: Some(step), read_index: 0 })
 }
 
 pub(super) fn failure(wire: &v1::FailedTransfer) -> Option<FailureSeen> {

@@ -58,6 +58,7 @@ pub fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEntry)> {
             RefundStep::Abandon(number) => (payment, Entry::AbandonedAttempt(*number)),
             RefundStep::SetPolicy(..)
             | RefundStep::Approve(..)
+            | RefundStep::Allow(..)
             | RefundStep::Claim(..)
             | RefundStep::Unclaim(..)
             | RefundStep::Retry(..)

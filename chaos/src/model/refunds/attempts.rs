@@ -219,6 +219,9 @@ impl Ledger {
         {
             return Err("REFUND_NOT_AUTOMATIC");
         }
+        if self.doubt_of_order(name).is_some() {
+            return Err("REFUND_NOT_AUTOMATIC");
+        }
         // A request that is sent again on a later day also counts against that day's cap.
         if day_in_jakarta(attempt.sent_at_ms) < day_in_jakarta(self.now_ms) {
             if self.exceeds_cap(attempt.amount_idr) {

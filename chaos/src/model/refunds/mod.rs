@@ -7,13 +7,16 @@
 
 mod approvals;
 mod attempts;
+mod doubts;
 mod failures;
 #[cfg(test)]
 mod tests;
 
 pub use approvals::manual_entry;
 
-use stampede_chaos_history::{PaymentName, PayoutSeen, Place, RefundReason, RefundStep, Text};
+use stampede_chaos_history::{
+    PaymentName, PayoutSeen, Place, RefundReason, RefundStep, Text, wire,
+};
 use stampede_chaos_proto::admin::RefundPolicy;
 use stampede_chaos_proto::v1::{RefundPayer, RefundState};
 
@@ -116,6 +119,9 @@ impl Ledger {
         if let RefundStep::Approve(entry) = step {
             return Ok(self.approve(place, id, entry));
         }
+        if let RefundStep::Allow(entry) = step {
+            return self.allow_entry(place, id, wire::place(*entry));
+        }
         let name = &self.find_payment(id).ok_or("PAYMENT_UNKNOWN")?.0.clone();
         match step {
             RefundStep::OpenDispute(reference) => self.open_dispute(place, name, reference),
@@ -134,7 +140,9 @@ impl Ledger {
             RefundStep::Note(note) => self.note_attempt(place, name, note),
             RefundStep::Fail(fail) => self.fail_attempt(place, name, fail),
             RefundStep::RecordPayout(paid) => Ok(self.record_payout(place, name, paid)),
-            RefundStep::SetPolicy(_) | RefundStep::Approve(_) => Err("INVALID_FIELD"),
+            RefundStep::SetPolicy(_) | RefundStep::Approve(_) | RefundStep::Allow(_) => {
+                Err("INVALID_FIELD")
+            }
         }
     }
 
@@ -177,7 +185,11 @@ impl Ledger {
     fn retry(&mut self, place: Place, name: &PaymentName) -> Decided {
         self.check_due(name)?;
         self.progress(name).refusal_while_in_flight().map_or(Ok(()), Err)?;
+        let is_in_doubt = self.doubt_of_order(name).is_some() && self.check_hold(name).is_ok();
         Ok(self.step_unless_repeated(place, name, |it| {
+            if is_in_doubt && it.doubt_for_clerk().is_none() {
+                it.checked = Some(place);
+            }
             it.obstacle = Text::new();
             it.failures = 0;
             it.is_released = true;
@@ -212,6 +224,10 @@ impl Ledger {
         if let Some((obstacle, _)) = self.hold_on_payout(name) {
             return (RefundPayer::Nobody, obstacle);
         }
+        if let Some(doubt) = self.doubt_of_order(name) {
+            return (RefundPayer::Clerk, self.progress(name).doubt_for_clerk().unwrap_or(doubt));
+        }
+
         let refund = &self.refunds[name];
         let progress = self.progress(name);
         let policy = &self.payouts.policy;
@@ -239,13 +255,18 @@ impl Ledger {
         }
     }
 
+    fn any_doubt(&self, name: &PaymentName) -> Option<&str> {
+        let progress = self.progress(name);
+        let stored = Some(progress.obstacle.as_str()).filter(|stored| DOUBTS.contains(stored));
+        progress.doubt_for_clerk().or(self.doubt_of_order(name)).or(stored)
+    }
+
     /// Whether the list of refunds to pay by hand includes this refund. The refund must be due.
     pub fn is_payable_by_hand(&self, name: &PaymentName) -> bool {
         let (payer, _) = self.next_payer(name);
-        let is_doubtful = DOUBTS.contains(&self.progress(name).obstacle.as_str());
         self.progress(name).refusal_while_in_flight().is_none()
             && payer == RefundPayer::Clerk
-            && !is_doubtful
+            && self.any_doubt(name).is_none()
     }
 
     /// The payout state that a node must show for this payment's refund. The refund must exist.
@@ -258,8 +279,7 @@ impl Ledger {
             let payer = if awaits_portal { RefundPayer::Portal } else { RefundPayer::Automatic };
             (RefundState::InFlight, (payer, progress.noted_obstacle.as_str()))
         } else if progress.claim.is_some() {
-            let stored = progress.obstacle.as_str();
-            let obstacle = if DOUBTS.contains(&stored) { stored } else { "claimed" };
+            let obstacle = self.any_doubt(name).unwrap_or("claimed");
             (RefundState::InFlight, (RefundPayer::Clerk, obstacle))
         } else {
             match self.next_payer(name) {

@@ -8,18 +8,22 @@
 //! A disaster ends the incidents that are in flight. The recovery reports again what the gateway
 //! had done by then, and no incident starts until it has.
 
+mod doubts;
 mod plan;
 mod returns;
 mod second_clerk;
+mod wrong_entries;
 
+pub use doubts::decide_doubts;
 pub(super) use plan::draw_incidents;
 pub use plan::{Incident, Reversal};
 pub use second_clerk::enter_with_approval;
+pub(crate) use wrong_entries::WrongEntry;
 
 use stampede_chaos_client::Transport;
 use stampede_chaos_history::{
-    Consistency, HistoryClosed, Outcome, PaymentName, Place, ProviderStep, Purpose, Read,
-    ReadAnswer, Request, Written,
+    Consistency, HistoryClosed, Outcome, PaymentName, ProviderStep, Purpose, Read, ReadAnswer,
+    Request,
 };
 
 use super::Workload;
@@ -76,41 +80,6 @@ impl Workload {
         Ok(if let Outcome::Read(Read { answer, .. }) = outcome { Some(answer) } else { None })
     }
 
-    /// Makes a wrong entry, and returns its position.
-    pub(crate) async fn enter_wrongly(
-        &self,
-        wrong: Request,
-    ) -> Result<Option<Place>, HistoryClosed> {
-        let outcome = self.insist(Purpose::Mistake, wrong, UNARY).await?;
-        Ok(if let Outcome::Written(Written { receipt, .. }) = outcome {
-            Some(receipt.place)
-        } else {
-            None
-        })
-    }
-
-    /// Corrects an entry. It then sends the same correction again, and a conflicting correction
-    /// with another reason.
-    pub(crate) async fn correct(
-        &self,
-        payment: &PaymentName,
-        entry: Place,
-    ) -> Result<(), HistoryClosed> {
-        for (purpose, reason) in [
-            (Purpose::Traffic, "mistyped"),
-            (Purpose::Duplicate, "mistyped"),
-            (Purpose::Conflict, "other"),
-        ] {
-            self.insist(
-                purpose,
-                Request::CorrectEntry { payment: payment.clone(), entry, reason: reason.into() },
-                UNARY,
-            )
-            .await?;
-        }
-        Ok(())
-    }
-
     /// Returns money to the buyer at the gateway, and reports the reversal to the cluster.
     pub async fn reverse(&self, charge: &Charge, reversal: &Reversal) -> Result<(), HistoryClosed> {
         let Reversal { reference, kind, amount_idr, way, is_repeated, .. } = reversal.clone();
@@ -126,20 +95,21 @@ impl Workload {
     }
 }
 
-/// Plays the part of an incident that comes before the buyer's payment.
+/// Plays the part of an incident that comes before the buyer's payment. Returns a wrong entry that
+/// the clerk notices only after that payment.
 pub(crate) async fn before_payment(
     workload: &Workload,
     buyer: &Buyer,
     incident: &Incident,
-) -> Result<(), HistoryClosed> {
+) -> Result<Option<WrongEntry>, HistoryClosed> {
     let charge = &buyer.payments[0];
     let order = buyer.order;
     let price_idr = charge.amount_idr - charge.fee_idr;
     let (payment, amount_idr, document) = match incident {
-        Incident::SellerFault => return Ok(()),
+        Incident::SellerFault => return Ok(None),
         Incident::Reversed { .. } => {
             workload.provider.keep_from_clerk(&charge.payment);
-            return Ok(());
+            return Ok(None);
         }
         // The clerk types one zero too many.
         Incident::WrongAmount => (charge.payment.clone(), price_idr * 10, None),
@@ -152,16 +122,36 @@ pub(crate) async fn before_payment(
             *document,
         ),
     };
+
     workload.provider.keep_from_clerk(&payment);
-    let wrong =
+    let request =
         Request::RecordPayment { payment: payment.clone(), order, amount_idr, details: None };
-    let Some(entry) = workload.enter_wrongly(wrong).await? else { return Ok(()) };
+    let Some(wrong) = workload.enter_wrongly(&payment, request).await? else { return Ok(None) };
     if let Some(document) = document {
         workload
             .insist(Purpose::Traffic, Request::StampDocument { order, document }, UNARY)
             .await?;
     }
-    workload.correct(&payment, entry).await
+
+    // For every other buyer, the clerk had a receipt for the money whose notification now follows.
+    let is_from_receipt = payment != charge.payment && buyer.number.is_multiple_of(2);
+    if is_from_receipt && workload.has_lasting_corrections().await {
+        return Ok(Some(wrong));
+    }
+    workload.correct(&wrong).await.map(|()| None)
+}
+
+/// Reads the buyer's payment, whose refund must be in doubt beside the clerk's entry for the same
+/// money. The clerk then corrects that entry.
+pub(crate) async fn after_late_notification(
+    workload: &Workload,
+    buyer: &Buyer,
+    wrong: &WrongEntry,
+) -> Result<(), HistoryClosed> {
+    let payment = buyer.payments[0].payment.clone();
+    let get = Request::GetPayment { payment, consistency: Consistency::Linearizable };
+    workload.look_up(get).await?;
+    workload.correct(wrong).await
 }
 
 /// Plays the rest of an incident, once the buyer has paid and used the stamps.

@@ -29,8 +29,8 @@ pub enum Incident {
     },
     /// A clerk records the payment with a wrong amount.
     WrongAmount,
-    /// A clerk records a payment that nobody made, which issues the stamps. The buyer may stamp a
-    /// document before the clerk corrects the entry.
+    /// A clerk records a payment that nobody made, or that the gateway reports later. It issues the
+    /// stamps, and the buyer may stamp a document before the clerk corrects the entry.
     WrongOrder {
         document: Option<Digest>,
     },

@@ -72,7 +72,7 @@ impl Workload {
 
         for reversal in &seen.reversals {
             if reversal.place > settled.place && reversal.effect.refund_part_idr > 0 {
-                self.correct(&seen.payment, reversal.place).await?;
+                self.send_correction(&seen.payment, reversal.place).await?;
             }
         }
         Ok(())
@@ -110,9 +110,9 @@ impl Workload {
         if is_late { self.open_dispute(charge, WON_DISPUTE).await } else { Ok(()) }
     }
 
-    /// Tries to correct a disputed payment, which must be refused. The request goes through
-    /// `enter_wrongly`, which waits until every unanswered attempt has expired. Otherwise a node
-    /// could apply such an attempt after the dispute has ended.
+    /// Tries to correct a disputed payment, which must be refused. As a mistake, the request is
+    /// followed by a wait until every unanswered attempt has expired. Otherwise a node could apply
+    /// such an attempt after the dispute has ended.
     async fn try_to_correct(&self, charge: &Charge) -> Result<(), HistoryClosed> {
         let get = Request::GetPayment {
             payment: charge.payment.clone(),
@@ -122,13 +122,12 @@ impl Workload {
         if seen.open_disputes.is_empty() {
             return Ok(());
         }
-        self.enter_wrongly(Request::CorrectEntry {
+        let correction = Request::CorrectEntry {
             payment: seen.payment,
             entry: seen.recorded,
             reason: "disputed".into(),
-        })
-        .await
-        .map(drop)
+        };
+        self.insist(Purpose::Mistake, correction, UNARY).await.map(drop)
     }
 
     async fn fail_transfer(

@@ -44,13 +44,16 @@ pub async fn enter_with_approval(workload: &Workload) -> Result<(), HistoryClose
         amount_idr: AMOUNT_IDR,
         details: None,
     };
-    workload.enter_wrongly(wrong.clone()).await?;
+    workload.enter_wrongly(&payment, wrong.clone()).await?;
     approve(&wrong).await?;
-    let Some(entry) = workload.enter_wrongly(wrong).await? else { return Ok(()) };
+    let Some(wrong) = workload.enter_wrongly(&payment, wrong).await? else { return Ok(()) };
 
-    let correction =
-        Request::CorrectEntry { payment: payment.clone(), entry, reason: "mistyped".into() };
+    let correction = Request::CorrectEntry {
+        payment: payment.clone(),
+        entry: wrong.place,
+        reason: "mistyped".into(),
+    };
     workload.insist(Purpose::Conflict, correction.clone(), UNARY).await?;
     approve(&correction).await?;
-    workload.correct(&payment, entry).await
+    workload.correct(&wrong).await
 }

@@ -475,6 +475,7 @@ fn v12_absent_write_takes_effect_later() {
         let term = last.term;
         let proposed_at_ms = last.proposed_at_ms;
         run.log.push(admin::ExportLogResponse {
+            feature_level: 0,
             log_index,
             term,
             proposed_at_ms,

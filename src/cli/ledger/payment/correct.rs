@@ -35,7 +35,7 @@ pub(crate) struct CorrectArgs {
     approval: ApproveArgs,
 }
 
-fn parse_entry(text: &str) -> Result<Position, &'static str> {
+pub(super) fn parse_entry(text: &str) -> Result<Position, &'static str> {
     let parts = text
         .trim()
         .split_once('.')

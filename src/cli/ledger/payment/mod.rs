@@ -1,5 +1,6 @@
-//! `payment get|list|reverse|correct|dispute|reinstate`: recorded payments and what became of them.
+//! `payment get|list|reverse|correct|allow|dispute|reinstate`: payments and what became of them.
 
+mod allow;
 pub(super) mod correct;
 pub(super) mod reverse;
 pub(super) mod status;
@@ -35,12 +36,16 @@ pub(crate) enum PaymentCommand {
     /// Undo a wrong payment, or a wrong settlement of its refund, by a correcting entry
     ///
     /// A corrected payment leaves the ledger, so the true one can be recorded under its id. Stamps
-    /// that it issued are voided. After a corrected settlement the refund is due again.
+    /// that it issued are voided. After a corrected settlement the refund is due again. From
+    /// feature level 5, the ledger refuses every repeat of the wrong entry.
     ///
     /// If a refund was paid both by hand and at the gateway, give the --entry that `payment get`
     /// advises. That books the second transfer, and needs feature level 4.
     #[command(after_help = examples!("stampede payment correct manual/receipt-1 --reason wrong-order"))]
     Correct(correct::CorrectArgs),
+    /// Allow a corrected payment or settlement to be recorded again, if it was right after all
+    #[command(after_help = examples!("stampede payment allow manual/receipt-1"))]
+    Allow(allow::AllowArgs),
     /// Record that the buyer's bank disputes a payment, which holds its refund
     ///
     /// End the dispute under the same reference: with `payment reverse --kind chargeback` if it is
@@ -83,6 +88,7 @@ pub(crate) async fn run(global: &Global, command: PaymentCommand) -> Result<(), 
         PaymentCommand::List(args) => list::payments(global, args).await,
         PaymentCommand::Reverse(args) => reverse::run(global, args).await,
         PaymentCommand::Correct(args) => correct::run(global, args).await,
+        PaymentCommand::Allow(args) => allow::run(global, args).await,
         PaymentCommand::Dispute(args) => undo::dispute(global, args).await,
         PaymentCommand::Reinstate(args) => undo::run(global, args, undo::Undo::Reversal).await,
     }
@@ -119,6 +125,9 @@ pub(super) fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
 async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
     let payment = fetch(global, args.name()).await?;
     status::warn_of_assumed_duplicates(&payment);
+    if let Some(refund) = &payment.refund {
+        status::warn_of_other_payments(refund);
+    }
 
     let reversals = payment.reversals.iter().map(|reversal| {
         json!(format!(

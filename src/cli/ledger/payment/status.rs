@@ -64,6 +64,28 @@ pub(super) fn warn_of_assumed_duplicates(payment: &Payment) {
     }
 }
 
+/// Says what a clerk must decide, if the order's other payments put the refund in doubt.
+/// Returns whether they do.
+pub(crate) fn warn_of_other_payments(refund: &Refund) -> bool {
+    let name = refund.payment.clone().unwrap_or_default();
+    let name = format!("{}/{}", name.gateway, name.payment_id);
+    let order = format!("`stampede order get {}`", refund.order_id);
+
+    match Obstacle::named(&refund.obstacle) {
+        Some(Obstacle::SameMoney) => note!(
+            "warning: find each payment of {order} at its gateway or bank. If two are the same \
+             money, undo the one that issued no stamps with `stampede payment correct`. Only if \
+             each one arrived, run `stampede refund retry {name}`"
+        ),
+        Some(Obstacle::FirstPaymentReturned) => note!(
+            "warning: this payment may be all that pays for the stamps of {order}. Only if the \
+             buyer is still owed all of it, run `stampede refund retry {name}`"
+        ),
+        _ => return false,
+    }
+    true
+}
+
 /// Returns the refund's fields for a row in a list of payments.
 pub(crate) fn summary(refund: Option<&Refund>) -> Record {
     vec![

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_domain::FeatureLevel;
 use stampede_input::gateway::Source;
 use stampede_input::typed;
 use stampede_input::typed::dates::DateOrder;
@@ -20,7 +21,7 @@ use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::approve::ApproveArgs;
 use super::feature_level;
-use super::list::each_payment;
+use super::list::{corrected_entries, each_payment};
 use super::transfers::ColumnArgs;
 use crate::Global;
 use crate::output::pages::{self, ListPage};
@@ -103,6 +104,9 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     }
     let mut intake = read_statement(args)?;
     let level = feature_level(global).await?;
+    if level >= FeatureLevel::FIVE {
+        corrected_entries(global).await?.into_iter().for_each(|entry| intake.add_corrected(entry));
+    }
     let mut added = Ok(());
     let add = |payment| {
         if added.is_ok() {

@@ -13,8 +13,18 @@ use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
 use crate::ledger::payment::{self, PaymentArgs, confirm, status};
+use crate::ledger::read_index;
 use crate::ledger::{describe_commit_info, describe_present};
 use crate::output::{self, note, rupiah};
+
+#[derive(Debug, Args)]
+pub(crate) struct RetryArgs {
+    #[command(flatten)]
+    payment: PaymentArgs,
+    /// Skip the question about the order's other payments, for scripts
+    #[arg(long)]
+    yes: bool,
+}
 
 #[derive(Debug, Args)]
 pub(crate) struct AbandonArgs {
@@ -30,19 +40,24 @@ pub(crate) struct AbandonArgs {
     approval: ApproveArgs,
 }
 
-pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
-    let (gateway, payment_id) = args.name();
+pub(super) async fn retry(global: &Global, args: &RetryArgs) -> Result<(), Failure> {
+    let read_index = read_index(global).await?;
+    let shown = payment::fetch(global, args.payment.name()).await?.refund;
+    if !args.yes && shown.as_ref().is_some_and(status::warn_of_other_payments) {
+        confirm("You have checked the order's payments, and the buyer is owed this one.", "--yes")?;
+    }
+
+    let (gateway, payment_id) = args.payment.name();
     let name = format!("{gateway}/{payment_id}");
     let call = Call::write(
         "retrying the refund",
         format!("stampede payment get {name}"),
         "repeat the command",
     );
-    let retried = global
-        .admins()
-        .send(&call, Client::retry_refund, &RetryRefundRequest { gateway, payment_id })
-        .await?;
-    let refund = payment::fetch(global, args.name()).await?.refund;
+    let message = RetryRefundRequest { gateway, payment_id, read_index };
+    let retried = global.admins().send(&call, Client::retry_refund, &message).await?;
+
+    let refund = payment::fetch(global, args.payment.name()).await?.refund;
     if let Some(refund) = &refund
         && refund.settled.is_none()
         && refund.payer() != RefundPayer::Automatic

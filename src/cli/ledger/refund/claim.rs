@@ -11,18 +11,19 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::SettlementReference;
+use stampede_domain::refund::payout::UNREACHABLE_BATCH;
 use stampede_proto::admin::console_service_client::ConsoleServiceClient;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
 use stampede_proto::admin::{ClaimRefundRequest, ListRefundsRequest, SearchRequest};
 use stampede_proto::v1::{Refund, RefundPayer, RefundReason, RefundState};
-use stampede_refunds::survey::UNREACHABLE_BATCH;
 use uuid::Uuid;
 
 use super::list::{self, FilterArgs, each_refund};
 use crate::Global;
 use crate::connection::Call;
-use crate::ledger::payment::status::is_in_doubt;
+use crate::ledger::payment::status::{is_in_doubt, warn_of_other_payments};
 use crate::ledger::payment::{self, PaymentArgs, confirm};
+use crate::ledger::read_index;
 use crate::ledger::{has_reason, recovery};
 use crate::limits::ROWS_IN_FLIGHT;
 use crate::output::{self, Record, counted, note, rupiah};
@@ -62,8 +63,14 @@ const COLUMNS: [&str; 8] =
     ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "batch", "doubt"];
 /// Refusals which mean that a refund was settled, corrected, claimed, disputed or sent to a gateway
 /// after it was listed. Such a refund is left out of the batch.
-const TAKEN: [&str; 5] =
-    ["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED", "PAYMENT_DISPUTED"];
+const TAKEN: [&str; 6] = [
+    "PAYMENT_UNKNOWN",
+    "REFUND_UNKNOWN",
+    "ATTEMPT_STALE",
+    "ATTEMPT_OPEN",
+    "REFUND_CLAIMED",
+    "PAYMENT_DISPUTED",
+];
 
 fn parse_batch(text: &str) -> Result<String, String> {
     SettlementReference::new(text).map(|batch| batch.to_string()).map_err(|limit| limit.to_string())
@@ -73,12 +80,13 @@ fn batch_of(refund: &Refund) -> Option<&str> {
     refund.claim.as_ref().map(|claim| claim.batch.as_str())
 }
 
-fn request(refund: &Refund, batch: &str) -> ClaimRefundRequest {
+fn request(refund: &Refund, batch: &str, read_index: u64) -> ClaimRefundRequest {
     let name = refund.payment.clone().unwrap_or_default();
     ClaimRefundRequest {
         gateway: name.gateway,
         payment_id: name.payment_id,
         batch: batch.to_owned(),
+        read_index,
     }
 }
 
@@ -166,12 +174,14 @@ async fn claim_by_name(
     message: &ClaimRefundRequest,
 ) -> Result<(Refund, bool), Failure> {
     let (refund, is_repeat) = send_claim(global, message).await?;
-    if !is_in_doubt(&refund) {
+    // Nobody pays a parked refund, so its doubt needs no answer.
+    if !is_in_doubt(&refund) || message.batch == UNREACHABLE_BATCH {
         return Ok((refund, is_repeat));
     }
 
     note!("warning: this refund is in doubt ({}): {}", refund.obstacle, refund.explanation);
-    let question = "Type yes if the gateway confirms that the buyer is still owed this money:";
+    warn_of_other_payments(&refund);
+    let question = "Type yes if you have checked that the buyer is still owed this money:";
     if args.yes || output::prompt(question).as_deref() == Some("yes") {
         return Ok((refund, is_repeat));
     }
@@ -179,12 +189,14 @@ async fn claim_by_name(
     // An earlier run's claim stays, because its transfer may have been made.
     let is_from_earlier_run = is_repeat && args.batch.is_some();
     if !is_from_earlier_run {
-        send_unclaim(global, message).await?;
+        let read_index = read_index(global).await?;
+        send_unclaim(global, &ClaimRefundRequest { read_index, ..message.clone() }).await?;
     }
     Err(Failure::new(
         Code::RefusedForSafety,
         "the refund is in doubt, and the claim was not confirmed: do not pay it",
-        "check it at the gateway, and add --yes only if the buyer is still owed the money",
+        "check the order's payments at the gateway, and add --yes only if the buyer is still owed \
+         the money",
     ))
 }
 
@@ -194,6 +206,7 @@ async fn claim_many(
     batch: &str,
 ) -> Result<Vec<(Refund, bool)>, Failure> {
     let filter = args.resolve(global).await?;
+    let read_index = read_index(global).await?;
     let mut wanted = Vec::new();
     let paid_by_clerks = ListRefundsRequest {
         payers: vec![RefundPayer::Clerk.into()],
@@ -213,7 +226,7 @@ async fn claim_many(
         } else if filter.matches(&refund)
             && batch_of(&refund).is_none_or(|claimed| claimed == batch)
         {
-            wanted.push((refund.claim.is_none(), request(&refund, batch)));
+            wanted.push((refund.claim.is_none(), request(&refund, batch, read_index)));
         }
     };
     each_refund(global, paid_by_clerks, take).await?;
@@ -272,7 +285,8 @@ pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failur
     note!("claiming for batch {batch}");
     let claimed = match args.payment.optional_name() {
         Some((gateway, payment_id)) => {
-            let message = ClaimRefundRequest { gateway, payment_id, batch };
+            let read_index = read_index(global).await?;
+            let message = ClaimRefundRequest { gateway, payment_id, batch, read_index };
             vec![claim_by_name(global, &args, &message).await?]
         }
         None => claim_many(global, &args.filter, &batch).await?,
@@ -323,6 +337,7 @@ async fn claims_to_end(global: &Global, args: &UnclaimArgs) -> Result<Vec<Refund
 }
 
 pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Failure> {
+    let read_index = read_index(global).await?;
     let claimed = claims_to_end(global, &args).await?;
     if claimed.is_empty() {
         return Err(Failure::new(
@@ -343,7 +358,7 @@ pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Fa
         )?;
     }
     let end = async |refund: &Refund| {
-        let message = request(refund, batch_of(refund).unwrap_or_default());
+        let message = request(refund, batch_of(refund).unwrap_or_default(), read_index);
         send_unclaim(global, &message).await
     };
     stream::iter(&claimed).map(end).buffered(ROWS_IN_FLIGHT).try_collect::<()>().await?;

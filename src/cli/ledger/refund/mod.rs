@@ -65,7 +65,7 @@ pub(crate) enum RefundCommand {
     /// for a refund that was paid by hand. It clears a doubt too, so check such a refund at its
     /// gateway first.
     #[command(after_help = examples!("stampede refund retry xendit/inv-1"))]
-    Retry(PaymentArgs),
+    Retry(attempt::RetryArgs),
     /// Give up an automatic attempt that its gateway will never pay
     ///
     /// The buyer may have the money even if the gateway's dashboard shows nothing yet. First have

@@ -254,7 +254,7 @@ fn record_again<V: LedgerView>(
 ) -> Result<Result<(), Refusal>, V::Error> {
     let reason = CorrectionReason::new(REASON).expect("one short line");
     let decision =
-        correct_entry::decide(&draft.view, step, &payment.name, payment.recorded, &reason)?;
+        correct_entry::undo(&draft.view, step, &payment.name, payment.recorded, &reason)?;
     let outcome = draft.take(decision)?;
     let Outcome::EntryCorrected(correction) = outcome else { return Ok(Err(refusal_of(&outcome))) };
     effects.corrected = Some(*correction);

@@ -11,6 +11,7 @@ use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
 use crate::names::{PaymentName, Rupiah};
 use crate::payment::Payment;
+use crate::payment::clerk_record::ClerkRecord;
 use crate::refund::approval::{Approval, ManualEntry};
 use crate::refund::command::RefundOutcome;
 
@@ -20,6 +21,7 @@ pub(super) fn decide<V: LedgerView>(
     caller: Option<&Caller>,
     payment: &PaymentName,
     entry: &ManualEntry,
+    read_index: Option<u64>,
 ) -> Result<Decision, V::Error> {
     let Some(by) = caller.copied() else {
         return Ok(Decision::refused(step.place, Refusal::CallerUnknown));
@@ -29,14 +31,17 @@ pub(super) fn decide<V: LedgerView>(
     {
         return Ok(Decision::replayed(known.place, done()));
     }
-    let approval = Approval {
-        payment: payment.clone(),
-        entry: entry.clone(),
-        by,
-        place: step.place,
-        at: step.now,
-    };
-    Ok(Decision::done(step.place, done(), vec![Change::Approval(Box::new(approval))]))
+
+    let record = view.clerk_record(payment)?;
+    let mut record = record.unwrap_or_else(|| ClerkRecord::empty(payment.clone()));
+    if let Some(latest) = &record.approval
+        && read_index.is_some_and(|index| index < latest.place.log_index)
+    {
+        return Ok(Decision::refused(step.place, Refusal::AttemptStale));
+    }
+
+    record.approval = Some(Approval { entry: entry.clone(), by, place: step.place, at: step.now });
+    Ok(Decision::done(step.place, done(), vec![Change::Approval(Box::new(record))]))
 }
 
 /// Returns the `decision` for `command` unchanged, or a refusal if the command needs a second

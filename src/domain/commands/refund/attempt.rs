@@ -68,6 +68,9 @@ impl Owed {
         stale_unless(self.refund.settled.is_none())?;
         self.check_hold()?;
         self.check_policy(attempt.channel)?;
+        if self.doubt.is_some() {
+            return Err(Refusal::RefundNotAutomatic);
+        }
         if day_of(self.step.now) > day_of(attempt.sent_at) {
             self.check_cap()?;
             self.totals.payouts.spend(attempt.amount, self.step.now);
@@ -198,7 +201,7 @@ impl Owed {
     /// portal for a payout link.
     fn check_payer(&self, channel: Channel) -> Result<(), Refusal> {
         let payer = if channel == Channel::Refund { Payer::Leader } else { Payer::Portal };
-        let status = self.context().status(&self.refund, &self.payment);
+        let status = self.context().status(&self.refund, &self.payment, self.doubt);
         if status.payer == payer { Ok(()) } else { Err(Refusal::RefundNotAutomatic) }
     }
 

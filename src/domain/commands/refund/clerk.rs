@@ -4,7 +4,7 @@ use super::Owed;
 use crate::caller::Caller;
 use crate::decision::{Decision, Refusal};
 use crate::limits;
-use crate::names::SettlementReference;
+use crate::names::{Place, SettlementReference};
 use crate::refund::obstacle::Obstacle;
 use crate::refund::payout::{AttemptState, Claim, Payout};
 
@@ -47,11 +47,21 @@ impl Owed {
         }
     }
 
-    pub(super) fn retry(mut self) -> Result<Decision, Refusal> {
+    /// `read_index` is the log index up to which the clerk has seen the order's payments.
+    pub(super) fn retry(mut self, read_index: Option<u64>) -> Result<Decision, Refusal> {
         self.check_waiting()?;
         self.check_unclaimed()?;
-        let retried =
+
+        let mut retried =
             Payout { obstacle: None, failures: 0, is_released: true, ..self.refund.payout.clone() };
+        // A hold or a stored doubt hides this doubt, so the clerk has not seen it.
+        let is_hidden =
+            self.check_hold().is_err() || self.refund.payout.doubt_for_clerk().is_some();
+        if self.doubt.is_some() && !is_hidden {
+            let now = self.step.place;
+            let read = read_index.map(|log_index| Place { log_index, offset: u32::MAX });
+            retried.checked = retried.checked.max(Some(read.map_or(now, |read| read.min(now))));
+        }
         if retried == self.refund.payout {
             return Ok(Self::replayed(self.step.place));
         }

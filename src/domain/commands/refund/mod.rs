@@ -8,14 +8,16 @@ mod record_payout;
 pub(super) mod settle;
 mod undo_transfer;
 
-use super::{Step, find_payment};
+use super::{Step, corrected_entries, find_payment};
 use crate::caller::Caller;
 use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::doubt;
 use crate::ledger::LedgerView;
 use crate::names::Place;
 use crate::payment::Payment;
 use crate::refund::Refund;
 use crate::refund::command::{RefundCommand, RefundOutcome, RefundStep};
+use crate::refund::obstacle::Obstacle;
 use crate::refund::policy::RefundPolicy;
 use crate::refund::status::RefundContext;
 use crate::totals::Totals;
@@ -30,11 +32,18 @@ pub(super) fn decide<V: LedgerView>(
         RefundCommand::SetPolicy(policy) => {
             return Ok(set_policy(view.totals()?, step, caller, *policy));
         }
-        RefundCommand::Of(name, action) => (name, action),
+        RefundCommand::Of(name, action) | RefundCommand::AsOf(_, name, action) => (name, action),
     };
+    let read_index = command.read_index();
+
+    // These two steps need no payment.
     if let RefundStep::Approve(entry) = action {
-        return approval::decide(view, step, caller, name, entry);
+        return approval::decide(view, step, caller, name, entry, read_index);
     }
+    if let RefundStep::Allow { entry } = action {
+        return corrected_entries::allow(view, step, name, *entry);
+    }
+
     let Some(payment) = find_payment(view, step, name)? else {
         return Ok(Decision::refused(step.place, Refusal::PaymentUnknown));
     };
@@ -49,6 +58,7 @@ pub(super) fn decide<V: LedgerView>(
             return record_payout::decide(view, step, payment, *number, *paid, reference);
         }
         RefundStep::Approve(_)
+        | RefundStep::Allow { .. }
         | RefundStep::Claim { .. }
         | RefundStep::Unclaim { .. }
         | RefundStep::Retry
@@ -63,11 +73,14 @@ pub(super) fn decide<V: LedgerView>(
     let Some(refund) = view.refund(&payment.name)? else {
         return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
     };
-    let owed = Owed { step, payment, refund, totals: view.totals()? };
+
+    let is_overtaken = read_index.is_some_and(|index| index < refund.payout.step_index);
+    let doubt = doubt::from_other_payments(view, step.level, &refund, &payment)?;
+    let owed = Owed { step, payment, refund, doubt, totals: view.totals()? };
     let decided = match action {
         RefundStep::Claim { batch } => owed.claim(batch, caller),
         RefundStep::Unclaim { batch } => Ok(owed.unclaim(batch)),
-        RefundStep::Retry => owed.retry(),
+        RefundStep::Retry => owed.retry(read_index),
         RefundStep::Abandon { number } => owed.abandon(*number),
         RefundStep::Defer { attempts, obstacle } => owed.defer(*attempts, *obstacle),
         RefundStep::Start { number, channel, amount } => owed.start(*number, *channel, *amount),
@@ -80,11 +93,17 @@ pub(super) fn decide<V: LedgerView>(
         }
         RefundStep::Note { number, note } => owed.note(*number, *note),
         RefundStep::Approve(_)
+        | RefundStep::Allow { .. }
         | RefundStep::OpenDispute { .. }
         | RefundStep::FailTransfer { .. }
         | RefundStep::RecordPayout { .. } => unreachable!("decided above"),
     };
-    Ok(decided.unwrap_or_else(|refusal| Decision::refused(step.place, refusal)))
+
+    let decision = decided.unwrap_or_else(|refusal| Decision::refused(step.place, refusal));
+    if is_overtaken && !decision.changes.is_empty() {
+        return Ok(Decision::refused(step.place, Refusal::AttemptStale));
+    }
+    Ok(decision)
 }
 
 fn done() -> Outcome {
@@ -122,6 +141,8 @@ struct Owed {
     step: Step,
     payment: Payment,
     refund: Refund,
+    /// The doubt that the order's other payments raise.
+    doubt: Option<Obstacle>,
     totals: Totals,
 }
 
@@ -135,7 +156,8 @@ impl Owed {
     }
 
     /// Stores the refund and the totals.
-    fn commit(self) -> Decision {
+    fn commit(mut self) -> Decision {
+        self.refund.payout.note_step(self.step.level, self.step.place);
         let changes = vec![Change::Refund(self.refund), Change::Totals(self.totals)];
         Decision::done(self.step.place, done(), changes)
     }

@@ -43,7 +43,9 @@ pub(in crate::commands) fn decide<V: LedgerView>(
         return refused(Refusal::RefundAmountWrong);
     }
 
-    refund.payout.claim = None;
+    if refund.payout.claim.take().is_some() {
+        refund.payout.note_step(step.level, step.place);
+    }
     Ok(pay(step, totals, refund, amount, reference))
 }
 

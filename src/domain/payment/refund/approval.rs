@@ -1,17 +1,15 @@
 //! Approvals: one clerk's consent to a manual entry that another clerk is about to make.
 //!
-//! Only the latest approval of a payment is kept. It need not be removed after use, because each
-//! entry takes effect only once.
+//! An approval is kept under the payment name that the entry will use, and replaces the earlier
+//! one. It need not be removed after use, because each entry takes effect only once.
 
 use crate::caller::Caller;
 use crate::limits;
-use crate::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SettlementReference};
+use crate::names::{LedgerTime, OrderId, Place, Rupiah, SettlementReference};
 use crate::payment::{ReversalKind, ReversedAmount};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Approval {
-    /// The payment, under the name that the approved entry will use. It need not exist yet.
-    pub payment: PaymentName,
     pub entry: ManualEntry,
     pub by: Caller,
     pub place: Place,

@@ -4,7 +4,7 @@ use super::approval::ManualEntry;
 use super::failure::FailedTransferOf;
 use super::obstacle::Obstacle;
 use super::payout::{AttemptNote, Channel};
-use crate::names::{PaymentName, Rupiah, SettlementReference};
+use crate::names::{PaymentName, Place, Rupiah, SettlementReference};
 use crate::payment::ReversedAmount;
 use crate::refund::policy::RefundPolicy;
 
@@ -14,17 +14,39 @@ pub enum RefundCommand {
     /// A step for one payment, which may be named by any of its ids. An approval must use the same
     /// id as the entry that it approves.
     Of(PaymentName, RefundStep),
+    /// A clerk's claim, retry or approval, with the log index up to which the clerk had read the
+    /// ledger. It is refused if another step has come since, so a late repeat has no effect.
+    AsOf(u64, PaymentName, RefundStep),
+}
+
+impl RefundCommand {
+    /// Returns the payment and the step, unless the command sets the policy.
+    #[must_use]
+    pub const fn step(&self) -> Option<(&PaymentName, &RefundStep)> {
+        match self {
+            Self::Of(payment, step) | Self::AsOf(_, payment, step) => Some((payment, step)),
+            Self::SetPolicy(_) => None,
+        }
+    }
+
+    /// Returns the log index up to which the clerk had read the ledger, if the command states it.
+    #[must_use]
+    pub const fn read_index(&self) -> Option<u64> {
+        if let Self::AsOf(index, ..) = self { Some(*index) } else { None }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RefundStep {
     /// Consents to another clerk's entry.
     Approve(ManualEntry),
+    /// Lets the corrected entry at this position be recorded again.
+    Allow { entry: Place },
     /// Reserves the refund for a clerk, who then pays it by hand and settles it.
     Claim { batch: SettlementReference },
     /// Ends a claim without a payout.
     Unclaim { batch: SettlementReference },
-    /// Hands the refund back to the leader, which checks it at the gateway again.
+    /// Ends the refund's doubts, and hands it back to the leader, which checks it again.
     Retry,
     /// States that the gateway will not pay the open attempt.
     Abandon { number: u32 },

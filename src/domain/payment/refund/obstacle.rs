@@ -83,6 +83,8 @@ obstacles! {
     LinkLowBalance "link_low_balance" FOUR Destination "the seller's balance at Xendit is too low for a payout link";
     LinkCallFailed "link_call_failed" FOUR Destination "the last call to a gateway for the payout link failed";
     StatusUnknown "status_unknown" FOUR Clerk "the gateway shows an unknown status, and may have paid the refund";
+    SameMoney "same_money" FIVE Derived "another payment of the order may be the same money";
+    FirstPaymentReturned "first_payment_returned" FIVE Derived "the payment that bought the stamps is disputed or has gone back";
 }
 
 impl Obstacle {
@@ -91,8 +93,7 @@ impl Obstacle {
         Self::ALL.iter().copied().find(|obstacle| obstacle.name() == name)
     }
 
-    /// Whether the gateway may have paid the refund already, or may never have received the
-    /// payment.
+    /// Whether the buyer may have the money already, or may never have paid it.
     #[must_use]
     pub const fn is_doubt(self) -> bool {
         matches!(
@@ -104,6 +105,8 @@ impl Obstacle {
                 | Self::OutcomeUnknown
                 | Self::DuplicateRequest
                 | Self::StatusUnknown
+                | Self::SameMoney
+                | Self::FirstPaymentReturned
         )
     }
 

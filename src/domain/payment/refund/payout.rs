@@ -10,6 +10,9 @@ use crate::level::FeatureLevel;
 use crate::limits;
 use crate::names::{LedgerTime, Place, Rupiah, SettlementReference};
 
+/// The batch that parks a refund. The refund stays owed, but no alert or report waits for it.
+pub const UNREACHABLE_BATCH: &str = "unreachable";
+
 /// The progress of paying one refund. In the default value, nobody has tried to pay it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Payout {
@@ -34,6 +37,11 @@ pub struct Payout {
     pub parts: Vec<PaidPart>,
     /// Notes on the open attempt. They are empty if no attempt is open.
     pub notes: AttemptNotes,
+    /// A clerk has checked the order's payments up to this position, and found the refund owed.
+    pub checked: Option<Place>,
+    /// The log index of the latest step that changed the claim, the attempt or the obstacle. It is
+    /// 0 below feature level 5.
+    pub step_index: u64,
 }
 
 impl Payout {
@@ -42,12 +50,28 @@ impl Payout {
         self.attempt.as_ref().filter(|attempt| attempt.state == AttemptState::Open)
     }
 
+    /// Whether a clerk has set the refund aside, because nobody can pay it for now.
+    #[must_use]
+    pub fn is_parked(&self) -> bool {
+        self.claim.as_ref().is_some_and(|claim| claim.batch.as_str() == UNREACHABLE_BATCH)
+    }
+
+    /// The stored obstacle, if it is a doubt that only a clerk can end.
+    pub(crate) fn doubt_for_clerk(&self) -> Option<Obstacle> {
+        self.obstacle.filter(|it| it.is_doubt() && it.remedy() == Remedy::Clerk)
+    }
+
     /// Leaves the next payout to a clerk, after one that was undone. That resolves no doubt.
     pub(crate) fn leave_to_clerk(&mut self, level: FeatureLevel) {
-        let is_in_doubt =
-            self.obstacle.is_some_and(|it| it.is_doubt() && it.remedy() == Remedy::Clerk);
-        if !is_in_doubt || level < FeatureLevel::FOUR {
+        if self.doubt_for_clerk().is_none() || level < FeatureLevel::FOUR {
             self.obstacle = Some(Obstacle::PayoutBounced);
+        }
+    }
+
+    /// Notes the position of a step, so that a request which was written before it is refused.
+    pub(crate) fn note_step(&mut self, level: FeatureLevel, place: Place) {
+        if level >= FeatureLevel::FIVE {
+            self.step_index = place.log_index;
         }
     }
 

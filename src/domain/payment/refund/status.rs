@@ -88,9 +88,15 @@ pub struct RefundContext {
 }
 
 impl RefundContext {
+    /// `doubt` is the result of [`crate::doubt::from_other_payments`].
     #[must_use]
-    pub fn status(&self, refund: &Refund, payment: &Payment) -> RefundStatus {
-        let mut status = self.status_without_dry_run(refund, payment);
+    pub fn status(
+        &self,
+        refund: &Refund,
+        payment: &Payment,
+        doubt: Option<Obstacle>,
+    ) -> RefundStatus {
+        let mut status = self.status_without_dry_run(refund, payment, doubt);
         let is_dry_run = self.payouts.policy.is_dry_run;
         let is_waiting = status.state != RefundState::InFlight && status.payer != Payer::Nobody;
         if is_dry_run && is_waiting {
@@ -111,7 +117,12 @@ impl RefundContext {
 
     /// The status that the refund would have if the dry run ended now.
     #[must_use]
-    pub fn status_without_dry_run(&self, refund: &Refund, payment: &Payment) -> RefundStatus {
+    pub fn status_without_dry_run(
+        &self,
+        refund: &Refund,
+        payment: &Payment,
+        doubt: Option<Obstacle>,
+    ) -> RefundStatus {
         if refund.settled.is_some() {
             return RefundStatus { state: RefundState::Paid, payer: Payer::Nobody, obstacle: None };
         }
@@ -120,12 +131,19 @@ impl RefundContext {
             let obstacle = refund.payout.notes.obstacle;
             return RefundStatus { state: RefundState::InFlight, payer, obstacle };
         }
+        // A doubt that was left to a clerk comes first, because a transfer may have been made.
+        let doubt = doubt.map(|doubt| refund.payout.doubt_for_clerk().unwrap_or(doubt));
         if refund.payout.claim.is_some() {
             // A claim resolves no doubt, and its holder is about to send the money.
-            let doubt = refund.payout.obstacle.filter(|obstacle| obstacle.is_doubt());
-            let obstacle = doubt.or(Some(Obstacle::Claimed));
+            let stored = refund.payout.obstacle.filter(|obstacle| obstacle.is_doubt());
+            let obstacle = doubt.or(stored).or(Some(Obstacle::Claimed));
             return RefundStatus { state: RefundState::InFlight, payer: Payer::Clerk, obstacle };
         }
+        if doubt.is_some() && self.hold(payment).is_none() {
+            let state = waiting_state(refund);
+            return RefundStatus { state, payer: Payer::Clerk, obstacle: doubt };
+        }
+
         let (payer, obstacle) = self.next_payer(refund, payment);
         if payer == Payer::Portal {
             return RefundStatus { state: RefundState::NeedsDestination, payer, obstacle };

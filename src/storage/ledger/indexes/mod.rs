@@ -20,7 +20,7 @@ mod stamps;
 pub(super) use accounts::AccountIndex;
 use hashbrown::HashMap;
 pub use reads::{BalancePage, OrderPayments};
-pub(super) use reads::{account_stamping, next_unused};
+pub(super) use reads::{account_stamping, has_unapplied_payments, next_unused, unapplied_payments};
 use stampede_domain::ledger::Edit;
 use stampede_domain::{
     AccountId, Change, DrillId, Order, OrderId, Payment, PaymentOutcome, Stamping,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use stampede_domain::doubt::issuing_payment;
 use stampede_domain::{
     AccountId, DocumentDigest, LedgerView, Order, OrderId, Payment, Place, Refund, SeriesCode,
     Stamping,
@@ -76,46 +77,12 @@ impl RocksView {
         order: Option<&Order>,
         limit: usize,
     ) -> Result<Vec<Payment>, StorageError> {
-        let has_unapplied =
-            self.records().read(keys::unapplied_payment(id, None), |_| Ok(()))?.is_some();
-        let mut found =
-            if has_unapplied { self.unapplied_payments(id, limit)? } else { Vec::new() };
-        if let Some(issue) = order.and_then(Order::issue) {
-            // If a correction undid the payment, its name is now unused or belongs to a later
-            // payment. So compare the places too.
-            found.extend(
-                self.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place),
-            );
+        let mut found = self.unapplied_payments(id, limit)?;
+        if let Some(order) = order {
+            found.extend(issuing_payment(self, order)?);
         }
         found.sort_by_key(|payment| payment.recorded);
         found.truncate(limit);
-        Ok(found)
-    }
-
-    fn unapplied_payments(&self, id: OrderId, limit: usize) -> Result<Vec<Payment>, StorageError> {
-        self.check_range_reads()?;
-        let [start, end] = [keys::FIRST_PLACE, keys::LAST_PLACE]
-            .map(|place| keys::unapplied_payment(id, Some(place)));
-        let records = self.records();
-        let mut found = Vec::new();
-        let mut cursor = records.range(start, end);
-        cursor.seek_to_first();
-        while found.len() < limit
-            && let Some(key) = cursor.value()
-        {
-            match records.read(key, decode_payment)?.filter(|payment| payment.order == id) {
-                Some(payment) => found.push(payment),
-                None if planted::hides_lost_payments() => {}
-                None => {
-                    return Err(corrupt(
-                        "index of payments by order",
-                        "refers to no payment of its order",
-                    ));
-                }
-            }
-            cursor.next();
-        }
-        cursor.status().map_err(rocks("read the ledger"))?;
         Ok(found)
     }
 
@@ -193,6 +160,44 @@ impl RocksView {
         }
         Ok(page)
     }
+}
+
+/// Returns false only if every payment that names the order has issued stamps.
+pub(in crate::ledger) fn has_unapplied_payments(
+    records: &Records<'_, impl ReadSource>,
+    id: OrderId,
+) -> Result<bool, StorageError> {
+    Ok(records.read(keys::unapplied_payment(id, None), |_| Ok(()))?.is_some())
+}
+
+/// Returns the first `limit` payments that name the order and issued no stamps, oldest first.
+pub(in crate::ledger) fn unapplied_payments(
+    records: &Records<'_, impl ReadSource>,
+    id: OrderId,
+    limit: usize,
+) -> Result<Vec<Payment>, StorageError> {
+    let [start, end] =
+        [keys::FIRST_PLACE, keys::LAST_PLACE].map(|place| keys::unapplied_payment(id, Some(place)));
+    let mut found = Vec::new();
+    let mut cursor = records.range(start, end);
+    cursor.seek_to_first();
+    while found.len() < limit
+        && let Some(key) = cursor.value()
+    {
+        match records.read(key, decode_payment)?.filter(|payment| payment.order == id) {
+            Some(payment) => found.push(payment),
+            None if planted::hides_lost_payments() => {}
+            None => {
+                return Err(corrupt(
+                    "index of payments by order",
+                    "refers to no payment of its order",
+                ));
+            }
+        }
+        cursor.next();
+    }
+    cursor.status().map_err(rocks("read the ledger"))?;
+    Ok(found)
 }
 
 pub(in crate::ledger) fn next_unused(

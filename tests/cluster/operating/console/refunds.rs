@@ -42,8 +42,8 @@ fn only_a_refund_that_waits_for_a_clerk_is_offered_to_one() {
         client.set_refund_policy(SetRefundPolicyRequest { policy: Some(policy) }).await
     });
     let by_qris =
-        v1::RecordPaymentRequest { method: "qris".to_owned(), ..payment("xendit/automatic", 1, 1) };
-    submit(&cluster, [place(1, 1), Command::RecordPayment(by_qris)]);
+        v1::RecordPaymentRequest { method: "qris".to_owned(), ..payment("xendit/automatic", 2, 1) };
+    submit(&cluster, [place(1, 1), place(2, 1), Command::RecordPayment(by_qris)]);
     submit(
         &cluster,
         [pay("bank/claimed", 1, 20), pay("bank/disputed", 1, 300), pay("bank/open", 1, 4_000)],
@@ -52,6 +52,7 @@ fn only_a_refund_that_waits_for_a_clerk_is_offered_to_one() {
         gateway: "bank".to_owned(),
         payment_id: "claimed".to_owned(),
         batch: "b-1".to_owned(),
+        read_index: 0,
     };
     step(&cluster, async |client| client.claim_refund(claim).await);
     step(&cluster, async |client| client.open_dispute(transfer("bank/disputed", "d-1")).await);
@@ -75,9 +76,9 @@ fn only_a_refund_that_waits_for_a_clerk_is_offered_to_one() {
     ];
     assert_eq!((groups.as_slice(), money.refund_policy), (&expected[..], Some(policy)));
     let history = search(&cluster, &order_id(1)).history.unwrap();
-    assert_eq!(history.refunds.len(), 4);
+    assert_eq!(history.refunds.len(), 3);
     assert!(
-        money.oldest_others.iter().all(|refund| history.refunds.contains(refund)),
+        money.oldest_others[1..].iter().all(|refund| history.refunds.contains(refund)),
         "{history:?}"
     );
 

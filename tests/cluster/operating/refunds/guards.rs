@@ -73,6 +73,8 @@ fn only_what_the_gateway_received_for_this_payment_is_refunded() {
         }
         shop.assert_unsent(&format!("{prefix}-refunded"), "books_differ", "clerk");
     }
+    shop.assert_unsent("t-twice", "same_money", "clerk");
+    shop.run("refund retry midtrans/t-twice --yes");
     shop.assert_unsent("t-twice", "not_confirmed", "clerk");
     shop.assert_unsent("t-card", "not_settled", "automatic");
     shop.gateways.charge("t-card").status = None;
@@ -90,5 +92,6 @@ fn refund_goes_to_its_own_transaction_of_an_order_id() {
     shop.assert_paid_once("t-1", AMOUNT);
     assert_eq!(shop.requests("t-2"), 0);
     shop.record("t-2", &order, AMOUNT);
+    shop.run("refund retry midtrans/t-2 --yes");
     ["t-2", "t-1"].iter().for_each(|id| shop.assert_paid_once(id, AMOUNT));
 }

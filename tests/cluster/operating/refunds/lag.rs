@@ -204,6 +204,8 @@ fn swapped_payment_goes_back_whole_unless_its_stamp_is_used() {
         let order = shop.place();
         let other = format!("{id}-other");
         shop.charge(id, &order, PRICE, QRIS, &[]);
+        shop.charge(&other, &order, PRICE, QRIS, &[]);
+        shop.gateways.charge(&other).add_refund("r-1", PRICE, Succeeded);
         shop.record(&other, &order, PRICE);
         shop.record(id, &order, PRICE);
         if is_used {
@@ -214,12 +216,12 @@ fn swapped_payment_goes_back_whole_unless_its_stamp_is_used() {
     shop.run("recover finish --no-payouts");
     shop.set_clock_ahead(LONG_LAG.status_lag);
     shop.assert_paid_once("t-unused", PRICE);
-    shop.assert_unsent("t-used", "books_differ", "clerk");
+    shop.assert_unsent("t-used", "first_payment_returned", "clerk");
     shop.assert_sound();
 }
 
 #[test]
-fn unpaid_stamp_holds_no_refund_without_a_restore() {
+fn unpaid_stamp_holds_the_refund_until_a_clerk_decides() {
     let shop = Shop::open(1, NO_LAG);
     let order = shop.place();
     shop.charge("t-second", &order, PRICE, QRIS, &[]);
@@ -229,6 +231,9 @@ fn unpaid_stamp_holds_no_refund_without_a_restore() {
     shop.run("payment reverse midtrans/t-first --kind refund --reference r-1 --yes");
     assert_eq!(shop.payment("t-first")["lost_idr"], PRICE);
     shop.turn_on();
+    shop.assert_unsent("t-second", "first_payment_returned", "clerk");
+
+    shop.run("refund retry midtrans/t-second --yes");
     shop.assert_paid_once("t-second", PRICE);
 }
 

@@ -9,4 +9,5 @@ mod look_ups;
 mod outcomes;
 mod products;
 mod refusals;
+mod second_payments;
 mod shop;

@@ -15,12 +15,13 @@ use crate::operating::stderr;
 
 /// Makes many refunds due, in batches.
 fn owe_all(shop: &Shop, ids: &[String]) {
-    let order = shop.place();
+    let (at_midtrans, at_xendit) = (shop.place(), shop.place());
     for batch in ids.chunks(100) {
         let mut commands = Vec::new();
         for id in batch {
-            shop.charge(id, &order, AMOUNT, QRIS, &[]);
-            commands.push(json!({"record_payment": payment_entry(id, &order, AMOUNT)}));
+            let order = if id.starts_with("t-") { &at_midtrans } else { &at_xendit };
+            shop.charge(id, order, AMOUNT, QRIS, &[]);
+            commands.push(json!({"record_payment": payment_entry(id, order, AMOUNT)}));
         }
         shop.rest("/v1/batches", Some(&json!({"commands": commands})));
     }

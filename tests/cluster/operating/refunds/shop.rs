@@ -305,7 +305,7 @@ impl Shop {
     }
 
     /// Brings a payment into the ledger, with the ids that its notification has.
-    fn report(&self, id: &str) {
+    pub(super) fn report(&self, id: &str) {
         let charge = self.gateways.charge(id).clone();
         let notification = match charge.product {
             // A notification would name it by its order, and the tests name it by its own id.
@@ -334,14 +334,14 @@ impl Shop {
     }
 
     /// Notifies that a payment's first refund has this status, whatever the gateway's books say.
-    pub(super) fn notify_refund(&self, id: &str, status: Status) {
+    pub(super) fn notify_refund(&self, id: &str, status: Status) -> Value {
         let mut charge = self.gateways.charge(id).clone();
         charge.refunds[0].status = status;
         let notification = match gateway_of(id) {
             "midtrans" => midtrans::notification(&charge),
             _ => xendit::refunds::notification(&charge, &charge.refunds[0]),
         };
-        self.notify(gateway_of(id), &notification);
+        self.notify(gateway_of(id), &notification)
     }
 
     /// Counts a payment's requests to pay.

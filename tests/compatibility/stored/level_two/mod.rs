@@ -12,7 +12,7 @@ use stampede_test_support::gateways::books::{Link, LinkState, Refund, Status};
 use stampede_test_support::receiver::Receiver;
 
 use self::fixture::{Answers, Outputs};
-use super::backups::kept_by_restore;
+use super::backups::assert_restored;
 use crate::harness::until;
 use crate::support::contract::ADVICE;
 use crate::support::json::assert_same_values;
@@ -137,7 +137,7 @@ fn each_released_encrypted_backup_restores_every_record_and_skips_the_lease() {
             client.run("init --wait");
             client.run("recover finish --no-payouts");
             for (line, released) in &answers.reads {
-                assert_same_values(line, &kept_by_restore(released), &client.run(line));
+                assert_restored(&mut client, line, released);
             }
             credentials::check(&mut client);
             client.run("check invariants");

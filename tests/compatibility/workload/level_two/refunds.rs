@@ -8,7 +8,7 @@ use stampede_test_support::gateways::Gateways;
 use stampede_test_support::gateways::books::{Charge, Fate, LinkState, Product, Status};
 use stampede_test_support::gateways::xendit::API_KEY;
 
-use super::{Client, buy, order};
+use super::{Client, buy, order, place};
 use crate::harness::{Cluster, until};
 use crate::workload::secure;
 
@@ -17,8 +17,10 @@ pub(crate) const PENDING: &str = "py-pending";
 /// The payment whose payout link is not claimed.
 pub(crate) const OPEN_LINK: &str = "py-open-link";
 pub(crate) const AS_CLERK: &str = "--tls-dir certs/clerk-ani";
-/// The number of the order that all these payments pay a second time.
+/// The number of the order for which all payments through Xendit come too late.
 const ORDER: u8 = 20;
+/// The number of the order that all payments through the bank pay a second time.
+const BANK_ORDER: u8 = 21;
 
 pub(crate) fn configure(cluster: &mut Cluster, gateways: &Gateways) {
     fs::write(cluster.path("xendit.key"), API_KEY).unwrap();
@@ -33,9 +35,11 @@ pub(crate) fn configure(cluster: &mut Cluster, gateways: &Gateways) {
 
 /// Returns commands that are safe to repeat.
 pub(super) fn pay_by_hand(client: &mut Client) -> Vec<String> {
-    let order = buy(client, ORDER, 1);
+    let order = buy(client, BANK_ORDER, 1);
     let pay = |id: &str, amount: u32| {
-        format!("order pay {order} --gateway bank --payment-id {id} --amount-idr {amount}")
+        format!(
+            "order pay {order} --gateway bank --payment-id {id} --amount-idr {amount} --method qris"
+        )
     };
     for id in ["claimed", "unclaimed", "bounced", "disputed", "reinstated"] {
         client.run(&pay(id, 10_000));
@@ -66,6 +70,9 @@ pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
         "settings set --automatic-refunds xendit --payout-links true --daily-refund-cap-idr \
          900000 --yes",
     );
+    place(client, ORDER, 1);
+    client.run(&format!("order cancel {}", order(ORDER)));
+
     let rejected = Fate::Error(403, "INELIGIBLE_TRANSACTION");
     let failed = Fate::Answered(Status::Failed("REFUND_FAILED"));
     for (id, method, fates, state) in [
@@ -90,9 +97,9 @@ pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
     until_state(client, "py-paid-link", "paid");
 }
 
-/// Pays the paid order again, so that a refund is due.
+/// Pays an order that takes no more money, so that a refund is due.
 pub(crate) fn overpay(client: &mut Client, gateway: &str, id: &str) {
-    let order = order(ORDER);
+    let order = order(if gateway == "bank" { BANK_ORDER } else { ORDER });
     client.run(&format!(
         "order pay {order} --gateway {gateway} --payment-id {id} --amount-idr 10000"
     ));

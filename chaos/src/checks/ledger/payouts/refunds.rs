@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use stampede_chaos_history::{DelimitedReader, PaymentName, Text, wire};
+use stampede_chaos_history::{DelimitedReader, ORDER_DOUBTS, PaymentName, Text, wire};
 use stampede_chaos_proto::admin::ScanLedgerResponse;
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
 use stampede_chaos_proto::v1::{self, Payment, Refund, RefundPayer, RefundReason, RefundState};
@@ -50,7 +50,8 @@ impl Recorded {
         }
         Self {
             owed_idr: refund.amount_idr + refund.returned_idr,
-            is_automatic: refund.reason() != RefundReason::OrderUnknown,
+            is_automatic: refund.reason() != RefundReason::OrderUnknown
+                && !ORDER_DOUBTS.contains(&refund.obstacle.as_str()),
             due_at_ms: refund.due_at_ms,
             is_settled: refund.settled.is_some(),
             is_with_clerk: refund.payer() == RefundPayer::Clerk,

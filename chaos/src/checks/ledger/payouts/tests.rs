@@ -40,7 +40,8 @@ fn wire_name(id: &str) -> v1::PaymentName {
 
 fn entry(id: &str, command: Command) -> LedgerEntry {
     let payment = Some(wire_name(id));
-    let event = Some(Event::RefundStep(RefundCommand { payment, command: Some(command) }));
+    let event =
+        Some(Event::RefundStep(RefundCommand { payment, command: Some(command), read_index: 0 }));
     LedgerEntry {
         log_index: 1,
         events: vec![LedgerEvent { offset: 0, event }],

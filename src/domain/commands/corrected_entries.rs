@@ -1,0 +1,145 @@
+//! Corrected entries: the rule that refuses a repeat of an entry that was corrected, and
+//! `AllowEntry`, by which a clerk ends that refusal. Both need feature level 5.
+//!
+//! A repeat may come from any source and at any time: a node that was paused, a bank's file, or a
+//! gateway's notification. So the rule is checked for every command that would take effect.
+
+use std::collections::BTreeSet;
+use std::iter::once;
+
+use super::{Step, find_payment};
+use crate::command::Command;
+use crate::decision::{Change, Decision, Refusal};
+use crate::description::Effect;
+use crate::ledger::LedgerView;
+use crate::ledger::payment_ids::without_prefix;
+use crate::limits;
+use crate::names::{OrderId, PaymentName, Place, Rupiah};
+use crate::payment::PaymentDetails;
+use crate::payment::clerk_record::{ClerkRecord, CorrectedEntry, EntryContent};
+use crate::refund::command::RefundOutcome;
+
+/// Returns the changes that keep `corrected` under each id of the payment `name`.
+pub(super) fn keep<V: LedgerView>(
+    view: &V,
+    name: &PaymentName,
+    corrected: &CorrectedEntry,
+) -> Result<Vec<Change>, V::Error> {
+    change_records(view, name, corrected, |entries| {
+        if entries.len() == limits::CORRECTED_ENTRIES_MAX {
+            entries.remove(0);
+        }
+        entries.push(corrected.clone());
+    })
+}
+
+/// Forgets the corrected entry at the position `entry`, so that it can be recorded again.
+pub(super) fn allow<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+    entry: Place,
+) -> Result<Decision, V::Error> {
+    let done = RefundOutcome::Done.into();
+    if view.correction(entry)?.is_none_or(|correction| correction.payment != *name) {
+        return Ok(Decision::refused(step.place, Refusal::EntryUnknown));
+    }
+    let Some(corrected) = corrected_under(view, name)?.into_iter().find(|it| it.entry == entry)
+    else {
+        return Ok(Decision::replayed(step.place, done));
+    };
+
+    let forget = |entries: &mut Vec<CorrectedEntry>| entries.retain(|it| it.entry != entry);
+    Ok(Decision::done(step.place, done, change_records(view, name, &corrected, forget)?))
+}
+
+/// Returns the refusal for a command that repeats a corrected entry.
+pub(super) fn refusal<V: LedgerView>(
+    view: &V,
+    step: Step,
+    command: &Command,
+) -> Result<Option<Refusal>, V::Error> {
+    if let Some((name, order, amount, details)) = command.as_payment() {
+        return payment_refusal(view, name, order, amount, details);
+    }
+    if let Effect::RestoredSale(sale) = command.describe().effect {
+        return payment_refusal(view, &sale.payment, sale.order, sale.amount, Some(&sale.details));
+    }
+
+    let Some((name, amount, reference)) = command.as_settlement() else { return Ok(None) };
+    let Some(payment) = find_payment(view, step, name)? else { return Ok(None) };
+    let content = EntryContent::Settlement { amount, reference: reference.clone() };
+    let is_repeat = corrected_under(view, &payment.name)?.iter().any(|it| it.content == content);
+    Ok(is_repeat.then_some(Refusal::SETTLEMENT_CORRECTED))
+}
+
+/// The ids of a report are matched as in [`super::record_payment::find_recorded`].
+fn payment_refusal<V: LedgerView>(
+    view: &V,
+    name: &PaymentName,
+    order: OrderId,
+    amount: Rupiah,
+    details: Option<&PaymentDetails>,
+) -> Result<Option<Refusal>, V::Error> {
+    let none = PaymentDetails::default();
+    let details = details.unwrap_or(&none);
+    let is_repeat_of = |it: &CorrectedEntry| {
+        // A gateway's own report of the payment may lack the fee.
+        let fee = match it.content {
+            EntryContent::Payment { fee, .. } if details.fee == Rupiah::ZERO => fee,
+            _ => details.fee,
+        };
+        it.content == EntryContent::Payment { order, amount, fee }
+            && !is_other_transaction(it, details)
+    };
+
+    for id in once(&name.payment_id).chain(&details.exclusive_id) {
+        let corrected = corrected_under(view, &name.with_id(id.clone()))?;
+        if corrected.iter().any(is_repeat_of) {
+            return Ok(Some(Refusal::PAYMENT_CORRECTED));
+        }
+    }
+
+    // Two payments may share one of the `other_ids`, so only a payment's own id counts here.
+    for id in &details.other_ids {
+        let record = view.clerk_record(&without_prefix(&name.with_id(id.clone())))?;
+        if record.iter().flat_map(ClerkRecord::own_entries).any(is_repeat_of) {
+            return Ok(Some(Refusal::PAYMENT_CORRECTED));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether the report is of a further transaction under the corrected payment's id.
+fn is_other_transaction(corrected: &CorrectedEntry, report: &PaymentDetails) -> bool {
+    let CorrectedEntry { payment_id, aliases, .. } = corrected;
+    let is_unknown = |id| id != payment_id && !aliases.contains(id);
+    !aliases.is_empty() && report.exclusive_id.as_ref().is_some_and(is_unknown)
+}
+
+fn corrected_under<V: LedgerView>(
+    view: &V,
+    name: &PaymentName,
+) -> Result<Vec<CorrectedEntry>, V::Error> {
+    let record = view.clerk_record(&without_prefix(name))?;
+    Ok(record.map(|record| record.corrected).unwrap_or_default())
+}
+
+/// Applies `change` to the corrected entries under each id that `corrected` has.
+fn change_records<V: LedgerView>(
+    view: &V,
+    name: &PaymentName,
+    corrected: &CorrectedEntry,
+    change: impl Fn(&mut Vec<CorrectedEntry>),
+) -> Result<Vec<Change>, V::Error> {
+    let ids = once(&corrected.payment_id).chain(&corrected.aliases);
+    let keys: BTreeSet<_> = ids.map(|id| without_prefix(&name.with_id(id.clone()))).collect();
+
+    let mut changes = Vec::new();
+    for key in keys {
+        let mut record = view.clerk_record(&key)?.unwrap_or_else(|| ClerkRecord::empty(key));
+        change(&mut record.corrected);
+        changes.push(Change::Approval(Box::new(record)));
+    }
+    Ok(changes)
+}
