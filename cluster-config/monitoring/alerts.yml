@@ -178,7 +178,7 @@ groups:
           runbook_url: runbooks/StampedeNodeNotReady.md
       - alert: StampedeNodeUnfit
         # The range keeps the alert pending while a node relapses.
-        expr: max_over_time(stampede_unfit[1m]) == 1
+        expr: max_over_time(stampede_unfit{cause!="route"}[1m]) == 1
         for: 3m
         labels:
           severity: warning
@@ -186,6 +186,15 @@ groups:
           summary: 'Node {{ $labels.instance }} is unfit to serve or to lead: {{ $labels.cause }}'
           description: 'Node {{ $labels.instance }} keeps reporting the cause {{ $labels.cause }} (value {{ $value }}). Other nodes take over its work if they can.'
           runbook_url: runbooks/StampedeNodeUnfit.md
+      - alert: StampedeNodeLacksRoute
+        # The node has already compared three attempts with its peers', so the alert does not wait.
+        expr: max_over_time(stampede_unfit{cause="route"}[1m]) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} cannot connect to a gateway or a portal'
+          description: 'Node {{ $labels.instance }} cannot connect where other nodes can (value {{ $value }}). They take over its work if they can.'
+          runbook_url: runbooks/StampedeNodeLacksRoute.md
       - alert: StampedeNodeRestarting
         # Four unclean starts have three changes between them. Every start counts on a node that is
         # too old to report how it stopped.

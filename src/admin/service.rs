@@ -71,7 +71,11 @@ impl AdminService for Admin {
                         TransferError::NotLeader { leader } => *leader,
                         _ => None,
                     };
-                    self.handler.with_leader(error.into(), leader)
+                    let mut failure = Failure::from(error);
+                    if let Some(why) = self.node().why_no_successor(to) {
+                        failure.message = format!("{}: {why}", failure.message);
+                    }
+                    self.handler.with_leader(failure, leader)
                 })?;
                 Ok(Response::new(admin::TransferLeaderResponse { leader_id }))
             })

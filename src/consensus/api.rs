@@ -187,7 +187,7 @@ pub enum TransferError {
     /// Only the leader can transfer leadership.
     #[error("this node is not the leader")]
     NotLeader { leader: Option<u64> },
-    /// The target is not a voter, or its ledger has diverged.
+    /// The target is not a voter, its ledger has diverged, or it could not win an election.
     #[error("node {0} is not eligible to take over leadership")]
     NotEligible(u64),
     /// No other voter is caught up, or the target did not take over in time. This node may still be

@@ -208,6 +208,13 @@ pub(crate) const FITNESS_BACKOFF_MAX: Duration = Duration::from_secs(160);
 pub(crate) const HAND_OVER_RECURS_WITHIN: Duration = Duration::from_secs(2 * 60);
 /// The same for its recoveries. A fault that shows only under traffic is back within seconds.
 pub(crate) const FITNESS_RELAPSE_WITHIN: Duration = Duration::from_secs(20);
+/// How long the time of the log's last sync stands for the next one, if no write follows.
+pub(crate) const LOG_SYNC_HOLD: Duration = Duration::from_secs(30);
+/// Minimum time between a node's hand-overs for a route. A flaky gateway can look like a missing
+/// route on one node after another.
+pub(crate) const ROUTE_HAND_OVER_INTERVAL: Duration = Duration::from_secs(10 * 60);
+/// Routes to gateways and portals that a node probes at a time. It names them in every report.
+pub(crate) const ROUTES_PROBED_MAX: usize = 16;
 
 // Flow control (`consensus::fitness::flow_control`)
 

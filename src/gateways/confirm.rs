@@ -14,7 +14,7 @@ use super::http::WebhookServer;
 use super::midtrans::{Charge, ChargeSource, ChargeStatus, Confirmed};
 use super::response::WebhookResponse;
 use super::subject::{Recorded, Subject};
-use super::{Notification, Outcome, ReportedStatus};
+use super::{Notification, Outcome, ReportedStatus, Source};
 use crate::limits::{SESSION_FEE_IDR_MAX, SESSION_FEE_PERCENT_MAX};
 
 /// The response to a notification. `Err` is also a response, which lets `?` end the handling early.
@@ -113,6 +113,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         let secrets = self.secrets.load_full();
         let status =
             deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await;
+        if status.is_err() {
+            self.handler.node().suspect_gateway(Source::Midtrans.name());
+        }
         status.map(Some).map_err(not_now)
     }
 

@@ -8,7 +8,11 @@ use std::fmt;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::{Certificate, Client, ClientBuilder, Method, RequestBuilder, StatusCode, redirect};
+use reqwest::{
+    Certificate, Client, ClientBuilder, Method, RequestBuilder, StatusCode, Url, redirect,
+};
+use stampede_transport::security::any_accepts_connections;
+use tokio::net::lookup_host;
 
 use super::Secret;
 use crate::limits::{MIDTRANS_IDLE_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
@@ -51,6 +55,15 @@ impl Endpoint {
             client: builder.build().map_err(describe)?,
             base: url.trim_end_matches('/').to_owned(),
         })
+    }
+
+    /// Whether the API, or its proxy, accepts a connection. The caller sets the time limit.
+    pub async fn accepts_connections(&self) -> bool {
+        let Ok(url) = Url::parse(&self.base) else { return false };
+        let host = url.host_str().unwrap_or_default();
+        let port = url.port_or_known_default().unwrap_or_default();
+        let Ok(addresses) = lookup_host(format!("{host}:{port}")).await else { return false };
+        any_accepts_connections(addresses).await
     }
 
     pub fn get(&self, path: &str, key: &Secret) -> RequestBuilder {

@@ -85,6 +85,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             }
             Err(why) => {
                 self.metrics.polls_failed.add(1);
+                self.handler.node().suspect_gateway(Source::Midtrans.name());
                 tracing::debug!(event = "midtrans_polled", %order, "no status: {why}");
                 return None;
             }

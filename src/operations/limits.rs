@@ -138,3 +138,9 @@ pub(crate) const SIGNING_ROOT_LIFETIME: Duration = Duration::from_secs(10_958 * 
 pub(crate) const OPEN_FILES_WANTED: usize = 16_384;
 /// A panic that comes this soon after another counts as its consequence.
 pub(crate) const PANIC_CASCADE_WINDOW: Duration = Duration::from_secs(5);
+
+/// Pause between a node's attempts to connect to a gateway or a portal that some node cannot reach.
+/// A verdict takes three attempts.
+pub(crate) const ROUTE_PROBE_PAUSE: Duration = Duration::from_secs(2);
+/// Timeout of such an attempt. It allows for two lost packets.
+pub(crate) const ROUTE_PROBE_TIMEOUT: Duration = Duration::from_secs(4);

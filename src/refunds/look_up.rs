@@ -46,7 +46,10 @@ impl<N: LedgerNode> Refunder<N> {
     /// Looks the payment and its refunds up at its gateway.
     pub(crate) async fn look_up(&self, payment: &Payment) -> Result<LookUp<Route>, Failure> {
         let Some(source) = source_of(payment) else { return Ok(LookUp::NotTraceable) };
-        let failed = |why| unavailable(source, why);
+        let failed = |why| {
+            self.handler.node().suspect_gateway(source.name());
+            unavailable(source, why)
+        };
         let found = match source {
             Source::Midtrans => {
                 let found = self.midtrans()?.inspect(payment, self.deadline()).await;

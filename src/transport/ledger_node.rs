@@ -7,6 +7,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use stampede_consensus::admission::PriorityClass;
+use stampede_consensus::fitness::GATEWAY_ROUTE;
 use stampede_consensus::{
     AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError,
     Submitted, TokioRuntime,
@@ -84,6 +85,11 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         false
     }
 
+    /// Notes that a call to this gateway has failed. The compatibility promise does not cover this
+    /// method.
+    #[doc(hidden)]
+    fn suspect_gateway(&self, _name: &str) {}
+
     /// Counts a call that was shed before it was submitted.
     fn shed(&self, _class: PriorityClass) {}
 
@@ -156,6 +162,10 @@ where
 
     fn may_have_missed(&self, level: FeatureLevel) -> bool {
         !self.has_caught_up() && Self::level(self) < level
+    }
+
+    fn suspect_gateway(&self, name: &str) {
+        self.fitness().suspect_route(format!("{GATEWAY_ROUTE}{name}"));
     }
 
     fn shed(&self, class: PriorityClass) {

@@ -13,6 +13,8 @@ use futures_util::future::BoxFuture;
 use ipnet::IpNet;
 use reqwest::Url;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use stampede_transport::security::any_accepts_connections;
+use tokio::net::lookup_host;
 
 use crate::limits::{ENDPOINT_NETWORKS_MAX, ENDPOINT_URL_BYTES_MAX};
 
@@ -122,6 +124,15 @@ impl Destination {
         self.url.scheme() == "http"
     }
 
+    /// Whether one of the host's allowed addresses accepts a connection. The caller sets the time
+    /// limit.
+    pub(super) async fn accepts_connections(&self) -> bool {
+        let host = self.url.host_str().unwrap_or_default();
+        let port = self.url.port_or_known_default().unwrap_or_default();
+        let Ok(found) = lookup_host(format!("{host}:{port}")).await else { return false };
+        any_accepts_connections(found.filter(|address| self.allows(address.ip()))).await
+    }
+
     fn allows(&self, address: IpAddr) -> bool {
         let reached = destination(address);
         let is_allowed =
@@ -145,9 +156,9 @@ pub(super) struct Resolver {
 impl Resolver {
     pub(super) fn with_system_dns(destination: Destination) -> Self {
         let look_up: LookUp = |name| {
-            Box::pin(async move {
-                Ok(tokio::net::lookup_host((name, 0)).await?.map(|found| found.ip()).collect())
-            })
+            Box::pin(
+                async move { Ok(lookup_host((name, 0)).await?.map(|found| found.ip()).collect()) },
+            )
         };
         Self { destination: Arc::new(destination), look_up }
     }

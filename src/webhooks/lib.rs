@@ -49,6 +49,22 @@ fn endpoints_to_serve(view: &RocksView) -> Result<Vec<(bool, Endpoint)>, Storage
         .collect())
 }
 
+/// Whether this node can connect to the portal's endpoint. Returns `None` if the portal gets no
+/// events. The caller sets the time limit.
+pub async fn accepts_connections(handler: &Handler<ClusterNode>, portal: &str) -> Option<bool> {
+    let view = handler.node().ledger().view();
+    let deadline = Instant::now() + stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+    let endpoints = handler.look_up(deadline, move || endpoints_to_serve(&view)).await.ok()?;
+    let (is_held, endpoint) = endpoints.into_iter().find(|(_, it)| it.portal.as_str() == portal)?;
+    if is_held || endpoint.state != EndpointState::Active {
+        return None;
+    }
+
+    let allowed = address::networks(&endpoint.target.allowed_networks).ok()?;
+    let destination = address::Destination::new(&endpoint.target.url, allowed).ok()?;
+    Some(destination.accepts_connections().await)
+}
+
 impl Deliveries {
     /// Keeps one worker running for each active endpoint while this node leads. When an admin
     /// changes an endpoint, its worker is replaced. This function never returns.

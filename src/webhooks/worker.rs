@@ -5,6 +5,7 @@ use std::sync::Arc;
 use stampede_base::clock;
 use stampede_base::planted::PortalBug;
 use stampede_consensus::Consistency;
+use stampede_consensus::fitness::PORTAL_ROUTE;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointState, EndpointTarget,
@@ -250,6 +251,9 @@ impl Worker {
         let Err(Failed { problem, retry_after_ms, cause }) = result else {
             return self.outbox.succeed(position);
         };
+        if matches!(problem, DeliveryProblem::Unreachable | DeliveryProblem::TimedOut) {
+            self.node.handler.node().fitness().suspect_route(format!("{PORTAL_ROUTE}{portal}"));
+        }
         if self.outbox.fail(position, problem, retry_after_ms, now) {
             tracing::warn!(
                 event = "portal_webhook_event_listed",

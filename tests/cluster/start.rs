@@ -1,6 +1,9 @@
 //! Tests of node startup and exit: before `init`, with the wrong data directory or serial key, and
 //! with a failing disk.
 
+use std::time::Instant;
+
+use stampede::domain::FeatureLevel;
 use stampede_proto::v1::command::Command as Kind;
 use stampede_proto::v1::command_result::Result as Answer;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -238,4 +241,27 @@ fn init_waits_for_members_to_start() {
     let (code, said) = waiting.wait();
     assert_eq!(code, Some(0), "{said}");
     until("a leader", || cluster.leader().is_some());
+}
+
+#[test]
+fn init_raises_the_level_although_another_node_is_elected() {
+    let mut cluster = Cluster::new(3);
+    cluster.nodes().into_iter().for_each(|node| cluster.start(node));
+    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
+    let init = cluster.spawn_command(&["init", "--wait", "--timeout", "60s"]);
+
+    // The founder raises the level within milliseconds of its election, so there is no pause here.
+    let deadline = Instant::now() + WAIT_TIMEOUT;
+    while !cluster.log(1).contains("level_pledged") {
+        assert!(Instant::now() < deadline, "the founder has not pledged the level");
+    }
+    cluster.signal(1, "-STOP");
+    until("node 2 or node 3 leads", || {
+        [2, 3].into_iter().any(|node| cluster.metric(node, "stampede_raft_is_leader") == Some(1))
+    });
+    cluster.signal(1, "-CONT");
+
+    let (code, said) = init.wait();
+    assert_eq!(code, Some(0), "{said}");
+    assert_eq!(cluster.json(None, &["upgrade", "status"])["level"], FeatureLevel::LATEST.0);
 }

@@ -102,6 +102,15 @@ impl Network {
         self.lock().latencies = directions.iter().map(|it| (*it, round_trip / 2)).collect();
     }
 
+    /// Like [`Self::slow_calls`], but leaves the other directions as they are.
+    pub fn add_slow_calls(
+        &self,
+        directions: impl Iterator<Item = Direction>,
+        round_trip: Duration,
+    ) {
+        self.lock().latencies.extend(directions.map(|direction| (direction, round_trip / 2)));
+    }
+
     pub fn set_snapshot_time(&self, time: Duration) {
         self.lock().snapshot_time = Some(time);
     }

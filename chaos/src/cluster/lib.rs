@@ -51,8 +51,10 @@ use stampede_chaos_host::undo::Journal;
 use stampede_chaos_host::watchdog::Watchdog;
 use stampede_chaos_network::{self as network, Dialer, Network};
 use stampede_chaos_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_chaos_proto::admin::member_service_client::MemberServiceClient;
 use stampede_chaos_proto::admin::{
-    GetStatusRequest, GetStatusResponse, InitRequest, NodeRole as WireRole,
+    FinalizeUpgradeRequest, GetStatusRequest, GetStatusResponse, InitRequest, InitResponse,
+    NodeRole as WireRole,
 };
 use stampede_chaos_proto::drill::drill_service_client::DrillServiceClient;
 use stampede_chaos_scenario::{BackEnd, Scenario, merge};
@@ -242,15 +244,38 @@ impl Cluster {
         for node in &self.nodes {
             node.wait_ready(limits::READY_DEADLINE).await?;
         }
+        self.init().await
+    }
+
+    /// Initialises the cluster as `stampede init` does, and waits for its first leader.
+    async fn init(&self) -> anyhow::Result<()> {
         let first = self.nodes.first().context("the cluster has no nodes")?;
-        first
-            .admin_api()
-            .init(InitRequest { cluster_name: self.name.clone() })
-            .await
-            .context("calling Init on node 1")?;
-        match timeout(FORM_DEADLINE, self.wait_leader()).await {
-            Ok(_) => Ok(()),
-            Err(_) => bail!("no leader within {} s after Init", FORM_DEADLINE.as_secs()),
+        let init = first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await;
+        let formed = init.with_context(|| format!("calling Init on node {}", first.id()))?;
+
+        let seconds = FORM_DEADLINE.as_secs();
+        if timeout(FORM_DEADLINE, self.wait_leader()).await.is_err() {
+            bail!("no leader within {seconds} s after Init");
+        }
+
+        // The first node raises the level only if it stays the leader.
+        let InitResponse { level, supported_level, .. } = formed.into_inner();
+        let is_unfinished = level == 0 && supported_level > 0;
+        if is_unfinished && timeout(FORM_DEADLINE, self.finalize()).await.is_err() {
+            bail!("the cluster is still at feature level 0, {seconds} s after Init");
+        }
+        Ok(())
+    }
+
+    async fn finalize(&self) {
+        loop {
+            let (leader, _) = self.wait_leader().await;
+            let address = self.node(leader).address();
+            let mut members = MemberServiceClient::new(channel(&address.admin, &address.door));
+            if members.finalize_upgrade(FinalizeUpgradeRequest {}).await.is_ok() {
+                return;
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
         }
     }
 

@@ -14,9 +14,7 @@ use stampede_chaos_client::limits::FORM_DEADLINE;
 use stampede_chaos_history::{Recorder, RunFolder};
 use stampede_chaos_host::undo::Journal;
 use stampede_chaos_host::watchdog::Watchdog;
-use stampede_chaos_proto::admin::{
-    GetStatusResponse, InitRequest, ListSeriesRequest, NodeRole as WireRole,
-};
+use stampede_chaos_proto::admin::{GetStatusResponse, ListSeriesRequest, NodeRole as WireRole};
 use stampede_chaos_scenario::{FaultEffect, Scenario};
 
 use super::commands::{Commands, Runner};
@@ -130,11 +128,8 @@ impl Cluster {
         for (id, status) in &statuses {
             ensure_id(*id, status)?;
         }
-        let first = self.nodes.first().context("the cluster has no nodes")?;
         if statuses.iter().all(|(_, status)| status.role() == WireRole::Uninitialized) {
-            let init =
-                first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await;
-            init.with_context(|| format!("calling Init on node {}", first.id()))?;
+            self.init().await?;
         }
         let led = tokio::time::timeout(FORM_DEADLINE, self.wait_leader()).await;
         let (leader, _) =

@@ -1255,6 +1255,21 @@ tests:
               description: 'Node 2 keeps reporting the cause network (value 1). Other nodes take over its work if they can.'
               runbook_url: 'runbooks/StampedeNodeUnfit.md'
               summary: 'Node 2 is unfit to serve or to lead: network'
+  - name: 'A node without a route fires its own alert at once'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_unfit{cluster="c",job="stampede",instance="2",cause="route"}', values: '0x4 1x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: StampedeNodeLacksRoute, exp_alerts: []}
+      - {eval_time: 15m, alertname: StampedeNodeUnfit, exp_alerts: []}
+      - eval_time: 5m
+        alertname: StampedeNodeLacksRoute
+        exp_alerts:
+          - exp_labels: {severity: 'warning', instance: '2', cause: 'route', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'Node 2 cannot connect where other nodes can (value 1). They take over its work if they can.'
+              runbook_url: 'runbooks/StampedeNodeLacksRoute.md'
+              summary: 'Node 2 cannot connect to a gateway or a portal'
   - name: 'A forgotten drain fires the readiness alert'
     interval: 1m
     input_series:

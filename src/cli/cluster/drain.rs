@@ -9,6 +9,7 @@ use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_consensus::limits::DRAIN_POLL_INTERVAL;
 use stampede_operations::health::assessment::check_quorum_without;
+use stampede_operations::health::fitness::NO_SUCCESSOR;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{GetStatusResponse, SetDrainedRequest};
 use tokio::time::{Instant, sleep};
@@ -50,10 +51,13 @@ pub(crate) async fn until_drained(global: &Global, node: u64) -> Result<u64, Fai
             return Ok(leader);
         }
         if Instant::now() >= deadline {
-            let message = format!(
-                "node {node} is drained but not safe to stop: it was not seen following a leader \
-                 with a healthy majority"
-            );
+            let mut problems = all.iter().flat_map(|status| &status.problems);
+            let why = problems
+                .find(|problem| problem.cause == NO_SUCCESSOR)
+                .map_or("it was not seen following a leader with a healthy majority", |problem| {
+                    &problem.description
+                });
+            let message = format!("node {node} is drained but not safe to stop: {why}");
             return Err(Failure::new(
                 Code::Failed,
                 message,

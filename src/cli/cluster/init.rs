@@ -11,15 +11,20 @@ use stampede_operations::health::assessment::{
     backup_warning, is_restored_and_waiting, is_uninitialized,
 };
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
-use stampede_proto::admin::{GetStatusResponse, InitRequest, NodeRole};
+use stampede_proto::admin::member_service_client::MemberServiceClient;
+use stampede_proto::admin::{
+    FinalizeUpgradeRequest, GetStatusResponse, GetUpgradeStatusRequest, InitRequest, NodeRole,
+};
 use tokio::time::{Instant, sleep};
 
 use super::quotas::FirstQuotas;
 use super::status::{status_of, status_within};
 use crate::Global;
-use crate::connection::Call;
-use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
+use crate::connection::{Call, Servers};
+use crate::limits::{CLI_ATTEMPT_TIMEOUT, HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
 use crate::output::{self, note};
+
+const FINALIZE: &str = "stampede upgrade finalize";
 
 #[derive(Debug, Args)]
 pub(crate) struct InitArgs {
@@ -35,6 +40,7 @@ pub(crate) struct InitArgs {
 }
 
 /// The node that forms the cluster, and the status that it reported before `Init`.
+#[derive(Clone)]
 struct Founder<'a> {
     address: &'a str,
     status: GetStatusResponse,
@@ -42,22 +48,64 @@ struct Founder<'a> {
 
 pub(crate) async fn run(global: &Global, args: InitArgs) -> Result<(), Failure> {
     let deadline = Instant::now() + global.timeout;
+    let mut in_doubt = None;
     loop {
-        let failure = match choose_founder(global).await {
-            Ok(founder) => match form(global, &args, founder.address).await {
-                Ok(cluster_id) => return finish(global, &args, &founder.status, &cluster_id).await,
-                Err(failure) => failure,
-            },
+        let failure = match attempt(global, &args, &mut in_doubt).await {
+            Ok((founder, cluster_id)) => {
+                return finish(global, &args, &founder, &cluster_id, deadline).await;
+            }
             Err(failure) => failure,
         };
-        // These failures had no effect, and may only mean that a member is not running yet.
-        let is_transient =
-            matches!(failure.code, Code::Unreachable | Code::Failed | Code::TimedOut);
+
+        // These failures may only mean that a member is slow, or is not running yet.
+        let is_transient = matches!(
+            failure.code,
+            Code::Unreachable | Code::Failed | Code::TimedOut | Code::OutcomeUnknown
+        );
         if !args.wait || !is_transient || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
-            return Err(failure);
+            return Err(if in_doubt.is_some() { with_unknown_outcome(failure) } else { failure });
         }
         sleep(HEALTH_POLL_INTERVAL).await;
     }
+}
+
+/// Forms the cluster, and returns its id. `in_doubt` has the founder of an earlier attempt that may
+/// still succeed.
+async fn attempt<'a>(
+    global: &'a Global,
+    args: &InitArgs,
+    in_doubt: &mut Option<Founder<'a>>,
+) -> Result<(Founder<'a>, String), Failure> {
+    let founder = match in_doubt {
+        Some(founder) => founder.clone(),
+        None => choose_founder(global).await?,
+    };
+    let failure = match form(global, args, founder.address).await {
+        Ok(cluster_id) => return Ok((founder, cluster_id)),
+        Err(failure) => failure,
+    };
+
+    if failure.code == Code::OutcomeUnknown && is_uninitialized(&founder.status) {
+        *in_doubt = Some(founder.clone());
+    }
+    if in_doubt.is_some()
+        && let Ok(status) = status_of(global, founder.address).await
+        && is_initialized_as(&status, args.name.as_deref())
+    {
+        return Ok((founder, status.cluster_id));
+    }
+    if failure.message.ends_with("(ALREADY_INITIALIZED)") {
+        return Err(args.quotas.explain_repeat(&global.admins(), failure).await);
+    }
+    Err(failure)
+}
+
+fn with_unknown_outcome(failure: Failure) -> Failure {
+    if failure.code == Code::OutcomeUnknown {
+        return failure;
+    }
+    let message = format!("{}; an earlier attempt may still form the cluster", failure.message);
+    Failure { code: Code::OutcomeUnknown, message, ..failure }
 }
 
 /// Chooses the restored node among `--admin`, or the first node if none was restored. No other
@@ -94,29 +142,52 @@ async fn form(global: &Global, args: &InitArgs, address: &str) -> Result<String,
     let again = format!("stampede init{name_flag} {}", args.quotas.flags());
     let call = Call::write("initialising the cluster", "stampede status", again.trim_end());
     let request = InitRequest { cluster_name: args.name.clone().unwrap_or_default() };
-    let response = global.admin_at(address).send(&call, Client::init, &request).await;
-    match response {
-        Ok(formed) => {
-            if formed.level < formed.supported_level {
+    let formed = global.admin_at(address).send(&call, Client::init, &request).await?;
+    Ok(formed.cluster_id)
+}
+
+/// Makes sure that the new cluster has left feature level 0. The founder raises the level only if
+/// it stays the leader.
+async fn raise_level(
+    global: &Global,
+    founder: &Founder<'_>,
+    deadline: Instant,
+) -> Result<(), Failure> {
+    let read = Call::read("reading the feature levels");
+    let write = Call::write("raising the level", "stampede upgrade status", FINALIZE);
+    let mut admins = Servers { timeout: CLI_ATTEMPT_TIMEOUT, ..global.admins() };
+    // The leader may be a node that `--admin` does not name.
+    let others = founder.status.admin_addresses.iter().map(|member| member.address.clone());
+    let others =
+        others.filter(|it| !global.admin.contains(it) && admins.credentials.check(it).is_ok());
+    let others: Vec<_> = others.collect();
+    admins.addresses.extend(others);
+
+    loop {
+        let at_founder = global.admin_at(founder.address);
+        let levels = at_founder
+            .send(&read, MemberServiceClient::get_upgrade_status, &GetUpgradeStatusRequest {})
+            .await?;
+        let has_old_member = levels.members.iter().any(|it| it.supported_level == Some(0));
+        if levels.level > 0 || has_old_member {
+            if levels.level < levels.target_level {
                 note!(
                     "the cluster is at feature level {}, below this node's: see `stampede upgrade \
                      status`",
-                    formed.level
+                    levels.level
                 );
             }
-            Ok(formed.cluster_id)
+            return Ok(());
         }
-        // Resolve an unknown outcome from the node's status.
-        Err(failure) if failure.code == Code::OutcomeUnknown => match status_of(global, address)
+
+        match admins
+            .send(&write, MemberServiceClient::finalize_upgrade, &FinalizeUpgradeRequest {})
             .await
         {
-            Ok(status) if is_initialized_as(&status, args.name.as_deref()) => Ok(status.cluster_id),
-            _ => Err(failure),
-        },
-        Err(failure) if failure.message.ends_with("(ALREADY_INITIALIZED)") => {
-            Err(args.quotas.explain_repeat(&global.admins(), failure).await)
+            Ok(_) => return Ok(()),
+            Err(failure) if Instant::now() >= deadline => return Err(failure),
+            Err(_) => sleep(HEALTH_POLL_INTERVAL).await,
         }
-        Err(failure) => Err(failure),
     }
 }
 
@@ -124,9 +195,11 @@ async fn form(global: &Global, args: &InitArgs, address: &str) -> Result<String,
 async fn finish(
     global: &Global,
     args: &InitArgs,
-    before: &GetStatusResponse,
+    founder: &Founder<'_>,
     cluster_id: &str,
+    deadline: Instant,
 ) -> Result<(), Failure> {
+    let before = &founder.status;
     let known = &global.known_clusters;
     let remembered = known.remember(&before.serial_key_checks, cluster_id);
     output::print_record(global.output, vec![("cluster_id", json!(cluster_id))]);
@@ -142,6 +215,21 @@ async fn finish(
     if let Some(warning) = backup_warning(std::slice::from_ref(before)) {
         note!("warning: {warning}");
     }
+
+    raise_level(global, founder, deadline).await.map_err(|failure| {
+        let flags = args.quotas.flags();
+        let quotas = if flags.is_empty() {
+            String::new()
+        } else {
+            format!(", and then `stampede portal quota set {flags}`")
+        };
+        Failure::new(
+            Code::Failed,
+            format!("the cluster exists, but may be at feature level 0: {}", failure.message),
+            format!("once all members run one release, run `{FINALIZE}` with all of them in --admin{quotas}"),
+        )
+    })?;
+
     let admins = global.admins();
     if is_restored_and_waiting(before) {
         args.quotas.set_after_restore(&admins).await

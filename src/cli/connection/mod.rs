@@ -154,7 +154,8 @@ impl Servers {
         send: impl AsyncFn(Attempt) -> Result<Response<T>, Status>,
     ) -> Result<T, Failure> {
         self.addresses.iter().try_for_each(|address| self.credentials.check(address))?;
-        let deadline = Instant::now() + self.timeout;
+        let begun = Instant::now();
+        let deadline = begun + self.timeout;
         let mut attempts = Attempts::default();
         loop {
             let mut connected = false;
@@ -192,7 +193,8 @@ impl Servers {
                         if attempts.may_have_happened
                             && hides_earlier_attempt(&reason_of(&status)) =>
                     {
-                        return Err(self.give_up(call, attempts));
+                        let passed = Duration::from_secs(begun.elapsed().as_secs().max(1));
+                        return Err(self.give_up(call, attempts, passed));
                     }
                     Effect::None => return Err(refusal(call, &status)),
                     Effect::Retry
@@ -210,14 +212,14 @@ impl Servers {
             let never_connected = !connected && attempts.last_error.is_none();
             let is_hopeless = attempts.is_unimplemented || never_connected;
             if is_hopeless || Instant::now() + CLI_RETRY_DELAY >= deadline {
-                return Err(self.give_up(call, attempts));
+                return Err(self.give_up(call, attempts, self.timeout));
             }
             sleep(CLI_RETRY_DELAY).await;
         }
     }
 
-    fn give_up(&self, call: &Call, attempts: Attempts) -> Failure {
-        let within = humantime::format_duration(self.timeout);
+    fn give_up(&self, call: &Call, attempts: Attempts, passed: Duration) -> Failure {
+        let within = humantime::format_duration(passed);
         let asked = self.addresses.join(", ");
         let code = match (attempts.may_have_happened, &attempts.last_error) {
             (true, _) => Code::OutcomeUnknown,

@@ -11,6 +11,7 @@
 //! `node::tasks::hand_over` moves leadership. No safety guarantee depends on any of them.
 
 mod flow_control;
+mod routes;
 mod status;
 mod target;
 #[cfg(test)]
@@ -22,6 +23,7 @@ use std::time::Duration;
 
 use self::flow_control::FlowControl;
 pub use self::flow_control::Throttle;
+pub use self::routes::{GATEWAY_ROUTE, PORTAL_ROUTE};
 pub use self::status::{FitnessStatus, Step};
 use self::target::TargetAccess;
 use self::timers::{Backoff, Stopwatch};
@@ -42,9 +44,20 @@ pub struct Fitness {
     calls: BTreeMap<u64, Stopwatch>,
     /// Each peer's latest report, and the time of its arrival.
     reports: BTreeMap<u64, (FitnessReport, Duration)>,
+    log_sync: Stopwatch,
+    /// How long the last write to the log took, and when it was completed.
+    last_log_sync: (Duration, Duration),
     target: TargetAccess,
+    routes: BTreeMap<String, TargetAccess>,
     fails_other_checks: bool,
     has_caught_up: bool,
+    /// When this node last got a read index.
+    read_index_at: Duration,
+    /// The node was cut off from the leader, and has not caught up since.
+    is_rejoining: bool,
+    /// Only tests set this, to compare a run with one in which no node is ever slow.
+    #[doc(hidden)]
+    pub ignores_delays: bool,
     /// The size of the entries that this node has committed, but not applied.
     pub(crate) backlog_bytes: u64,
     flow_control: FlowControl,
@@ -82,8 +95,16 @@ impl Fitness {
         let is_prompt = self.steps[step as usize].in_flight(self.now) <= self.tolerance(step);
         self.steps[step as usize].stop(self.now);
 
+        if step == Step::Leader {
+            self.read_index_at = self.now;
+        }
+        if step != Step::Apply || !is_prompt {
+            return;
+        }
+
+        self.is_rejoining = false;
         // The catch-up after a start is no fault, and must not delay the node's return.
-        if step == Step::Apply && is_prompt && !std::mem::replace(&mut self.has_caught_up, true) {
+        if !std::mem::replace(&mut self.has_caught_up, true) {
             self.steps[Step::Apply as usize] = Stopwatch::default();
             self.suspicion = Duration::ZERO;
             self.slow = None;
@@ -95,6 +116,26 @@ impl Fitness {
     pub(crate) fn record_no_leader(&mut self) {
         self.steps[Step::Leader as usize] = Stopwatch::default();
         self.steps[Step::Write as usize] = Stopwatch::default();
+
+        // An election takes less time, and must not make all nodes unready in a surge.
+        self.is_rejoining |= self.now > self.read_index_at + limits::FITNESS_DELAY_MAX;
+    }
+
+    /// Records whether the log has completed a write since the last call, and whether it has more.
+    pub(crate) fn record_log(&mut self, has_completed: bool, is_pending: bool) {
+        if has_completed {
+            self.last_log_sync = (self.log_sync.in_flight(self.now), self.now);
+            self.log_sync.stop(self.now);
+        }
+        if is_pending {
+            self.log_sync.start(self.now);
+        }
+    }
+
+    fn log_sync_delay(&self) -> Duration {
+        let (took, at) = self.last_log_sync;
+        let last = if self.now < at + limits::LOG_SYNC_HOLD { took } else { Duration::ZERO };
+        last.max(self.log_sync.delay(self.now))
     }
 
     pub(crate) fn begin_call(&mut self, peer: u64) {
@@ -114,17 +155,21 @@ impl Fitness {
     /// proves nothing.
     pub fn record_target_write(&mut self, succeeded: Option<bool>, took: Duration) {
         let began = self.now.saturating_sub(took);
-        let peers_wrote_at = self.voter_reports().filter_map(|report| {
-            let ago = Duration::from_millis(report.target_written_ms_ago?);
-            Some(self.now.saturating_sub(ago.saturating_add(self.silence_of(report.node_id))))
-        });
-
-        let latest = peers_wrote_at.max();
+        let latest = self.latest_success(|peer| peer.target_written_ms_ago);
         self.target = match succeeded {
             None => TargetAccess::Unknown,
             Some(true) => TargetAccess::Written { at: began },
             Some(false) => self.target.after_failure(began, latest),
         };
+    }
+
+    /// Returns the time of the latest success of any peer. `ms_ago` reads it from a report.
+    fn latest_success(&self, ms_ago: impl Fn(&FitnessReport) -> Option<u64>) -> Option<Duration> {
+        let successes = self.voter_reports().filter_map(|report| {
+            let ago = Duration::from_millis(ms_ago(report)?);
+            Some(self.now.saturating_sub(ago.saturating_add(self.silence_of(report.node_id))))
+        });
+        successes.max()
     }
 
     /// Records whether the node is unready for any other reason, so that no peer relies on it.
@@ -169,23 +214,50 @@ impl Fitness {
     pub(crate) fn report(&self, hears_leader: bool) -> FitnessReport {
         let ms = |delay: Duration| u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
         let calls = self.calls.iter().map(|(peer, call)| (*peer, ms(call.delay(self.now))));
+        let reached = self.routes.iter().filter_map(|(route, access)| {
+            Some((route.clone(), ms(self.now - access.written_at()?)))
+        });
         let is_slow = self.slow_step().is_some();
+        let is_unready = is_slow || self.fails_other_checks || self.leaves_gateways_to_peers();
 
         FitnessReport {
             node_id: self.node_id,
             step_delays_ms: Step::ALL.map(|step| ms(self.delay(step))).to_vec(),
             call_delays_ms: calls.collect(),
             is_slow,
-            is_ready: hears_leader && !is_slow && !self.fails_other_checks,
+            is_ready: hears_leader && !is_unready,
             is_target_failing: self.target.is_failing(),
             target_written_ms_ago: self.target.written_at().map(|at| ms(self.now - at)),
             backlog_bytes: self.backlog_bytes,
+            log_sync_ms: ms(self.log_sync_delay()),
+            failing_routes: self.failing_routes().cloned().collect(),
+            routes_reached_ms_ago: reached.collect(),
             ..FitnessReport::default()
         }
     }
 
     pub(crate) fn record_report(&mut self, report: FitnessReport) {
         self.reports.insert(report.node_id, (report, self.now));
+    }
+
+    /// Records a report that came in a request. Nothing shows how long it was on its way, so it
+    /// does not replace the reports in the responses to this node's calls, while those are prompt.
+    pub(crate) fn record_pushed_report(&mut self, report: FitnessReport) {
+        let call = self.calls.get(&report.node_id).map(|call| call.delay(self.now));
+        let is_prompt = call.is_some_and(|delay| delay < self.election_timeout_min);
+        match self.reports.get_mut(&report.node_id) {
+            Some((_, heard_at)) if is_prompt => *heard_at = self.now,
+            _ => self.record_report(report),
+        }
+    }
+
+    /// Records that the peer runs a version without reports.
+    pub(crate) fn forget_report(&mut self, peer: u64) {
+        self.reports.remove(&peer);
+    }
+
+    pub(crate) fn has_reported(&self, peer: u64) -> bool {
+        self.reports.contains_key(&peer)
     }
 
     /// The time since the peer's last report.
@@ -210,6 +282,7 @@ impl Fitness {
     pub(crate) fn assess(&mut self, voters: BTreeSet<u64>, leads: bool) {
         self.voters = voters;
         self.leads = leads;
+        self.is_rejoining &= !leads;
 
         // One long pause of the process must not fill the bucket.
         let elapsed = (self.now - self.assessed_at).min(limits::FITNESS_PEAK_HOLD);
@@ -254,6 +327,12 @@ impl Fitness {
         self.is_disk_stalled() || self.status().delays.contains(&limits::FITNESS_DELAY_MAX)
     }
 
+    /// Whether this node's own work has stopped for as long as a client waits.
+    pub(crate) fn hangs_locally(&self) -> bool {
+        let mut local = Step::ALL.into_iter().filter(|step| step.is_local());
+        local.any(|step| self.delay(step) == limits::FITNESS_DELAY_MAX)
+    }
+
     /// Whether the step hangs on a follower that gets no reports. Such a node cannot serve, and
     /// leaves its clients to the leader. Its calls prove nothing, because the peers may be down.
     fn hangs_alone(&self, step: Step) -> bool {
@@ -265,7 +344,39 @@ impl Fitness {
         self.steps[Step::Disk as usize].in_flight(self.now) > limits::DISK_STALL_MAX
     }
 
+    /// Returns the report of the only live peer, if there is exactly one.
+    fn only_peer(&self) -> Option<&FitnessReport> {
+        let mut peers = self.voter_reports();
+        let peer = peers.next().filter(|_| peers.next().is_none())?;
+
+        let others = self.voters.iter().filter(|voter| **voter != self.node_id);
+        let mut calls = others.filter_map(|voter| peer.call_delay(*voter));
+        let reaches_third_node = calls.any(|call| call <= self.tolerance(Step::Network));
+        (!reaches_third_node).then_some(peer)
+    }
+
+    /// Whether the delay of `step` may be the fault of the only live peer. Two reports cannot show
+    /// which end of a link is slow.
+    fn may_be_peers_fault(&self, step: Step) -> bool {
+        let Some(peer) = self.only_peer() else { return false };
+        match step {
+            Step::Disk | Step::Ledger => false,
+            Step::Apply => self.backlog_bytes == 0,
+            Step::Network | Step::Write => true,
+            // Whichever end is at fault, a sound leader can serve, and this follower cannot.
+            Step::Leader => {
+                let is_cut_off = !self.leads && self.delay(step) > limits::FITNESS_CALL_TIMEOUT;
+                let delay = peer.delay(step).max(self.comparable_delay(peer, Step::Apply));
+                !is_cut_off || delay >= self.tolerance(step)
+            }
+        }
+    }
+
     fn is_too_slow(&self, step: Step) -> bool {
+        if self.ignores_delays || self.may_be_peers_fault(step) {
+            return false;
+        }
+
         let delay = self.delay(step);
         let hangs = step.is_local() && delay == limits::FITNESS_DELAY_MAX;
         let is_stalled = step == Step::Disk && self.is_disk_stalled();
@@ -336,15 +447,38 @@ impl Fitness {
         }
     }
 
+    /// Returns the peers that can serve. Peers that all fail to reach the leader still call
+    /// themselves ready, because none is an outlier.
     fn ready_peers(&self) -> impl Iterator<Item = &FitnessReport> {
-        self.voter_reports().filter(|report| report.is_ready)
+        let reaches_leader =
+            |peer: &&FitnessReport| peer.delay(Step::Leader) <= limits::FITNESS_CALL_TIMEOUT;
+        self.voter_reports().filter(|peer| peer.is_ready).filter(reaches_leader)
     }
 
-    /// Whether the peer's calls reach a majority, which it needs to win an election.
-    pub(crate) fn reaches_majority(&self, peer: &FitnessReport) -> bool {
-        let delays = self.voters.iter().filter_map(|voter| peer.call_delay(*voter));
-        let reached = delays.filter(|delay| *delay < self.election_timeout_min).count();
-        reached + 1 > self.voters.len() / 2
+    /// Returns why `candidate` would not get the vote of `voter` in time, if it would not. A node
+    /// without reports is taken to have a fast log.
+    pub(crate) fn obstacle_to_vote(
+        &self,
+        candidate: &FitnessReport,
+        voter: u64,
+        counts_sync: bool,
+    ) -> Option<String> {
+        let is_own_vote = voter == candidate.node_id;
+        let round_trip =
+            if is_own_vote { Some(Duration::ZERO) } else { candidate.call_delay(voter) };
+        let Some(round_trip) = round_trip.filter(|it| *it < self.election_timeout_min) else {
+            return Some(format!("its calls do not reach node {voter} in time"));
+        };
+
+        let sync = if voter == self.node_id {
+            self.log_sync_delay()
+        } else {
+            Duration::from_millis(self.report_of(voter).map_or(0, |it| it.log_sync_ms))
+        };
+        // The measure of a sync is too coarse for a timeout below the tolerance.
+        let timeout = self.election_timeout_min.max(limits::FITNESS_TOLERANCE_MIN);
+        let is_late = counts_sync && round_trip + sync >= timeout;
+        is_late.then(|| format!("node {voter} is slow to sync its log"))
     }
 
     pub(crate) fn slow_step(&self) -> Option<Step> {
@@ -353,6 +487,7 @@ impl Fitness {
 
     #[must_use]
     pub fn status(&self) -> FitnessStatus {
+        let is_starting = !self.has_caught_up || self.is_rejoining;
         FitnessStatus {
             delays: Step::ALL.map(|step| self.delay(step)),
             slow: self.slow_step(),
@@ -360,8 +495,10 @@ impl Fitness {
             lacks_target: self.target == TargetAccess::FailingAlone,
             backlog_bytes: self.backlog_bytes,
             throttle: self.flow_control.throttle,
-            is_starting: !self.has_caught_up,
-            covers_lag: self.has_caught_up && self.voter_reports().next().is_some(),
+            lacks_route: self.lacking_routes().next().is_some(),
+            leaves_gateways_to_peers: self.leaves_gateways_to_peers(),
+            is_starting,
+            covers_lag: !is_starting && self.voter_reports().next().is_some(),
         }
     }
 }

@@ -84,13 +84,18 @@ pub struct FitnessStatus {
     pub is_withdrawn: bool,
     /// The node cannot write to the backup target, but a peer can.
     pub lacks_target: bool,
+    /// The node cannot connect to a gateway or a portal, but a peer can.
+    pub lacks_route: bool,
+    /// It lacks the route to a gateway, and a ready peer can serve in its place.
+    pub leaves_gateways_to_peers: bool,
     /// The size of the entries that the node has committed, but not applied.
     pub backlog_bytes: u64,
     pub throttle: Throttle,
-    /// Since its start, the node has not yet applied up to a read index in good time.
+    /// Since it started or last lost the leader, the node has not yet applied up to a read index
+    /// in good time.
     pub is_starting: bool,
-    /// The measure can judge the node's lag: the node has caught up since it started, and has a
-    /// peer to compare itself with.
+    /// The measure can judge the node's lag: the node has caught up, and has a peer to compare
+    /// itself with.
     pub covers_lag: bool,
 }
 
@@ -104,7 +109,8 @@ impl FitnessStatus {
         );
 
         let steps = Step::ALL.map(|step| (step.name(), self.slow == Some(step)));
-        let causes = steps.into_iter().chain([("backup_target", self.lacks_target)]);
+        let others = [("backup_target", self.lacks_target), ("route", self.lacks_route)];
+        let causes = steps.into_iter().chain(others);
         page.gauges(
             "stampede_unfit",
             "1 while this node is unfit to serve or to lead, by cause",

@@ -1,4 +1,4 @@
-//! Detection of a node that alone cannot write to the backup target.
+//! Detection of a node that alone cannot write to the backup target, or use a route.
 //!
 //! The nodes notice the start and the end of a shared outage at different times. So one node's
 //! failure and another's success prove nothing. The failure is this node's own only if a peer's

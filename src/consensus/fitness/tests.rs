@@ -106,3 +106,42 @@ fn survivor_does_not_withdraw_in_favour_of_dead_peers() {
         assert!(!run(&mut node, 1, 0, &[]).is_withdrawn);
     }
 }
+
+#[test]
+fn two_reports_single_out_only_a_step_on_this_node() {
+    for step in Step::ALL {
+        let mut node = node();
+        node.begin(step);
+        node.begin_call(2);
+        let end = 2 * SECOND + limits::FITNESS_SLOW_AFTER / 2;
+        while node.now < end {
+            node.set_time(node.now + limits::FITNESS_INTERVAL);
+            node.record_report(peer(2, 1));
+            node.assess([1, 2, 3].into(), false);
+        }
+
+        let is_own = matches!(step, Step::Disk | Step::Ledger);
+        assert_eq!(node.status().slow, is_own.then_some(step), "{step:?}");
+    }
+}
+
+#[test]
+fn reconnected_node_has_the_lag_limit_of_a_start_until_it_has_caught_up() {
+    let mut node = node();
+    let apply = |node: &mut Fitness, seconds| {
+        node.begin(Step::Apply);
+        run(node, seconds, 0, &[peer(2, 1), peer(3, 1)]);
+        node.finish(Step::Apply);
+        run(node, 1, 0, &[peer(2, 1), peer(3, 1)])
+    };
+    assert!(apply(&mut node, 0).covers_lag);
+
+    node.record_no_leader();
+    assert!(node.status().covers_lag, "an election is too short to count");
+
+    run(&mut node, 10, 0, &[]);
+    node.record_no_leader();
+    let behind = apply(&mut node, 1);
+    assert!(behind.is_starting && !behind.covers_lag);
+    assert!(apply(&mut node, 0).covers_lag);
+}

@@ -1,20 +1,18 @@
-//! Operator commands: cluster initialisation, leadership transfer, snapshots and log export.
+//! Operator commands: cluster initialisation, snapshots and log export.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::{InitializeError, RaftError};
 use openraft::type_config::TypeConfigExt;
-use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, ServerState};
 use stampede_storage::proto::MemberNode;
 use stampede_storage::{CommittedEntry, LedgerStore, LogStore};
 
 use super::Node;
-use crate::api::{ExportError, InitError, MemberStatus, NodeStatus, SnapshotError, TransferError};
-use crate::health::leadership::{Leadership, last_ack};
+use crate::api::{ExportError, InitError, SnapshotError};
+use crate::health::leadership::Leadership;
 use crate::limits;
 use crate::peer_link::{PeerLink, Peers};
 use crate::raft::state_machine::committed_entry;
@@ -62,127 +60,6 @@ where
 
     pub(crate) fn leadership(&self) -> Leadership<RT> {
         Leadership::new(self.inner.raft.server_metrics())
-    }
-
-    /// Transfers leadership to `to`, or to the most up-to-date voter. Returns the new leader once
-    /// it has taken over, or at once if `to` is this node and it leads.
-    ///
-    /// # Errors
-    /// See [`TransferError`].
-    pub async fn transfer_leader(
-        &self,
-        to: Option<u64>,
-        within: Duration,
-    ) -> Result<u64, TransferError> {
-        let me = self.inner.settings.node_id;
-        let deadline = TypeConfig::<RT>::now() + within;
-        let leadership = self.leadership();
-        let Some(term) = leadership.my_term() else {
-            return Err(TransferError::NotLeader { leader: leadership.leader() });
-        };
-        if to == Some(me) {
-            return Ok(me);
-        }
-        let target = self.wait_for_caught_up_voter(to, deadline).await?;
-        self.transfer_to(target, term, deadline).await
-    }
-
-    /// On the leader of `term`: starts a transfer, and returns the new leader.
-    pub(super) async fn transfer_to(
-        &self,
-        target: u64,
-        term: u64,
-        deadline: InstantOf<TypeConfig<RT>>,
-    ) -> Result<u64, TransferError> {
-        let me = self.inner.settings.node_id;
-        let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| {
-            TransferError::Stopped(fatal.to_string())
-        };
-        self.inner.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
-        tracing::info!(event = "hand_over_begun", term, to = target, "leadership transfer started");
-        // From here on this node rejects writes and sends no heartbeats, and openraft cannot undo
-        // that within the term. Normally the target wins an election. If it does not, the
-        // followers' leases expire and they elect a leader, possibly this node again. The
-        // simulation test `lost_transfer_stalls_no_longer_than_a_dead_leader` bounds the pause.
-        loop {
-            let leadership = self.leadership();
-            match leadership.current() {
-                Some((leader, _)) if leader != me => return Ok(leader),
-                Some((_, new_term)) if new_term > term => return Err(TransferError::Deadline),
-                current => {
-                    let changed =
-                        leadership.wait_for_other_leader(current.map(|(leader, _)| leader));
-                    let until = deadline.min(TypeConfig::<RT>::now() + limits::RAFT_POLL_INTERVAL);
-                    if let Ok(false) = TypeConfig::<RT>::timeout_at(until, changed).await {
-                        return Err(TransferError::Stopped("consensus has stopped".into()));
-                    }
-                }
-            }
-            if TypeConfig::<RT>::now() >= deadline {
-                return Err(TransferError::Deadline);
-            }
-        }
-    }
-
-    /// Waits until `to`, or any other voter, is nearly caught up. A transfer to a lagging node
-    /// would stall all writes.
-    async fn wait_for_caught_up_voter(
-        &self,
-        to: Option<u64>,
-        deadline: InstantOf<TypeConfig<RT>>,
-    ) -> Result<u64, TransferError> {
-        loop {
-            let status = self.status();
-            if !status.leads() {
-                return Err(TransferError::NotLeader { leader: status.leader });
-            }
-            let is_eligible =
-                |member: &MemberStatus| member.voter && member.ledger_differs.is_none();
-            if let Some(to) = to
-                && !status.members.iter().any(|member| member.node_id == to && is_eligible(member))
-            {
-                return Err(TransferError::NotEligible(to));
-            }
-            if let Some(to) = self
-                .pick_transfer_target(&status, |member| to.is_none_or(|to| member.node_id == to))
-            {
-                return Ok(to);
-            }
-            if TypeConfig::<RT>::now() >= deadline {
-                return Err(TransferError::Deadline);
-            }
-            TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
-        }
-    }
-
-    /// On the leader: picks the best transfer target among the other voters. The target must
-    /// satisfy `is_wanted`, be nearly caught up, and be reachable. The last check is needed because
-    /// even a dead node is caught up in an idle cluster.
-    pub(crate) fn pick_transfer_target(
-        &self,
-        status: &NodeStatus,
-        is_wanted: impl Fn(&MemberStatus) -> bool,
-    ) -> Option<u64> {
-        let last = status.last_log_index.unwrap_or(0);
-        let can_lead = |member: &&MemberStatus| {
-            let is_near = member.matched.is_some_and(|matched| {
-                last.saturating_sub(matched) <= limits::TRANSFER_LAG_ENTRIES_MAX
-            });
-            member.voter
-                && member.node_id != status.node_id
-                && member.heard == Some(true)
-                && member.ledger_differs.is_none()
-                && is_near
-        };
-        let answered = |member: &MemberStatus| {
-            last_ack(&self.inner.raft.metrics().borrow_watched(), member.node_id)
-        };
-        let wanted = status.members.iter().filter(can_lead).filter(|member| is_wanted(member));
-        wanted
-            .max_by_key(|member| {
-                (Reverse(self.handicap(member.node_id)), member.matched, answered(member))
-            })
-            .map(|member| member.node_id)
     }
 
     /// Builds a snapshot of the currently applied state and returns its log index.

@@ -357,7 +357,8 @@ where
     ) -> Result<DigestResponse, PeerError> {
         if let Some(report) = request.fitness {
             let peer = report.node_id;
-            self.record_report(report);
+            self.learn_of_divergence(&report);
+            self.fitness().record_pushed_report(report);
             return Ok(DigestResponse {
                 digest: Bytes::new(),
                 fitness: Some(self.report_for(peer)),

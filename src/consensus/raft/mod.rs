@@ -11,3 +11,4 @@ mod snapshot_retry;
 pub(super) mod state_machine;
 #[cfg(test)]
 mod storage_suite;
+mod vote_writes;

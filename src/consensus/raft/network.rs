@@ -413,7 +413,7 @@ impl<RT: AsyncRuntime, P: Peers> NetVote<TypeConfig<RT>> for Network<RT, P> {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let request = self.vote_request(&rpc)?;
-        let response = self.link().vote(request, option.soft_ttl()).await;
+        let response = self.link().vote(request, option.hard_ttl()).await;
         self.handle_vote_response(response)
     }
 
@@ -423,7 +423,7 @@ impl<RT: AsyncRuntime, P: Peers> NetVote<TypeConfig<RT>> for Network<RT, P> {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let request = self.vote_request(&rpc)?;
-        let response = self.link().pre_vote(request, option.soft_ttl()).await;
+        let response = self.link().pre_vote(request, option.hard_ttl()).await;
         self.handle_vote_response(response)
     }
 }

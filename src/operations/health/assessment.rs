@@ -174,7 +174,22 @@ fn no_leader(answers: &[GetStatusResponse], voters: &BTreeSet<u64>, asked: usize
     let next = "check that a majority of voters are running and can reach each other";
     let (message, next) =
         explained(symptom.to_owned(), next, diagnosis::cause_of_no_leader(answers, voters));
-    Failure::new(Code::Unhealthy, message, add_quorum_advice(next, answers))
+    let next = add_quorum_advice(next, answers);
+
+    let Some(diverged) = answers.iter().find(|status| status.ledger_differs) else {
+        return Failure::new(Code::Unhealthy, message, next);
+    };
+    Failure::new(
+        Code::Unhealthy,
+        format!(
+            "{message}; node {} has diverged from the majority's ledger, and may block an election",
+            diverged.node_id
+        ),
+        format!(
+            "do not restart the running nodes, because they would forget which ledger is wrong; \
+             {next}"
+        ),
+    )
 }
 
 /// Extends `next` if there is no leader, and too few voters have responded to elect one. A recovery
@@ -430,6 +445,14 @@ mod tests {
 
     fn with_role(role: NodeRole) -> GetStatusResponse {
         GetStatusResponse { role: role.into(), ..node(true) }
+    }
+
+    #[test]
+    fn diverged_node_is_named_while_there_is_no_leader() {
+        let diverged = GetStatusResponse { ledger_differs: true, ..node(false) };
+        let failure = assess(&numbered(&[node(false), diverged]), 3).unwrap_err();
+        assert!(failure.message.contains("node 2 has diverged"), "{failure:?}");
+        assert!(failure.next.starts_with("do not restart"), "{failure:?}");
     }
 
     #[test]

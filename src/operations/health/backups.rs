@@ -11,14 +11,15 @@ pub(crate) fn problem(node_id: u64, failure: Failure) -> Problem {
     Problem { cause: CAUSE.to_owned(), peer_id: node_id, description, next_step: failure.next }
 }
 
-/// Reports a healthy cluster as degraded if a node has a backup problem. A problem of the cluster
-/// itself takes precedence. The leader's report is preferred, because a follower may see only a
-/// consequence of the problem.
+/// Reports a healthy cluster as degraded if a node has a backup problem, or lacks a route. A
+/// problem of the cluster itself takes precedence. The leader's report is preferred, because a
+/// follower may see only a consequence of the problem.
 pub(super) fn add_to(
     health: Result<(), Failure>,
     answers: &[GetStatusResponse],
 ) -> Result<(), Failure> {
-    let degrades = |problem: &&Problem| [CAUSE, LEASE_FAILING].contains(&problem.cause.as_str());
+    let causes = [CAUSE, LEASE_FAILING, super::fitness::NO_ROUTE];
+    let degrades = |problem: &&Problem| causes.contains(&problem.cause.as_str());
     let reports =
         answers.iter().filter_map(|status| Some((status, status.problems.iter().find(degrades)?)));
     let Some((_, problem)) = reports.min_by_key(|(status, _)| status.role() != NodeRole::Leader)

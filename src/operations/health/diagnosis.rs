@@ -30,7 +30,9 @@ fn problems(answers: &[GetStatusResponse]) -> impl Iterator<Item = &Problem> {
 }
 
 fn breaks_contact(problem: &Problem) -> bool {
-    ![TIMING, super::backups::CAUSE, super::fitness::CAUSE, Cause::SerialKey.name()]
+    use super::fitness::{CAUSE as UNFIT, NO_ROUTE, NO_SUCCESSOR};
+
+    ![TIMING, super::backups::CAUSE, UNFIT, NO_ROUTE, NO_SUCCESSOR, Cause::SerialKey.name()]
         .contains(&problem.cause.as_str())
 }
 

@@ -10,10 +10,18 @@ use super::{Check, backups};
 pub(crate) const CHECK: &str = "fit";
 /// The `cause` of the problem that a slow node reports.
 pub(super) const CAUSE: &str = "unfit";
+/// The `cause` of the problem that a drained leader reports, if no voter can take over.
+pub const NO_SUCCESSOR: &str = "no_successor";
+/// The `cause` of the problem of a node that lacks a route. That node is still a sound voter.
+pub(super) const NO_ROUTE: &str = "no_route";
+const CHECK_ROUTE: &str = "check its DNS, its routes and its firewall, and any list of allowed \
+                           addresses at the other end";
 
 pub(crate) fn check(fitness: &FitnessStatus) -> Check {
     let step = fitness.slow.filter(|_| fitness.is_withdrawn);
-    let detail = step.map(|step| format!("this node {}: {}", step.symptom(), step.next_step()));
+    let slowness = step.map(|step| format!("this node {}: {}", step.symptom(), step.next_step()));
+    let lack_of_route = || format!("this node cannot connect to a gateway: {CHECK_ROUTE}");
+    let detail = slowness.or_else(|| fitness.leaves_gateways_to_peers.then(lack_of_route));
     super::check(CHECK, detail.is_none(), || detail.unwrap_or_default())
 }
 
@@ -33,4 +41,25 @@ pub(crate) fn lack_of_target(node_id: u64, failure: Failure) -> Problem {
         failure.message
     );
     backups::problem(node_id, Failure { message, ..failure })
+}
+
+pub(crate) fn lack_of_routes(node_id: u64, routes: &[String]) -> Option<Problem> {
+    (!routes.is_empty()).then(|| Problem {
+        cause: NO_ROUTE.to_owned(),
+        peer_id: node_id,
+        description: format!(
+            "node {node_id} cannot connect to {}, although other nodes can",
+            routes.join(" or ")
+        ),
+        next_step: CHECK_ROUTE.to_owned(),
+    })
+}
+
+pub(crate) fn lack_of_successor(node_id: u64, why: &str) -> Problem {
+    Problem {
+        cause: NO_SUCCESSOR.to_owned(),
+        peer_id: node_id,
+        description: format!("node {node_id} keeps the lead: {why}"),
+        next_step: "remove that cause before you stop it".to_owned(),
+    }
 }

@@ -10,7 +10,7 @@ pub mod assessment;
 pub(crate) mod backups;
 pub mod diagnosis;
 pub mod digests;
-pub(crate) mod fitness;
+pub mod fitness;
 mod repairs;
 pub mod waiting;
 

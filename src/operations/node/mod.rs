@@ -26,6 +26,7 @@ mod readiness;
 mod refunds;
 pub mod reload;
 mod repair;
+mod routes;
 mod run_marker;
 mod scrub;
 mod settings;

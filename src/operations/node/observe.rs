@@ -177,6 +177,13 @@ pub(super) fn complete_status(
         findings.problems.extend(slowness.filter(|_| status.hears_leader));
         let failure = leases.write_failure.lock().clone().filter(|_| measured.lacks_target);
         findings.problems.extend(failure.map(|it| fitness::lack_of_target(status.node_id, it)));
+        let routes: Vec<_> = node.fitness().lacking_routes().cloned().collect();
+        findings.problems.extend(fitness::lack_of_routes(status.node_id, &routes));
+        if status.draining
+            && let Some(why) = node.why_no_successor(None)
+        {
+            findings.problems.push(fitness::lack_of_successor(status.node_id, &why));
+        }
 
         let round_trip = findings.round_trips.into_values().max().unwrap_or_default();
         let round_trip_us = u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX);

@@ -132,6 +132,7 @@ impl Ports {
         let edge = edge.with_legacy_stamping(loaded.additions.compatibility.legacy_stamping);
         start_watchers(config, running, &edge, &metrics, clients, &close_outer);
         protection.lock_out_removed_nodes(running, wait_for(close_peers.subscribe()));
+        super::routes::start(edge.clone(), &apis, wait_for(close_outer.subscribe()));
         let closed = wait_for(close_outer.subscribe());
         let refunder = super::refunds::start(config, running, edge.clone(), apis, clients, closed);
 

@@ -2,11 +2,13 @@
 
 use std::error::Error;
 use std::io;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use hyper::Uri;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioIo;
@@ -167,4 +169,11 @@ impl Service<Uri> for Connector {
             }))
         })
     }
+}
+
+/// Whether any of the addresses accepts a connection. They are tried together, so that a silent one
+/// does not hide the others.
+pub async fn any_accepts_connections(addresses: impl Iterator<Item = SocketAddr>) -> bool {
+    let attempts: FuturesUnordered<_> = addresses.map(TcpStream::connect).collect();
+    attempts.any(|attempt| std::future::ready(attempt.is_ok())).await
 }

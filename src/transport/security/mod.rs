@@ -29,7 +29,7 @@ pub use certificate::{Certificate, Holder, Identity};
 pub use check::{Findings, trusts};
 pub use denials::{Denial, Denials, publish_denials};
 pub use diagnosis::format_time;
-pub use dial::{Connector, Dialer, HandshakeError};
+pub use dial::{Connector, Dialer, HandshakeError, any_accepts_connections};
 pub use key_pair::{KeyPair, order_chain, read_certificates};
 pub use recorder::{Export, Recorder};
 pub use rights::Rights;

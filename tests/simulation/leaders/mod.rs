@@ -2,4 +2,5 @@
 
 mod failover;
 mod fitness;
+mod no_harm;
 mod transfer;

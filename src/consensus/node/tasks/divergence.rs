@@ -107,7 +107,7 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    pub(super) fn learn_of_divergence(&self, report: &FitnessReport) {
+    pub(in crate::node) fn learn_of_divergence(&self, report: &FitnessReport) {
         let gate = &self.inner.gate;
         // After a fork the minority may be right, and a member that was given up has no say.
         if gate.fork().is_some() || gate.check_peer(report.node_id).is_err() {

@@ -25,6 +25,8 @@ use crate::types::TypeConfig;
 /// A reason why a node should not lead, from the least to the most serious.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Handicap {
+    /// The node cannot connect to a gateway or a portal.
+    Route,
     BackupTarget,
     Drained,
     DiskLow,
@@ -51,6 +53,7 @@ where
         if node_id == inner.settings.node_id {
             let fitness = self.fitness().status();
             return worst([
+                (Handicap::Route, fitness.lacks_route),
                 (Handicap::BackupTarget, fitness.lacks_target),
                 (Handicap::Drained, inner.draining.is_local_draining()),
                 (Handicap::DiskLow, inner.low_disks.is_local_low()),
@@ -116,6 +119,7 @@ where
             Handicap::DiskLow => backoff.since_last(now) >= limits::DISK_LOW_TRANSFER_INTERVAL,
             Handicap::Slow if hangs => backoff.since_last(now) >= limits::FITNESS_BACKOFF_MIN,
             Handicap::Slow | Handicap::BackupTarget => !backoff.is_waiting(now),
+            Handicap::Route => backoff.since_last(now) >= limits::ROUTE_HAND_OVER_INTERVAL,
         }
     }
 
@@ -140,7 +144,7 @@ where
         let Some(report) = fitness.report_of(member.node_id) else {
             // A member of an older release sends no reports, so only a plain case justifies it.
             return match handicap {
-                Handicap::BackupTarget => false,
+                Handicap::Route | Handicap::BackupTarget => false,
                 Handicap::Slow => fitness.slow_step().is_some_and(Step::is_local),
                 Handicap::Drained | Handicap::DiskLow | Handicap::Ledger => true,
             };
@@ -150,12 +154,12 @@ where
         // peer that is unready may hold back writes for the same reason as this node.
         let is_faster =
             |step| fitness.is_outdone_by(report, step) && (step != Step::Write || report.is_ready);
-        let is_better = match handicap {
+        match handicap {
+            Handicap::Route => fitness.has_better_routes(report),
             Handicap::BackupTarget => report.target_written_ms_ago.is_some(),
             Handicap::Slow => fitness.slow_step().is_some_and(is_faster),
             Handicap::Drained | Handicap::DiskLow | Handicap::Ledger => true,
-        };
-        is_better && fitness.reaches_majority(report)
+        }
     }
 
     async fn hand_over(&self, term: u64, to: u64, handicap: Handicap) {
@@ -174,6 +178,7 @@ where
 
     fn record_hand_over(&self, term: u64, to: u64, handicap: Handicap) {
         let slow = self.fitness().slow_step();
+        let other_cause = if handicap == Handicap::Route { "route" } else { "backup_target" };
         match handicap {
             Handicap::Drained => {}
             Handicap::DiskLow => {
@@ -189,11 +194,11 @@ where
                 self.inner.metrics.disk_stall_step_downs.add(1);
                 tracing::warn!(event = "disk_stalled", term, to, "disk stalled: stepping down");
             }
-            Handicap::Slow | Handicap::BackupTarget => tracing::warn!(
+            Handicap::Slow | Handicap::BackupTarget | Handicap::Route => tracing::warn!(
                 event = "unfit_hand_over",
                 term,
                 to,
-                cause = slow.map_or("backup_target", Step::name),
+                cause = slow.map_or(other_cause, Step::name),
                 "another node is fitter to lead: stepping down"
             ),
             Handicap::Ledger => tracing::warn!(

@@ -38,10 +38,12 @@ where
     /// Times the disk and the writes, assesses this node, and paces its proposals.
     pub(in crate::node) async fn assess_fitness(self) {
         let mut awaited = [None; 2];
+        let mut synced = 0;
         let mut completed = 0;
         let mut logged = None;
         while self.is_running() {
             self.time_disk(&mut awaited);
+            self.time_log(&mut synced);
             let leads = self.leadership().my_term().is_some();
             self.time_writes(leads, &mut completed);
             if !self.hears_leader() {
@@ -88,6 +90,13 @@ where
             self.fitness().begin(Step::Disk);
         }
         *awaited = pending;
+    }
+
+    /// Like [`Self::time_disk`], for the log alone. A vote does not wait for the ledger.
+    fn time_log(&self, synced_before: &mut u64) {
+        let (synced, queued) = self.inner.log.appends_synced();
+        let has_completed = std::mem::replace(synced_before, synced) != synced;
+        self.fitness().record_log(has_completed, synced < queued);
     }
 
     /// Times how long writes wait while none completes. Unlike their latency, this stays short in a
@@ -169,8 +178,9 @@ where
             };
             self.fitness().finish_call(peer);
 
-            if let Some(report) = response.fitness {
-                self.record_report(report);
+            match response.fitness {
+                Some(report) => self.record_report(report),
+                None => self.fitness().forget_report(peer),
             }
         }
     }
@@ -186,7 +196,7 @@ where
         }
     }
 
-    pub(in crate::node) fn record_report(&self, report: FitnessReport) {
+    fn record_report(&self, report: FitnessReport) {
         self.learn_of_divergence(&report);
         self.fitness().record_report(report);
     }

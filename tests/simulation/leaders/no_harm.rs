@@ -1,0 +1,303 @@
+//! No rule of fitness leaves a cluster worse off than it would be without the rules.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use rand::RngExt as _;
+use stampede_consensus::TransferError;
+use stampede_operations::config::Profile;
+
+use crate::cluster::{Cluster, NODES};
+use crate::directed::{A_WHILE, is_served, leader_and_term, others, run_scenario, stalled_disk};
+use crate::swarm::Swarm;
+use crate::workload::Workload;
+use crate::world::{RngStream, World, sleep};
+
+const SEEDS: u64 = 16;
+/// Each of these once ended far worse with the rules than without them.
+const KEPT_SEEDS: [u64; 4] = [72, 85, 118, 146];
+const FOREVER: Duration = Duration::from_secs(3_600);
+/// The default deadline of a client's call.
+const CALL_TIMEOUT: Duration = Duration::from_secs(5);
+const WRITES_PER_SECOND: u32 = 4;
+
+const fn ms(millis: u64) -> Duration {
+    Duration::from_millis(millis)
+}
+
+fn zone(swarm: &mut Swarm) {
+    swarm.profile = Profile::Zone;
+}
+
+/// A lasting fault of one node.
+#[derive(Debug, Clone, Copy)]
+enum Fault {
+    Dead,
+    SlowLog(Duration),
+    SlowLedger(Duration),
+    SlowCallsIn(Duration),
+    SlowCallsOut(Duration),
+}
+
+impl Fault {
+    fn draw(world: &World) -> Self {
+        world.draw(RngStream::Schedule, |rng| {
+            let delay = ms(rng.random_range(100..=1_000));
+            let delay_or_hang = if rng.random_bool(0.3) { FOREVER } else { delay };
+            match rng.random_range(0..6) {
+                0 => Self::Dead,
+                1 | 2 => Self::SlowLog(delay),
+                3 => Self::SlowLedger(delay_or_hang),
+                4 => Self::SlowCallsIn(delay_or_hang),
+                _ => Self::SlowCallsOut(delay_or_hang),
+            }
+        })
+    }
+
+    fn inject(self, cluster: &Cluster, node_id: u64) {
+        let peers = cluster.voters().into_iter().filter(|peer| *peer != node_id);
+        match self {
+            Self::Dead => cluster.crash(node_id),
+            Self::SlowLog(sync) => cluster.log(node_id).set_faults(stalled_disk(cluster, sync)),
+            Self::SlowLedger(delay) => {
+                cluster.ledger(node_id).set_faults(stalled_disk(cluster, delay));
+            }
+            Self::SlowCallsIn(delay) => {
+                cluster.network.add_slow_calls(peers.map(|peer| (peer, node_id)), delay);
+            }
+            Self::SlowCallsOut(delay) => {
+                cluster.network.add_slow_calls(peers.map(|peer| (node_id, peer)), delay);
+            }
+        }
+    }
+}
+
+fn ready(cluster: &Cluster) -> Vec<u64> {
+    let mut nodes = cluster.running();
+    nodes.retain(|(_, node, _)| node.hears_leader() && !node.fitness().status().is_withdrawn);
+    nodes.into_iter().map(|(node_id, ..)| node_id).collect()
+}
+
+/// Sends writes at a steady rate to the ready nodes in turn, and returns the percentage served.
+async fn percent_served(cluster: &Cluster, workload: &Workload, seconds: u32) -> usize {
+    let write = async |nth: u32| {
+        sleep(nth * A_WHILE / WRITES_PER_SECOND).await;
+        let ready = ready(cluster);
+        !ready.is_empty()
+            && is_served(workload, ready[nth as usize % ready.len()], CALL_TIMEOUT).await
+    };
+    let served = join_all((0..seconds * WRITES_PER_SECOND).map(write)).await;
+    100 * served.iter().filter(|is_served| **is_served).count() / served.len()
+}
+
+/// Returns the percentage of writes that are served once the cluster has settled.
+fn served_with(seed: u64, faults: &[Option<Fault>], has_rules: bool) -> usize {
+    let swarm = |swarm: &mut Swarm| {
+        zone(swarm);
+        swarm.voters = faults.len() as u64;
+    };
+    run_scenario(seed, swarm, |cluster, workload| async move {
+        for (_, node, _) in cluster.running() {
+            node.fitness().ignores_delays = !has_rules;
+        }
+        sleep(A_WHILE).await;
+
+        for (node_id, fault) in (1..).zip(faults) {
+            fault.inspect(|fault| fault.inject(&cluster, node_id));
+        }
+        percent_served(&cluster, &workload, 15).await;
+        percent_served(&cluster, &workload, 10).await
+    })
+}
+
+#[test]
+fn rules_cause_no_standstill_that_doing_nothing_avoids() {
+    let mut standstills = Vec::new();
+    let mut helped = 0;
+    for seed in (0..SEEDS).chain(KEPT_SEEDS) {
+        let world = World::new(seed, false);
+        let voters = if world.chance(RngStream::Swarm, 250_000) { 5 } else { 3 };
+        let draw = |_| world.chance(RngStream::Swarm, 600_000).then(|| Fault::draw(&world));
+        let faults: Vec<_> = (0..voters).map(draw).collect();
+
+        let with_rules = served_with(seed, &faults, true);
+        let without_rules = served_with(seed, &faults, false);
+        if without_rules > 0 && with_rules * 4 < without_rules {
+            standstills.push(format!("seed {seed}, {with_rules} % of {without_rules}: {faults:?}"));
+        }
+        if with_rules + 20 < without_rules {
+            eprintln!("D seed {seed} {with_rules} {without_rules} {faults:?}");
+        }
+        helped += usize::from(with_rules > without_rules);
+    }
+    assert!(standstills.is_empty(), "{standstills:#?}");
+    assert!(helped > 0, "the rules must make a difference");
+}
+
+#[test]
+fn shared_slow_storage_moves_nothing() {
+    for (seed, sync) in (0..).zip([300, 450, 450, 600]) {
+        run_scenario(seed, zone, |cluster, workload| async move {
+            sleep(A_WHILE).await;
+            let before = leader_and_term(&cluster);
+            NODES.into_iter().for_each(|id| Fault::SlowLog(ms(sync)).inject(&cluster, id));
+
+            let served = percent_served(&cluster, &workload, 20).await;
+            assert_eq!(leader_and_term(&cluster), before, "{sync} ms");
+            assert!(served >= 90, "{sync} ms: {served} %");
+        });
+    }
+}
+
+#[test]
+fn cluster_that_can_commit_can_elect() {
+    for seed in 0..3 {
+        for (sync, slow_nodes) in [(450, 1), (800, 1), (1_000, 1), (450, 2), (800, 2), (1_000, 2)] {
+            let run = |is_leader_killed: bool| {
+                run_scenario(seed, zone, |cluster, workload| async move {
+                    sleep(A_WHILE).await;
+                    let (leader, _) = leader_and_term(&cluster);
+                    let followers = others(leader);
+                    let dead = if is_leader_killed { leader } else { followers[1] };
+                    let survivors = [followers[0], followers[1] + leader - dead];
+                    for node_id in &survivors[..slow_nodes] {
+                        Fault::SlowLog(ms(sync)).inject(&cluster, *node_id);
+                    }
+
+                    cluster.crash(dead);
+                    // The slower the syncs are, the more attempts an election takes.
+                    let settling_seconds = if sync < 500 { 10 } else { 30 };
+                    percent_served(&cluster, &workload, settling_seconds).await;
+                    percent_served(&cluster, &workload, 10).await
+                })
+            };
+            let (without_election, after_election) = (run(false), run(true));
+            let case = format!("seed {seed}, {slow_nodes} nodes with syncs of {sync} ms");
+            assert!(4 * after_election >= without_election, "{case}: {after_election} %");
+        }
+    }
+}
+
+#[test]
+fn node_that_stored_a_vote_in_advance_restarts_and_the_cluster_sells() {
+    for seed in 0..8 {
+        run_scenario(seed, zone, |cluster, workload| async move {
+            let (leader, _) = leader_and_term(&cluster);
+            NODES.into_iter().for_each(|id| Fault::SlowLog(ms(600)).inject(&cluster, id));
+            cluster.crash(leader);
+
+            // The crash falls into a different step of the elections for each seed.
+            sleep(ms(1_500 + 500 * seed)).await;
+            cluster.crash(others(leader)[seed as usize % 2]);
+            cluster.heal_all().await;
+
+            sleep(5 * A_WHILE).await;
+            assert_eq!(percent_served(&cluster, &workload, 2).await, 100, "seed {seed}");
+        });
+    }
+}
+
+#[test]
+fn transfer_is_refused_if_the_successor_cannot_win() {
+    let cases = [
+        (Fault::SlowCallsIn(FOREVER), "its calls do not reach node LEADER in time"),
+        (Fault::SlowLog(ms(600)), "node LEADER is slow to sync its log"),
+    ];
+    for (fault, reason) in cases {
+        run_scenario(0, zone, |cluster, workload| async move {
+            sleep(A_WHILE).await;
+            let (leader, term) = leader_and_term(&cluster);
+            let [dead, follower] = others(leader)[..] else { unreachable!("three nodes") };
+            let (node, _) = cluster.node(leader).unwrap();
+            cluster.crash(dead);
+            fault.inject(&cluster, leader);
+
+            let operator = async {
+                sleep(3 * A_WHILE).await;
+                let refusal = node.transfer_leader(None, 3 * A_WHILE).await;
+                assert_eq!(refusal, Err(TransferError::NotEligible(follower)), "{fault:?}");
+                let why = node.why_no_successor(None).unwrap();
+                assert!(why.contains(&reason.replace("LEADER", &leader.to_string())), "{why}");
+                node.set_drained(true);
+            };
+            futures_util::join!(percent_served(&cluster, &workload, 12), operator);
+
+            assert_eq!(leader_and_term(&cluster), (leader, term), "{fault:?}");
+            let served = percent_served(&cluster, &workload, 10).await;
+            assert!(served >= 90, "{fault:?}: {served} %");
+        });
+    }
+}
+
+#[test]
+fn node_that_has_just_died_is_not_made_the_successor() {
+    run_scenario(0, zone, |cluster, _| async move {
+        sleep(A_WHILE).await;
+        let before = leader_and_term(&cluster);
+        let (node, _) = cluster.node(before.0).unwrap();
+        let dead = others(before.0)[0];
+
+        cluster.crash(dead);
+        assert!(node.transfer_leader(Some(dead), 3 * A_WHILE).await.is_err());
+        assert_eq!(leader_and_term(&cluster), before);
+    });
+}
+
+#[test]
+fn with_one_node_dead_a_slow_leader_does_not_make_the_follower_unready() {
+    let faults = [Fault::SlowLog(ms(600)), Fault::SlowCallsIn(ms(900)), Fault::SlowLedger(ms(900))];
+    for fault in faults {
+        run_scenario(0, zone, |cluster, workload| async move {
+            sleep(A_WHILE).await;
+            let (leader, _) = leader_and_term(&cluster);
+            let [dead, sound] = others(leader)[..] else { unreachable!("three nodes") };
+            cluster.crash(dead);
+            fault.inject(&cluster, leader);
+
+            let watch = async {
+                for _ in 0..200 {
+                    sleep(ms(100)).await;
+                    let status = cluster.node(sound).unwrap().0.fitness().status();
+                    assert_eq!(status.slow, None, "{fault:?}");
+                }
+            };
+            let (served, ()) = futures_util::join!(percent_served(&cluster, &workload, 20), watch);
+            assert!(served >= 90, "{fault:?}: {served} %");
+        });
+    }
+}
+
+#[test]
+fn leadership_moves_only_to_a_node_with_more_routes() {
+    run_scenario(0, zone, |cluster, _| async move {
+        // Each pair is a node and a route that it lacks.
+        let probe = async |lacking: Vec<(u64, &'static str)>| {
+            for (node_id, route) in &lacking {
+                cluster.node(*node_id).unwrap().0.fitness().suspect_route((*route).to_owned());
+            }
+            for node_id in NODES.repeat(8) {
+                let (node, _) = cluster.node(node_id).unwrap();
+                let routes = node.fitness().routes_to_probe();
+                for route in routes {
+                    let connected = !lacking.contains(&(node_id, route.as_str()));
+                    node.fitness().record_probe(route, Some(connected), Duration::ZERO);
+                }
+                sleep(A_WHILE).await;
+            }
+        };
+        let (leader, term) = leader_and_term(&cluster);
+        let [first, second] = others(leader)[..] else { unreachable!("three nodes") };
+
+        let portal_is_down = NODES.map(|node_id| (node_id, "portal a")).to_vec();
+        let each_lacks_one = vec![(leader, "portal a"), (first, "portal b"), (second, "portal c")];
+        for lacking in [portal_is_down, Vec::new(), each_lacks_one, Vec::new()] {
+            probe(lacking).await;
+            assert_eq!(leader_and_term(&cluster), (leader, term));
+        }
+
+        probe(vec![(leader, "portal a"), (first, "portal a")]).await;
+        assert_eq!(leader_and_term(&cluster), (second, term + 1));
+        let status = cluster.node(leader).unwrap().0.fitness().status();
+        assert!(status.lacks_route && !status.leaves_gateways_to_peers, "{status:?}");
+    });
+}
