@@ -229,6 +229,7 @@ impl Fitness {
             is_target_failing: self.target.is_failing(),
             target_written_ms_ago: self.target.written_at().map(|at| ms(self.now - at)),
             backlog_bytes: self.backlog_bytes,
+            uptime_ms: ms(self.now),
             log_sync_ms: ms(self.log_sync_delay()),
             failing_routes: self.failing_routes().cloned().collect(),
             routes_reached_ms_ago: reached.collect(),
@@ -240,14 +241,16 @@ impl Fitness {
         self.reports.insert(report.node_id, (report, self.now));
     }
 
-    /// Records a report that came in a request. Nothing shows how long it was on its way, so it
-    /// does not replace the reports in the responses to this node's calls, while those are prompt.
+    /// Records a report that came in a request, unless the response to a call has overtaken it.
     pub(crate) fn record_pushed_report(&mut self, report: FitnessReport) {
+        let known = self.report_of(report.node_id);
+        let is_older = known.is_some_and(|known| known.uptime_ms > report.uptime_ms);
+        // Without prompt responses, the lower uptime may mean that the peer has restarted.
         let call = self.calls.get(&report.node_id).map(|call| call.delay(self.now));
         let is_prompt = call.is_some_and(|delay| delay < self.election_timeout_min);
-        match self.reports.get_mut(&report.node_id) {
-            Some((_, heard_at)) if is_prompt => *heard_at = self.now,
-            _ => self.record_report(report),
+
+        if !(is_older && is_prompt) {
+            self.record_report(report);
         }
     }
 
@@ -269,6 +272,10 @@ impl Fitness {
     pub(crate) fn report_of(&self, peer: u64) -> Option<&FitnessReport> {
         let (report, _) = self.reports.get(&peer)?;
         (self.silence_of(peer) <= limits::FITNESS_REPORT_AGE_MAX).then_some(report)
+    }
+
+    fn is_alive(&self, peer: &FitnessReport) -> bool {
+        self.silence_of(peer.node_id) < limits::FITNESS_PEER_ALIVE_WITHIN
     }
 
     fn voter_reports(&self) -> impl Iterator<Item = &FitnessReport> {
@@ -346,7 +353,7 @@ impl Fitness {
 
     /// Returns the report of the only live peer, if there is exactly one.
     fn only_peer(&self) -> Option<&FitnessReport> {
-        let mut peers = self.voter_reports();
+        let mut peers = self.voter_reports().filter(|peer| self.is_alive(peer));
         let peer = peers.next().filter(|_| peers.next().is_none())?;
 
         let others = self.voters.iter().filter(|voter| **voter != self.node_id);
@@ -428,10 +435,7 @@ impl Fitness {
     }
 
     fn would_others_serve_better(&self, step: Step) -> bool {
-        let is_alive = |peer: &&FitnessReport| {
-            self.silence_of(peer.node_id) < limits::FITNESS_PEER_ALIVE_WITHIN
-        };
-        let mut peers = self.ready_peers().filter(is_alive);
+        let mut peers = self.ready_peers().filter(|peer| self.is_alive(peer));
         self.hangs_alone(step) || peers.any(|peer| self.is_outdone_by(peer, step))
     }
 
