@@ -36,7 +36,8 @@ impl VoteWrites {
 
     /// Decides how to store `vote`, which replaces `previous`.
     pub(super) fn plan(&mut self, previous: Option<Vote>, vote: Vote) -> VoteWrite {
-        let (term, candidate) = (vote.leader_id.term, vote.leader_id.voted_for);
+        let term = vote.leader_id.term;
+        let candidate = vote.leader_id.voted_for;
         if self.stored.is_some_and(|stored| stored.leader_id.term > term) {
             return VoteWrite::Skip;
         }

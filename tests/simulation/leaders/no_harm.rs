@@ -171,7 +171,8 @@ fn cluster_that_can_commit_can_elect() {
                     percent_served(&cluster, &workload, 10).await
                 })
             };
-            let (without_election, after_election) = (run(false), run(true));
+            let without_election = run(false);
+            let after_election = run(true);
             let case = format!("seed {seed}, {slow_nodes} nodes with syncs of {sync} ms");
             assert!(4 * after_election >= without_election, "{case}: {after_election} %");
         }

@@ -15,7 +15,8 @@ use crate::operating::stderr;
 
 /// Makes many refunds due, in batches.
 fn owe_all(shop: &Shop, ids: &[String]) {
-    let (at_midtrans, at_xendit) = (shop.place(), shop.place());
+    let at_midtrans = shop.place();
+    let at_xendit = shop.place();
     for batch in ids.chunks(100) {
         let mut commands = Vec::new();
         for id in batch {
