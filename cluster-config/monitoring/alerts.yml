@@ -126,7 +126,7 @@ groups:
         # In a rolling restart, every scrape may find some node down. So the five minutes begin
         # again whenever a node returns from a clean stop.
         expr: |
-          cluster:stampede_raft_failure_tolerance:min == 0 and cluster:stampede_raft_voters:max > 2
+          cluster:stampede_raft_failure_tolerance:min == 0 and cluster:stampede_raft_voters:max > 1
           unless on (cluster, job) (abs(time() - process_start_time_seconds) < 60 and stampede_unclean_start == 0)
         for: 5m
         labels:

@@ -10,7 +10,7 @@ cd "$(dirname "$0")"
 # The program puts its values in the place of the next line.
 unit='' user='' etc='' program='' data='' target='' work=''
 
-# The files that the change in progress has replaced. It exists until the change is kept or undone.
+# The files that the last change has replaced. It exists until the whole run has been judged.
 previous=/var/lib/stampede-previous/$unit
 
 as_service_user() { setpriv --reuid "$user" --regid "$user" --init-groups "$@"; }
@@ -73,6 +73,7 @@ inspect() {
         report data ls -1 "$data"
         report identity sha256sum "$data/NODE"
         report recovery ls -1 "$aside"
+        report endpoint grep -s AWS_ENDPOINT "$etc/backup.env"
         report status "$program" status --context none --admin "unix:$data/admin.sock" --timeout 3s -o yaml
     fi
 
@@ -152,19 +153,20 @@ save() {
     sync "$previous/files"
 }
 
-# place first|update: installs each file that `changes` lists. Only an update can be undone.
+# place first|update|renewal: installs each file that `changes` lists. A first installation cannot
+# be undone, and a renewal needs no restart.
 place() {
     find etc -type d | while read -r folder; do
         install -d -m 750 -g "$user" "$etc${folder#etc}"
     done
-    touch "$etc/restart-pending"
 
-    if [ "$1" = first ]; then
-        rm -rf "$previous"
-    else
+    if [ "$1" = first ] || [ ! -e "$etc/restart-pending" ]; then forget; fi
+    [ "$1" = renewal ] || touch "$etc/restart-pending"
+    if [ "$1" != first ]; then
         mkdir -p "$previous"
         touch "$previous/files"
     fi
+
     save "$etc/installed.sha256"
     while read -r source destination mode group; do
         save "$destination"
@@ -176,7 +178,9 @@ place() {
     [ ! -e "$user.tmpfiles.conf" ] || systemd-tmpfiles --create "$PWD/$user.tmpfiles.conf"
 }
 
+# undo update|renewal
 undo() {
+    [ "$1" = renewal ] || touch "$etc/restart-pending"
     while read -r file; do
         if [ -e "$previous$file" ]; then
             cp -a "$previous$file" "$file.new"
@@ -187,9 +191,12 @@ undo() {
     done <"$previous/files"
 }
 
-keep() {
+# Records that the service runs with its present files.
+keep() { rm -f "$etc/restart-pending"; }
+
+forget() {
     rm -f "$previous/files"
-    rm -rf "$previous" "$etc/restart-pending"
+    rm -rf "$previous"
 }
 
 # start ACTION SECONDS: returns once the service has opened its ports.
@@ -208,6 +215,19 @@ apply() {
 retire() {
     [ -e "/etc/systemd/system/${unit%.timer}.service" ] || return 0
     systemctl disable --quiet --now "$unit"
+}
+
+# Deletes the keys and credentials that came from the cluster's folder, and names any other files.
+delete_secrets() {
+    forget
+    find "$etc" -type f | while read -r file; do
+        case ${file#"$etc"/} in *.toml | node.env | revision | installed.sha256 | last-restore) continue ;; esac
+        if grep -qsF "$(sha256sum <"$file")" "$etc/installed.sha256"; then
+            rm "$file"
+        else
+            echo "warning: $file stays, because the installer did not write it"
+        fi
+    done
 }
 
 log() { journalctl --unit "$unit" --lines 12 --output cat --no-pager; }

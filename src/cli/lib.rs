@@ -109,7 +109,7 @@ enum Command {
     /// Prepare a node to be stopped: divert new calls, transfer leadership and finish calls in
     /// flight
     #[command(after_help = examples!("stampede drain 2 --admin node-1:7703,node-2:7703,node-3:7703"))]
-    Drain(drain::NodeArg),
+    Drain(drain::DrainArgs),
     /// Return a drained node to service; a restart does the same
     Undrain(drain::NodeArg),
     /// List, add, promote, remove, replace and move members
@@ -258,7 +258,7 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Health(args) => block_on(status::health(&global, &args)),
         Command::Top(args) => block_on(top::run(&global, &args)),
         Command::Leader(command) => block_on(cluster::leader(&global, command)),
-        Command::Drain(args) => block_on(drain::drain(&global, args.node)),
+        Command::Drain(args) => block_on(drain::drain(&global, &args)),
         Command::Undrain(args) => block_on(drain::undrain(&global, args.node)),
         Command::Member(command) => block_on(member::run(&global, command)),
         Command::Upgrade(command) => block_on(upgrade::run(&global, command)),

@@ -70,5 +70,15 @@ pub(crate) const BALANCER_ATTEMPT_TIMEOUT_MIN: Duration = Duration::from_secs(2)
 pub(crate) const BALANCER_RESPONSE_MARGIN: Duration = Duration::from_millis(500);
 /// Time for a load balancer to notice that a server has become ready or unready: four checks.
 pub(crate) const BALANCER_NOTICE_TIME: Duration = Duration::from_secs(3);
+/// Time for which a doubtful reason to stop a node must last. It covers an election, and the
+/// shutdown of another node that has just decided to stop.
+pub(crate) const STOP_SETTLE_TIME: Duration = Duration::from_secs(10);
+/// Time for a node or a sealer to load changed certificates: four polls of their files.
+pub(crate) const INSTALL_RELOAD_TIME: Duration = Duration::from_secs(2);
+/// Added to the interval of the writes to the backup target, for a retry and a report to peers.
+pub(crate) const INSTALL_WATCH_MARGIN: Duration = Duration::from_secs(4);
+/// Time for a problem that a change has caused to end by itself. A node checks its backup target
+/// three times meanwhile.
+pub(crate) const INSTALL_RECOVERY_TIME: Duration = Duration::from_secs(30);
 /// Validity of the installer's join tokens. It covers the copying of the program to all machines.
 pub(crate) const INSTALL_TOKEN_LIFETIME: Duration = Duration::from_secs(6 * 60 * 60);

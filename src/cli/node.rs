@@ -22,13 +22,30 @@ pub(super) struct NodeArgs {
     /// Join a cluster with this token from `stampede member add`; ignored once the node has joined
     #[arg(long, value_name = "TOKEN", env = "STAMPEDE_JOIN", hide_env_values = true)]
     join: Option<String>,
+    /// Let the data directory's id, or a token on an empty directory, take the place of node.id
+    #[arg(long, env = "STAMPEDE_PREFER_STORED_ID")]
+    prefer_stored_id: bool,
     /// Stop when standard input closes, so that the node exits if its parent process dies
     #[arg(long)]
     exit_with_stdin: bool,
 }
 
+impl NodeArgs {
+    fn token(&self) -> Option<&str> {
+        self.join.as_deref().map(input::unquote).filter(|token| !token.is_empty())
+    }
+
+    fn load(&self) -> Result<LoadedConfig, Failure> {
+        let mut loaded = configuration::load(&self.config)?;
+        if self.prefer_stored_id {
+            node::prefer_stored_id(&mut loaded.config, self.token().is_some())?;
+        }
+        Ok(loaded)
+    }
+}
+
 pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
-    let ended = configuration::load(&args.config).and_then(|loaded| run_node(args, &loaded));
+    let ended = args.load().and_then(|loaded| run_node(args, &loaded));
     if let Err(failure) = &ended {
         telemetry::write(format!("{failure}\n").as_bytes());
     }
@@ -59,8 +76,7 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     let clients = runtime(if asked == 0 { cores } else { asked }, "clients").map_err(cannot)?;
     let running = async {
         let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
-        let join = args.join.as_deref().map(input::unquote).filter(|token| !token.is_empty());
-        node::run_once(loaded, &log, join, requests, clients.handle()).await
+        node::run_once(loaded, &log, args.token(), requests, clients.handle()).await
     };
     let ended = catch_unwind(AssertUnwindSafe(|| consensus.block_on(running)))
         .unwrap_or_else(|_| Err(node::fatal::of_consensus("the main task ended", None).into()));

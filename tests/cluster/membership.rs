@@ -141,6 +141,46 @@ fn token_is_single_use_and_removed_leader_transfers_first() {
 }
 
 #[test]
+fn stored_id_and_token_take_the_place_of_a_founders_id() {
+    let mut cluster = Cluster::running();
+    let preferring = ("STAMPEDE_PREFER_STORED_ID", "true".as_ref());
+    cluster.kill(3);
+    cluster.wipe_disk(3);
+    cluster.until_leader();
+    let address = cluster.peer_address(3);
+    let replace =
+        cluster.spawn_command(&["member", "replace", "3", "--with", &address, "--confirm", "test"]);
+
+    cluster.start_in(3, &[preferring, ("STAMPEDE_JOIN", replace.token().as_ref())]);
+    let (code, printed) = replace.wait();
+    assert_eq!(code, Some(0), "{printed}");
+    assert_eq!(cluster.voters(), [1, 2, 4]);
+
+    cluster.kill(3);
+    cluster.start_in(3, &[preferring]);
+    cluster.json(None, &["health", "--wait"]);
+}
+
+#[test]
+fn stop_is_held_back_until_the_majority_can_spare_the_node() {
+    let mut cluster = Cluster::running();
+    cluster.kill(3);
+    cluster.until_leader();
+
+    let mut command = cluster.client();
+    command.args(["drain", "--before-stop", "--admin", &cluster.admin_address(1)]);
+    let mut hook = command.spawn().unwrap();
+    until("node 1 is drained", || !cluster.is_serving(1));
+    // Every other reason to stop would have ended the wait by now.
+    std::thread::sleep(std::time::Duration::from_secs(12));
+    let early_exit = hook.try_wait().unwrap();
+
+    cluster.start(3);
+    assert!(hook.wait().unwrap().success());
+    assert_eq!(early_exit, None, "the majority needed node 1");
+}
+
+#[test]
 fn change_that_would_lose_quorum_is_rejected() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();

@@ -8,11 +8,12 @@ from contextlib import contextmanager
 
 import cluster
 from cluster import HOSTS_FILE, INSTALL, SHARED
-from machines import BACKUP, FOUNDERS, NODE_1, NODE_2, NODE_3, NODE_4, SEALER, wait_until
-from services import SERVICES_CA, install_balancer, start_services
+from machines import BACKUP, FOUNDERS, NODE_1, NODE_2, NODE_3, NODE_4, NODE_5, SEALER, wait_until
+from services import READER_KEY, SERVICES_CA, install_balancer, start_services
 from workstation import NEW_PROGRAM, OLD_PROGRAM, Workstation
 
 FAILED = 1
+USAGE = 2
 REFUSED = 5
 INVALID = 9
 KILLED = 128 + signal.SIGKILL
@@ -44,10 +45,15 @@ def run(operator: Workstation) -> None:
         ("An older copy of the folder is refused", changes.install_older_copy),
         ("A file that only root can read is refused", changes.name_unreadable_file),
         ("A change that cannot start is rolled back", changes.use_occupied_port),
+        ("A change that stops the backups is undone", changes.use_read_only_key),
+        ("A change that cuts off the balancer needs confirmation", changes.turn_webhook_tls_off),
+        ("A renewal restarts nothing", changes.renew_certificates),
+        ("Ctrl-C ends the drain", changes.interrupt_drain),
         ("A killed run is repeated", changes.kill_installer),
         ("A restart that would lose the quorum is refused", changes.endanger_quorum),
         ("Replace a dead machine", changes.replace_dead_machine),
         ("Replace a wiped machine under the same name", changes.replace_wiped_machine),
+        ("Replace a running machine", changes.replace_running_machine),
         ("Add a sealer", changes.add_sealer),
         ("Remove the sealer", changes.remove_sealer),
         ("A last run changes nothing", changes.repeat),
@@ -89,6 +95,8 @@ class Changes:
 
     def change_setting(self) -> None:
         self.operator.edit(SHARED, "node.disk_floor", "200MiB")
+        self.operator.run("(umask 077; openssl rand -hex 24 > prod/xendit.tokens)")
+        self.operator.edit(SHARED, "gateways.xendit_tokens_file", "xendit.tokens")
         with self.files_unchanged():
             self.operator.query(f"{INSTALL} --dry-run")
 
@@ -123,6 +131,40 @@ class Changes:
         with edit, self.files_unchanged(restarts=1):
             self.operator.run(f"{INSTALL} --wait 30s", FAILED, "the previous files are back")
 
+    def use_read_only_key(self) -> None:
+        self.operator.query(f"""
+            cp prod/backup.env before-edit
+            sed -i 's/^AWS_ACCESS_KEY_ID=.*/AWS_ACCESS_KEY_ID={READER_KEY}/' prod/backup.env
+        """)
+        with self.files_unchanged(restarts=1):
+            self.operator.run(INSTALL, FAILED, "less healthy after the change: backups on node")
+
+        self.operator.query("cp before-edit prod/backup.env")
+        self.operator.run(cluster.HEALTH)
+
+    def turn_webhook_tls_off(self) -> None:
+        with self.operator.temporary_edit(SHARED, "gateways.tls", False), self.files_unchanged():
+            self.operator.run(INSTALL, USAGE, "TLS changes on the webhook port")
+
+    def renew_certificates(self) -> None:
+        before = self.invocations()
+        cluster.renew_certificates(self.operator, self.live_nodes)
+        assert self.invocations() == before, "a renewal has restarted a node"
+
+    def interrupt_drain(self) -> None:
+        def is_drained() -> bool:
+            return "drained" in self.operator.query("stampede health 2>&1 || true")
+
+        edit = self.operator.temporary_edit(SHARED, "node.disk_floor", "250MiB")
+        with edit, self.files_unchanged(), ThreadPoolExecutor(1) as pool:
+            installer = pool.submit(self.operator.run, INSTALL, FAILED, "was interrupted")
+            wait_until("a node is drained", lambda: installer.done() or is_drained())
+            print("# The operator presses Ctrl-C")
+            self.operator.kill_command(signal.SIGINT)
+            installer.result()
+
+        assert not is_drained(), "the installer has left a node drained"
+
     def kill_installer(self) -> None:
         self.operator.edit(SHARED, "node.disk_floor", "300MiB")
         before = self.invocations()
@@ -131,7 +173,7 @@ class Changes:
             wait_until("a node restarts", lambda: installer.done() or self.invocations() != before)
             if not installer.done():
                 print("# The installer gets SIGKILL")
-                self.operator.kill_command()
+                self.operator.kill_command(signal.SIGKILL)
             installer.result()
         assert before & self.invocations(), "the installer had already restarted every node"
 
@@ -148,6 +190,9 @@ class Changes:
             self.operator.run(f"{INSTALL} {NODE_1}", REFUSED)
 
     def replace_dead_machine(self) -> None:
+        with self.operator.temporary_edit(HOSTS_FILE, "hosts.nodes", self.live_nodes):
+            self.operator.run(f"{INSTALL} --dry-run", expect="fewer than three machines")
+
         self.machines.boot(NODE_4)
         self.live_nodes.append(NODE_4)
         self.operator.edit(HOSTS_FILE, "hosts.nodes", self.live_nodes)
@@ -166,6 +211,21 @@ class Changes:
         cluster.check_nodes(self.operator, self.live_nodes)
         ids = [member["node"] for member in self.operator.query_json("stampede member list")]
         assert 2 not in ids, "a node that lost its disk votes under its old id"
+
+    def replace_running_machine(self) -> None:
+        self.machines.boot(NODE_5)
+        self.live_nodes.remove(NODE_1)
+        self.live_nodes.append(NODE_5)
+        self.operator.edit(HOSTS_FILE, "hosts.nodes", self.live_nodes)
+        self.operator.run(f"{INSTALL} --confirm prod")
+
+        cluster.check_nodes(self.operator, self.live_nodes)
+        install_balancer(self.operator)
+        state = self.machines.unit_property(NODE_1, "stampede", "UnitFileState")
+        assert state == "disabled", f"the removed node's unit is {state}"
+        secrets = "-name '*.key' -o -name '*.tokens' -o -name backup.env"
+        left = self.machines.run(NODE_1, f"find /etc/stampede* /var/lib /home {secrets}")
+        assert not left, f"the removed machine still has {left}"
 
     def add_sealer(self) -> None:
         self.machines.boot(SEALER)

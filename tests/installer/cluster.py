@@ -51,6 +51,18 @@ def check_nodes(operator: Workstation, nodes: list[str]) -> None:
         assert listed == set(nodes), f"`{command}` lists {sorted(listed)} instead of {nodes}"
 
 
+def renew_certificates(operator: Workstation, nodes: list[str], options: str = "") -> None:
+    """Follows docs/operate/certificates.md, and checks that each node serves its new one."""
+    hosts = " ".join(nodes)
+    operator.run(f"stampede cert create-node {hosts} --overwrite --dir prod/certs {options}")
+    operator.run(INSTALL)
+
+    for host in nodes:
+        served = operator.query(f"openssl s_client -connect {host}:9464 </dev/null | openssl x509")
+        wanted = operator.query(f"openssl x509 -in prod/certs/{host}/tls.crt")
+        assert served == wanted, f"{host} serves its earlier certificate"
+
+
 def check_purchases(operator: Workstation) -> None:
     result = operator.query(f"python3 /opt/test/buyers.py check {PORTAL_URL}")
     print(result)

@@ -45,7 +45,20 @@ def run(operator: Workstation) -> None:
         operator.run(INSTALL, expect="nothing to change")
 
     load.stop()
+    with operator.step("Renew certificates that have expired"):
+        renew_after_expiry(operator)
     cluster.check_purchases(operator)
+
+
+def renew_after_expiry(operator: Workstation) -> None:
+    def has_expired() -> bool:
+        return "no node responded" in operator.query("stampede health --timeout 2s 2>&1 || true")
+
+    cluster.renew_certificates(operator, NEW_NODES, "--valid-for 100s")
+    wait_until("the certificates have expired", has_expired)
+
+    cluster.renew_certificates(operator, NEW_NODES)
+    operator.run(cluster.HEALTH)
 
 
 def verify_backup(operator: Workstation) -> None:

@@ -6,6 +6,8 @@ from machines import BALANCER, BUCKET
 from workstation import Workstation
 
 ACCESS_KEY = "test"
+# This access key has the same secret, and may not write.
+READER_KEY = "reader"
 SECRET_KEY = "secret-of-the-test"
 # Only the operator's machine has this file, so the installer must bring it to the others.
 SERVICES_CA = "/home/ops/services-ca.crt"
@@ -34,9 +36,15 @@ def start_services(operator: Workstation, *, bucket_has_tls: bool) -> None:
 
 
 def start_bucket(operator: Workstation) -> None:
-    credentials = {"accessKey": ACCESS_KEY, "secretKey": SECRET_KEY}
-    identity = {"name": "test", "actions": ["Admin"], "credentials": [credentials]}
-    operator.write("s3.json", json.dumps({"identities": [identity]}))
+    identities = [
+        {
+            "name": key,
+            "actions": actions,
+            "credentials": [{"accessKey": key, "secretKey": SECRET_KEY}],
+        }
+        for key, actions in [(ACCESS_KEY, ["Admin"]), (READER_KEY, ["Read", "List"])]
+    ]
+    operator.write("s3.json", json.dumps({"identities": identities}))
     operator.query(f"scp s3.json tls.crt tls.key {BUCKET}:")
 
     script = """

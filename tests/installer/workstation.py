@@ -14,6 +14,8 @@ from machines import COMMAND_TIMEOUT_S, OPERATOR, Machines, docker
 NEW_PROGRAM = "/opt/test/new/stampede"
 OLD_PROGRAM = "/opt/test/old/stampede"
 
+Value = bool | str | list[str]
+
 
 class Workstation:
     def __init__(self, machines: Machines) -> None:
@@ -46,8 +48,10 @@ class Workstation:
         """Runs and counts a command of the operator. Its output must contain `expect`."""
         print(f"$ {command}")
         self.commands += 1
+        # The trap lets the shell outlive a Ctrl-C, and so report the command's own exit code.
+        script = shlex.quote(f"trap : INT; {command}")
         # `timeout` leads a process group, whose id is saved for `kill_command`.
-        bounded = f"timeout {COMMAND_TIMEOUT_S} sh -ec {shlex.quote(command)}"
+        bounded = f"timeout {COMMAND_TIMEOUT_S} sh -ec {script}"
         arguments = self.exec_arguments(f"echo $$ >command.pid; exec {bounded} 2>&1")
 
         process = subprocess.Popen(["docker", *arguments], stdout=subprocess.PIPE, text=True)
@@ -62,9 +66,9 @@ class Workstation:
         assert expect in output, f"`{command}` did not print {expect!r}"
         return output
 
-    def kill_command(self) -> None:
-        """Kills the command that another thread is running, with its local children."""
-        self.query('kill -9 "-$(cat command.pid)"')
+    def kill_command(self, signal_number: int) -> None:
+        """Signals the command that another thread is running, with its local children."""
+        self.query(f'kill -{signal_number} "-$(cat command.pid)"')
 
     def query(self, script: str) -> str:
         """Runs a check or a preparation of the test, which is neither printed nor counted."""
@@ -76,7 +80,7 @@ class Workstation:
     def write(self, path: str, text: str) -> None:
         self.query(f"printf '%s\\n' {shlex.quote(text)} >{path}")
 
-    def edit(self, path: str, setting: str, value: str | list[str]) -> None:
+    def edit(self, path: str, setting: str, value: Value) -> None:
         """Sets `section.key` in a TOML file, where any present value must be on one line."""
         print(f"# In {path}: {setting} = {json.dumps(value)}")
         section, key = setting.split(".")
@@ -92,7 +96,7 @@ class Workstation:
         self.write(path, f"{before}{header.rstrip()}{body}{next_header}{after}".strip())
 
     @contextmanager
-    def temporary_edit(self, path: str, setting: str, value: str) -> Iterator[None]:
+    def temporary_edit(self, path: str, setting: str, value: Value) -> Iterator[None]:
         self.query(f"cp {path} before-edit")
         self.edit(path, setting, value)
         yield

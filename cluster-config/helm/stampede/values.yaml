@@ -22,8 +22,7 @@ quotas:
 nodes:
   # Three nodes tolerate one failure, and five tolerate two.
   count: 3
-  # Ordinals of the pods that were added or replaced after the cluster was formed. They get their
-  # node ids from the cluster, in exchange for the token in the Secret RELEASE-join.
+  # Only for an image before release 0.6.0: the ordinals of the pods that have joined with a token.
   joined: []
   # To raise the size later, see "Enlarge the volumes" in the manual. The class cannot change.
   storageSize: 20Gi
@@ -36,7 +35,9 @@ nodes:
   spread:
     hosts: required
     zones: preferred
-  # Must be at least 3 s longer than config.node.shutdown_timeout.
+  # How long a deleted pod keeps running while the majority needs its vote. 0 turns the wait off.
+  majorityWaitSeconds: 86400
+  # The time to stop after that. It must be at least 3 s longer than config.node.shutdown_timeout.
   terminationGracePeriodSeconds: 30
   priorityClassName: ""
   # An existing ServiceAccount by `name`, or with `create` a new one, by default RELEASE-nodes.
@@ -85,7 +86,7 @@ service:
 # dead machine for most of a minute. See docs/operate/load-balancer.md.
 balancer:
   enabled: false
-  # Version 2.6 or newer.
+  # Version 2.6 or newer. It loads renewed certificates only if the image has a shell.
   image: haproxy:3.2
   replicas: 2
   # Required: a Secret with a public certificate, in tls.crt and tls.key.
@@ -100,6 +101,7 @@ balancer:
   publicService: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: [], externalTrafficPolicy: ""}
   resources:
     requests: {cpu: 250m, memory: 256Mi}
+  podAnnotations: {}
   nodeSelector: {}
   tolerations: []
 
@@ -265,7 +267,7 @@ drill:
   # An existing PersistentVolumeClaim for the reports. Without it they are lost with the pod.
   claim: ""
   deadlineSeconds: 3600
-  # Alerts for a failed and an overdue drill. They need the Prometheus Operator, and take
+  # Alerts for a failed and an overdue drill, if the Prometheus Operator is installed. They take
   # monitoring.rules.labels.
   alerts: {enabled: true, overdueAfterHours: 192}
   resources:

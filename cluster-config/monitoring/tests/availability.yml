@@ -776,6 +776,20 @@ tests:
     alert_rule_test:
       - {eval_time: 30m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
       - {eval_time: 34m, alertname: StampedeFrequentLeaderChanges, exp_alerts: []}
+  - name: 'Removing a dead voter of three does not end the fault-tolerance alert'
+    interval: 1m
+    input_series:
+      - {series: 'stampede_raft_voters{cluster="c",job="stampede",instance="1"}', values: '3x10 2x20'}
+      - {series: 'stampede_raft_failure_tolerance{cluster="c",job="stampede",instance="1"}', values: '0x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: StampedeZeroFaultTolerance
+        exp_alerts:
+          - exp_labels: {severity: 'critical', cluster: 'c', job: 'stampede'}
+            exp_annotations:
+              description: 'The cluster is serving, but it can tolerate 0 more voter failures. The next one loses quorum.'
+              runbook_url: 'runbooks/StampedeZeroFaultTolerance.md'
+              summary: 'Cluster c has no fault tolerance left'
   - name: 'A single-node cluster does not fire the fault-tolerance alert'
     interval: 1m
     input_series:

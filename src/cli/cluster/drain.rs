@@ -25,7 +25,19 @@ pub(crate) struct NodeArg {
     pub(crate) node: u64,
 }
 
-pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
+#[derive(Debug, Args)]
+pub(crate) struct DrainArgs {
+    /// Node id, as shown by `stampede status`; pass all nodes to --admin
+    #[arg(required_unless_present = "before_stop")]
+    node: Option<u64>,
+    /// Drain the one node in --admin, and wait without a time limit while the majority needs it
+    #[arg(long, conflicts_with = "node")]
+    before_stop: bool,
+}
+
+pub(crate) async fn drain(global: &Global, args: &DrainArgs) -> Result<(), Failure> {
+    let Some(node) = args.node else { return super::before_stop::run(global).await };
+
     let leader = until_drained(global, node).await?;
     let record = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
     output::print_record(global.output, record);
@@ -101,7 +113,7 @@ async fn find_node(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusRes
     Ok((&global.admin[at], responses.into_iter().flatten().collect()))
 }
 
-async fn set_drained(
+pub(super) async fn set_drained(
     global: &Global,
     address: &str,
     drained: bool,

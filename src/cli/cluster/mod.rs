@@ -1,5 +1,6 @@
 //! Cluster administration: `leader` here, and the other commands in submodules.
 
+mod before_stop;
 pub(super) mod drain;
 pub(super) mod init;
 pub(super) mod member;

@@ -31,6 +31,7 @@ clients!(
     admin::recovery_service_client::RecoveryServiceClient<Channel>,
     admin::refund_service_client::RefundServiceClient<Channel>,
     admin::repair_service_client::RepairServiceClient<Channel>,
+    admin::report_service_client::ReportServiceClient<Channel>,
     admin::support_service_client::SupportServiceClient<Channel>,
     tonic_health::pb::health_client::HealthClient<Channel>,
     v1::document_service_client::DocumentServiceClient<Channel>,

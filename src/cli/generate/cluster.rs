@@ -250,6 +250,10 @@ fn print_steps(dir: &Path) {
 fn print_restore_steps(dir: &Path, new_target: &str, survivors: &[String]) -> Result<(), Failure> {
     note!("the restored cluster will back up to {new_target}");
     note!("after these commands, save {} again: no older copy names that target", dir.display());
+    note!(
+        "if the machines have changed, give the load balancer {}",
+        dir.join("balancer").display()
+    );
 
     let mut install = format!("{} --restore", installer::command(dir));
     let source = restore::old_target(dir)?;
@@ -287,7 +291,7 @@ fn check_hosts(hosts: &[String]) -> Result<(), Failure> {
         return Err(Failure::new(Code::Usage, message, "list three or five"));
     }
     if matches!(hosts.len(), 1 | 2) {
-        note!("warning: a cluster of fewer than three machines stops when one of them fails");
+        note!("warning: {}", hosts::TOO_FEW);
     }
     Ok(())
 }

@@ -14,6 +14,8 @@ use super::folder::{read, subfolders};
 use super::machine::{JOIN, MACHINES, member_hosts, parse_machine};
 use super::{backup_host, settings};
 
+pub(crate) const TOO_FEW: &str =
+    "a cluster of fewer than three machines stops when one of them fails";
 pub(crate) const FILE: &str = "hosts.toml";
 const SAMPLE: &str = carried!("systemd/hosts.toml");
 

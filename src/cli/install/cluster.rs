@@ -1,5 +1,6 @@
 //! The installer's calls to the running cluster. The addresses and credentials are the folder's.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -34,6 +35,8 @@ pub(super) struct Cluster {
     pub(super) global: Global,
     hosts: Vec<String>,
     client_port: u16,
+    /// The node that this run has drained, and has not yet restarted or removed.
+    drained: Cell<Option<u64>>,
 }
 
 impl Cluster {
@@ -48,7 +51,8 @@ impl Cluster {
         let at = |hosts: &[String]| {
             let admin = hosts.iter().map(|host| admin_address(config, host)).collect();
             let global = global.aimed_at(admin, credentials.clone());
-            Self { global, hosts: hosts.to_vec(), client_port: config.listen.client.port() }
+            let client_port = config.listen.client.port();
+            Self { global, hosts: hosts.to_vec(), client_port, drained: Cell::default() }
         };
 
         let survey = at(listed).survey().await;
@@ -62,7 +66,15 @@ impl Cluster {
 
     /// Gives a brief disturbance, such as an election, time to pass. Returns the last survey.
     pub(super) async fn survey_until(&self, is_settled: impl Fn(&Survey) -> bool) -> Survey {
-        let deadline = Instant::now() + self.global.timeout;
+        self.survey_within(self.global.timeout, is_settled).await
+    }
+
+    pub(super) async fn survey_within(
+        &self,
+        within: Duration,
+        is_settled: impl Fn(&Survey) -> bool,
+    ) -> Survey {
+        let deadline = Instant::now() + within;
         loop {
             let survey = self.survey().await;
             if is_settled(&survey) || Instant::now() >= deadline {
@@ -80,7 +92,8 @@ impl Cluster {
             servers.send(&call, AdminServiceClient::get_status, &GetStatusRequest {}).await;
         response.map(drop).map_err(|failure| {
             let next = format!(
-                "{}; if the cluster is down anyway, stop its nodes with systemctl first",
+                "{}; if the nodes' certificates have expired, renew them in a run that changes \
+                 nothing else; if the cluster is down anyway, stop its nodes with systemctl first",
                 failure.next
             );
             Failure { next, ..failure }
@@ -137,8 +150,9 @@ impl Cluster {
         self.survey_until(is_settled).await.restart(host)
     }
 
-    /// Drains a node, and gives load balancers time to notice. A failure ends the drain.
+    /// Drains a node, and gives load balancers time to notice.
     pub(super) async fn drain(&self, id: u64) -> Result<(), Failure> {
+        self.drained.set(Some(id));
         let drained = async {
             drain::until_drained(&self.global, id).await?;
             sleep(BALANCER_NOTICE_TIME).await;
@@ -147,14 +161,20 @@ impl Cluster {
         };
 
         let Err(failure) = drained.await else { return Ok(()) };
-        self.undrain(id).await;
         refuse(
             format!("the cluster cannot spare node {id} now: {}", failure.message),
             "check `stampede health`, and run the installer again",
         )
     }
 
-    pub(super) async fn undrain(&self, id: u64) {
+    /// Records that the drained node has been restarted or removed.
+    pub(super) fn forget_drain(&self) {
+        self.drained.set(None);
+    }
+
+    /// Ends the drain that a failure or an interruption has left.
+    pub(super) async fn undrain(&self) {
+        let Some(id) = self.drained.take() else { return };
         if drain::end_drain(&self.global, id).await.is_err() {
             note!("warning: if node {id} is still drained, run `stampede undrain {id}`");
         }

@@ -8,6 +8,7 @@ use super::InstallArgs;
 use super::bundle::{Bundle, Service};
 use super::changes::Rules;
 use super::machine::{Machine, Update};
+use super::reach;
 use super::remote::{Remote, Settings};
 use super::restore::{Restore, Source};
 use crate::generate::folder::{SHARED, load, variable};
@@ -47,6 +48,10 @@ pub(super) async fn run(args: &InstallArgs) -> Result<(), Failure> {
     if args.confirmation.dry_run {
         return Ok(());
     }
+    if !is_restore && !update.cuts().is_empty() {
+        let config = load(args.dir.join("etc").join(SHARED))?;
+        reach::confirm(&args.confirmation, &config.cluster.name)?;
+    }
 
     update.prepare()?;
     if has_source {
@@ -55,6 +60,7 @@ pub(super) async fn run(args: &InstallArgs) -> Result<(), Failure> {
         restore.install_empty(&machine)?;
     } else if update.is_needed() {
         update.install(args.wait, async || true).await?;
+        update.finish();
     } else {
         print_line("nothing to change");
     }

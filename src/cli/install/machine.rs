@@ -6,14 +6,18 @@ use std::time::Duration;
 use stampede_base::exit::{Code, Failure};
 use stampede_operations::telemetry::escape;
 use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_operations::tls_dir::{self, signing};
+use tokio::time::sleep;
 
 use super::bundle::{Bundle, Service};
 use super::changes::{self, Changes, Rules, refuse};
+use super::reach;
 use super::remote::{Remote, Settings};
 use super::report::{Report, TEXTS};
 use crate::generate::cannot_write;
 use crate::generate::folder::variable;
 use crate::generate::installer::PROGRAM;
+use crate::limits::INSTALL_RELOAD_TIME;
 use crate::output::{self, note, print_line};
 
 pub(super) struct Machine {
@@ -99,6 +103,9 @@ impl Machine {
     }
 }
 
+/// The settings in which nodes may not differ without a backup problem.
+const BACKUP_SETTINGS: [&str; 3] = ["backup.target", "backup.serial_leases", "backup.recipients"];
+
 /// The work that makes one machine match its folder.
 pub(super) struct Update<'a> {
     pub(super) machine: &'a Machine,
@@ -116,12 +123,57 @@ impl<'a> Update<'a> {
         Ok(Self { machine, bundle, changes: changes.map_err(|failure| machine.named(failure))? })
     }
 
+    /// Whether only certificates change, which the running service loads by itself.
+    pub(super) fn is_renewal(&self) -> bool {
+        let is_reloaded = |name: &String| match name.rsplit_once('/') {
+            Some(("etc", file)) => [signing::CERTIFICATE, signing::KEY].contains(&file),
+            Some((_, file)) => tls_dir::FILES.contains(&file),
+            None => false,
+        };
+        let report = &self.machine.report;
+        let is_in_service = self.machine.is_active() && report.passed("enabled");
+
+        is_in_service
+            && !report.passed("interrupted")
+            && !self.changes.is_empty()
+            && self.changes.keys().all(is_reloaded)
+    }
+
     pub(super) fn needs_restart(&self) -> bool {
-        !self.changes.is_empty() || self.machine.report.passed("interrupted")
+        let has_changes = !self.changes.is_empty() || self.machine.report.passed("interrupted");
+        has_changes && !self.is_renewal()
     }
 
     pub(super) fn is_needed(&self) -> bool {
-        self.needs_restart() || !self.machine.is_active() || !self.machine.report.passed("enabled")
+        let is_in_service = self.machine.is_active() && self.machine.report.passed("enabled");
+        self.needs_restart() || self.is_renewal() || !is_in_service
+    }
+
+    pub(super) fn can_be_undone(&self) -> bool {
+        (self.needs_restart() || self.is_renewal()) && !self.is_first()
+    }
+
+    pub(super) fn changes_program(&self) -> bool {
+        self.changes.contains_key(PROGRAM)
+    }
+
+    /// Whether the node will keep its backups in another place or form than before.
+    pub(super) fn moves_backups(&self) -> bool {
+        let lines = self.bundle.text("etc/backup.env").lines();
+        let endpoint = lines.filter(|line| line.contains("AWS_ENDPOINT"));
+        let is_same_endpoint = endpoint.eq(self.machine.report.output("endpoint").lines());
+
+        !is_same_endpoint || BACKUP_SETTINGS.iter().any(|key| self.changes_setting(key))
+    }
+
+    /// Describes each way in which the change cuts a load balancer off from a running node.
+    pub(super) fn cuts(&self) -> Vec<String> {
+        let is_running_node = self.machine.service == Service::Node && self.machine.is_active();
+        if is_running_node && self.machine.report.may_hold_a_ledger() {
+            reach::cuts(&self.bundle, &self.machine.report)
+        } else {
+            Vec::new()
+        }
     }
 
     /// Whether the service has no working files to go back to.
@@ -140,11 +192,14 @@ impl<'a> Update<'a> {
         if self.is_first() {
             return print_line(&format!("install {machine}"));
         }
-        if !self.needs_restart() {
+        if self.is_renewal() {
+            print_line(&format!("renew the certificates of {machine}"));
+        } else if self.needs_restart() {
+            print_line(&format!("update and restart {machine}"));
+        } else {
             return print_line(&format!("enable and start {machine}"));
         }
 
-        print_line(&format!("update and restart {machine}"));
         if machine.report.passed("interrupted") {
             print_line("  an earlier run was interrupted here");
         }
@@ -155,6 +210,9 @@ impl<'a> Update<'a> {
                     print_line(&format!("    {}", escape(&line)));
                 }
             }
+        }
+        for cut in self.cuts() {
+            print_line(&format!("  calls through a load balancer will fail: {cut}"));
         }
     }
 
@@ -180,7 +238,7 @@ impl<'a> Update<'a> {
         let entries = copy.path().read_dir().map_err(unwritable)?;
         let files: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
         self.machine.remote.upload(&files, "")?;
-        if self.changes.contains_key(PROGRAM) {
+        if self.changes_program() {
             self.machine.remote.upload(std::slice::from_ref(&self.bundle.program), PROGRAM)?;
         }
         Ok(())
@@ -248,23 +306,24 @@ impl<'a> Update<'a> {
 
     fn changes_setting(&self, key: &str) -> bool {
         let lines = changes::changed_settings(&self.bundle, &self.machine.report);
-        lines.iter().any(|line| line.starts_with(&format!("+ {key} ")))
+        lines.iter().any(|line| line[2..].starts_with(&format!("{key} ")))
     }
 
     /// Installs the prepared files, and starts the service. `serves` waits until the service works.
-    /// If it does not, the previous files are put back.
+    /// If it does not, the previous files are put back. Otherwise they stay until [`Self::finish`].
     pub(super) async fn install(
         &self,
         wait: Duration,
         serves: impl AsyncFn() -> bool,
     ) -> Result<(), Failure> {
         let machine = self.machine;
-        let seconds = wait.as_secs().max(1).to_string();
-        let started = if self.needs_restart() {
+        let started = if self.is_renewal() {
+            self.renew("place").await
+        } else if self.needs_restart() {
             let kind = if self.is_first() { "first" } else { "update" };
-            machine.remote.step(&["apply", kind, &seconds])
+            machine.remote.step(&["apply", kind, &seconds(wait)])
         } else {
-            machine.remote.step(&["start", "start", &seconds])
+            machine.remote.step(&["start", "start", &seconds(wait)])
         };
 
         if started.is_ok() && serves().await {
@@ -277,37 +336,67 @@ impl<'a> Update<'a> {
             Ok(()) => {
                 format!("{machine} did not serve within {}", humantime::format_duration(wait))
             }
+            Err(_) if self.is_renewal() => format!("{machine} has not got its certificates"),
             Err(_) => format!("{machine} has not started"),
         };
         note!("{message}; its log ends with:");
         let _shown = machine.remote.step(&["log"]);
-        if self.needs_restart() && !self.is_first() {
-            message.push_str(self.undo(&seconds, serves).await);
+        if self.can_be_undone() {
+            match self.undo(wait, serves).await {
+                Ok(()) => message += ", so the previous files are back, and it runs with those",
+                Err(outcome) => message += &format!("; {outcome}"),
+            }
         }
 
         let next = "correct the cause and run the installer again; for a slow start, raise --wait";
         Err(Failure::new(Code::Failed, message, next))
     }
 
-    /// Puts the previous files back, and returns the outcome as the end of a sentence.
-    async fn undo(&self, seconds: &str, serves: impl AsyncFn() -> bool) -> &'static str {
-        let remote = &self.machine.remote;
-        if remote.step(&["undo"]).is_err() {
-            return ", and the previous files could not be put back";
-        }
+    /// Puts the previous files back. The error says what state the machine is left in.
+    pub(super) async fn undo(
+        &self,
+        wait: Duration,
+        serves: impl AsyncFn() -> bool,
+    ) -> Result<(), &'static str> {
+        const NOT_BACK: &str = "the previous files could not be put back";
+        const NOT_SERVING: &str =
+            "the previous files are back, but it does not serve with those either";
 
-        let started = remote.step(&["start", "restart", seconds]);
-        if started.and_then(|()| remote.step(&["keep"])).is_ok() && serves().await {
-            ", so the previous files are back, and it runs with those"
+        let remote = &self.machine.remote;
+        if self.is_renewal() {
+            self.renew("undo").await.map_err(|_| NOT_BACK)?;
         } else {
-            "; the previous files are back, but it does not serve with those either"
+            remote.step(&["undo", "update"]).map_err(|_| NOT_BACK)?;
+            remote.step(&["start", "restart", &seconds(wait)]).map_err(|_| NOT_SERVING)?;
+            remote.step(&["keep"]).map_err(|_| NOT_SERVING)?;
         }
+        self.finish();
+
+        serves().await.then_some(()).ok_or(NOT_SERVING)
+    }
+
+    /// Deletes the previous files. If that fails, the next change does it.
+    pub(super) fn finish(&self) {
+        let _deleted = self.machine.remote.step(&["forget"]);
+    }
+
+    /// Runs a step that replaces certificates, and gives the service time to load them.
+    async fn renew(&self, step: &str) -> Result<(), Failure> {
+        self.machine.remote.step(&[step, "renewal"])?;
+        sleep(INSTALL_RELOAD_TIME).await;
+        Ok(())
     }
 
     fn success(&self) -> String {
         match variable(self.bundle.text("etc/verify.env"), "TARGET") {
             Some(target) => format!("{} verifies and prunes {target} every day", self.machine.host),
+            None if self.is_renewal() => format!("{} has its new certificates", self.machine),
             None => format!("{} is running", self.machine),
         }
     }
+}
+
+/// Returns a time as an argument of `timeout`.
+fn seconds(time: Duration) -> String {
+    time.as_secs().max(1).to_string()
 }

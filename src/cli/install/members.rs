@@ -99,7 +99,7 @@ fn newest_at<'a>(members: &'a [Member], host: &str) -> Option<&'a Member> {
 }
 
 impl Change {
-    const fn leaving(&self) -> Option<&Member> {
+    pub(super) const fn leaving(&self) -> Option<&Member> {
         match self {
             Self::Promote { .. } => None,
             Self::Replace { old, .. } | Self::Remove { old } => Some(old),
@@ -138,12 +138,8 @@ impl Change {
         if let Some(old) = drained {
             cluster.drain(old.node_id).await?;
         }
-        if let Err(failure) = self.send(cluster, new_id).await {
-            if let Some(old) = drained {
-                cluster.undrain(old.node_id).await;
-            }
-            return Err(failure);
-        }
+        self.send(cluster, new_id).await?;
+        cluster.forget_drain();
 
         if let Some(host) = self.new_voter() {
             if !cluster.until_serving(host, wait).await {

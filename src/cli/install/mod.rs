@@ -2,7 +2,8 @@
 //!
 //! A run inspects every machine and asks the cluster for its state ([`site`], [`cluster`]). It
 //! decides what must change ([`changes`], [`members`]) and when a node may restart ([`survey`]).
-//! It validates the new files on all machines, and then changes one at a time ([`rollout`]).
+//! It validates the new files on all machines, and then changes one at a time ([`rollout`]). It
+//! undoes a change that leaves the cluster less healthy ([`nodes`], [`regression`]).
 //! On a machine, `cluster-config/systemd/steps.sh` only reports, copies and restarts.
 //!
 //! No run keeps a record of its progress. Each plans from what it finds, so an interrupted run can
@@ -15,10 +16,15 @@ mod derived;
 mod local;
 mod machine;
 mod members;
+mod nodes;
+mod reach;
+mod regression;
 mod remote;
 mod report;
 mod restore;
+mod retire;
 mod rollout;
+mod sealers;
 mod site;
 mod survey;
 
@@ -28,6 +34,7 @@ use std::time::Duration;
 
 use clap::Args;
 use stampede_base::exit::{Code, Failure};
+use tokio::signal::unix::{SignalKind, signal};
 
 use self::changes::{Rules, refuse};
 use crate::cluster::member::plan::Confirmation;
@@ -54,6 +61,9 @@ pub(crate) struct InstallArgs {
     /// Discard edits on the machines, and changes from a newer copy of the folder
     #[arg(long)]
     replace: bool,
+    /// Keep a change even if the cluster is less healthy after it
+    #[arg(long)]
+    allow_degraded: bool,
     /// Accept a machine that does not have its host's address, as behind NAT
     #[arg(long)]
     any_host: bool,
@@ -98,14 +108,17 @@ pub(crate) async fn run(global: &Global, args: &InstallArgs) -> Result<(), Failu
     rollout::run(global, args).await
 }
 
-/// Turns Ctrl-C into an error, so that the copies of the secrets are removed from the machines.
+/// Turns Ctrl-C and SIGTERM into an error, so that a drain is ended, and the copies of the secrets
+/// are removed from the machines.
 async fn until_interrupted(work: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+    let terminated = async { signal(SignalKind::terminate()).ok()?.recv().await };
     tokio::select! {
         biased;
-        Ok(()) = tokio::signal::ctrl_c() => {
-            let next = "run it again soon, because a node may be drained or half updated";
-            Err(Failure::new(Code::Failed, "the installer was interrupted", next))
-        }
-        result = work => result,
+        Ok(()) = tokio::signal::ctrl_c() => {}
+        Some(()) = terminated => {}
+        result = work => return result,
     }
+
+    let next = "run it again soon, because only some machines may have the new files";
+    Err(Failure::new(Code::Failed, "the installer was interrupted", next))
 }

@@ -7,8 +7,16 @@ use crate::generate::folder::{SHARED, variable};
 use crate::generate::machine::JOIN_VARIABLE;
 
 /// The files in a service's configuration folder whose text the decisions need.
-pub(super) const TEXTS: [&str; 7] =
-    [SHARED, "node.toml", "node.env", "cluster", "revision", "last-restore", "installed.sha256"];
+pub(super) const TEXTS: [&str; 8] = [
+    SHARED,
+    "node.toml",
+    "node.env",
+    "tls/tls.crt",
+    "cluster",
+    "revision",
+    "last-restore",
+    "installed.sha256",
+];
 
 #[derive(Default)]
 pub(super) struct Report(BTreeMap<String, String>);

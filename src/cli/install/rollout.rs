@@ -7,13 +7,13 @@ use super::bundle::Service;
 use super::changes::refuse;
 use super::cluster::{Cluster, until_steady};
 use super::machine::{Machine, Update};
-use super::remote::Remote;
-use super::site::{Site, hosts_of};
-use super::survey::{Restart, Survey};
-use super::{InstallArgs, derived, members, until_interrupted};
+use super::nodes::Nodes;
+use super::site::Site;
+use super::survey::Survey;
+use super::{InstallArgs, derived, members, reach, retire, sealers, until_interrupted};
 use crate::Global;
 use crate::cluster::member;
-use crate::generate::history::History;
+use crate::generate::machine::host_of;
 use crate::generate::{hosts, sealer};
 use crate::output::{note, print_line};
 
@@ -31,17 +31,20 @@ pub(super) async fn run(global: &Global, args: &InstallArgs) -> Result<(), Failu
     let mut listing = None;
     if survey.has_leader() {
         listing = Some(member::list(&cluster.global.admins()).await?);
-    } else if site.nodes().any(|node| node.is_active() && node.report.may_hold_a_ledger()) {
-        cluster.check_contact().await?;
     }
 
     let mut rollout = Rollout::plan(&site, cluster, survey, listing)?;
+    // Expired certificates keep the installer out too, and renewing them restarts nothing.
+    if !rollout.only_renews() {
+        rollout.check_contact(&rollout.before).await?;
+    }
+
     rollout.show();
     if !args.confirmation.dry_run {
-        if rollout.members.removes_a_member() {
-            args.confirmation.require(&site.folder.config.cluster.name)?;
-        }
-        until_interrupted(rollout.carry_out()).await?;
+        rollout.confirm()?;
+        let outcome = until_interrupted(rollout.carry_out()).await;
+        rollout.cluster.undrain().await;
+        outcome?;
     }
     site.deferred.clone().map_or(Ok(()), Err)
 }
@@ -93,6 +96,42 @@ impl<'a> Rollout<'a> {
             && !self.updates.iter().any(Update::is_needed)
     }
 
+    /// Whether some running nodes get new certificates, and none is restarted.
+    fn only_renews(&self) -> bool {
+        let nodes = || self.node_updates().filter(|update| update.machine.is_active());
+        nodes().any(Update::is_renewal) && !nodes().any(Update::needs_restart)
+    }
+
+    fn node_updates(&self) -> impl Iterator<Item = &Update<'a>> {
+        self.updates.iter().filter(|update| update.machine.service == Service::Node)
+    }
+
+    /// Fails with the cause if nodes are running, but none responds.
+    async fn check_contact(&self, survey: &Survey) -> Result<(), Failure> {
+        let mut nodes = self.site.nodes();
+        let is_running = nodes.any(|node| node.is_active() && node.report.may_hold_a_ledger());
+        if is_running && !survey.has_leader() {
+            self.cluster.check_contact().await?;
+        }
+        Ok(())
+    }
+
+    fn cuts_the_balancer_off(&self) -> bool {
+        self.updates.iter().any(|update| !update.cuts().is_empty())
+    }
+
+    fn confirm(&self) -> Result<(), Failure> {
+        let confirmation = &self.site.args.confirmation;
+        let name = &self.site.folder.config.cluster.name;
+        if self.members.removes_a_member() {
+            confirmation.require(name)
+        } else if self.cuts_the_balancer_off() {
+            reach::confirm(confirmation, name)
+        } else {
+            Ok(())
+        }
+    }
+
     fn show(&self) {
         for host in &self.members.joining {
             print_line(&format!("install the node of {host}, which has no data"));
@@ -106,6 +145,16 @@ impl<'a> Rollout<'a> {
         }
         if self.is_empty() && self.site.deferred.is_none() {
             print_line("nothing to change");
+        }
+
+        if self.members.removes_a_member() && self.site.hosts.nodes.len() < 3 {
+            note!("warning: {}", hosts::TOO_FEW);
+        }
+        if self.cuts_the_balancer_off() {
+            note!(
+                "warning: a load balancer cannot reach a changed node until it has its new \
+                 configuration: see docs/operate/load-balancer.md#change-a-port"
+            );
         }
     }
 
@@ -122,32 +171,18 @@ impl<'a> Rollout<'a> {
             );
         }
 
-        // Nodes that are down or new go first, so that the cluster can then spare the others. The
-        // leader goes last, so that leadership moves once.
-        let mut nodes: Vec<_> =
-            self.updates.iter().filter(|it| it.machine.service == Service::Node).collect();
-        nodes.sort_by_key(|it| (it.machine.is_active(), self.before.leads(&it.machine.host)));
-        let (serving, others): (Vec<_>, Vec<_>) =
-            nodes.into_iter().partition(|it| self.before.serves(&it.machine.host));
-        for update in others {
-            self.install_node(update).await?;
-        }
-
-        for change in &self.members.changes {
-            change.carry_out(&self.cluster, site.args.wait).await?;
-        }
-        if !self.members.changes.is_empty() {
-            self.cluster.keep_only(&site.hosts.nodes);
-        }
-        for update in serving {
-            self.install_node(update).await?;
-        }
+        self.change_nodes().await?;
 
         let after = self.cluster.survey_until(|survey| self.unready(survey).is_none()).await;
+        if self.only_renews() {
+            self.check_contact(&after).await?;
+        }
         self.check_members(&after)?;
         derived::write(site.dir(), &site.folder.config, &site.hosts, &after)?;
         self.install_others(&after).await?;
-        self.unlisted.iter().try_for_each(|(host, service)| self.retire(host, *service))?;
+        for (host, service) in &self.unlisted {
+            retire::other(site, host, *service)?;
+        }
 
         let Some(host) = self.unready(&after) else { return Ok(()) };
         let message = format!("the node of {host} has the folder's files, but does not serve");
@@ -157,6 +192,37 @@ impl<'a> Rollout<'a> {
         // The node may be waiting for one of the hosts that were not named.
         note!("warning: {message}");
         Ok(())
+    }
+
+    /// Nodes that are down or new go first, so that the cluster can then spare the others. The
+    /// leader goes last, so that leadership moves once.
+    async fn change_nodes(&mut self) -> Result<(), Failure> {
+        let site = self.site;
+        let mut updates: Vec<_> = self.updates.iter().filter(|it| it.is_needed()).collect();
+        updates.retain(|update| update.machine.service == Service::Node);
+        updates.sort_by_key(|it| (it.machine.is_active(), self.before.leads(&it.machine.host)));
+        let (serving, others): (Vec<_>, Vec<_>) =
+            updates.into_iter().partition(|it| self.before.serves(&it.machine.host));
+
+        let nodes = Nodes { site, cluster: &self.cluster, before: &self.before };
+        for update in others {
+            nodes.install(update).await?;
+            update.finish();
+        }
+
+        for change in &self.members.changes {
+            change.carry_out(&self.cluster, site.args.wait).await?;
+            let left = change.leaving().map(|old| host_of(&old.peer_address));
+            if let Some(host) = left.filter(|host| !site.hosts.nodes.contains(host)) {
+                retire::node(site, &host);
+            }
+        }
+        if !self.members.changes.is_empty() {
+            self.cluster.keep_only(&site.hosts.nodes);
+        }
+
+        let nodes = Nodes { site, cluster: &self.cluster, before: &self.before };
+        nodes.install_or_undo(&serving).await
     }
 
     /// Returns a selected host whose node does not serve, although the cluster has been formed.
@@ -175,38 +241,6 @@ impl<'a> Rollout<'a> {
             self.updates.push(site.update(machine, Some(&token), site.args.rules())?);
         }
         Ok(())
-    }
-
-    async fn install_node(&self, update: &Update<'_>) -> Result<(), Failure> {
-        if !update.is_needed() {
-            return Ok(());
-        }
-        let host = &update.machine.host;
-        let wait = self.site.args.wait;
-        let survey = self.cluster.survey().await;
-
-        let is_running = update.machine.is_active() || survey.node(host).is_some();
-        let mut restart = Restart::Spare;
-        if update.needs_restart() && is_running {
-            restart = self.cluster.restart(host).await?;
-        }
-        match restart {
-            Restart::AfterDrain(id) => self.cluster.drain(id).await?,
-            Restart::WithPause => note!("warning: with fewer than three voters, sales now pause"),
-            Restart::Spare | Restart::Unready => {}
-        }
-
-        // Without a leader, no node can serve until enough of them have been installed.
-        let must_serve = survey.has_leader()
-            || self.before.has_leader()
-            || matches!(restart, Restart::AfterDrain(_));
-        let serves = async || !must_serve || self.cluster.until_serving(host, wait).await;
-        let installed = update.install(wait, serves).await;
-
-        if let (Err(_), Restart::AfterDrain(id)) = (&installed, restart) {
-            self.cluster.undrain(id).await;
-        }
-        installed
     }
 
     /// Fails if the run has left the members different from the list, as it does without a leader.
@@ -235,42 +269,20 @@ impl<'a> Rollout<'a> {
         let mut others: Vec<_> = self.updates.iter().filter(|update| update.is_needed()).collect();
         others.retain(|update| update.machine.service != Service::Node);
         others.sort_by_cached_key(|it| {
-            it.machine.service != Service::Sealer || is_sealer_ready(it.machine, port)
+            it.machine.service != Service::Sealer || sealers::is_ready(it.machine, port)
         });
 
         for update in others {
-            let must_serve = update.machine.service == Service::Sealer && nodes.sells();
-            let is_ready = async || is_sealer_ready(update.machine, port);
-            update
-                .install(wait, async || !must_serve || until_steady(wait, &is_ready).await)
-                .await?;
+            let machine = update.machine;
+            let is_sealer = machine.service == Service::Sealer;
+            let works = async || {
+                let is_ready = !nodes.sells() || sealers::is_ready(machine, port);
+                is_ready && !sealers::refuses_its_files(machine, port)
+            };
+            update.install(wait, async || !is_sealer || until_steady(wait, &works).await).await?;
+            update.finish();
         }
         Ok(())
-    }
-
-    /// Stops a service that is no longer listed. Only the operator knows if its machine is gone.
-    fn retire(&self, host: &str, service: Service) -> Result<(), Failure> {
-        let name = &self.site.folder.config.cluster.name;
-        match Remote::open(Some(host), service, &self.site.settings) {
-            Ok(remote) => {
-                remote.step(&["retire"])?;
-                print_line(&format!("the {service} of {host} is stopped"));
-            }
-            Err(failure) if self.site.args.confirmation.confirm.as_ref() != Some(name) => {
-                let message = format!("cannot stop the {service} of {host}: {}", failure.message);
-                let next = format!(
-                    "run the installer again; if that machine is gone, add --confirm {name}"
-                );
-                return Err(Failure::new(failure.code, message, next));
-            }
-            Err(_) => {
-                note!("warning: if {host} returns, disable the unit {} there", service.unit())
-            }
-        }
-        note!("{host} still has secrets in {}", service.etc());
-        History::update(self.site.dir(), |history| {
-            hosts_of(history, service).map(|all| all.remove(host))
-        })
     }
 }
 
@@ -300,13 +312,4 @@ fn check_unused(Machine { host, report, .. }: &Machine) -> Result<(), Failure> {
         ),
         "take it out of hosts.toml; to add it as a new member, stop its node and move that directory away",
     )
-}
-
-/// Asks on the sealer's own machine, because a firewall should guard the metrics port.
-fn is_sealer_ready(machine: &Machine, port: u16) -> bool {
-    let request = format!(
-        r#"timeout 5 bash -c 'exec 3<>/dev/tcp/localhost/{port} &&
-           printf "GET /readyz HTTP/1.0\r\n\r\n" >&3 && head -n 1 <&3' 2>/dev/null"#
-    );
-    machine.remote.as_user(&request).is_ok_and(|status| status.contains(" 200"))
 }

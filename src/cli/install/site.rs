@@ -29,6 +29,8 @@ pub(super) struct Site<'a> {
     pub(super) machines: Vec<Machine>,
     /// The failure to inspect a sealer or the backup host, which must not hold up the nodes.
     pub(super) deferred: Option<Failure>,
+    /// The revision that this run gives the machines, if it changes any.
+    pub(super) revision: String,
 }
 
 impl<'a> Site<'a> {
@@ -43,7 +45,8 @@ impl<'a> Site<'a> {
             backup_target: folder.config.backup.target.clone(),
             serial_keys: folder.serial_keys.clone(),
         };
-        Ok(Self { args, folder, hosts, settings, machines: Vec::new(), deferred: None })
+        let revision = Uuid::now_v7().to_string();
+        Ok(Self { args, folder, hosts, settings, machines: Vec::new(), deferred: None, revision })
     }
 
     pub(super) fn dir(&self) -> &'a Path {
@@ -182,16 +185,15 @@ impl<'a> Site<'a> {
     /// Starts a new revision, which makes every other copy of the folder out of date. The folder
     /// learns it first, so that an interruption cannot make this copy look out of date.
     pub(super) fn claim(&self) -> Result<(), Failure> {
-        let revision = Uuid::now_v7().to_string();
         History::update(self.dir(), |history| {
-            history.revisions.insert(revision.clone());
+            history.revisions.insert(self.revision.clone());
             for machine in &self.machines {
                 if let Some(hosts) = hosts_of(history, machine.service) {
                     hosts.insert(machine.host.clone());
                 }
             }
         })?;
-        self.machines.iter().try_for_each(|machine| machine.claim(&revision))
+        self.machines.iter().try_for_each(|machine| machine.claim(&self.revision))
     }
 
     /// Returns the sealers and backup hosts that were installed, and are no longer listed.

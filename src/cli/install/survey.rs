@@ -131,11 +131,14 @@ impl Survey {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
+    use stampede_proto::admin::Problem;
+
     use super::*;
 
-    /// Each letter is a voter: ready, drained, without a key, cut off, or `-` for down.
-    fn survey(states: &str) -> Survey {
+    /// Each letter is a voter: ready, ready with a backup problem, drained, without a key, cut off,
+    /// or `-` for down.
+    pub(in super::super) fn survey(states: &str) -> Survey {
         let member = |(node_id, _)| Member {
             node_id,
             peer_address: format!("n{node_id}:7701"),
@@ -146,7 +149,13 @@ mod tests {
 
         let up = (1..).zip(states.chars()).filter(|(_, state)| *state != '-');
         let nodes = up.map(|(node_id, state)| {
+            let problem = Problem {
+                cause: "backup".to_owned(),
+                description: "no backups".to_owned(),
+                ..Problem::default()
+            };
             let status = GetStatusResponse {
+                problems: Vec::from_iter((state == 'b').then_some(problem)),
                 cluster_id: "ours".to_owned(),
                 node_id,
                 role: NodeRole::Follower.into(),
@@ -156,7 +165,7 @@ mod tests {
                 other_serial_key: state == 'k',
                 ..GetStatusResponse::default()
             };
-            Node { host: format!("n{node_id}"), status, is_ready: state == 'r' }
+            Node { host: format!("n{node_id}"), status, is_ready: matches!(state, 'r' | 'b') }
         });
         Survey(nodes.collect())
     }

@@ -22,7 +22,7 @@ const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 const ENVIRONMENT_SEPARATOR: &str = "__";
 /// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
 /// build and the tests use them.
-const OTHER_VARIABLES: [&str; 23] = [
+const OTHER_VARIABLES: [&str; 24] = [
     "PORTAL_LIMIT",
     "ACCOUNT_LIMIT",
     "TLS_DIR",
@@ -35,6 +35,7 @@ const OTHER_VARIABLES: [&str; 23] = [
     "WEBHOOK",
     "SEALER",
     "JOIN",
+    "PREFER_STORED_ID",
     "INSTALLER",
     "LENIENT",
     "REVISION",

@@ -11,6 +11,14 @@ pub(crate) fn problem(node_id: u64, failure: Failure) -> Problem {
     Problem { cause: CAUSE.to_owned(), peer_id: node_id, description, next_step: failure.next }
 }
 
+/// The causes of the problems that keep sales from being backed up.
+pub const CAUSES: [&str; 2] = [CAUSE, LEASE_FAILING];
+
+/// Whether the problem makes a cluster degraded, although all of its voters are sound.
+pub fn degrades(problem: &Problem) -> bool {
+    CAUSES.contains(&problem.cause.as_str()) || problem.cause == super::fitness::NO_ROUTE
+}
+
 /// Reports a healthy cluster as degraded if a node has a backup problem, or lacks a route. A
 /// problem of the cluster itself takes precedence. The leader's report is preferred, because a
 /// follower may see only a consequence of the problem.
@@ -18,10 +26,9 @@ pub(super) fn add_to(
     health: Result<(), Failure>,
     answers: &[GetStatusResponse],
 ) -> Result<(), Failure> {
-    let causes = [CAUSE, LEASE_FAILING, super::fitness::NO_ROUTE];
-    let degrades = |problem: &&Problem| causes.contains(&problem.cause.as_str());
-    let reports =
-        answers.iter().filter_map(|status| Some((status, status.problems.iter().find(degrades)?)));
+    let reports = answers
+        .iter()
+        .filter_map(|status| Some((status, status.problems.iter().find(|it| degrades(it))?)));
     let Some((_, problem)) = reports.min_by_key(|(status, _)| status.role() != NodeRole::Leader)
     else {
         return health;

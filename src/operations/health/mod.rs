@@ -7,7 +7,7 @@
 //! quorum, so that the nodes of a leaderless cluster are not restarted one by one.
 
 pub mod assessment;
-pub(crate) mod backups;
+pub mod backups;
 pub mod diagnosis;
 pub mod digests;
 pub mod fitness;

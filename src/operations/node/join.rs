@@ -38,6 +38,36 @@ const RESTORE_ONE_NODE: &str = "a restore is run on one node only: keep the data
 const USE_NEW_DIRECTORY: &str =
     "set node.data_dir to a new directory, and retry with the same --join TOKEN";
 
+/// Unsets `node.id` if the data directory belongs to another member, or if it belongs to no cluster
+/// and there is a token. The node keeps the addresses that `cluster.members` has for that id.
+///
+/// # Errors
+/// The directory was created for a founding member, so the token cannot be used with it.
+#[doc(hidden)]
+pub fn prefer_stored_id(config: &mut Config, has_token: bool) -> Result<(), Failure> {
+    let path = &config.node.data_dir;
+    // The start reports a directory that cannot be read.
+    let Ok(found) = DataDir::identity_at(path) else { return Ok(()) };
+
+    let is_another_node = match found {
+        Some(found) if !found.cluster_id.is_empty() => found.node_id != config.node.id,
+        Some(found) if has_token && !DataDir::is_joining(path) => {
+            let next = "if this node is to join with the token, give it an empty volume; if it is \
+                        to found a cluster, remove the token";
+            return Err(unfit_for_joining(path, &found, next));
+        }
+        _ => has_token,
+    };
+
+    if is_another_node {
+        let own = advertised_addresses(config)?;
+        config.advertise.peer = own.peer;
+        config.advertise.client = own.client;
+        config.node.id = 0;
+    }
+    Ok(())
+}
+
 /// Returns this node's data directory, bound to its cluster if it has one, and its advertised
 /// addresses.
 ///
@@ -74,12 +104,7 @@ pub(super) async fn resolve_identity(
         // This directory cannot be used to join. Fail now, before the cluster assigns a node id
         // that would never be used.
         (0, Some(found), Some(_)) if !DataDir::is_joining(&path) => {
-            let message = format!(
-                "{} was created for node {} and belongs to no cluster yet",
-                path.display(),
-                found.node_id
-            );
-            Err(Failure::new(Code::StorageUnusable, message, USE_NEW_DIRECTORY))
+            Err(unfit_for_joining(&path, &found, USE_NEW_DIRECTORY))
         }
         (0, _, Some(join)) => join_with_token(config, &join, at, key_checks, dialer).await,
         (0, _, None) => {
@@ -135,6 +160,15 @@ fn check_owner(path: &Path) -> Result<(), Failure> {
         path.display()
     );
     Err(Failure::new(Code::StorageIo, message, next))
+}
+
+fn unfit_for_joining(path: &Path, found: &NodeIdentity, next: &str) -> Failure {
+    let message = format!(
+        "{} was created for node {} and belongs to no cluster yet",
+        path.display(),
+        found.node_id
+    );
+    Failure::new(Code::StorageUnusable, message, next)
 }
 
 fn foreign_cluster(path: &Path, found: &NodeIdentity, join: &JoinToken) -> Failure {

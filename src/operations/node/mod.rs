@@ -57,6 +57,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 
+pub use self::join::prefer_stored_id;
 use self::ports::Ports;
 use self::protection::Protection;
 pub use self::protection::{certificate_failure, check_certificates, read_certificates};

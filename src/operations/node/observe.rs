@@ -10,7 +10,7 @@ use stampede_consensus::repair::report::RepairReport;
 use stampede_domain::LedgerView as _;
 use stampede_domain::portal::{PortalName, Quota, QuotaHolder};
 use stampede_gateways::WebhookMetrics;
-use stampede_proto::admin::{AdminAddress, GetStatusResponse};
+use stampede_proto::admin::{AdminAddress, GetStatusResponse, Member};
 use stampede_refunds::survey::RefundSurvey;
 use stampede_storage::{DataDir, LedgerStore as _, StorageError};
 use stampede_transport::{CallMetrics, ClusterNode};
@@ -154,10 +154,7 @@ pub(super) fn complete_status(
     findings: SharedFindings,
     running: &RunningNode,
 ) -> impl Fn(GetStatusResponse) -> GetStatusResponse + use<> {
-    let address = |member: &MemberAddresses| {
-        Some(AdminAddress { node_id: member.id, address: member.admin.clone()? })
-    };
-    let addresses: Vec<AdminAddress> = config.cluster.members.iter().filter_map(address).collect();
+    let configured = config.cluster.members.clone();
     let backup_problems = running.lifecycle.backup_problems();
     let node = running.node.clone();
     let leases = running.lifecycle.leases();
@@ -189,10 +186,63 @@ pub(super) fn complete_status(
         let round_trip_us = u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX);
         GetStatusResponse {
             problems: findings.problems,
-            admin_addresses: addresses.clone(),
+            admin_addresses: admin_addresses(&configured, &status.members),
             round_trip_us,
             takes_no_backups,
             ..status
         }
+    }
+}
+
+/// Returns the configured admin addresses. An entry stands for the member at its peer address,
+/// whose id is another one after a replacement.
+fn admin_addresses(configured: &[MemberAddresses], members: &[Member]) -> Vec<AdminAddress> {
+    let is_described = |id: u64| {
+        let member = members.iter().find(|member| member.node_id == id);
+        member.is_some_and(|member| configured.iter().any(|it| it.peer == member.peer_address))
+    };
+
+    let mut addresses = Vec::new();
+    for entry in configured {
+        let there = members.iter().filter(|member| member.peer_address == entry.peer);
+        let newest = there.map(|member| member.node_id).max();
+        let own = (!is_described(entry.id)).then_some(entry.id);
+
+        if let (Some(node_id), Some(address)) = (newest.or(own), entry.admin.clone()) {
+            addresses.push(AdminAddress { node_id, address });
+        }
+    }
+    addresses
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn admin_address_goes_with_the_member_that_runs_there() {
+        let configured = [1, 2, 3, 4].map(|id| MemberAddresses {
+            id,
+            client: String::new(),
+            peer: format!("host{id}"),
+            admin: Some(format!("admin{id}")),
+            dial: None,
+        });
+        let listed = |hosts: &[(u64, &str)]| {
+            let member = |&(node_id, host): &(u64, &str)| Member {
+                node_id,
+                peer_address: host.to_owned(),
+                ..Member::default()
+            };
+            let members: Vec<_> = hosts.iter().map(member).collect();
+            let addresses = admin_addresses(&configured, &members).into_iter();
+            addresses.map(|it| format!("{}={}", it.node_id, it.address)).collect::<Vec<_>>()
+        };
+
+        assert_eq!(listed(&[]), ["1=admin1", "2=admin2", "3=admin3", "4=admin4"]);
+        assert_eq!(
+            listed(&[(2, "host2"), (3, "moved"), (4, "host1")]),
+            ["4=admin1", "2=admin2", "3=admin3"]
+        );
     }
 }

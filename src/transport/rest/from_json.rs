@@ -20,7 +20,7 @@ use super::to_json::{enum_name, enum_names};
 use crate::errors::Failure;
 use crate::limits;
 
-/// Parses a request body. An empty one has no fields.
+/// Parses a request body. An empty one has no fields, and so has `[]`, which PHP sends for none.
 pub(super) fn object(body: &[u8]) -> Result<Map<String, Value>, Failure> {
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     if body.trim_ascii().is_empty() {
@@ -31,6 +31,7 @@ pub(super) fn object(body: &[u8]) -> Result<Map<String, Value>, Failure> {
         Failure::invalid("body", format_args!("cannot be read as JSON: {error}"))
     })? {
         Value::Object(fields) => Ok(fields),
+        Value::Array(items) if items.is_empty() => Ok(Map::new()),
         _ => Err(Failure::invalid("body", "must be a JSON object")),
     }
 }

@@ -113,10 +113,8 @@ fn assert_only_new_settings_restart_pods(server: &ApiServer) {
         &mut helm(server, "upgrade ledger", "--set nodes.storageSize=40Gi"),
         "Enlarge the volumes",
     );
-    assert_fails(
-        &mut helm(server, "upgrade ledger", "--set nodes.count=4"),
-        "add 3 to nodes.joined",
-    );
+    run(&mut helm(server, "upgrade ledger", "--set nodes.count=4"));
+    assert_eq!(template(), first);
     run(&mut helm(server, "upgrade ledger", "--set nodes.count=4,nodes.joined={0,3}"));
     assert_eq!(template(), first);
     run(&mut helm(server, "upgrade ledger", "--set sealer.enabled=false"));

@@ -10,7 +10,7 @@ use std::process::Command;
 use super::{REPOSITORY, STAMPEDE, find_program, has, printed, run};
 
 const PROGRAMS: &str = "docker containerd ctr runc ip nft openssl etcd kube-apiserver kubelet \
-                        kubectl helm coredns host-local prometheus-pushgateway";
+                        kubectl helm coredns host-local prometheus-pushgateway haproxy";
 /// The container's image is empty, and gets these of the machine, read-only.
 const SYSTEM: [&str; 8] =
     ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/alternatives", "/etc/ssl", "/etc/passwd"];
@@ -48,7 +48,7 @@ impl Drop for OneNode {
         let _ = Command::new("docker").args(["rm", "--force", "--volumes", &self.name]).output();
         let _ = Command::new("docker")
             .arg("rmi")
-            .args(["empty", "pause", "node", "drill"].map(|it| self.image(it)))
+            .args(["empty", "pause", "node", "drill", "haproxy"].map(|it| self.image(it)))
             .output();
     }
 }
@@ -86,7 +86,7 @@ impl OneNode {
         Some(node)
     }
 
-    /// Returns the full name of an image. Pods can use `node` and `drill`.
+    /// Returns the full name of an image. Pods can use `node`, `drill` and `haproxy`.
     pub(super) fn image(&self, name: &str) -> String {
         format!("{}-{name}:test", self.name)
     }
@@ -102,8 +102,11 @@ impl OneNode {
             "FROM scratch\nCOPY root/ /\nENTRYPOINT [\"/usr/bin/sleep\", \"infinity\"]\n",
         )
         .unwrap();
+        let [haproxy, shell, touch] =
+            ["haproxy", "sh", "touch"].map(|it| find_program(it).unwrap());
         let images = [
             ("pause", vec![find_program("sleep").unwrap(), self.path("pause.Dockerfile")]),
+            ("haproxy", vec![haproxy, self.path("pause.Dockerfile"), shell, touch]),
             ("node", vec![STAMPEDE.into(), folder.join("Dockerfile")]),
             (
                 "drill",

@@ -3,6 +3,7 @@
 
 use std::fs::{self, File};
 use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
@@ -66,10 +67,7 @@ impl Release {
     }
 
     fn addresses(&self) -> Vec<String> {
-        let address = |ordinal| {
-            self.run(&format!("kubectl get pod rush-{ordinal} --output jsonpath={{.status.podIP}}"))
-        };
-        (0..self.count).map(address).collect()
+        (0..self.count).map(|ordinal| self.pod(ordinal, ".status.podIP")).collect()
     }
 
     fn until_job_succeeds(&self, name: &str) {
@@ -130,6 +128,21 @@ impl Release {
         let stamped = fs::read(self.node.path("out.pdf")).unwrap();
         fs::remove_file(self.node.path("out.pdf")).unwrap();
         stamped
+    }
+
+    /// Returns a field of a pod, such as `.status.phase`.
+    fn pod(&self, ordinal: usize, field: &str) -> String {
+        self.run(&format!(
+            "kubectl get pod rush-{ordinal} --ignore-not-found --output jsonpath={{{field}}}"
+        ))
+    }
+
+    /// Sells while a deleted pod waits, for longer than any doubt could hold that pod.
+    fn assert_sells_while_a_pod_waits(&mut self) {
+        let began = Instant::now();
+        while began.elapsed() < Duration::from_secs(20) {
+            self.sell();
+        }
     }
 
     fn lose_volume(&self, ordinal: usize) {
@@ -279,11 +292,81 @@ fn leftover_cut_is_reported_and_healed(release: &Release) {
     assert_eq!(release.run("kubectl get networkpolicies --output name"), "");
 }
 
-fn new_setting_restarts_every_pod(release: &Release) {
+fn rollout_waits_for_a_pending_pod_and_then_restarts_every_pod(release: &mut Release) {
     let before = release.addresses();
+    release.run("kubectl cordon node");
+    release.run("kubectl delete pod rush-0");
+
     release.helm("upgrade", "--reuse-values --set config.raft.append_entries_max=128");
+    until("pod 2 is deleted", || !release.pod(2, ".metadata.deletionTimestamp").is_empty());
+    release.assert_sells_while_a_pod_waits();
+
+    release.run("kubectl uncordon node");
     release.until_healthy();
     assert!(release.addresses().iter().all(|address| !before.contains(address)));
+}
+
+fn bad_value_reaches_only_one_pod(release: &mut Release) {
+    const RESTARTS: &str = ".status.containerStatuses[0].restartCount";
+    release.helm("upgrade", "--reuse-values --set config.raft.profile=regional");
+    until("pod 2 crashes", || !["", "0"].contains(&release.pod(2, RESTARTS).as_str()));
+
+    // A change to a pod makes its kubelet refresh the mounted files at once.
+    release.run("kubectl annotate pod rush-0 refreshed=true");
+    let container = release.pod(0, ".status.containerStatuses[0].containerID");
+    let container = container.trim_start_matches("containerd://");
+    release.run(&format!("ctr --namespace k8s.io tasks kill --signal KILL {container}"));
+    until("pod 0 has restarted", || release.pod(0, RESTARTS) == "1");
+    release.run("kubectl wait pod/rush-0 --for condition=Ready --timeout 2m");
+    release.sell();
+
+    release.run("helm rollback rush");
+    release.until_healthy();
+}
+
+fn lower_count_keeps_the_majority(release: &mut Release) {
+    let mut lower = release.node.command("helm upgrade rush --reuse-values");
+    lower.args([CHART, "--set", "nodes.count=1,drill.enabled=false"]);
+    assert_fails(&mut lower, "would stop 2 of the 3 working voters");
+
+    // A rollback, or a tool that only applies the rendered objects, is not refused.
+    release.run("kubectl scale statefulset rush --replicas 1");
+    release.assert_sells_while_a_pod_waits();
+    release.run("kubectl scale statefulset rush --replicas 3");
+    release.until_healthy();
+}
+
+fn balancer_serves_a_renewed_certificate(release: &Release) {
+    let store_new_certificate = || {
+        release.run("stampede cert create-node meterai.example --overwrite");
+        let secret = "kubectl create secret tls public --cert certs/meterai.example/tls.crt --key \
+                      certs/meterai.example/tls.key --dry-run=client -o yaml | kubectl apply -f -";
+        run(release.node.command("sh -c").arg(secret));
+    };
+    let is_served = || {
+        let fetch =
+            "openssl s_client -connect rush-public.default.svc:443 </dev/null | openssl x509";
+        let served = release.node.command("sh -c").arg(fetch).output().unwrap().stdout;
+        let stored = release.run("openssl x509 -in certs/meterai.example/tls.crt");
+        String::from_utf8(served).unwrap().trim() == stored
+    };
+
+    store_new_certificate();
+    let image = release.node.image("haproxy");
+    release.helm(
+        "upgrade",
+        &format!(
+            "--reuse-values --set balancer.enabled=true,balancer.tlsSecret=public,\
+             balancer.image={image},balancer.replicas=1,balancer.resources.requests.cpu=50m"
+        ),
+    );
+    release.run("kubectl rollout status deployment/rush-balancer --timeout 2m");
+    until("the balancer serves its certificate", is_served);
+
+    store_new_certificate();
+    release.run("kubectl annotate pods --selector app.kubernetes.io/component=balancer renewed=1");
+    until("the balancer serves the renewed certificate", is_served);
+    release.helm("upgrade", "--reuse-values --set balancer.enabled=false");
 }
 
 fn node_with_a_lost_volume_is_replaced(release: &Release) {
@@ -309,7 +392,6 @@ fn node_with_a_lost_volume_is_replaced(release: &Release) {
         "kubectl create secret generic rush-join --from-literal token={}",
         token.unwrap()
     ));
-    release.helm("upgrade", "--reuse-values --set nodes.joined={0}");
     release.lose_volume(0);
     assert!(replace.wait().unwrap().success(), "{}", fs::read_to_string(&log).unwrap());
     release.run("kubectl delete secret rush-join");
@@ -331,7 +413,7 @@ fn discovered_ids_are_reported_or_marked_as_guesses(release: &Release) {
 fn node_is_added_and_removed(release: &mut Release) {
     let token = release.ask("member add")["token"].as_str().unwrap().to_owned();
     release.run(&format!("kubectl create secret generic rush-join --from-literal token={token}"));
-    release.helm("upgrade", "--reuse-values --set nodes.count=4,nodes.joined={0,3}");
+    release.helm("upgrade", "--reuse-values --set nodes.count=4");
     until("node 5 has caught up", || {
         let members = release.ask("member list");
         members
@@ -346,7 +428,7 @@ fn node_is_added_and_removed(release: &mut Release) {
     release.until_healthy();
 
     release.ask("member remove 5 --confirm rush");
-    release.helm("upgrade", "--reuse-values --set nodes.count=3,nodes.joined={0}");
+    release.helm("upgrade", "--reuse-values --set nodes.count=3");
     release.run("kubectl delete pvc data-rush-3");
     release.count = 3;
     release.until_healthy();
@@ -394,9 +476,7 @@ fn backup_is_restored(release: &Release) {
     release.until_job_succeeds("rush-restore");
     release.helm("upgrade", "--reuse-values --set restore.target=");
     until("the restored node runs", || {
-        let started = "kubectl get pod rush-0 --ignore-not-found --output \
-                       jsonpath={.status.containerStatuses[0].started}";
-        release.run(started) == "true"
+        release.pod(0, ".status.containerStatuses[0].started") == "true"
     });
     release.run("kubectl exec rush-0 -- stampede init --wait --timeout 90s");
     release.until_healthy();
@@ -426,8 +506,10 @@ fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
     leftover_cut_is_reported_and_healed(&release);
     release.sell();
     // The replacement now restarts without its token.
-    new_setting_restarts_every_pod(&release);
-    release.sell();
+    rollout_waits_for_a_pending_pod_and_then_restarts_every_pod(&mut release);
+    bad_value_reaches_only_one_pod(&mut release);
+    lower_count_keeps_the_majority(&mut release);
+    balancer_serves_a_renewed_certificate(&release);
     node_is_added_and_removed(&mut release);
     release.assert_every_stamp_verifies();
     // The change of members has replaced the sealer's pod.

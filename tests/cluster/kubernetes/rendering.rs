@@ -77,7 +77,6 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         ("replicas=5", "'replicas' not allowed"),
         ("nodes.count=9", "/nodes/count"),
         ("clusterName=Rush", "/clusterName"),
-        ("nodes.joined={3}", "the last pod is 2: remove it"),
         ("nodes.joined={1},init=true", "would sell again: set init=false"),
         ("nodes.joined={1},restore.target=s3://b/x", "founding members: set nodes.joined to []"),
         ("config.log.level=verbose", "no node would start: use one of error, warn"),
@@ -168,6 +167,10 @@ fn every_pod_gets_a_configuration_that_the_node_accepts() {
     for (name, text) in find(&objects, "ConfigMap", "ledger-config")["data"].as_object().unwrap() {
         fs::write(folder.path().join(name), text.as_str().unwrap()).unwrap();
     }
+    let pod = &find(&objects, "StatefulSet", "ledger")["spec"]["template"];
+    let shared = pod["metadata"]["annotations"]["stampede/shared.toml"].as_str().unwrap();
+    fs::write(folder.path().join("shared.toml"), shared).unwrap();
+
     for (ordinal, id) in [1, 0, 3, 4, 5].into_iter().enumerate() {
         let files = vec![
             folder.path().join("shared.toml"),
@@ -192,7 +195,8 @@ fn balancer_gets_settings_that_the_program_accepts() {
     assert_fails(&mut template(CHART, "balancer.enabled=true"), "balancer.tlsSecret is not set");
 
     let objects = render(&format!("{BALANCER},balancer.gatewaySources={{192.0.2.0/24}}"));
-    let settings = &find(&objects, "ConfigMap", "ledger-balancer")["data"]["balancer.toml"];
+    let pod = &find(&objects, "Deployment", "ledger-balancer")["spec"]["template"];
+    let settings = &pod["metadata"]["annotations"]["stampede/balancer.toml"];
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("balancer.toml"), settings.as_str().unwrap()).unwrap();
     run(Command::new(STAMPEDE).args(["generate", "balancer"]).current_dir(&folder));
@@ -200,8 +204,7 @@ fn balancer_gets_settings_that_the_program_accepts() {
     let generated = fs::read_to_string(folder.path().join("balancer/haproxy.cfg")).unwrap();
     assert!(generated.contains("ledger-2.ledger-nodes.shop.svc.cluster.local:7702 check"));
     assert!(generated.contains("acl gateway src 192.0.2.0/24"));
-    let pod = &find(&objects, "Deployment", "ledger-balancer")["spec"]["template"]["spec"];
-    for port in pod["containers"][0]["ports"].as_array().unwrap() {
+    for port in pod["spec"]["containers"][0]["ports"].as_array().unwrap() {
         assert!(generated.contains(&format!("bind 0.0.0.0:{}", port["containerPort"])), "{port}");
     }
 }

@@ -367,6 +367,9 @@ fn assert_installer_is_idempotent_and_careful(site: &Site) {
     );
     site.follow("deploy.md", "Change a machine");
     assert_eq!(on_one("stat -c %a /etc/stampede/xendit.tokens"), "640");
+    site.text("echo 'tls = false' >> prod/shared.toml");
+    assert_refused(&site.run("sh prod/install.sh"), 2, "interrupts the calls through a load");
+    site.text("sed -i '$d' prod/shared.toml");
     assert_refused(&site.run("sh older/install.sh"), 5, "this folder is out of date");
     assert_eq!(site.json("order list")[0]["state"], "issued");
 }

@@ -7,8 +7,10 @@ use super::cluster_folders::run;
 use crate::support::archive;
 use crate::support::contract::ADVICE;
 
-/// The ports that a file of release 0.5.0 publishes by default.
-const PORTS: [u16; 5] = [443, 7700, 7703, 8404, 8443];
+/// The ports that a file publishes by default.
+const PORTS: [u16; 4] = [443, 7700, 8404, 8443];
+/// A file publishes this port too, unless it closes it, as those after release 0.5.0 do.
+const ADMIN_PORT: u16 = 7703;
 
 /// Writes the file as it is generated, and a copy that sets every key which it has as a comment.
 fn write(folder: &Path) {
@@ -31,10 +33,13 @@ fn released_settings_publish_the_same_ports() {
         for dir in ["defaults", "every-key"] {
             run(fixture.path(), &format!("generate balancer --dir {dir}"));
 
+            let settings = fs::read_to_string(fixture.path().join(dir).join("balancer.toml"));
+            let has_admin_port = !settings.unwrap().contains("\nadmin = \"\"");
+
             let written = fixture.path().join(dir).join("balancer");
             for (file, directive) in [("haproxy.cfg", "bind"), ("nginx.conf", "listen")] {
                 let configuration = fs::read_to_string(written.join(file)).unwrap();
-                for port in PORTS {
+                for port in PORTS.into_iter().chain(has_admin_port.then_some(ADMIN_PORT)) {
                     let line = format!("{directive} 0.0.0.0:{port}");
                     assert!(configuration.contains(&line), "{dir}: {file} lacks {line}\n{ADVICE}");
                 }

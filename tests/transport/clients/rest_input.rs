@@ -34,6 +34,17 @@ async fn harmless_variants_are_the_same_request() {
 }
 
 #[tokio::test]
+async fn empty_array_from_php_is_an_empty_body() {
+    let node = start_with_series().await;
+    post(&node, "/v1/orders", &order(1)).await.ok();
+
+    let cancelled = post(&node, &format!("/v1/orders/{}/cancel", order_id(1)), &json!([])).await;
+
+    assert_eq!(cancelled.ok()["present"]["order"]["state"], "cancelled");
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn doubtful_bodies_are_refused_and_change_nothing() {
     let mut node = start_with_series().await;
     let before = last_index(&mut node).await;

@@ -55,7 +55,8 @@ backup:
 {{/*
 One pod's file; takes (list $ ORDINAL). The image has no shell that could add one to an ordinal, so
 each pod picks its file by its name. The member list is here, and not in the shared file, so that a
-change of membership restarts no other pod.
+change of membership restarts no other pod. `nodes.joined` serves images before release 0.6.0,
+whose nodes never prefer their stored id.
 */}}
 {{- define "stampede.podFile" -}}
 {{- $root := first . }}

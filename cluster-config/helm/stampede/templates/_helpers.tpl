@@ -155,6 +155,15 @@ securityContext:
   secret: {secretName: {{ last . | quote }}, defaultMode: 288} # 0440
 {{- end }}
 
+{{/* A volume with the pod's annotation `stampede/FILE` as a file. Takes (list VOLUME FILE). */}}
+{{- define "stampede.annotationVolume" -}}
+- name: {{ first . }}
+  downwardAPI:
+    items:
+      - path: {{ last . }}
+        fieldRef: {fieldPath: "metadata.annotations['stampede/{{ last . }}']"}
+{{- end }}
+
 {{- define "stampede.serialKeyVolume" -}}
 {{ include "stampede.secretVolume" (list "serial-key" (include "stampede.serialKeySecret" .)) }}
 {{- end }}

@@ -37,14 +37,6 @@ follow_dns = true
 {{- fail "the balancer trusts only the cluster's CA: move the certificate of gateways.tlsSecret or sealer.httpsSecret to balancer.tlsSecret" }}
 {{- end }}
 {{- $selector := include "stampede.selector" (list . "balancer") | fromYaml | toJson }}
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  {{- include "stampede.metadata" (list . "balancer" "-balancer") | nindent 2 }}
-data:
-  balancer.toml: |
-    {{- include "stampede.balancerFile" . | nindent 4 }}
----
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -59,7 +51,11 @@ spec:
     metadata:
       labels: {{ $selector }}
       annotations:
-        checksum/config: {{ include "stampede.balancerFile" . | sha256sum | quote }}
+        {{- with $balancer.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        stampede/balancer.toml: |
+          {{- include "stampede.balancerFile" . | nindent 10 }}
     spec:
       {{- include "stampede.pod" (list . $balancer) | nindent 6 }}
       automountServiceAccountToken: false
@@ -90,19 +86,31 @@ spec:
             - {name: portals, containerPort: 8443}
             - {name: client, containerPort: 7700}
             - {name: status, containerPort: 8404}
+          # The call goes to a node, and to a second one if the first is silent.
           readinessProbe:
             httpGet: {path: /readyz, port: status}
             periodSeconds: 1
-            timeoutSeconds: 2
+            timeoutSeconds: 6
             failureThreshold: 2
+          # A probe is a pod's only periodic command. This one makes HAProxy load renewed
+          # certificates, without dropping a connection. It never restarts the container.
+          livenessProbe:
+            exec:
+              command:
+                - sh
+                - -c
+                - cd /etc/stampede; if [ tls/tls.crt -nt balancer/haproxy.cfg ]; then touch balancer/haproxy.cfg; kill -USR2 1; fi
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 2147483647
           lifecycle:
             preStop: {sleep: {seconds: 5}}
           resources: {{ toJson $balancer.resources }}
           volumeMounts:
-            - {name: generated, mountPath: /etc/stampede/balancer, readOnly: true}
+            - {name: generated, mountPath: /etc/stampede/balancer}
             - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
       volumes:
-        - {name: config, configMap: {name: {{ .Release.Name }}-balancer}}
+        {{- include "stampede.annotationVolume" (list "config" "balancer.toml") | nindent 8 }}
         - {name: generated, emptyDir: {}}
         # Of the nodes' Secret, the balancer gets only the CA's certificate.
         - name: tls

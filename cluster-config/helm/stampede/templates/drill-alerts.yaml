@@ -1,4 +1,7 @@
-{{- if and .Values.drill.enabled .Values.drill.alerts.enabled }}
+{{- /* `helm template` sees no API of the cluster, and then has no way to tell. */}}
+{{- $seesCluster := lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}
+{{- $lacksOperator := and $seesCluster (not (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1/PrometheusRule")) }}
+{{- if and .Values.drill.enabled .Values.drill.alerts.enabled (not $lacksOperator) }}
 {{- $cluster := include "stampede.clusterName" . }}
 {{- $ours := printf "{job=\"stampede-drill\", cluster=%q}" $cluster }}
 {{- $hours := int .Values.drill.alerts.overdueAfterHours -}}

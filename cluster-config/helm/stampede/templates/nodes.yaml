@@ -1,6 +1,7 @@
 {{- $nodes := .Values.nodes }}
 {{- $selector := include "stampede.selector" (list . "node") | fromYaml | toJson }}
 {{- $isNew := include "stampede.isRestoringNewRelease" . }}
+{{- $majorityWait := dig "majorityWaitSeconds" 86400 $nodes | int }}
 {{- $isGated := and (include "stampede.isRestoring" .) (not $isNew) }}
 
 {{- $rule := "requiredDuringSchedulingIgnoredDuringExecution" }}
@@ -38,8 +39,9 @@ spec:
         {{- with $nodes.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-        # A node reads its configuration only at start.
-        checksum/config: {{ include "stampede.sharedFile" . | sha256sum | quote }}
+        # A ConfigMap would give a bad setting to every pod that restarts during a halted rollout.
+        stampede/shared.toml: |
+          {{- include "stampede.sharedFile" . | trim | nindent 10 }}
     spec:
       {{- include "stampede.pod" (list . (set (omit $nodes "affinity") "affinity" $affinity)) | nindent 6 }}
       {{- if $isGated }}
@@ -49,7 +51,7 @@ spec:
       serviceAccountName: {{ quote . }}
       {{- end }}
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: {{ int $nodes.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ add $majorityWait $nodes.terminationGracePeriodSeconds }}
       {{- with $nodes.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
@@ -67,12 +69,15 @@ spec:
       containers:
         - name: stampede
           {{- include "stampede.container" (list . .Values.image) | nindent 10 }}
-          args: [node, --config, /etc/stampede/config/shared.toml, --config, /etc/stampede/config/$(POD_NAME).toml]
+          args: [node, --config, /etc/stampede/revision/shared.toml, --config, /etc/stampede/config/$(POD_NAME).toml]
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             # Commands under `kubectl exec` use the local socket, without credentials.
             - {name: STAMPEDE_ADMIN, value: "unix:/var/lib/stampede/admin.sock"}
+            - {name: STAMPEDE_CLUSTER__NAME, value: {{ include "stampede.clusterName" . | quote }}}
+            # The id in the pod's file applies only to a founding member.
+            - {name: STAMPEDE_PREFER_STORED_ID, value: "true"}
             # A node that is a member already ignores the token.
             - name: STAMPEDE_JOIN
               valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-join, key: token, optional: true}}
@@ -100,15 +105,20 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: {{ int $nodes.terminationGracePeriodSeconds }}
           # Followers stay ready while they wait for an election, so it does not empty the service.
           readinessProbe:
             httpGet: {path: /readyz, port: metrics, scheme: HTTPS}
             periodSeconds: 1
             timeoutSeconds: 2
             failureThreshold: 2
+          {{- if $majorityWait }}
+          # Neither a rollout nor a lower count respects the disruption budget.
+          lifecycle:
+            preStop: {exec: {command: [/usr/bin/stampede, drain, --before-stop]}}
+          {{- else if ge (int $nodes.terminationGracePeriodSeconds) 15 }}
           # The services send new connections to a deleted pod for a moment longer. A short grace
           # period is left whole for the node's own shutdown.
-          {{- if ge (int $nodes.terminationGracePeriodSeconds) 15 }}
           lifecycle:
             preStop: {sleep: {seconds: 2}}
           {{- end }}
@@ -116,6 +126,7 @@ spec:
           # No subPath: such a mount would never see a renewed certificate or secret.
           volumeMounts:
             - {name: data, mountPath: /var/lib/stampede}
+            - {name: revision, mountPath: /etc/stampede/revision, readOnly: true}
             - {name: config, mountPath: /etc/stampede/config, readOnly: true}
             - {name: tls, mountPath: /etc/stampede/tls, readOnly: true}
             - {name: serial-key, mountPath: /etc/stampede/serial-key, readOnly: true}
@@ -127,6 +138,7 @@ spec:
             {{- end }}
             {{- include "stampede.trustMount" . | nindent 12 }}
       volumes:
+        {{- include "stampede.annotationVolume" (list "revision" "shared.toml") | nindent 8 }}
         - {name: config, configMap: {name: {{ .Release.Name }}-config}}
         {{- include "stampede.secretVolume" (list "tls" (include "stampede.tlsSecret" (list . "node"))) | nindent 8 }}
         {{- include "stampede.serialKeyVolume" . | nindent 8 }}

@@ -14,11 +14,6 @@
 {{- fail "image is not set: build one with `make image IMAGE=REGISTRY/stampede:TAG`, push it, and set image to that name" }}
 {{- end }}
 
-{{- range $values.nodes.joined }}
-{{- if ge (int .) $count }}
-{{- fail (printf "nodes.joined has the ordinal %d, but the last pod is %d: remove it, or raise nodes.count" (int .) (sub $count 1)) }}
-{{- end }}
-{{- end }}
 {{- if and $isForming (include "stampede.wasInitialised" .) }}
 {{- fail (printf "this release has formed a cluster before, whose codes a new one would sell again: set init=false, and follow \"Restore a backup\" in docs/operate/kubernetes.md; to start over, use a new serial key and an empty target, and delete the ConfigMap %s-initialised" .Release.Name) }}
 {{- else if and $isForming $joined }}
@@ -32,15 +27,23 @@
 {{- if not (or (hasSuffix "m" $size) (eq (include "stampede.bytes" $size) (include "stampede.bytes" $values.nodes.storageSize))) }}
 {{- fail (printf "nodes.storageSize is %s, but a StatefulSet cannot change its %s: follow \"Enlarge the volumes\" in docs/operate/kubernetes.md" $values.nodes.storageSize $size) }}
 {{- end }}
-{{- $running := int .spec.replicas }}
-{{- range untilStep $running $count 1 }}
-{{- if and $running (not (has (toString .) $joined)) (not (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" $.Release.Name .))) }}
-{{- fail (printf "nodes.count adds pod %d, which can only join with a token: add %d to nodes.joined, as \"Add a node\" in docs/operate/kubernetes.md describes" . .) }}
+{{- /* A removed member's pod is not ready, so the ready pods are the voters that work. */}}
+{{- $staying := list }}
+{{- $leaving := list }}
+{{- range until (int .spec.replicas) }}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $.Release.Name .) }}
+{{- $isReady := false }}
+{{- range dig "status" "conditions" list $pod }}
+{{- $isReady = or $isReady (and (eq .type "Ready") (eq .status "True")) }}
 {{- end }}
+{{- if and $isReady (lt . $count) }}{{ $staying = append $staying . }}{{ else if $isReady }}{{ $leaving = append $leaving . }}{{ end }}
+{{- end }}
+{{- if and $leaving (le (len $staying) (len $leaving)) }}
+{{- fail (printf "nodes.count is %d, which would stop %d of the %d working voters, and so the sales: remove those members first, as \"Remove the last pod\" in docs/operate/kubernetes.md describes" $count (len $leaving) (add (len $staying) (len $leaving))) }}
 {{- end }}
 {{- end }}
 
-{{- $setBy := dict "node.id" "nodes.joined" "node.data_dir" "nodes.storageSize" "listen" "service" "advertise" "nodes.joined" "cluster" "clusterName and nodes.count" "security" "tls" "serials.key_file" "serialKey" "serials.more_key_files" "serialKey" "backup.target" "backup.target and backup.continuous" "backup.recipients" "backup.recipients" "gateways.midtrans_keys_file" "gateways.midtransKey" "gateways.xendit_tokens_file" "gateways.xenditKey" "gateways.tls_dir" "gateways.tlsSecret" }}
+{{- $setBy := dict "node.id" "nodes.count" "node.data_dir" "nodes.storageSize" "listen" "service" "advertise" "nodes.count" "cluster" "clusterName and nodes.count" "security" "tls" "serials.key_file" "serialKey" "serials.more_key_files" "serialKey" "backup.target" "backup.target and backup.continuous" "backup.recipients" "backup.recipients" "gateways.midtrans_keys_file" "gateways.midtransKey" "gateways.xendit_tokens_file" "gateways.xenditKey" "gateways.tls_dir" "gateways.tlsSecret" }}
 {{- $known := include "stampede.defaults" . | fromYaml }}
 {{- $kinds := omit (include "stampede.kinds" . | fromJson) "raft.profile" }}
 {{- range $section, $keys := $values.config }}

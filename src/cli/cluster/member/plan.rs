@@ -25,12 +25,17 @@ impl Confirmation {
     /// # Errors
     /// Fails if the name is wrong, or if none was given and there is no terminal to prompt on.
     pub(crate) fn require(&self, cluster_name: &str) -> Result<(), Failure> {
+        self.require_for("cannot be undone", cluster_name)
+    }
+
+    /// `harm` completes a sentence whose subject is the change.
+    pub(crate) fn require_for(&self, harm: &str, cluster_name: &str) -> Result<(), Failure> {
         let Some(typed) =
             self.confirm.clone().or_else(|| output::prompt("type the cluster's name to continue:"))
         else {
             let message = format!(
-                "this change to cluster {cluster_name} cannot be undone, and there is no terminal \
-                 to confirm it on"
+                "this change to cluster {cluster_name} {harm}, and there is no terminal to \
+                 confirm it on"
             );
             return Err(Failure::new(
                 Code::Usage,

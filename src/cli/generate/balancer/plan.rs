@@ -14,6 +14,7 @@ use stampede_gateways::limits::MIDTRANS_STATUS_TIMEOUT;
 use stampede_input as input;
 use stampede_operations::config::Config;
 use stampede_transport::balancer;
+use stampede_transport::limits::CONNECTION_CALLS_MAX;
 
 use crate::generate::is_plain_path;
 use crate::generate::machine::{at_port, parse_machine};
@@ -101,6 +102,8 @@ pub(super) struct Plan {
     stream_module: Option<&'static str>,
     routes: Vec<String>,
     methods: Vec<&'static str>,
+    /// The calls that one HTTP/2 connection may have in flight, as at a node.
+    streams_max: u32,
     attempt_header: &'static str,
     attempt_ms: u128,
     /// The time without a response after which a node counts as failed.
@@ -174,6 +177,7 @@ impl Plan {
             stream_module: STREAM_MODULES.into_iter().find(|file| Path::new(file).exists()),
             routes: balancer::short_routes(),
             methods: balancer::short_methods(),
+            streams_max: CONNECTION_CALLS_MAX,
             attempt_header: balancer::ATTEMPT_TIMEOUT_HEADER,
             attempt_ms: attempt.as_millis(),
             silence_ms: silence.as_millis(),

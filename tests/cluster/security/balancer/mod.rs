@@ -1,21 +1,25 @@
 //! `generate balancer`, and its files in real HAProxy and nginx.
 
+mod front;
 mod nodes;
 mod retries;
 mod settings;
 
-use std::fs;
+use std::fs::{self, File};
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Output};
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use stampede_test_support::http::Request;
+
 use super::{Ca, assert_ok};
 use crate::harness::{free_port, until};
 use crate::support::skip;
 
 const PROGRAMS: [&str; 2] = ["haproxy", "nginx"];
+const LOG: &str = "balancer.log";
 
 fn command(program: &str) -> Command {
     let mut command = Command::new(program);
@@ -39,7 +43,7 @@ fn generate(folder: &Path, line: &str) -> Output {
 /// A running balancer, with the addresses at which it listens. It is stopped on drop.
 struct Balancer {
     process: Child,
-    _folder: tempfile::TempDir,
+    folder: tempfile::TempDir,
     public: String,
     portals: String,
     client: String,
@@ -77,16 +81,30 @@ impl Balancer {
             "haproxy" => "-db -dW -f haproxy.cfg",
             _ => "-p . -c nginx.conf -e stderr",
         };
-        let process = command(program).args(line.split(' ')).current_dir(&folder).spawn().unwrap();
-        let mut balancer =
-            Self { process, _folder: folder, public, portals, client, admin, status };
+        let log = File::options().create(true).append(true).open(folder.path().join(LOG)).unwrap();
+        let process = command(program)
+            .args(line.split(' '))
+            .current_dir(&folder)
+            .stderr(log)
+            .spawn()
+            .unwrap();
+        let mut balancer = Self { process, folder, public, portals, client, admin, status };
         until("the balancer listens", || {
-            assert_eq!(balancer.process.try_wait().unwrap(), None);
+            assert_eq!(balancer.process.try_wait().unwrap(), None, "{}", balancer.log());
             [&balancer.status, &balancer.admin]
                 .iter()
                 .all(|address| TcpStream::connect(address).is_ok())
         });
         balancer
+    }
+
+    fn log(&self) -> String {
+        fs::read_to_string(self.folder.path().join(LOG)).unwrap()
+    }
+
+    /// Returns the status of the balancer's own readiness check.
+    fn readiness(&self) -> u16 {
+        Request::get(&self.status, "/readyz").send().unwrap().status
     }
 }
 

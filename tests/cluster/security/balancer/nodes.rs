@@ -94,6 +94,7 @@ fn every_outside_caller_passes_with_its_own_identity() {
         if program == "haproxy" {
             until_health_checks_pass(&balancer);
         }
+        assert_eq!(balancer.readiness(), 200, "{program}");
         assert_purchase(&cluster, &ca, &balancer, &key);
 
         let Balancer { portals, client, admin, .. } = &balancer;
@@ -106,6 +107,7 @@ fn every_outside_caller_passes_with_its_own_identity() {
         let balancer = Balancer::start(program, &ca, &other_name);
         let refused = status(&ca, &balancer.public, "/verify/", &[]);
         assert!(matches!(refused, 502 | 503), "{program} must verify the node: {refused}");
+        assert_ne!(balancer.readiness(), 200, "{program} reaches no node");
     }
 }
 

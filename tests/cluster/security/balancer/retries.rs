@@ -94,6 +94,10 @@ fn assert_retry_rules(program: &str, readiness: StatusCode) {
         assert_eq!(status, expected, "{program}: {path} after {statuses:?}");
         assert_eq!(script.lock().attempts, attempts, "{program}: {path} after {statuses:?}");
     }
+
+    // In a surge, every balancer would otherwise become unready at once.
+    script.lock().statuses = [429].into();
+    assert_eq!(balancer.readiness(), 200, "{program} reaches a node that sheds load");
 }
 
 #[test]

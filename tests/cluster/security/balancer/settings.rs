@@ -19,6 +19,7 @@ fn folder_follows_the_cluster_and_keeps_the_operators_settings() {
         "cluster prod --hosts a.example,b.example --public-url https://c.example --program /bin/sh",
     );
     assert_eq!(is_in("b.example:7702"), [true; 2]);
+    assert_eq!(is_in(":7703"), [false; 2], "a new file keeps the admin port closed");
     assert_eq!(fs::read(path("balancer/ca.crt")).unwrap(), fs::read(path("certs/ca.crt")).unwrap());
 
     let hosts = "[hosts]\nnodes = ['a.example']\nsealers = ['s.example']\n";
