@@ -220,6 +220,7 @@ retire() {
 # Deletes the keys and credentials that came from the cluster's folder, and names any other files.
 delete_secrets() {
     forget
+    ! grep -qs '^[^#]*AWS_' "$etc/node.env" || echo "warning: $etc/node.env stays, with your own AWS_ variables"
     find "$etc" -type f | while read -r file; do
         case ${file#"$etc"/} in *.toml | node.env | revision | installed.sha256 | last-restore) continue ;; esac
         if grep -qsF "$(sha256sum <"$file")" "$etc/installed.sha256"; then

@@ -37,7 +37,8 @@ nodes:
     zones: preferred
   # How long a deleted pod keeps running while the majority needs its vote. 0 turns the wait off.
   majorityWaitSeconds: 86400
-  # The time to stop after that. It must be at least 3 s longer than config.node.shutdown_timeout.
+  # Added to that time, and used alone after a failed liveness probe. It must be at least 3 s longer
+  # than config.node.shutdown_timeout.
   terminationGracePeriodSeconds: 30
   priorityClassName: ""
   # An existing ServiceAccount by `name`, or with `create` a new one, by default RELEASE-nodes.

@@ -123,11 +123,12 @@ impl<'a> Update<'a> {
         Ok(Self { machine, bundle, changes: changes.map_err(|failure| machine.named(failure))? })
     }
 
-    /// Whether only certificates change, which the running service loads by itself.
+    /// Whether only certificates change, which the running service loads by itself. A change of
+    /// the trusted CAs can cut a node off, so it needs the checks of a restart.
     pub(super) fn is_renewal(&self) -> bool {
         let is_reloaded = |name: &String| match name.rsplit_once('/') {
             Some(("etc", file)) => [signing::CERTIFICATE, signing::KEY].contains(&file),
-            Some((_, file)) => tls_dir::FILES.contains(&file),
+            Some((_, file)) => [tls_dir::CERTIFICATE, tls_dir::KEY].contains(&file),
             None => false,
         };
         let report = &self.machine.report;
@@ -371,6 +372,9 @@ impl<'a> Update<'a> {
             remote.step(&["keep"]).map_err(|_| NOT_SERVING)?;
         }
         self.finish();
+        if !self.cuts().is_empty() {
+            note!("warning: a load balancer reaches {} only with its earlier files", self.machine);
+        }
 
         serves().await.then_some(()).ok_or(NOT_SERVING)
     }

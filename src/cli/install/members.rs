@@ -124,7 +124,12 @@ impl Change {
         }
     }
 
-    pub(super) async fn carry_out(&self, cluster: &Cluster, wait: Duration) -> Result<(), Failure> {
+    /// Returns the id of the new voter, or 0 if there is none.
+    pub(super) async fn carry_out(
+        &self,
+        cluster: &Cluster,
+        wait: Duration,
+    ) -> Result<u64, Failure> {
         let new_id = match self.new_voter() {
             Some(host) => until_caught_up(cluster, host, wait).await?,
             None => 0,
@@ -140,7 +145,15 @@ impl Change {
         }
         self.send(cluster, new_id).await?;
         cluster.forget_drain();
+        Ok(new_id)
+    }
 
+    pub(super) async fn until_serving(
+        &self,
+        cluster: &Cluster,
+        new_id: u64,
+        wait: Duration,
+    ) -> Result<(), Failure> {
         if let Some(host) = self.new_voter() {
             if !cluster.until_serving(host, wait).await {
                 let message = format!("the node of {host} is a voter, but does not serve");

@@ -59,6 +59,19 @@ impl Nodes<'_> {
         outcome
     }
 
+    /// Fails if nodes that were new or down have made the cluster less healthy. They had no working
+    /// files, so nothing is undone.
+    pub(super) async fn check_started(&self, updates: &[&Update<'_>]) -> Result<(), Failure> {
+        if updates.is_empty() || !self.before.has_leader() {
+            return Ok(());
+        }
+        let Some(harm) = self.judge(updates, updates.len()).await else { return Ok(()) };
+
+        let message =
+            format!("the cluster is less healthy with the nodes that were started: {harm}");
+        Err(Failure::new(Code::Degraded, message, "see `stampede health`, and correct the cause"))
+    }
+
     /// Drains the node if it must restart. Returns whether it can be expected to serve afterwards.
     async fn make_way_for(&self, update: &Update<'_>) -> Result<bool, Failure> {
         let host = &update.machine.host;
@@ -133,7 +146,7 @@ impl Nodes<'_> {
             }
         }
 
-        message += "; the previous files are back";
+        message += "; the previous files are back on the serving nodes that this run changed";
         let next = "correct the cause and run the installer again; if the change is not to blame, \
                     add --allow-degraded";
         Failure::new(Code::Failed, message, next)

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use stampede_base::exit::{Code, Failure};
 use stampede_operations::health::assessment::assess;
 use stampede_operations::health::backups;
+use stampede_proto::admin::Problem;
 
 use super::survey::Survey;
 
@@ -26,13 +27,17 @@ pub(super) fn find(
     }
 
     // Some problems move with the lead, so what counts is the number of nodes that have one.
-    let problems = after.0.iter().flat_map(|node| &node.status.problems);
-    let mut serious = problems.filter(|problem| backups::degrades(problem));
-    let new = serious.find(|problem| {
+    let new = serious_problems(after).find(|problem| {
         let cause = problem.cause.as_str();
         !excused.contains(&cause) && has_spread(cause, before, after)
     })?;
     Some(new.description.clone())
+}
+
+/// Returns the problems that make the cluster degraded although its nodes serve.
+pub(super) fn serious_problems(survey: &Survey) -> impl Iterator<Item = &Problem> {
+    let problems = survey.0.iter().flat_map(|node| &node.status.problems);
+    problems.filter(|problem| backups::degrades(problem))
 }
 
 fn outage(survey: &Survey) -> Option<Failure> {

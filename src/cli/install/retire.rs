@@ -15,7 +15,7 @@ pub(super) fn node(site: &Site<'_>, host: &str) {
     let retired = stop(site, host, Service::Node).and_then(|stopped| {
         let Some(machine) = stopped else { return Ok(()) };
         machine.remote.step(&["delete_secrets"])?;
-        print_line(&format!("the secrets of {machine} are deleted"));
+        print_line(&format!("the secrets that the installer gave {machine} are deleted"));
         note!("{host} still has a copy of the ledger in {}", machine.report.output("data_dir"));
         Ok(())
     });

@@ -10,7 +10,7 @@ use super::machine::{Machine, Update};
 use super::nodes::Nodes;
 use super::site::Site;
 use super::survey::Survey;
-use super::{InstallArgs, derived, members, reach, retire, sealers, until_interrupted};
+use super::{InstallArgs, derived, members, reach, regression, retire, sealers, until_interrupted};
 use crate::Global;
 use crate::cluster::member;
 use crate::generate::machine::host_of;
@@ -184,6 +184,10 @@ impl<'a> Rollout<'a> {
             retire::other(site, host, *service)?;
         }
 
+        if let Some(problem) = regression::serious_problems(&after).next() {
+            note!("warning: {}; {}", problem.description, problem.next_step);
+        }
+
         let Some(host) = self.unready(&after) else { return Ok(()) };
         let message = format!("the node of {host} has the folder's files, but does not serve");
         if site.args.hosts.is_empty() {
@@ -205,24 +209,29 @@ impl<'a> Rollout<'a> {
             updates.into_iter().partition(|it| self.before.serves(&it.machine.host));
 
         let nodes = Nodes { site, cluster: &self.cluster, before: &self.before };
-        for update in others {
+        for update in &others {
             nodes.install(update).await?;
             update.finish();
         }
 
         for change in &self.members.changes {
-            change.carry_out(&self.cluster, site.args.wait).await?;
+            let new_id = change.carry_out(&self.cluster, site.args.wait).await?;
             let left = change.leaving().map(|old| host_of(&old.peer_address));
             if let Some(host) = left.filter(|host| !site.hosts.nodes.contains(host)) {
                 retire::node(site, &host);
             }
+            change.until_serving(&self.cluster, new_id, site.args.wait).await?;
         }
         if !self.members.changes.is_empty() {
             self.cluster.keep_only(&site.hosts.nodes);
         }
 
         let nodes = Nodes { site, cluster: &self.cluster, before: &self.before };
-        nodes.install_or_undo(&serving).await
+        if serving.is_empty() {
+            nodes.check_started(&others).await
+        } else {
+            nodes.install_or_undo(&serving).await
+        }
     }
 
     /// Returns a selected host whose node does not serve, although the cluster has been formed.

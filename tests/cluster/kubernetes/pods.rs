@@ -508,13 +508,13 @@ fn pods_form_a_cluster_that_keeps_its_stamps_through_every_procedure() {
     // The replacement now restarts without its token.
     rollout_waits_for_a_pending_pod_and_then_restarts_every_pod(&mut release);
     bad_value_reaches_only_one_pod(&mut release);
-    lower_count_keeps_the_majority(&mut release);
     balancer_serves_a_renewed_certificate(&release);
     node_is_added_and_removed(&mut release);
     release.assert_every_stamp_verifies();
     // The change of members has replaced the sealer's pod.
     assert!(release.stamp_letter() == stamped, "the signing key has changed");
 
+    lower_count_keeps_the_majority(&mut release);
     release.run("kubectl create job backup --from cronjob/rush-backup");
     release.until_job_succeeds("backup");
     maintenance_job_reads_the_volume_of_a_stopped_node(&release);

@@ -131,6 +131,6 @@ then only the nodes check their keys.
 {{- end }}
 {{- if gt (include "stampede.seconds" $node.shutdown_timeout | float64) (float64 $nodes.terminationGracePeriodSeconds) }}
 - key: shutdown_timeout
-  message: {{ printf "config.node.shutdown_timeout is %v, but a stopping node is killed after %vs: lower it, or raise nodes.terminationGracePeriodSeconds" $node.shutdown_timeout $nodes.terminationGracePeriodSeconds | quote }}
+  message: {{ printf "config.node.shutdown_timeout is %v, but a stopping node may be killed after %vs: lower it, or raise nodes.terminationGracePeriodSeconds" $node.shutdown_timeout $nodes.terminationGracePeriodSeconds | quote }}
 {{- end }}
 {{- end }}
