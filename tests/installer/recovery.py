@@ -1,6 +1,7 @@
 """Scenario: a new cluster loses its majority, and five commands recover it from the survivor."""
 
 import re
+import time
 
 import cluster
 from cluster import INSTALL, TARGET
@@ -10,6 +11,8 @@ from workstation import NEW_PROGRAM, Workstation
 
 SURVIVOR = NODE_2
 NEW_NODES = [NODE_4, SURVIVOR, NODE_5]
+# Long enough to install such certificates on a busy machine.
+SHORT_LIFETIME_S = 180
 
 
 def run(operator: Workstation) -> None:
@@ -54,7 +57,9 @@ def renew_after_expiry(operator: Workstation) -> None:
     def has_expired() -> bool:
         return "no node responded" in operator.query("stampede health --timeout 2s 2>&1 || true")
 
-    cluster.renew_certificates(operator, NEW_NODES, "--valid-for 100s")
+    expiry = time.monotonic() + SHORT_LIFETIME_S
+    cluster.renew_certificates(operator, NEW_NODES, f"--valid-for {SHORT_LIFETIME_S}s")
+    time.sleep(max(0, expiry - time.monotonic()))
     wait_until("the certificates have expired", has_expired)
 
     cluster.renew_certificates(operator, NEW_NODES)

@@ -7,7 +7,6 @@ use std::net::SocketAddr;
 use stampede_base::exit::Failure;
 use stampede_operations::config::{self, Config, Gateways, Sources};
 use stampede_transport::security::{Certificate, read_certificates};
-use x509_parser::extensions::ParsedExtension;
 
 use super::bundle::Bundle;
 use super::report::Report;
@@ -23,12 +22,12 @@ pub(super) fn cuts(bundle: &Bundle, report: &Report) -> Vec<String> {
     let after = parse(bundle.text("etc/shared.toml"));
     let mut cuts = before.zip(after).map_or_else(Vec::new, |(old, new)| between(&old, &new));
 
-    let before = report.text("tls/tls.crt").and_then(Shown::of);
-    if let Some((old, new)) = before.zip(Shown::of(bundle.text("etc/tls/tls.crt"))) {
-        if old.has_tls_name && !new.has_tls_name {
+    let before = report.text("tls/tls.crt").and_then(own_certificate);
+    if let Some((old, new)) = before.zip(own_certificate(bundle.text("etc/tls/tls.crt"))) {
+        if has_tls_name(&old) && !has_tls_name(&new) {
             cuts.push(format!("the certificate loses the name {TLS_NAME}"));
         }
-        if old.authority != new.authority {
+        if old.issuer != new.issuer {
             cuts.push(
                 "the certificate is from another CA, unless the balancer trusts it".to_owned(),
             );
@@ -50,29 +49,13 @@ fn parse(shared: &str) -> Option<Config> {
     Some(config::load(&sources).ok()?.config)
 }
 
-/// The parts of a node's certificate that a balancer checks.
-struct Shown {
-    has_tls_name: bool,
-    /// The issuer's name, and the id of its key. A new CA may have the old one's name.
-    authority: (String, Option<Vec<u8>>),
+fn own_certificate(pem: &str) -> Option<Certificate> {
+    let chain = read_certificates(pem).ok()?;
+    chain.iter().flat_map(|der| Certificate::parse(der)).find(|certificate| !certificate.is_ca)
 }
 
-impl Shown {
-    fn of(pem: &str) -> Option<Self> {
-        read_certificates(pem).ok()?.iter().find_map(|der| {
-            let own = Certificate::parse(der).ok().filter(|certificate| !certificate.is_ca)?;
-            let (_, parsed) = x509_parser::parse_x509_certificate(der).ok()?;
-            let key_id = parsed.iter_extensions().find_map(|it| match it.parsed_extension() {
-                ParsedExtension::AuthorityKeyIdentifier(id) => id.key_identifier.as_ref(),
-                _ => None,
-            });
-
-            Some(Self {
-                has_tls_name: own.hosts.iter().any(|host| host == TLS_NAME),
-                authority: (own.issuer, key_id.map(|id| id.0.to_vec())),
-            })
-        })
-    }
+fn has_tls_name(certificate: &Certificate) -> bool {
+    certificate.hosts.iter().any(|host| host == TLS_NAME)
 }
 
 /// How a port is protected.
