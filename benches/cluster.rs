@@ -19,6 +19,7 @@ mod compare;
 mod deployed;
 mod growth;
 mod load;
+mod overload;
 mod support;
 
 use std::process::ExitCode;
@@ -28,7 +29,7 @@ use compare::loads;
 use support::cluster::{self, Cluster};
 use support::failed::BenchError;
 use support::machine::Machine;
-use support::{backup, documents, handover, overload, restarts, scrape, tls};
+use support::{backup, documents, handover, restarts, scrape, tls};
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -120,7 +121,7 @@ async fn measure(part: Part) -> Result<(), BenchError> {
         Part::Handover => handover::handover(&mut Cluster::start().await).await,
         Part::Rolling => restarts::rolling(&mut Cluster::start().await).await?,
         Part::Restart => restarts::with_a_million_orders(&mut Cluster::start().await).await?,
-        Part::Overload => overload::overload().await?,
+        Part::Overload => overload::run().await?,
         Part::Tls => tls::with_and_without().await?,
         Part::Backup => backup::backup_and_restore().await?,
         Part::Documents => documents::beside_pyhanko().await?,

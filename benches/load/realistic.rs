@@ -93,6 +93,18 @@ pub fn renew_orders(batch: &mut v1::SubmitBatchRequest) -> Range<u64> {
     numbers
 }
 
+/// Returns a new order and its payment.
+pub fn new_sale() -> (v1::PlaceOrderRequest, v1::RecordPaymentRequest) {
+    let number = orders::reserve(1).start;
+    let mut order = orders::template("");
+    write_id(&mut order.order_id, Ids::Ordered.id_for_order(number));
+    write_account(&mut order.account_id, number);
+
+    let mut payment = orders::payment("");
+    write_payment(&mut payment, number);
+    (order, payment)
+}
+
 /// The gateways alternate, each with the ids that a node records from its notification.
 fn write_payment(payment: &mut v1::RecordPaymentRequest, number: u64) {
     write_id(&mut payment.order_id, Ids::Ordered.id_for_order(number));

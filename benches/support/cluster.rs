@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -41,12 +42,33 @@ impl Cluster {
 
     /// Appends `sections` to each node's configuration.
     pub async fn start_with(sections: &str) -> Self {
-        Self::start_in(harness::Cluster::new(3), sections, BTreeMap::new()).await
+        Self::start_program(settings::program(), sections).await
+    }
+
+    pub async fn start_program(program: PathBuf, sections: &str) -> Self {
+        let mut launcher = harness::Cluster::new(3);
+        launcher.program = program;
+        Self::start_in(launcher, sections, BTreeMap::new()).await
+    }
+
+    /// Stops all nodes, and starts them again with `program`.
+    pub async fn switch_to(&mut self, program: PathBuf) {
+        for node in self.nodes() {
+            self.terminate(node).await;
+        }
+        self.launcher.program = program;
+        for node in self.nodes() {
+            self.spawn(node, &[]);
+        }
+        for node in self.nodes() {
+            self.until_ready(node).await;
+        }
     }
 
     /// Requires TLS on every port, and enforces roles. Each role's name is `bench`.
     pub async fn start_with_tls(sections: &str) -> Self {
-        let launcher = harness::Cluster::new(3);
+        let mut launcher = harness::Cluster::new(3);
+        launcher.program = settings::program();
         let certs = launcher.path("certs");
         let cert = |arguments: &[&str]| {
             let mut command = settings::stampede();
@@ -77,11 +99,10 @@ impl Cluster {
     }
 
     async fn start_in(
-        mut launcher: harness::Cluster,
+        launcher: harness::Cluster,
         sections: &str,
         dialers: BTreeMap<&'static str, Dialer>,
     ) -> Self {
-        launcher.program = settings::program();
         launcher.write_shared_config(sections);
 
         let mut cluster = Self { launcher, dialers };
@@ -152,7 +173,7 @@ impl Cluster {
         self.launcher.metrics_address(node)
     }
 
-    fn spawn(&mut self, node: u64, arguments: &[&str]) {
+    pub fn spawn(&mut self, node: u64, arguments: &[&str]) {
         let mut command = self.launcher.command(node);
         command.args(arguments);
         // The same setting as in the systemd unit and the container image.

@@ -200,6 +200,8 @@ pub(crate) const FITNESS_OUTLIER_FACTOR: u32 = 4;
 /// How long a node must be an outlier to count as slow, and be normal again to recover. One hiccup
 /// is shorter, and a load balancer still learns of a fault within five seconds.
 pub(crate) const FITNESS_SLOW_AFTER: Duration = Duration::from_millis(1_500);
+/// How long a node counts as busy after it has shed load. Portals that back off return sooner.
+pub(crate) const FITNESS_BUSY_HOLD: Duration = Duration::from_secs(2);
 /// Bounds of the backoff between a node's hand-overs, and between its returns to service.
 pub(crate) const FITNESS_BACKOFF_MIN: Duration = Duration::from_secs(5);
 pub(crate) const FITNESS_BACKOFF_MAX: Duration = Duration::from_secs(160);

@@ -112,6 +112,10 @@ pub(crate) const EARLY_FLUSH_ENTRIES_MIN: usize = 2_000;
 pub(crate) const EARLY_FLUSH_BYTES_MIN: usize = 4 * 1024 * 1024;
 /// It must also have the ledger's size divided by this, which bounds the write amplification.
 pub(crate) const EARLY_FLUSH_LEDGER_DIVISOR: u64 = 16;
+/// On a ledger of any size, a buffer is flushed once it has this many log entries, and this share
+/// of its capacity. By default that is about two seconds of applies.
+pub(crate) const CALLS_FLUSH_ENTRIES_MIN: usize = 500;
+pub(crate) const CALLS_FLUSH_BUFFER_DIVISOR: usize = 4;
 /// How often a flush checks whether a write stall has ended.
 pub const LEDGER_STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The longest delay of one flush while RocksDB throttles writes. Clients may be waiting behind it.
@@ -177,6 +181,9 @@ pub const RECENT_DIGESTS_MAX: usize = 4_096;
 pub(crate) const KEY_FILTER_HASHES: u32 = 3;
 /// With fewer bits, half of all absent keys would pass the filter, so the scan gives up.
 pub(crate) const KEY_FILTER_BITS_PER_KEY_MIN: usize = 2;
+/// The filter is saved once the ledger is this many times as large. A smaller ledger is soon
+/// scanned, and its flushes would write less than the filter.
+pub(crate) const KEY_FILTER_SAVE_LEDGER_FACTOR: u64 = 4;
 /// Drill builds read one in this many excluded keys from the database, to check the filter.
 pub(crate) const KEY_FILTER_KEYS_PER_SAMPLE: u64 = 32;
 /// A ledger with at most this many keys is scanned as soon as it opens, in about a tenth of a

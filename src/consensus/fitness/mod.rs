@@ -5,7 +5,8 @@
 //! no causes, so it also covers faults that nobody foresaw.
 //!
 //! A slow node *withdraws*, which makes it unready, but only in favour of a ready peer that does
-//! much better. So when all nodes are slow, as in a surge, none withdraws.
+//! much better. So when all nodes are slow, as in a surge, none withdraws. Nor does a node that
+//! is slow only because it has the traffic, since the traffic would follow it to the next.
 //!
 //! This module only decides. `node::tasks::probes` does the timed work, and
 //! `node::tasks::hand_over` moves leadership. No safety guarantee depends on any of them.
@@ -55,6 +56,8 @@ pub struct Fitness {
     read_index_at: Duration,
     /// The node was cut off from the leader, and has not caught up since.
     is_rejoining: bool,
+    /// When this node last shed a new order or a batch.
+    shed_at: Option<Duration>,
     /// Only tests set this, to compare a run with one in which no node is ever slow.
     #[doc(hidden)]
     pub ignores_delays: bool,
@@ -136,6 +139,10 @@ impl Fitness {
         let (took, at) = self.last_log_sync;
         let last = if self.now < at + limits::LOG_SYNC_HOLD { took } else { Duration::ZERO };
         last.max(self.log_sync.delay(self.now))
+    }
+
+    pub(crate) fn record_shedding(&mut self) {
+        self.shed_at = Some(self.now);
     }
 
     pub(crate) fn begin_call(&mut self, peer: u64) {
@@ -225,6 +232,7 @@ impl Fitness {
             step_delays_ms: Step::ALL.map(|step| ms(self.delay(step))).to_vec(),
             call_delays_ms: calls.collect(),
             is_slow,
+            is_catching_up: self.is_catching_up(),
             is_ready: hears_leader && !is_unready,
             is_target_failing: self.target.is_failing(),
             target_written_ms_ago: self.target.written_at().map(|at| ms(self.now - at)),
@@ -276,6 +284,11 @@ impl Fitness {
 
     fn is_alive(&self, peer: &FitnessReport) -> bool {
         self.silence_of(peer.node_id) < limits::FITNESS_PEER_ALIVE_WITHIN
+    }
+
+    /// Returns the peers that report that they are catching up.
+    pub fn peers_catching_up(&self) -> impl Iterator<Item = u64> {
+        self.voter_reports().filter(|peer| peer.is_catching_up).map(|peer| peer.node_id)
     }
 
     fn voter_reports(&self) -> impl Iterator<Item = &FitnessReport> {
@@ -379,6 +392,25 @@ impl Fitness {
         }
     }
 
+    /// Whether this node sheds load, and `step` waits for the threads that its clients keep busy. A
+    /// node that lacks CPU or has a slow disk is slow at the other steps too.
+    fn is_slowed_by_own_clients(&self, step: Step) -> bool {
+        let is_shedding = self.shed_at.is_some_and(|at| self.now < at + limits::FITNESS_BUSY_HOLD);
+        is_shedding && matches!(step, Step::Ledger | Step::Apply)
+    }
+
+    fn is_starting(&self) -> bool {
+        !self.has_caught_up || self.is_rejoining
+    }
+
+    /// Whether the node works through the entries that it has missed, and its disk keeps up.
+    fn is_catching_up(&self) -> bool {
+        let is_behind = self.is_starting() && self.delay(Step::Apply) > self.tolerance(Step::Apply);
+        let is_disk_sound = self.log_sync_delay() <= self.tolerance(Step::Disk)
+            && self.delay(Step::Disk) < limits::FITNESS_DELAY_MAX;
+        is_behind && is_disk_sound
+    }
+
     fn is_too_slow(&self, step: Step) -> bool {
         if self.ignores_delays || self.may_be_peers_fault(step) {
             return false;
@@ -389,6 +421,9 @@ impl Fitness {
         let is_stalled = step == Step::Disk && self.is_disk_stalled();
         if hangs || is_stalled || self.hangs_alone(step) {
             return true;
+        }
+        if self.is_slowed_by_own_clients(step) {
+            return false;
         }
 
         // The lower median: of two nodes, the faster one sets the standard.
@@ -491,10 +526,15 @@ impl Fitness {
 
     #[must_use]
     pub fn status(&self) -> FitnessStatus {
-        let is_starting = !self.has_caught_up || self.is_rejoining;
+        let is_starting = self.is_starting();
+        let is_catching_up = self.is_catching_up();
+        // Large applies, and reads from a cold cache, are part of catching up.
+        let cause = |step: Step| if is_catching_up && step.is_local() { Step::Apply } else { step };
+
         FitnessStatus {
             delays: Step::ALL.map(|step| self.delay(step)),
-            slow: self.slow_step(),
+            slow: self.slow_step().map(cause),
+            is_catching_up,
             is_withdrawn: self.withdrawn.is_some(),
             lacks_target: self.target == TargetAccess::FailingAlone,
             backlog_bytes: self.backlog_bytes,

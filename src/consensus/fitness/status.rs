@@ -94,6 +94,8 @@ pub struct FitnessStatus {
     /// Since it started or last lost the leader, the node has not yet applied up to a read index
     /// in good time.
     pub is_starting: bool,
+    /// It is starting, and is behind although its disk is sound.
+    pub is_catching_up: bool,
     /// The measure can judge the node's lag: the node has caught up, and has a peer to compare
     /// itself with.
     pub covers_lag: bool,

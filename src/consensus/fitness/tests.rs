@@ -145,3 +145,34 @@ fn reconnected_node_has_the_lag_limit_of_a_start_until_it_has_caught_up() {
     assert!(behind.is_starting && !behind.covers_lag);
     assert!(apply(&mut node, 0).covers_lag);
 }
+
+#[test]
+fn node_that_sheds_load_is_not_compared_with_idle_peers_unless_it_hangs() {
+    let peers = [peer(2, 1), peer(3, 1)];
+    for (read_ms, is_slow) in [(3_000, false), (u64::MAX, true)] {
+        let mut node = node();
+        for _ in 0..10 {
+            node.record_shedding();
+            run(&mut node, 1, read_ms, &peers);
+        }
+        assert_eq!(node.status().slow.is_some(), is_slow, "reads of {read_ms} ms");
+
+        assert!(run(&mut node, 10, read_ms, &peers).is_withdrawn, "it has stopped shedding");
+    }
+}
+
+#[test]
+fn node_that_catches_up_blames_its_disk_only_if_its_log_is_slow() {
+    let peers = [peer(2, 1), peer(3, 1)];
+    for (is_log_pending, cause) in [(false, Step::Apply), (true, Step::Disk)] {
+        let mut node = node();
+        node.begin(Step::Apply);
+        node.begin(Step::Disk);
+        node.record_log(false, is_log_pending);
+
+        let status = run(&mut node, 3, 0, &peers);
+
+        assert_eq!(status.slow, Some(cause));
+        assert_eq!(node.report(true).is_catching_up, !is_log_pending);
+    }
+}

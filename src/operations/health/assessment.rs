@@ -84,18 +84,17 @@ fn assess_members(
         let ids: Vec<String> = maybe_asked.iter().map(|id| format!("node {id}")).collect();
         let ids = ids.join(if silent == ids.len() { ", " } else { " or " });
         let cause = maybe_asked.iter().find_map(|voter| diagnosis::cause_at(answers, *voter));
+        let replaying = answers.iter().flat_map(|status| &status.problems).find(|problem| {
+            problem.cause == fitness::CATCHING_UP && maybe_asked.contains(&problem.peer_id)
+        });
         let next = cause.map_or(
             "check that those nodes run; the lines above say why they did not respond",
             |cause| &cause.next_step,
         );
+
+        let why = format!("no response from {silent} of {} ({ids})", counted(voters, "voter"));
         // A node that is down matters more than one that is drained or behind.
-        reasons.insert(
-            0,
-            (
-                format!("no response from {silent} of {} ({ids})", counted(voters, "voter")),
-                next.to_owned(),
-            ),
-        );
+        reasons.insert(0, explained(why, next, replaying.filter(|_| silent == 1)));
     }
     let why = reasons.iter().map(|(why, _)| why.as_str()).collect::<Vec<_>>().join(", ");
     let bring_back = reasons.first().map_or("", |(_, next)| next);
@@ -262,7 +261,10 @@ fn unhealthy_reason(
     answers: &[GetStatusResponse],
 ) -> Option<(String, String)> {
     let id = status.node_id;
-    let slow = status.problems.iter().find(|problem| problem.cause == fitness::CAUSE);
+    let slow = status.problems.iter().find(|problem| {
+        problem.cause == fitness::CAUSE
+            || (problem.cause == fitness::CATCHING_UP && problem.peer_id == id)
+    });
     let (why, next) = match status {
         status if !has_stores(status) => {
             let problem = status.problems.first();
@@ -513,6 +515,17 @@ mod tests {
         );
         let failure = prefix_health_word(assess(&numbered(&[node(true)]), 3)).unwrap_err();
         assert_eq!(failure.message, "unhealthy: no response from 2 of 3 voters (node 2, node 3)");
+    }
+
+    #[test]
+    fn node_that_still_replays_its_log_is_said_to_catch_up() {
+        let peer = GetStatusResponse { problems: vec![fitness::catching_up(3)], ..node(true) };
+
+        let failure = assess(&numbered(&[peer.clone(), peer]), 3).unwrap_err();
+
+        assert_eq!(failure.code, Code::Degraded);
+        assert!(failure.message.contains("(node 3): node 3 is catching up;"), "{failure}");
+        assert!(failure.next.starts_with("wait for it"), "{failure}");
     }
 
     #[test]

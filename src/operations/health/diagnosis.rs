@@ -30,10 +30,11 @@ fn problems(answers: &[GetStatusResponse]) -> impl Iterator<Item = &Problem> {
 }
 
 fn breaks_contact(problem: &Problem) -> bool {
-    use super::fitness::{CAUSE as UNFIT, NO_ROUTE, NO_SUCCESSOR};
+    use super::fitness::{CATCHING_UP, CAUSE as UNFIT, NO_ROUTE, NO_SUCCESSOR};
 
-    ![TIMING, super::backups::CAUSE, UNFIT, NO_ROUTE, NO_SUCCESSOR, Cause::SerialKey.name()]
-        .contains(&problem.cause.as_str())
+    let of_fitness = [UNFIT, CATCHING_UP, NO_ROUTE, NO_SUCCESSOR];
+    let others = [TIMING, super::backups::CAUSE, Cause::SerialKey.name()];
+    !of_fitness.iter().chain(&others).any(|cause| *cause == problem.cause)
 }
 
 /// Returns the best explanation of why `node` does not respond, or has no contact with a leader.

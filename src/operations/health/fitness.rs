@@ -10,6 +10,9 @@ use super::{Check, backups};
 pub(crate) const CHECK: &str = "fit";
 /// The `cause` of the problem that a slow node reports.
 pub(super) const CAUSE: &str = "unfit";
+/// The `cause` of the problem of a node that is catching up. Its peers report it too, because its
+/// own ports open only after the replay of its log.
+pub(super) const CATCHING_UP: &str = "catching_up";
 /// The `cause` of the problem that a drained leader reports, if no voter can take over.
 pub const NO_SUCCESSOR: &str = "no_successor";
 /// The `cause` of the problem of a node that lacks a route. That node is still a sound voter.
@@ -19,19 +22,34 @@ const CHECK_ROUTE: &str = "check its DNS, its routes and its firewall, and any l
 
 pub(crate) fn check(fitness: &FitnessStatus) -> Check {
     let step = fitness.slow.filter(|_| fitness.is_withdrawn);
-    let slowness = step.map(|step| format!("this node {}: {}", step.symptom(), step.next_step()));
+    let slowness = step.map(|step| match fitness.is_catching_up {
+        true => "this node is catching up".to_owned(),
+        false => format!("this node {}: {}", step.symptom(), step.next_step()),
+    });
     let lack_of_route = || format!("this node cannot connect to a gateway: {CHECK_ROUTE}");
     let detail = slowness.or_else(|| fitness.leaves_gateways_to_peers.then(lack_of_route));
     super::check(CHECK, detail.is_none(), || detail.unwrap_or_default())
 }
 
 pub(crate) fn slowness(node_id: u64, fitness: &FitnessStatus) -> Option<Problem> {
+    if fitness.is_catching_up {
+        return Some(catching_up(node_id));
+    }
     fitness.slow.map(|step| Problem {
         cause: CAUSE.to_owned(),
         peer_id: node_id,
         description: format!("node {node_id} {}", step.symptom()),
         next_step: step.next_step().to_owned(),
     })
+}
+
+pub(crate) fn catching_up(node_id: u64) -> Problem {
+    Problem {
+        cause: CATCHING_UP.to_owned(),
+        peer_id: node_id,
+        description: format!("node {node_id} is catching up"),
+        next_step: "wait for it with `stampede health --wait`".to_owned(),
+    }
 }
 
 /// The problem of a node that alone cannot write to the backup target.

@@ -172,6 +172,7 @@ pub(super) fn complete_status(
         let slowness = fitness::slowness(status.node_id, &measured);
         // Without a leader, the node's slowness is only a symptom.
         findings.problems.extend(slowness.filter(|_| status.hears_leader));
+        findings.problems.extend(node.fitness().peers_catching_up().map(fitness::catching_up));
         let failure = leases.write_failure.lock().clone().filter(|_| measured.lacks_target);
         findings.problems.extend(failure.map(|it| fitness::lack_of_target(status.node_id, it)));
         let routes: Vec<_> = node.fitness().lacking_routes().cloned().collect();

@@ -73,6 +73,13 @@ fn is_slow_to_replay(buffer: &WriteBuffer) -> bool {
         && buffer.size_bytes() >= limits::EARLY_FLUSH_BYTES_MIN
 }
 
+/// Whether single calls have filled so much of the buffer that a replay would take seconds.
+fn has_seconds_of_calls(buffer: &WriteBuffer, generation: &Generation) -> bool {
+    let entries = buffer.count_writes(keys::Table::Audit as u8);
+    let bytes_min = generation.memory.ledger_buffer_bytes() / limits::CALLS_FLUSH_BUFFER_DIVISOR;
+    entries >= limits::CALLS_FLUSH_ENTRIES_MIN && buffer.size_bytes() >= bytes_min
+}
+
 pub(super) fn spawn<T: Send + 'static>(
     name: &str,
     work: impl FnOnce() -> T + Send + 'static,
@@ -85,7 +92,7 @@ pub(super) fn spawn<T: Send + 'static>(
 
 impl WriteBehind {
     pub(super) fn new(generation: &Arc<Generation>) -> Result<Self, StorageError> {
-        let filter = Arc::new(KeyFilter::new(generation.memory.key_filter_bytes()));
+        let filter = Arc::new(KeyFilter::open(generation)?);
         Ok(Self {
             _key_scan: KeyScan::start(Arc::clone(&filter), Arc::clone(generation))?,
             filter,
@@ -124,7 +131,13 @@ impl WriteBehind {
     /// Returns whether a flush would shorten the replay after a crash at little cost. Many small
     /// entries are slow to replay, and the compaction that follows a flush grows with the ledger.
     pub(super) fn is_worth_flushing(&self) -> Result<bool, StorageError> {
-        if !is_slow_to_replay(self.buffer()) || self.is_flushing() {
+        if self.is_flushing() {
+            return Ok(false);
+        }
+        if has_seconds_of_calls(self.buffer(), self.generation()) {
+            return Ok(true);
+        }
+        if !is_slow_to_replay(self.buffer()) {
             return Ok(false);
         }
 
@@ -231,8 +244,12 @@ impl WriteBehind {
         self.generation().idle.revoke();
         let generation = Arc::clone(self.generation());
         let full = Arc::clone(&self.layers.buffers[0].buffer);
+        let state = encode_meta(meta);
+        // A quiet node has time for a scan, and would write far more for the filter than for sales.
+        let is_quiet = self.is_overdue() && full.size_bytes() < self.filter.size_bytes() / 4;
+        let saves_filter = full.size_bytes() > 0 && !is_quiet;
         if full.size_bytes() > 0 {
-            full.put(&keys::META, &encode_meta(meta));
+            full.put(&keys::META, &state);
             rebuild::mark_complete(&full, meta);
             if let Some(applied) = meta.applied {
                 full.put(keys::BOOKED_THROUGH, &applied.index.to_be_bytes());
@@ -247,8 +264,10 @@ impl WriteBehind {
         let filter = Arc::clone(&self.filter);
         self.flushing = Some(spawn("ledger-flush", move || {
             filter.add_flushed(&full);
-            let flushed =
-                flush(&generation, &full).and_then(|()| generation.note_stored_level(level));
+            let saved = if saves_filter { filter.save(&generation, &state) } else { Ok(()) };
+            let flushed = saved
+                .and_then(|()| flush(&generation, &full))
+                .and_then(|()| generation.note_stored_level(level));
             then(&generation, flushed)
         })?);
         Ok(())
@@ -294,7 +313,7 @@ impl WriteBehind {
         // small files before merging them.
         let is_busy = self.spare.as_ref().is_some_and(|flushed| {
             let is_full = flushed.size_bytes() >= generation.memory.ledger_buffer_bytes();
-            is_full || is_slow_to_replay(flushed)
+            is_full || is_slow_to_replay(flushed) || has_seconds_of_calls(flushed, &generation)
         });
         let files_max = if is_busy {
             limits::LEDGER_UNMERGED_FILES_MAX
@@ -409,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn buffer_is_flushed_early_only_if_it_has_many_entries_and_the_ledger_is_small() {
+    fn buffer_is_flushed_early_only_if_it_has_many_entries_and_enough_bytes() {
         let dir = tempfile::tempdir().unwrap();
         let db = Arc::new(Generation::open_current(dir.path(), MemoryBudget::default()).unwrap());
         let mut store = WriteBehind::new(&db).unwrap();
@@ -421,6 +440,7 @@ mod tests {
             ("small ledger", many, 4, true),
             ("few entries", 80, 80, false),
             ("large ledger", many, 4, false),
+            ("seconds of calls", limits::CALLS_FLUSH_ENTRIES_MIN, 24, true),
         ] {
             let record = vec![0; (mib << 20) / entries];
             for index in indexes.by_ref().take(entries) {

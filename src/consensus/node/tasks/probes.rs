@@ -12,7 +12,8 @@ use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::MutexGuard;
 use stampede_storage::{LedgerStore, LogStore};
 
-use crate::fitness::{Fitness, Step};
+use crate::admission::PriorityClass;
+use crate::fitness::{Fitness, FitnessStatus, Step};
 use crate::limits;
 use crate::node::Node;
 use crate::peer_link::{PeerLink, Peers};
@@ -40,12 +41,14 @@ where
         let mut awaited = [None; 2];
         let mut synced = 0;
         let mut completed = 0;
-        let mut logged = None;
+        let mut shed = 0;
+        let mut logged = Condition::Fit;
         while self.is_running() {
             self.time_disk(&mut awaited);
             self.time_log(&mut synced);
             let leads = self.leadership().my_term().is_some();
             self.time_writes(leads, &mut completed);
+            self.notice_shedding(&mut shed);
             if !self.hears_leader() {
                 self.fitness().record_no_leader();
             }
@@ -55,14 +58,19 @@ where
             self.measure_backlog();
             self.fitness().assess(voters, leads);
 
-            let throttle = self.fitness().status().throttle;
-            self.inner.proposer.pace(throttle);
-
-            let slow = self.fitness().slow_step();
-            log_change(logged, slow);
-            logged = slow;
+            let status = self.fitness().status();
+            self.inner.proposer.pace(status.throttle);
+            logged = logged.follow(&status);
 
             TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
+        }
+    }
+
+    fn notice_shedding(&self, shed_before: &mut u64) {
+        let classes = [PriorityClass::NewOrder, PriorityClass::Batch];
+        let shed = classes.iter().map(|class| self.inner.metrics.shed.of(*class).get()).sum();
+        if std::mem::replace(shed_before, shed) != shed {
+            self.fitness().record_shedding();
         }
     }
 
@@ -202,16 +210,41 @@ where
     }
 }
 
-fn log_change(before: Option<Step>, now: Option<Step>) {
-    match (before, now) {
-        (None, Some(step)) => tracing::warn!(
-            event = "node_unfit",
-            cause = step.name(),
-            next = step.next_step(),
-            "this node {}",
-            step.symptom()
-        ),
-        (Some(_), None) => tracing::info!(event = "node_fit", "this node is no longer slow"),
-        (None, None) | (Some(_), Some(_)) => {}
+/// What the log last said about this node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Condition {
+    Fit,
+    CatchingUp,
+    Slow,
+}
+
+impl Condition {
+    /// Logs a change, and returns the new condition.
+    fn follow(self, status: &FitnessStatus) -> Self {
+        if status.is_catching_up {
+            if self != Self::CatchingUp {
+                tracing::info!(
+                    event = "node_catching_up",
+                    backlog_bytes = status.backlog_bytes,
+                    "this node is catching up with the log"
+                );
+            }
+            return Self::CatchingUp;
+        }
+
+        match status.slow {
+            Some(step) if self != Self::Slow => tracing::warn!(
+                event = "node_unfit",
+                cause = step.name(),
+                next = step.next_step(),
+                "this node {}",
+                step.symptom()
+            ),
+            None if self != Self::Fit => {
+                tracing::info!(event = "node_fit", "this node is no longer slow")
+            }
+            Some(_) | None => {}
+        }
+        if status.slow.is_some() { Self::Slow } else { Self::Fit }
     }
 }

@@ -73,6 +73,7 @@ pub(in crate::ledger) fn complete(
         applied,
         "indexing the ledger by account and by order"
     );
+    crate::ledger::key_filter::discard_saved(generation)?;
     let mut writer = Writer::new(generation);
     // Delete the markers first, so that no release trusts half-built indexes after a crash.
     [keys::INDEXED_THROUGH, keys::RELEASED_INDEXED_THROUGH]

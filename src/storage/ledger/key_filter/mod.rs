@@ -5,8 +5,10 @@
 //!
 //! A false "absent" would accept a payment twice. So the filter belongs to one writer, and gives no
 //! answer until a scan has added the keys that were stored before it. Each flush adds its keys
-//! before the writer stops reading them from the buffer. Keys are never removed, and the filter is
-//! never stored: a start, an install and a rebuild each begin a new one.
+//! before the writer stops reading them from the buffer. Keys are never removed. A start
+//! needs no scan if it finds a filter that was [`saved`] for exactly the stored state.
+
+mod saved;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,7 +16,6 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 
 use fastbloom::AtomicBloomFilter;
-use hashbrown::DefaultHashBuilder;
 use rocksdb::DB;
 
 use super::buffer::WriteBuffer;
@@ -22,7 +23,7 @@ use super::generation::Generation;
 use super::source::Records;
 use super::write_behind::spawn;
 use crate::files::rocks;
-use crate::keys::Table;
+use crate::keys::{self, Table};
 use crate::{StorageError, StoreStats, limits, planted};
 
 const TABLES: [Table; 5] =
@@ -32,16 +33,54 @@ const TABLES: [Table; 5] =
 const IS_CHECKED: bool = cfg!(any(test, feature = "drill-controls"));
 
 pub(super) struct KeyFilter {
-    keys: AtomicBloomFilter<DefaultHashBuilder>,
+    keys: AtomicBloomFilter,
     is_complete: AtomicBool,
 }
 
+/// The seed is fixed, so that saved bits mean the same after a restart.
+fn bloom_filter(words: Vec<u64>) -> AtomicBloomFilter {
+    AtomicBloomFilter::from_vec(words).seed(&0).hashes(limits::KEY_FILTER_HASHES)
+}
+
+fn word_count(bytes: usize) -> usize {
+    bytes.div_ceil(size_of::<u64>()).max(1)
+}
+
 impl KeyFilter {
-    pub(super) fn new(bytes: usize) -> Self {
-        let keys = AtomicBloomFilter::with_num_bits(8 * bytes.max(1))
-            .hasher(DefaultHashBuilder::default())
-            .hashes(limits::KEY_FILTER_HASHES);
-        Self { keys, is_complete: AtomicBool::new(false) }
+    fn new(bytes: usize) -> Self {
+        Self { keys: bloom_filter(vec![0; word_count(bytes)]), is_complete: AtomicBool::new(false) }
+    }
+
+    /// Returns the saved filter if it fits the database, and otherwise one that needs a scan.
+    pub(super) fn open(db: &Generation) -> Result<Self, StorageError> {
+        let bytes = db.memory.key_filter_bytes();
+        let words = saved::read(DB::path(db), &stored_state(db)?, word_count(bytes));
+
+        Ok(match words {
+            Some(words) => Self { keys: bloom_filter(words), is_complete: AtomicBool::new(true) },
+            None => Self::new(bytes),
+        })
+    }
+
+    /// Saves the filter before a flush, whose keys it must have. `next_state` is the encoded
+    /// metadata that the flush stores. The file fits the database before and after the flush, so a
+    /// crash between the two costs no scan.
+    pub(super) fn save(&self, db: &DB, next_state: &[u8]) -> Result<(), StorageError> {
+        let is_worth_saving = StoreStats::read(db)?.tables_bytes
+            >= self.size_bytes() as u64 * limits::KEY_FILTER_SAVE_LEDGER_FACTOR;
+        if !is_worth_saving || !self.is_complete.load(Ordering::Acquire) {
+            return Ok(());
+        }
+
+        let states = [&stored_state(db)?, next_state];
+        if let Err(error) = saved::write(db.path(), states, self.keys.iter()) {
+            tracing::warn!(event = "key_filter_not_saved", %error, "failed to save the key filter, so a restart will be slower");
+        }
+        Ok(())
+    }
+
+    pub(super) fn size_bytes(&self) -> usize {
+        self.keys.num_bits() / 8
     }
 
     /// Returns true only if the database does not have `key`.
@@ -113,12 +152,27 @@ impl KeyFilter {
     }
 }
 
+/// Returns the ledger's encoded metadata. It has the state digest and the hash of the whole
+/// history, so it determines the stored keys.
+fn stored_state(db: &DB) -> Result<Vec<u8>, StorageError> {
+    Ok(db.get(keys::META).map_err(rocks("read the ledger"))?.unwrap_or_default())
+}
+
+/// Removes the saved filter, before the keys change without a change of the metadata.
+pub(super) fn discard_saved(db: &DB) -> Result<(), StorageError> {
+    saved::remove(db.path())
+}
+
 /// The thread that adds the stored keys to a filter. Dropping this handle ends the thread, which
 /// would otherwise keep the database open.
 pub(super) struct KeyScan(Option<(Sender<()>, JoinHandle<()>)>);
 
 impl KeyScan {
     pub(super) fn start(filter: Arc<KeyFilter>, db: Arc<Generation>) -> Result<Self, StorageError> {
+        if filter.is_complete.load(Ordering::Acquire) {
+            return Ok(Self(None));
+        }
+
         let (cancel, cancelled) = channel();
         let thread = spawn("ledger-keys", move || {
             // Look-ups then go on reading the database, and report any damage that they meet.
@@ -148,9 +202,10 @@ mod tests {
     use super::*;
     use crate::keys::Key;
     use crate::ledger::flush::flush;
+    use crate::ledger::indexes::repair::copy_generation;
     use crate::ledger::source::ReadSource;
     use crate::ledger::write_behind::{Tier, WriteBehind};
-    use crate::{LedgerMeta, MemoryBudget};
+    use crate::{LedgerMeta, LogPosition, MemoryBudget};
 
     fn open(dir: &Path) -> Arc<Generation> {
         Arc::new(Generation::open_current(dir, MemoryBudget::default()).unwrap())
@@ -237,6 +292,120 @@ mod tests {
         for error in [single, prefetched.err()] {
             assert!(error.unwrap().to_string().contains("the key filter lacks a stored key"));
         }
+    }
+
+    /// Its filter has 4 KiB, so a few thousand keys make the ledger large enough for saving.
+    fn open_small(dir: &Path) -> Arc<Generation> {
+        Arc::new(Generation::open_current(dir, MemoryBudget(24 << 12)).unwrap())
+    }
+
+    fn meta_at(term: u64, index: u64) -> LedgerMeta {
+        LedgerMeta { applied: Some(LogPosition { term, index }), ..LedgerMeta::default() }
+    }
+
+    /// Flushes two buffers of keys, as entries 1 and 2 of this term, and returns the saved filter.
+    fn ledger_with_saved_filter(dir: &Path, term: u64) -> std::path::PathBuf {
+        let db = open_small(dir);
+        let mut store = WriteBehind::new(&db).unwrap();
+        wait_for_scan(&store);
+
+        for (index, numbers) in [(1, 0..500), (2, 500..600)] {
+            keys(numbers).for_each(|key| store.buffer().put(&key, b"record"));
+            store.start_flush(&meta_at(term, index), |_, flushed| flushed).unwrap();
+            store.finish_flush().unwrap();
+        }
+        DB::path(&db).join(saved::FILE)
+    }
+
+    fn starts_with_filter(dir: &Path) -> bool {
+        KeyFilter::open(&open_small(dir)).unwrap().is_complete.into_inner()
+    }
+
+    #[test]
+    fn saved_filter_answers_at_once_and_has_every_stored_key() {
+        let dir = tempfile::tempdir().unwrap();
+        ledger_with_saved_filter(dir.path(), 1);
+
+        let filter = KeyFilter::open(&open_small(dir.path())).unwrap();
+
+        assert!(!keys(0..600).any(|key| filter.excludes(&key)));
+        assert!(keys(600..700).any(|key| filter.excludes(&key)));
+    }
+
+    #[test]
+    fn filter_that_was_saved_for_a_flush_that_never_ended_is_used() {
+        let dir = tempfile::tempdir().unwrap();
+        ledger_with_saved_filter(dir.path(), 1);
+        let db = open_small(dir.path());
+
+        KeyFilter::open(&db).unwrap().save(&db, b"the next state").unwrap();
+        drop(db);
+
+        assert!(starts_with_filter(dir.path()));
+    }
+
+    #[test]
+    fn damaged_filter_is_not_used() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = ledger_with_saved_filter(dir.path(), 1);
+        let whole = std::fs::read(&file).unwrap();
+        let flipped = |at: usize| {
+            let mut bytes = whole.clone();
+            bytes[at] ^= 1;
+            bytes
+        };
+        let mut with_hole = whole.clone();
+        with_hole[512..1_024].fill(0);
+
+        for (case, bytes) in [
+            ("a bit of the header", flipped(0)),
+            ("a bit of the filter", flipped(whole.len() / 2)),
+            ("a bit of the checksum", flipped(whole.len() - 1)),
+            ("a sector that a power cut lost", with_hole),
+            ("an end that a power cut lost", whole[..whole.len() / 2].to_vec()),
+            ("nothing written", Vec::new()),
+        ] {
+            std::fs::write(&file, bytes).unwrap();
+            assert!(!starts_with_filter(dir.path()), "{case}");
+        }
+
+        std::fs::write(&file, whole).unwrap();
+        assert!(starts_with_filter(dir.path()));
+    }
+
+    #[test]
+    fn stale_filter_is_not_used() {
+        let dir = tempfile::tempdir().unwrap();
+        ledger_with_saved_filter(dir.path(), 1);
+
+        // An earlier release flushes like this, and a power cut can lose the newer file.
+        let buffer = WriteBuffer::default();
+        keys(600..700).for_each(|key| buffer.put(&key, b"record"));
+        buffer.put(&keys::META, &crate::codec::encode_meta(&meta_at(1, 3)));
+        flush(&open_small(dir.path()), &buffer).unwrap();
+
+        assert!(!starts_with_filter(dir.path()));
+    }
+
+    #[test]
+    fn filter_of_another_ledger_or_size_is_not_used() {
+        let [ours, theirs] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let file = ledger_with_saved_filter(ours.path(), 1);
+        assert!(!KeyFilter::open(&open(ours.path())).unwrap().is_complete.into_inner());
+
+        std::fs::copy(ledger_with_saved_filter(theirs.path(), 2), file).unwrap();
+        assert!(!starts_with_filter(ours.path()));
+    }
+
+    #[test]
+    fn checkpoint_for_a_snapshot_or_a_rebuild_starts_without_a_filter() {
+        let dir = tempfile::tempdir().unwrap();
+        ledger_with_saved_filter(dir.path(), 1);
+        let old = open_small(dir.path());
+
+        let new = copy_generation(&old, dir.path(), &dir.path().join("scratch")).unwrap();
+
+        assert!(!KeyFilter::open(&new).unwrap().is_complete.into_inner());
     }
 
     #[test]
