@@ -35,7 +35,7 @@ const RUSH: (f64, Duration) = (TIMES_THE_PEAK, Duration::from_secs(20));
 const LOAD_AFTER_KILL_MAX: Duration = Duration::from_secs(60);
 
 /// The names and values of a turn's results.
-type Figures = Vec<(&'static str, f64)>;
+type Stats = Vec<(&'static str, f64)>;
 
 pub async fn run() -> Result<(), BenchError> {
     let orders = settings::value("BENCH_ORDERS")?.unwrap_or(ORDERS);
@@ -75,7 +75,7 @@ async fn fill_to(cluster: &Cluster, orders: u64) -> Result<(), BenchError> {
     }
 }
 
-async fn turn(cluster: &mut Cluster) -> Result<Figures, BenchError> {
+async fn turn(cluster: &mut Cluster) -> Result<Stats, BenchError> {
     until_idle(cluster).await;
     let batches = cluster.sell(&Unpaid::default(), loads::FILL, Plan::Orders(BATCH_ORDERS)).await?;
     let (waiting_ratio, waiting) = overload(cluster, BackoffPolicy::HoldsBack).await?;
@@ -145,7 +145,7 @@ async fn kill_leader(
 }
 
 /// Prints the last turn, with its ratios to the first.
-fn print(turns: &[Figures]) {
+fn print(turns: &[Stats]) {
     let last = turns.last().expect("one turn at least");
     for ((name, value), (_, first)) in last.iter().zip(&turns[0]) {
         println!("{name:<48} {value:>9.2} {:>6.2}", value / first);

@@ -49,7 +49,7 @@ impl Nodes<'_> {
             }
             changed.push(*update);
 
-            if let Some(harm) = self.judge(updates, changed.len()).await {
+            if let Some(harm) = self.find_harm(updates, changed.len()).await {
                 outcome = Err(self.undo_all(&changed, &harm).await);
                 break;
             }
@@ -65,7 +65,7 @@ impl Nodes<'_> {
         if updates.is_empty() || !self.before.has_leader() {
             return Ok(());
         }
-        let Some(harm) = self.judge(updates, updates.len()).await else { return Ok(()) };
+        let Some(harm) = self.find_harm(updates, updates.len()).await else { return Ok(()) };
 
         let message =
             format!("the cluster is less healthy with the nodes that were started: {harm}");
@@ -94,7 +94,7 @@ impl Nodes<'_> {
     }
 
     /// Describes the lasting harm of the first `done` updates, if there is any.
-    async fn judge(&self, updates: &[&Update<'_>], done: usize) -> Option<String> {
+    async fn find_harm(&self, updates: &[&Update<'_>], done: usize) -> Option<String> {
         if self.site.args.allow_degraded {
             return None;
         }

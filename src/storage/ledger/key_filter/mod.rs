@@ -202,7 +202,6 @@ mod tests {
     use super::*;
     use crate::keys::Key;
     use crate::ledger::flush::flush;
-    use crate::ledger::indexes::repair::copy_generation;
     use crate::ledger::source::ReadSource;
     use crate::ledger::write_behind::{Tier, WriteBehind};
     use crate::{LedgerMeta, LogPosition, MemoryBudget};
@@ -403,7 +402,9 @@ mod tests {
         ledger_with_saved_filter(dir.path(), 1);
         let old = open_small(dir.path());
 
-        let new = copy_generation(&old, dir.path(), &dir.path().join("scratch")).unwrap();
+        let checkpoint = rocksdb::checkpoint::Checkpoint::new(&old).unwrap();
+        checkpoint.create_checkpoint(Generation::path(dir.path(), 2)).unwrap();
+        let new = Generation::open(dir.path(), 2, old.memory).unwrap();
 
         assert!(!KeyFilter::open(&new).unwrap().is_complete.into_inner());
     }
