@@ -202,6 +202,8 @@ pub(crate) const FITNESS_OUTLIER_FACTOR: u32 = 4;
 pub(crate) const FITNESS_SLOW_AFTER: Duration = Duration::from_millis(1_500);
 /// How long a node counts as busy after it has shed load. Portals that back off return sooner.
 pub(crate) const FITNESS_BUSY_HOLD: Duration = Duration::from_secs(2);
+/// How many times a peer's commands a busy node must serve, so that the two are not compared.
+pub(crate) const FITNESS_BUSY_FACTOR: u64 = 2;
 /// Bounds of the backoff between a node's hand-overs, and between its returns to service.
 pub(crate) const FITNESS_BACKOFF_MIN: Duration = Duration::from_secs(5);
 pub(crate) const FITNESS_BACKOFF_MAX: Duration = Duration::from_secs(160);

@@ -18,6 +18,7 @@ mod target;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timers;
+mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -28,6 +29,7 @@ pub use self::routes::{GATEWAY_ROUTE, PORTAL_ROUTE};
 pub use self::status::{FitnessStatus, Step};
 use self::target::TargetAccess;
 use self::timers::{Backoff, Stopwatch};
+use self::traffic::Traffic;
 use crate::limits;
 use crate::proto::FitnessReport;
 
@@ -56,8 +58,7 @@ pub struct Fitness {
     read_index_at: Duration,
     /// The node was cut off from the leader, and has not caught up since.
     is_rejoining: bool,
-    /// When this node last shed a new order or a batch.
-    shed_at: Option<Duration>,
+    traffic: Traffic,
     /// Only tests set this, to compare a run with one in which no node is ever slow.
     #[doc(hidden)]
     pub ignores_delays: bool,
@@ -141,8 +142,10 @@ impl Fitness {
         last.max(self.log_sync.delay(self.now))
     }
 
-    pub(crate) fn record_shedding(&mut self) {
-        self.shed_at = Some(self.now);
+    /// Records how many commands of its own clients this node has answered since it started, and
+    /// how many new orders and batches it has shed.
+    pub(crate) fn record_traffic(&mut self, answered: u64, shed: u64) {
+        self.traffic.record(self.now, answered, shed);
     }
 
     pub(crate) fn begin_call(&mut self, peer: u64) {
@@ -233,6 +236,7 @@ impl Fitness {
             call_delays_ms: calls.collect(),
             is_slow,
             is_catching_up: self.is_catching_up(),
+            commands_per_second: self.traffic.commands_per_second,
             is_ready: hears_leader && !is_unready,
             is_target_failing: self.target.is_failing(),
             target_written_ms_ago: self.target.written_at().map(|at| ms(self.now - at)),
@@ -392,23 +396,23 @@ impl Fitness {
         }
     }
 
-    /// Whether this node sheds load, and `step` waits for the threads that its clients keep busy. A
-    /// node that lacks CPU or has a slow disk is slow at the other steps too.
-    fn is_slowed_by_own_clients(&self, step: Step) -> bool {
-        let is_shedding = self.shed_at.is_some_and(|at| self.now < at + limits::FITNESS_BUSY_HOLD);
-        is_shedding && matches!(step, Step::Ledger | Step::Apply)
+    /// Whether this node has far more traffic than `peer`, and `step` waits for the threads that
+    /// its clients keep busy. A node that lacks CPU or has a slow log is slow at other steps too.
+    fn is_slowed_by_own_clients(&self, peer: &FitnessReport, step: Step) -> bool {
+        matches!(step, Step::Ledger | Step::Apply)
+            && self.traffic.is_busier_than(self.now, peer.commands_per_second)
     }
 
     fn is_starting(&self) -> bool {
         !self.has_caught_up || self.is_rejoining
     }
 
-    /// Whether the node works through the entries that it has missed, and its disk keeps up.
+    /// Whether the node works through the entries that it has missed, and nothing else is wrong.
     fn is_catching_up(&self) -> bool {
         let is_behind = self.is_starting() && self.delay(Step::Apply) > self.tolerance(Step::Apply);
         let is_disk_sound = self.log_sync_delay() <= self.tolerance(Step::Disk)
             && self.delay(Step::Disk) < limits::FITNESS_DELAY_MAX;
-        is_behind && is_disk_sound
+        is_behind && is_disk_sound && self.slow_step().is_none_or(Step::is_local)
     }
 
     fn is_too_slow(&self, step: Step) -> bool {
@@ -422,12 +426,10 @@ impl Fitness {
         if hangs || is_stalled || self.hangs_alone(step) {
             return true;
         }
-        if self.is_slowed_by_own_clients(step) {
-            return false;
-        }
 
         // The lower median: of two nodes, the faster one sets the standard.
-        let peers = self.voter_reports().map(|report| self.comparable_delay(report, step));
+        let peers = self.voter_reports().filter(|peer| !self.is_slowed_by_own_clients(peer, step));
+        let peers = peers.map(|peer| self.comparable_delay(peer, step));
         let mut delays: Vec<Duration> = peers.chain([delay]).collect();
         delays.sort_unstable();
         self.is_far_slower(step, delays[(delays.len() - 1) / 2])

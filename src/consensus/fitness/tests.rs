@@ -148,17 +148,37 @@ fn reconnected_node_has_the_lag_limit_of_a_start_until_it_has_caught_up() {
 
 #[test]
 fn node_that_sheds_load_is_not_compared_with_idle_peers_unless_it_hangs() {
-    let peers = [peer(2, 1), peer(3, 1)];
-    for (read_ms, is_slow) in [(3_000, false), (u64::MAX, true)] {
+    for (case, read_ms, peers_rate, is_slow) in [
+        ("it has the traffic", 3_000, 10, false),
+        ("it hangs", u64::MAX, 10, true),
+        ("its peers serve as much", 3_000, 1_000, true),
+    ] {
+        let peers =
+            [2, 3].map(|id| FitnessReport { commands_per_second: peers_rate, ..peer(id, 1) });
         let mut node = node();
-        for _ in 0..10 {
-            node.record_shedding();
+        run(&mut node, 1, 0, &peers);
+
+        for second in 1..=10 {
+            node.record_traffic(second * 1_000, second);
             run(&mut node, 1, read_ms, &peers);
         }
-        assert_eq!(node.status().slow.is_some(), is_slow, "reads of {read_ms} ms");
 
+        assert_eq!(node.status().slow.is_some(), is_slow, "{case}");
         assert!(run(&mut node, 10, read_ms, &peers).is_withdrawn, "it has stopped shedding");
     }
+}
+
+#[test]
+fn catching_up_does_not_hide_a_slow_network() {
+    let mut node = node();
+    node.begin(Step::Apply);
+    node.begin_call(2);
+    node.begin_call(3);
+
+    let status = run(&mut node, 3, 0, &[peer(2, 1), peer(3, 1)]);
+
+    assert_eq!(status.slow, Some(Step::Network));
+    assert!(!status.is_catching_up);
 }
 
 #[test]

@@ -41,7 +41,7 @@ use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::admission::{PriorityClass, main_portal};
 use super::api::{RetryReason, SubmitError, Submitted, UnknownReason};
-use super::metrics::Metrics;
+use super::metrics::{Counter, Metrics};
 use super::types::TypeConfig;
 use crate::limits;
 
@@ -52,6 +52,8 @@ pub(super) struct Proposer<RT: AsyncRuntime, T> {
     /// Aborts all waiting requests, for example when this node is isolated.
     aborted: Notify,
     metrics: Arc<Metrics>,
+    /// The commands that got a reply, without those that a peer forwarded.
+    pub(super) own_commands_answered: Counter,
     /// Permits for waiting reads. With none left, reads are being shed.
     reads: Arc<Semaphore>,
     entries_in_flight_max: usize,
@@ -76,6 +78,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             changed,
             aborted,
             metrics,
+            own_commands_answered: Counter::default(),
             reads,
             entries_in_flight_max,
             forward_timeouts: Default::default(),
@@ -109,6 +112,9 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         let answer = self.enqueue_and_wait(commands, class, within, sender).await;
         count_outcome(&self.metrics, &answer);
         // Do not count forwarded requests here, because the follower counts them itself.
+        if let (Ok(submitted), false) = (&answer, from_peer) {
+            self.own_commands_answered.add(submitted.replies.len());
+        }
         if let (Err(SubmitError::Retry { reason, .. }), false) = (&answer, from_peer) {
             match reason {
                 RetryReason::Overloaded => self.metrics.shed.of(class).add(1),

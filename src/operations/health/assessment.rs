@@ -261,10 +261,7 @@ fn unhealthy_reason(
     answers: &[GetStatusResponse],
 ) -> Option<(String, String)> {
     let id = status.node_id;
-    let slow = status.problems.iter().find(|problem| {
-        problem.cause == fitness::CAUSE
-            || (problem.cause == fitness::CATCHING_UP && problem.peer_id == id)
-    });
+    let slow = status.problems.iter().find(|problem| problem.cause == fitness::CAUSE);
     let (why, next) = match status {
         status if !has_stores(status) => {
             let problem = status.problems.first();

@@ -10,8 +10,8 @@ use super::{Check, backups};
 pub(crate) const CHECK: &str = "fit";
 /// The `cause` of the problem that a slow node reports.
 pub(super) const CAUSE: &str = "unfit";
-/// The `cause` of the problem of a node that is catching up. Its peers report it too, because its
-/// own ports open only after the replay of its log.
+/// The `cause` with which a node's peers report that it is catching up. They do so because its own
+/// ports open only after the replay of its log.
 pub(super) const CATCHING_UP: &str = "catching_up";
 /// The `cause` of the problem that a drained leader reports, if no voter can take over.
 pub const NO_SUCCESSOR: &str = "no_successor";
@@ -33,7 +33,8 @@ pub(crate) fn check(fitness: &FitnessStatus) -> Check {
 
 pub(crate) fn slowness(node_id: u64, fitness: &FitnessStatus) -> Option<Problem> {
     if fitness.is_catching_up {
-        return Some(catching_up(node_id));
+        // The `health` of earlier releases takes only this cause to mean that a node is unhealthy.
+        return Some(Problem { cause: CAUSE.to_owned(), ..catching_up(node_id) });
     }
     fitness.slow.map(|step| Problem {
         cause: CAUSE.to_owned(),
@@ -48,7 +49,9 @@ pub(crate) fn catching_up(node_id: u64) -> Problem {
         cause: CATCHING_UP.to_owned(),
         peer_id: node_id,
         description: format!("node {node_id} is catching up"),
-        next_step: "wait for it with `stampede health --wait`".to_owned(),
+        next_step: "wait for it with `stampede health --wait`; if it stays behind, check its CPU \
+                    and its network"
+            .to_owned(),
     }
 }
 
@@ -79,5 +82,20 @@ pub(crate) fn lack_of_successor(node_id: u64, why: &str) -> Problem {
         peer_id: node_id,
         description: format!("node {node_id} keeps the lead: {why}"),
         next_step: "remove that cause before you stop it".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn node_that_catches_up_reports_the_cause_that_earlier_releases_know() {
+        let fitness = FitnessStatus { is_catching_up: true, ..FitnessStatus::default() };
+
+        let problem = slowness(3, &fitness).unwrap();
+
+        assert_eq!(problem.cause, "unfit");
+        assert_eq!(problem.description, "node 3 is catching up");
     }
 }

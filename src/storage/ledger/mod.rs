@@ -41,6 +41,7 @@ mod refunds_due;
 mod scan;
 pub mod snapshot;
 mod source;
+mod threads;
 mod verify;
 mod view;
 mod worker;

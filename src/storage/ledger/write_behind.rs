@@ -22,6 +22,7 @@ use super::indexes::expiries::Expiries;
 use super::indexes::{cross_check, rebuild};
 use super::key_filter::{KeyFilter, KeyScan};
 use super::source::{Layers, ReadSource, Records, would_block};
+use super::threads::spawn;
 use crate::codec::encode_meta;
 use crate::files::io;
 use crate::keys::Key;
@@ -78,16 +79,6 @@ fn has_seconds_of_calls(buffer: &WriteBuffer, generation: &Generation) -> bool {
     let entries = buffer.count_writes(keys::Table::Audit as u8);
     let bytes_min = generation.memory.ledger_buffer_bytes() / limits::CALLS_FLUSH_BUFFER_DIVISOR;
     entries >= limits::CALLS_FLUSH_ENTRIES_MIN && buffer.size_bytes() >= bytes_min
-}
-
-pub(super) fn spawn<T: Send + 'static>(
-    name: &str,
-    work: impl FnOnce() -> T + Send + 'static,
-) -> Result<JoinHandle<T>, StorageError> {
-    std::thread::Builder::new()
-        .name(name.to_owned())
-        .spawn(work)
-        .map_err(io("start a thread of the ledger"))
 }
 
 impl WriteBehind {

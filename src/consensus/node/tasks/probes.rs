@@ -41,14 +41,13 @@ where
         let mut awaited = [None; 2];
         let mut synced = 0;
         let mut completed = 0;
-        let mut shed = 0;
-        let mut logged = Condition::Fit;
+        let mut logged = Logged::default();
         while self.is_running() {
             self.time_disk(&mut awaited);
             self.time_log(&mut synced);
             let leads = self.leadership().my_term().is_some();
             self.time_writes(leads, &mut completed);
-            self.notice_shedding(&mut shed);
+            self.measure_traffic();
             if !self.hears_leader() {
                 self.fitness().record_no_leader();
             }
@@ -60,18 +59,16 @@ where
 
             let status = self.fitness().status();
             self.inner.proposer.pace(status.throttle);
-            logged = logged.follow(&status);
+            logged.follow(&status);
 
             TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
         }
     }
 
-    fn notice_shedding(&self, shed_before: &mut u64) {
+    fn measure_traffic(&self) {
         let classes = [PriorityClass::NewOrder, PriorityClass::Batch];
         let shed = classes.iter().map(|class| self.inner.metrics.shed.of(*class).get()).sum();
-        if std::mem::replace(shed_before, shed) != shed {
-            self.fitness().record_shedding();
-        }
+        self.fitness().record_traffic(self.inner.proposer.own_commands_answered.get(), shed);
     }
 
     fn measure_backlog(&self) {
@@ -211,40 +208,40 @@ where
 }
 
 /// What the log last said about this node.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Condition {
-    Fit,
-    CatchingUp,
-    Slow,
+#[derive(Default)]
+struct Logged {
+    is_catching_up: bool,
+    is_slow: bool,
 }
 
-impl Condition {
-    /// Logs a change, and returns the new condition.
-    fn follow(self, status: &FitnessStatus) -> Self {
+impl Logged {
+    /// Logs what has changed.
+    fn follow(&mut self, status: &FitnessStatus) {
+        if status.is_catching_up && !self.is_catching_up {
+            tracing::info!(
+                event = "node_catching_up",
+                backlog_bytes = status.backlog_bytes,
+                "this node is catching up with the log"
+            );
+        }
+        self.is_catching_up = status.is_catching_up;
         if status.is_catching_up {
-            if self != Self::CatchingUp {
-                tracing::info!(
-                    event = "node_catching_up",
-                    backlog_bytes = status.backlog_bytes,
-                    "this node is catching up with the log"
-                );
-            }
-            return Self::CatchingUp;
+            return;
         }
 
         match status.slow {
-            Some(step) if self != Self::Slow => tracing::warn!(
+            Some(step) if !self.is_slow => tracing::warn!(
                 event = "node_unfit",
                 cause = step.name(),
                 next = step.next_step(),
                 "this node {}",
                 step.symptom()
             ),
-            None if self != Self::Fit => {
+            None if self.is_slow => {
                 tracing::info!(event = "node_fit", "this node is no longer slow")
             }
             Some(_) | None => {}
         }
-        if status.slow.is_some() { Self::Slow } else { Self::Fit }
+        self.is_slow = status.slow.is_some();
     }
 }

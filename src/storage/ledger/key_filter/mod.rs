@@ -21,7 +21,7 @@ use rocksdb::DB;
 use super::buffer::WriteBuffer;
 use super::generation::Generation;
 use super::source::Records;
-use super::write_behind::spawn;
+use super::threads::spawn;
 use crate::files::rocks;
 use crate::keys::{self, Table};
 use crate::{StorageError, StoreStats, limits, planted};
