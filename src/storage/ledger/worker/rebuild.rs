@@ -23,8 +23,8 @@ use crate::ledger::index_scrub::IndexScrub;
 use crate::ledger::indexes::check::IndexFault;
 use crate::ledger::indexes::repair;
 use crate::ledger::snapshot::Snapshots;
+use crate::ledger::threads::spawn;
 use crate::ledger::view::RocksView;
-use crate::ledger::write_behind::spawn;
 use crate::{CommittedEntry, StorageError, limits};
 
 /// The worker's state for its derived data.
