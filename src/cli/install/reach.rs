@@ -18,9 +18,8 @@ const TLS_NAME: &str = "localhost";
 
 /// Describes each way in which the new files cut callers off from the machine's node.
 pub(super) fn cuts(bundle: &Bundle, report: &Report) -> Vec<String> {
-    let before = report.text(SHARED).and_then(parse);
-    let after = parse(bundle.text("etc/shared.toml"));
-    let mut cuts = before.zip(after).map_or_else(Vec::new, |(old, new)| between(&old, &new));
+    let after = bundle.text("etc/shared.toml");
+    let mut cuts = report.text(SHARED).map_or_else(Vec::new, |before| between_files(before, after));
 
     let before = report.text("tls/tls.crt").and_then(own_certificate);
     if let Some((old, new)) = before.zip(own_certificate(bundle.text("etc/tls/tls.crt"))) {
@@ -39,6 +38,18 @@ pub(super) fn cuts(bundle: &Bundle, report: &Report) -> Vec<String> {
 /// Asks for the cluster's name before such a change.
 pub(super) fn confirm(confirmation: &Confirmation, cluster_name: &str) -> Result<(), Failure> {
     confirmation.require_for("interrupts the calls through a load balancer", cluster_name)
+}
+
+/// Compares two texts of the shared configuration. A change that cannot be read may do harm.
+fn between_files(old: &str, new: &str) -> Vec<String> {
+    if old == new {
+        return Vec::new();
+    }
+
+    match parse(old).zip(parse(new)) {
+        Some((old, new)) => between(&old, &new),
+        None => vec![format!("the ports may change, because {SHARED} could not be compared")],
+    }
 }
 
 fn parse(shared: &str) -> Option<Config> {
@@ -190,5 +201,11 @@ mod tests {
         for (old, new) in cases {
             assert_eq!(cuts_between(old, new), "", "{old:?} to {new:?}");
         }
+    }
+
+    #[test]
+    fn change_that_cannot_be_compared_needs_confirmation() {
+        assert_eq!(between_files("[cluster", "").len(), 1);
+        assert!(between_files("[cluster", "[cluster").is_empty());
     }
 }
