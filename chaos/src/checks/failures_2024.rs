@@ -92,10 +92,10 @@ impl Failure2024 {
         finding
     }
 
-    /// See [`Finding::mark_unfinished`].
-    pub(crate) fn mark_unfinished(&mut self) {
+    /// Changes the result as `change` changes a finding.
+    pub(crate) fn revise(&mut self, change: impl FnOnce(&mut Finding)) {
         let mut finding = self.finding();
-        finding.mark_unfinished();
+        change(&mut finding);
 
         self.violations = finding.violations;
         self.shown = finding.shown;

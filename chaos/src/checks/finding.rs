@@ -13,6 +13,8 @@ use crate::measurement::Measurements;
 /// limit applies separately to safety and to objectives, so neither can push out the other.
 /// Violations beyond the limit are still counted.
 const SHOWN_MAX: usize = 20;
+/// The reason why a check of an unfinished run is inconclusive, if it has no other.
+pub(crate) const UNFINISHED: &str = "the run did not finish";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Violation {
@@ -228,18 +230,24 @@ impl Finding {
         }
     }
 
-    /// Keeps only what an unfinished run can prove: its safety violations. Without one, the finding
-    /// is inconclusive. No objective is missed, because the stop may have cut its time short.
-    pub(crate) fn mark_unfinished(&mut self) {
+    /// Removes the missed objectives, and returns the texts of those that were shown.
+    pub(crate) fn take_misses(&mut self) -> Vec<String> {
         let missed = std::mem::take(&mut self.objectives.shown);
         self.shown.retain(|shown| !missed.contains(&shown.text));
         self.violations = self.safety_violations();
         self.objectives.violations = 0;
+        missed
+    }
+
+    /// Keeps only what an unfinished run can prove: its safety violations. Without one, the finding
+    /// is inconclusive. No objective is missed, because the stop may have cut its time short.
+    pub(crate) fn mark_unfinished(&mut self) {
+        self.take_misses();
         self.measurements = Measurements::default();
         self.not_provoked = None;
 
         if self.violations == 0 && !self.is_safety_inconclusive() {
-            self.mark_inconclusive("the run did not finish");
+            self.mark_inconclusive(UNFINISHED);
         }
     }
 

@@ -68,6 +68,10 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
             verdict.notes.push(format!("a file of the stopped run was not checked: {cause}"));
         }
     }
+    verdict.allow_for_slowdown(folder);
+    if stopped_by.is_some() {
+        verdict.drop_doubts_due_to_stop(&evidence);
+    }
     if evidence.history_is_cut || stopped_by.is_some() {
         verdict.mark_unfinished();
     }

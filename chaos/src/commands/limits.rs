@@ -30,9 +30,6 @@ pub(crate) const PURCHASE_MS_MAX: u64 = 2_000;
 /// The payment window of a scenario with purchases. A notification that the load balancer retries
 /// twice must still find its order open.
 pub(crate) const PURCHASE_WINDOW_MS: u64 = 6_000;
-/// The slowdown at which a machine counts as busy, and an explored scenario is adapted. At this
-/// value, other programs take half of the CPU.
-pub(crate) const BUSY_SLOWDOWN_MIN: f64 = 2.0;
 /// The order rate on a busy machine. It is the lowest rate of a scenario with brief faults.
 pub(crate) const BUSY_ORDER_RATE: &str = "60/s";
 /// Time for shrinking one failure of an exploration, which is enough for ten to twenty runs.

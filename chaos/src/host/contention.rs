@@ -5,7 +5,6 @@
 //! count either: the nodes' own writes cause such waits, and the kernel does not say which process
 //! caused them.
 
-use std::fmt;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
@@ -13,9 +12,8 @@ use std::time::Instant;
 use anyhow::{Context, anyhow, bail};
 use procfs_core::FromRead;
 use procfs_core::process::Stat;
-use serde::{Deserialize, Serialize};
-use stampede_chaos_util::limits::SLOWDOWN_MAX;
-use stampede_chaos_util::slowdown;
+use stampede_chaos_util::limits::{SLOWDOWN_MAX, SLOWDOWN_MIN};
+use stampede_chaos_util::slowdown::{self, Summary};
 
 use crate::limits;
 
@@ -35,6 +33,14 @@ impl Meter {
         let mut sampler = Sampler { last: Sample::take()?, peak: 1.0 };
         thread::sleep(limits::FIRST_CONTENTION_INTERVAL);
         sampler.update()?;
+
+        // A brief burst can fill the first measurement, so a longer one replaces a high result.
+        if slowdown::is_busy(sampler.peak) {
+            sampler.peak = 1.0;
+            thread::sleep(limits::CONTENTION_INTERVAL);
+            sampler.update()?;
+        }
+
         let (stop, stopped) = mpsc::channel();
         let thread = thread::Builder::new().name("contention".to_owned()).spawn(move || {
             let summary = sampler.run(&stopped);
@@ -49,30 +55,6 @@ impl Meter {
     pub fn finish(self) -> anyhow::Result<Summary> {
         drop(self.stop);
         self.thread.join().map_err(|_| anyhow!("the measuring thread panicked"))?
-    }
-}
-
-/// The slowdown during a run.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct Summary {
-    pub mean: f64,
-    pub peak: f64,
-}
-
-impl fmt::Display for Summary {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { mean, peak } = self;
-        let mean = format!("{mean:.1}");
-        let extent = if mean == "1.0" {
-            format!("briefly, by a factor of {peak:.1}")
-        } else {
-            format!("by a factor of {mean}, and {peak:.1}")
-        };
-        write!(
-            formatter,
-            "other programs slowed the run {extent} at the peak; timeouts were stretched to \
-             match, but objectives were not"
-        )
     }
 }
 
@@ -172,7 +154,7 @@ impl Sample {
         let by_queue = 1.0 + self.runnable as f64 / self.cores.max(1) as f64;
         let by_hypervisor = (available + stolen) as f64 / available as f64;
         let factor = by_share.min(by_queue) * by_hypervisor;
-        if factor < limits::SLOWDOWN_MIN { 1.0 } else { factor.min(f64::from(SLOWDOWN_MAX)) }
+        if factor < SLOWDOWN_MIN { 1.0 } else { factor.min(f64::from(SLOWDOWN_MAX)) }
     }
 }
 
@@ -255,12 +237,5 @@ mod tests {
         };
         let all = [process(2, 1, 10), process(3, 2, 20), process(4, 3, 40), process(5, 1, 80)];
         assert_eq!(family_ticks(&all[0], &all), 73);
-    }
-
-    #[test]
-    fn mean_that_rounds_to_one_is_left_out() {
-        let note = |mean| Summary { mean, peak: 2.0 }.to_string();
-        assert!(note(1.04).contains("run briefly, by a factor of 2.0 at the peak"));
-        assert!(note(1.06).contains("run by a factor of 1.1, and 2.0 at the peak"));
     }
 }

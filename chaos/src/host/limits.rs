@@ -30,6 +30,3 @@ pub const EXITING_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const CONTENTION_INTERVAL: Duration = Duration::from_millis(500);
 /// Length of the first measurement, for which the run waits.
 pub(crate) const FIRST_CONTENTION_INTERVAL: Duration = Duration::from_millis(100);
-/// A slowdown below this value is ignored, because it may come from the kernel's work for the
-/// nodes, or from rounding.
-pub(crate) const SLOWDOWN_MIN: f64 = 1.5;

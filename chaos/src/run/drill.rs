@@ -8,11 +8,12 @@ use stampede_chaos_checks::verdict::{Exit, FailOn};
 use stampede_chaos_cluster::Nodes;
 use stampede_chaos_history::{RunFacts, RunFolder};
 use stampede_chaos_host::contention::Meter;
-use stampede_chaos_util::say_aside;
+use stampede_chaos_util::{say_aside, slowdown};
 
 use crate::interrupt::Interrupt;
 use crate::monitoring::AlertWatch;
 use crate::outcome::{self, RunResult};
+use crate::progress::ProgressMode;
 use crate::{Options, RunEnd};
 
 /// Runs and checks a drill, with the exit code that `fail_on` selects. `alerts` watches the
@@ -31,6 +32,10 @@ pub fn drill_watching(
     // cluster, and must not delay the guards that protect it.
     let is_local = matches!(options.nodes, Nodes::Started(_));
     let meter = is_local.then(Meter::start).transpose().context("measuring the machine's load")?;
+    if is_local && options.live != ProgressMode::Nothing {
+        warn_of_busy_machine(slowdown::current());
+    }
+
     let (folder, ended) = crate::run_watching(alerts, options, interrupt, revision)?;
     if let Some(meter) = meter
         && let Err(error) = save_slowdown(meter, &folder)
@@ -49,6 +54,15 @@ pub fn drill_watching(
         noted => noted.context("recording the exit code in run.json")?,
     }
     Ok((folder, result))
+}
+
+fn warn_of_busy_machine(factor: f64) {
+    if slowdown::is_busy(factor) {
+        say_aside!(
+            "warning: the machine is busy: other programs slow the run by a factor of {factor:.1}; \
+             if that lasts, it can test safety but not objectives"
+        );
+    }
 }
 
 fn check_unless_skipped(

@@ -39,7 +39,7 @@ fn describe(plan: &Plan, phase_start_ms: f64, times: &[FaultTimes]) -> Option<St
         Some(format!(
             "fault {} ({}) fired {:.1} s late, after fault {} ({}) had healed",
             fault.number,
-            fault.kind.name(),
+            fault.name(),
             (fired_ms - due_ms) / 1_000.0,
             earlier.fault,
             earlier.kind

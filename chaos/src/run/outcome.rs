@@ -185,7 +185,10 @@ impl RunResult {
         let verdict_notes = self.verdict.as_ref().map_or(&[][..], |verdict| &verdict.notes);
         let mut notes = self.notes();
         notes.retain(|note| !verdict_notes.iter().any(|other| other.ends_with(note)));
-        for note in notes.iter().chain(verdict_notes) {
+
+        // The summary has opened with the note on a busy machine.
+        let opening = self.verdict.as_ref().and_then(Verdict::busy_machine_note);
+        for note in notes.iter().chain(verdict_notes).filter(|note| Some(*note) != opening) {
             say!("note    {note}");
         }
         if let Some(folder) = &self.folder {

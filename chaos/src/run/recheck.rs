@@ -9,7 +9,6 @@ use stampede_chaos_checks::folder::check_folder;
 use stampede_chaos_checks::liveness::timeline::Acknowledged;
 use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::RunFolder;
-use stampede_chaos_host::contention::Summary;
 use stampede_chaos_report::{junit, page};
 
 use crate::late_faults;
@@ -30,8 +29,7 @@ fn write_reports(
     writes: &[Acknowledged],
     verdict: &mut Verdict,
 ) -> io::Result<()> {
-    verdict.notes.extend(late_faults::note(folder.root(), &verdict.fault_times));
-    verdict.notes.extend(slowdown_note(folder));
+    verdict.notes.extend(late_faults::note(folder.root(), &verdict.named_fault_times()));
     std::fs::write(
         folder.verdict(),
         serde_json::to_string_pretty(verdict).map_err(io::Error::other)?,
@@ -39,18 +37,6 @@ fn write_reports(
     std::fs::write(folder.junit(), junit::render(verdict)?)?;
     let citations = Citations::read(folder, &evidence.log, &verdict.findings())?;
     std::fs::write(folder.report(), page::render(evidence, writes, &citations, verdict))
-}
-
-fn slowdown_note(folder: &RunFolder) -> Option<String> {
-    let bytes = std::fs::read(folder.slowdown());
-    match bytes
-        .and_then(|bytes| serde_json::from_slice::<Summary>(&bytes).map_err(io::Error::other))
-    {
-        Ok(summary) => (summary.peak > 1.0).then(|| summary.to_string()),
-        // Runs on external nodes, and those of older tools, have no such file.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-        Err(error) => Some(format!("slowdown.json cannot be read: {error}")),
-    }
 }
 
 /// Turns a panic of the checker into a failure of the tool.
@@ -68,18 +54,6 @@ fn panic_to_error<T>(checking: impl FnOnce() -> io::Result<T>) -> io::Result<T> 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_a_slowed_run_gets_a_note() {
-        let root = tempfile::tempdir().unwrap();
-        let folder = RunFolder::create(&root.path().join("run")).unwrap();
-        assert_eq!(slowdown_note(&folder), None);
-        let file = folder.slowdown();
-        std::fs::write(&file, r#"{"mean": 1.0, "peak": 1.0}"#).unwrap();
-        assert_eq!(slowdown_note(&folder), None);
-        std::fs::write(&file, r#"{"mean": 1.5, "peak": 3.0}"#).unwrap();
-        assert!(slowdown_note(&folder).unwrap().contains("3.0 at the peak"));
-    }
 
     #[test]
     fn checker_panic_is_a_tool_failure() {

@@ -11,12 +11,32 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use tokio::time::error::Elapsed;
 
-use crate::limits::SLOWDOWN_MAX;
+use crate::limits::{BUSY_SLOWDOWN_MIN, SLOWDOWN_MAX};
+use crate::stats::tenths;
 
 static MACHINE: Machine = Machine::new();
+
+/// The slowdown during a run: the contents of `slowdown.json`.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct Summary {
+    pub mean: f64,
+    pub peak: f64,
+}
+
+/// Whether a machine with this slowdown is busy. The factor is rounded as messages print it.
+#[must_use]
+pub fn is_busy(factor: f64) -> bool {
+    tenths(factor) >= BUSY_SLOWDOWN_MIN
+}
+
+#[must_use]
+pub fn current() -> f64 {
+    MACHINE.period().factor
+}
 
 /// Sets the slowdown from now on, within 1 and [`SLOWDOWN_MAX`].
 pub fn set(factor: f64) {
@@ -33,7 +53,7 @@ pub fn time_lost() -> Duration {
 /// enforces, because that process cannot follow later changes of the slowdown.
 #[must_use]
 pub fn scaled(length: Duration) -> Duration {
-    length.mul_f64(MACHINE.period().factor)
+    length.mul_f64(current())
 }
 
 /// Like [`tokio::time::timeout`], but with a [`Deadline`].

@@ -45,9 +45,11 @@ fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
         scenario.traffic.stamps_per_order_min = 2;
         scenario.traffic.stamps_per_order_max = 2;
     });
+    let is_busy = verdict.busy_machine_note().is_some();
+    let objectives = if is_busy { Objectives::Inconclusive } else { Objectives::Missed };
     assert_eq!(
         (verdict.safety, verdict.objectives),
-        (Some(Ruling::Held), Some(Objectives::Missed)),
+        (Some(Ruling::Held), Some(objectives)),
         "{printed}"
     );
     assert!(verdict.narrowed.is_empty() && verdict.leader_kills > 0, "{printed}");

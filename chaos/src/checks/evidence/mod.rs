@@ -139,7 +139,10 @@ impl Evidence {
         let exports = Exports::find(folder, &evidence);
         let calls = || evidence.read_calls(folder, scratch, &exports.log, None);
         let (parts, (heads, gaps)) = join(calls, || scans::heads(folder, &nodes));
-        evidence.gaps.extend(gaps);
+        // A stopped run is expected to lack its scans.
+        if evidence.facts.stopped_by.is_none() {
+            evidence.gaps.extend(gaps);
+        }
         evidence.scans = heads;
 
         // A disaster closes both files too, long before the scans.

@@ -8,13 +8,15 @@ use std::ops::Range;
 use serde::Deserialize;
 use stampede_chaos_history::balancer::{Attempt, BalancerLog};
 use stampede_chaos_history::{Phase, RunFolder};
-use stampede_chaos_scenario::{Balancer, Parameters, Purchases, Share, Span};
+use stampede_chaos_scenario::{Balancer, Purchases, Share, Span};
 use stampede_chaos_util::stats::MS;
 
 use super::harness_lag::{lag_excuse, share_on_time};
 use super::outages::Sales;
 use super::timeline::{Window, arrivals_start, due_ns, windows};
+use crate::fault_names::FaultNames;
 use crate::measurement::Objective;
+use crate::verdict::read_slowdown;
 use crate::{Evidence, Finding, Invariant};
 
 /// A purchase that began this long before a fault may still be in flight when it fires.
@@ -33,7 +35,7 @@ pub(crate) fn check_balancer(
     let log = evidence.unless_torn(BalancerLog::read(folder))?.unwrap_or_default();
 
     let wait_max = balancer.purchases.and_then(|bounds| bounds.wait_max);
-    let slowdown = mean_slowdown(folder).unwrap_or(1.0);
+    let slowdown = read_slowdown(folder).map_or(1.0, |slowdown| slowdown.mean);
     let sales = Sales { evidence, balancer, purchases: &log.purchases, slowdown };
     let results = [
         Some(sales.find_outages()),
@@ -49,13 +51,6 @@ pub(crate) fn check_balancer(
         }
     }
     Ok(())
-}
-
-/// Returns `None` if the run did not record it, as with an external cluster.
-fn mean_slowdown(folder: &RunFolder) -> Option<f64> {
-    let bytes = std::fs::read(folder.slowdown()).ok()?;
-    let summary: serde_json::Value = serde_json::from_slice(&bytes).ok()?;
-    summary["mean"].as_f64()
 }
 
 /// Without active checks, the share of purchases that succeed is measured but not required.
@@ -167,12 +162,8 @@ fn waits_are_short(evidence: &Evidence, bound: Span, purchases: &[Attempt]) -> F
     finding
 }
 
-/// The fault's kind and, if it is a timed fault, the parameter that distinguishes it.
 fn describe(evidence: &Evidence, window: &Window) -> String {
-    let mut planned = evidence.facts.plan["faults"].as_array().into_iter().flatten();
-    let fault = planned.find(|fault| fault["number"] == window.fault);
-    let parameters = fault.and_then(|fault| Parameters::deserialize(&fault["parameters"]).ok());
-    format!("{}{}", window.kind, parameters.unwrap_or_default().suffix())
+    FaultNames::of(&evidence.facts).get(window.fault, &window.kind).to_owned()
 }
 
 fn first_failure<'a>(mut attempts: impl Iterator<Item = &'a Attempt>) -> Option<String> {

@@ -9,6 +9,7 @@ use std::ops::Range;
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_history::balancer::{Attempt, FIRST_BUYER};
 use stampede_chaos_scenario::{Balancer, FaultKind};
+use stampede_chaos_util::slowdown::is_busy;
 use stampede_chaos_util::stats::MS;
 
 use super::harness_lag::lag_excuse;
@@ -25,8 +26,6 @@ const SECOND: u64 = 1_000 * MS;
 const OUTAGE_S_MIN: usize = 10;
 /// Sales are down if more purchases fail. One bad node of five fails twice as many.
 const FAILED_PURCHASES_PERCENT_MAX: usize = 10;
-/// From this slowdown on, even a light load can overwhelm the nodes for any length of time.
-const OVERLOADED_SLOWDOWN_MIN: f64 = 2.0;
 
 /// The sales of a run with a load balancer.
 pub(super) struct Sales<'a> {
@@ -123,7 +122,7 @@ impl Sales<'_> {
     fn excuse(&self, outage: &[Range<u64>], first_fault_ns: u64) -> Option<String> {
         let slowdown = self.slowdown;
         let is_too_short = |length_s: usize| length_s as f64 / slowdown < OUTAGE_S_MIN as f64;
-        if slowdown >= OVERLOADED_SLOWDOWN_MIN || is_too_short(outage.len()) {
+        if is_busy(slowdown) || is_too_short(outage.len()) {
             return Some(format!("other programs slowed the run by a factor of {slowdown:.1}"));
         }
 

@@ -12,6 +12,7 @@ use super::chronology::{Onset, cited_fault, date_divergences, onsets};
 use super::node_logs::first_error;
 use super::promise::outside_promise;
 use super::{Ruling, Verdict};
+use crate::finding::UNFINISHED;
 use crate::limits::{NODE_ERROR_WITHIN_MS, QUOTE_CHARS_MAX, SAME_INCIDENT_MS};
 use crate::liveness::fault_times::FaultTimes;
 use crate::{Evidence, Finding, Invariant};
@@ -44,13 +45,16 @@ impl Verdict {
         let mut findings = self.findings();
         date_divergences(folder, evidence, &mut findings);
         let onsets = onsets(evidence, &self.fault_times, &self.decisive(&findings));
+        let is_busy = self.busy_machine_note().is_some();
         let sentence = if let Some(cause) = onsets.first() {
             let period_ms = quoted_period_ms(cause.at_ms, &self.fault_times, evidence);
             let quote = quote_a_node(folder, evidence, &period_ms, &cause.finding.id);
-            format!("{}{quote}.", describe(cause, &self.fault_times))
+            let load = if is_busy { "; the machine was busy, which is no excuse" } else { "" };
+            format!("{}{quote}{load}.", describe(cause, &self.named_fault_times()))
         } else {
             let reason = self.doubts().into_iter().next().unwrap_or_default();
-            format!("A check was inconclusive: {}.", excerpt(&reason))
+            let subject = if is_busy { "The machine was busy, and a check" } else { "A check" };
+            format!("{subject} was inconclusive: {}.", excerpt(&reason))
         };
         let checks = onsets.iter().map(|onset| FirstViolation {
             id: onset.finding.id.clone(),
@@ -81,9 +85,11 @@ impl Verdict {
     pub fn doubts(&self) -> Vec<String> {
         let mut ranked = Vec::new();
         for finding in self.findings() {
-            for why in &finding.inconclusive {
+            let is_coverage = finding.id == Invariant::FaultCoverage.id();
+            // V20 says once for all checks that the run did not finish.
+            for why in finding.inconclusive.iter().filter(|why| is_coverage || *why != UNFINISHED) {
                 let is_objective = finding.objectives.inconclusive.contains(why);
-                let rank = (is_objective, finding.id != Invariant::FaultCoverage.id());
+                let rank = (is_objective, !is_coverage);
                 ranked.push((rank, format!("{}: {why}", finding.id)));
             }
         }

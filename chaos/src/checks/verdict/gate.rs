@@ -8,9 +8,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Ruling, Verdict};
-use crate::Finding;
-use crate::failures_2024::Failure2024;
+use crate::finding::UNFINISHED;
 use crate::limits::SUMMARY_ROWS_MAX;
+use crate::{Evidence, Finding};
 
 /// The verdicts that decide the exit code.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -80,12 +80,25 @@ impl Verdict {
     /// Makes this the verdict of an unfinished run, which either violates safety or is
     /// inconclusive.
     pub(crate) fn mark_unfinished(&mut self) {
-        self.invariants.iter_mut().for_each(Finding::mark_unfinished);
-        self.failures_2024.iter_mut().for_each(Failure2024::mark_unfinished);
+        self.revise_findings(Finding::mark_unfinished);
 
         self.verdict = safety(&self.findings());
         self.safety = Some(self.verdict);
         self.objectives = Some(Objectives::Inconclusive);
+    }
+
+    /// A stop leaves outcomes unknown, faults untried and the log's export incomplete. Of all such
+    /// doubts, keeps only the stop itself, and the problems that the run would have had anyway.
+    pub(crate) fn drop_doubts_due_to_stop(&mut self, evidence: &Evidence) {
+        let is_kept = |why: &String| {
+            let is_problem = evidence.gaps.contains(why) && evidence.log.hole.as_ref() != Some(why);
+            is_problem || why.starts_with(UNFINISHED)
+        };
+
+        self.revise_findings(|finding| {
+            finding.inconclusive.retain(is_kept);
+            finding.objectives.inconclusive.retain(is_kept);
+        });
     }
 
     /// The exit code under `fail_on`. A verdict from an older tool has no separate safety result,

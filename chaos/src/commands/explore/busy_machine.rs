@@ -7,6 +7,7 @@
 use anyhow::Context;
 use stampede_chaos_host::contention::Meter;
 use stampede_chaos_scenario::Rate;
+use stampede_chaos_util::slowdown::is_busy;
 
 use super::draft::{Draft, use_deployed_profile};
 use crate::limits;
@@ -17,7 +18,7 @@ pub(super) fn current_slowdown() -> anyhow::Result<f64> {
 }
 
 pub(super) fn adapt(draft: &mut Draft<'_>, slowdown: f64) {
-    if slowdown < limits::BUSY_SLOWDOWN_MIN {
+    if !is_busy(slowdown) {
         return;
     }
     draft.offer("busy-machine", 100, |scenario| {

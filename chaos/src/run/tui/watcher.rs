@@ -5,12 +5,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use stampede_chaos_cluster::Cluster;
-use stampede_chaos_faults as faults;
+use stampede_chaos_faults::plan::{Plan, plan};
 use stampede_chaos_history::{FaultEvent, FaultStage, Recorder, wire};
 use stampede_chaos_network::{Direction, LinkState, Network};
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::{FaultKind, Scenario};
 use stampede_chaos_traffic::Gauges;
+use stampede_chaos_util::slowdown;
 
 use super::indicators::{Indicators, Writes};
 use super::model::{CURVE_SECONDS, Faults, Model, NodeRow, NodeState, NodeStatus, Traffic};
@@ -34,6 +35,7 @@ pub struct RunHandles<'a> {
 
 pub(super) struct Watcher<'a> {
     run: &'a RunHandles<'a>,
+    plan: Plan,
     planned: usize,
     required: u32,
     last_status: BTreeMap<u16, NodeStatus>,
@@ -43,7 +45,7 @@ pub(super) struct Watcher<'a> {
 
 impl<'a> Watcher<'a> {
     pub(super) fn new(run: &'a RunHandles<'a>) -> Self {
-        let plan = faults::plan::plan(run.scenario, run.seed);
+        let plan = plan(run.scenario, run.seed);
         let planned = plan.faults.len()
             + plan.when.iter().flat_map(|when| &when.rounds).map(Vec::len).sum::<usize>();
         // The faults that a condition requires: its required rounds times the faults in a round.
@@ -57,6 +59,7 @@ impl<'a> Watcher<'a> {
         let lights = Indicators::new(run.scenario.bounds.first_success.get());
         Self {
             run,
+            plan,
             planned,
             required,
             last_status: BTreeMap::new(),
@@ -81,13 +84,13 @@ impl<'a> Watcher<'a> {
             Writes { are_due, acknowledged: traffic.placed + traffic.issued },
         );
         Model {
-            title: format!("{}, seed {}", self.run.scenario.name, self.run.seed),
+            title: self.title(),
             phase,
             elapsed: at,
             nodes,
             links,
             faults: Faults {
-                on: describe_faults(&on, at),
+                on: describe_faults(&self.plan, &on, at),
                 landed: self.run.recorder.faults().effective_count(),
                 planned: self.planned,
                 required: self.required,
@@ -96,6 +99,12 @@ impl<'a> Watcher<'a> {
             guards: self.guards(at, &statuses),
             lights: self.lights.current(),
         }
+    }
+
+    /// The view hides the warning about a busy machine, so the title repeats it.
+    fn title(&self) -> String {
+        let load = if slowdown::is_busy(slowdown::current()) { ", on a busy machine" } else { "" };
+        format!("{}, seed {}{load}", self.run.scenario.name, self.run.seed)
     }
 
     fn rows(
@@ -225,7 +234,7 @@ fn has_healthy_majority(
 }
 
 /// One line for each fault, with all its targets.
-fn describe_faults(on: &[FaultEvent], at: Duration) -> Vec<String> {
+fn describe_faults(plan: &Plan, on: &[FaultEvent], at: Duration) -> Vec<String> {
     let line = |events: &[FaultEvent]| {
         let first = events.first()?;
         let nodes: Vec<String> = events.iter().map(|event| event.node.to_string()).collect();
@@ -237,11 +246,11 @@ fn describe_faults(on: &[FaultEvent], at: Duration) -> Vec<String> {
             .unwrap_or_default();
         let is_effective = events.iter().any(|event| event.stage == FaultStage::Effective);
         let fault = first.fault;
-        let kind = &first.kind;
+        let name = plan.name_of(fault).unwrap_or(&first.kind);
         let nodes = nodes.join(", ");
         let length = at.saturating_sub(since).as_secs_f64();
         let state = if is_effective { "effective" } else { "no effect yet" };
-        Some(format!("{fault} {kind} on {nodes}, {length:.1} s, {state}"))
+        Some(format!("{fault} {name} on {nodes}, {length:.1} s, {state}"))
     };
     on.chunk_by(|a, b| a.fault == b.fault).filter_map(line).collect()
 }
@@ -310,7 +319,8 @@ mod tests {
             on(3, "kill-all", 2, FaultStage::Injected),
             on(4, "mute-leader", 2, FaultStage::Injected),
         ];
-        let lines = describe_faults(&events, Duration::from_millis(2_500));
+        let plan = Plan { faults: Vec::new(), when: Vec::new() };
+        let lines = describe_faults(&plan, &events, Duration::from_millis(2_500));
         assert_eq!(
             lines,
             ["3 kill-all on 1, 2, 1.5 s, effective", "4 mute-leader on 2, 1.5 s, no effect yet"]

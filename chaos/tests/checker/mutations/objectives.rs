@@ -92,6 +92,60 @@ fn missing_evidence_in_a_slow_run_is_inconclusive_with_fail_on_safety() {
     assert_eq!(verdicts(&run), json!(["violated", "inconclusive", "missed"]));
 }
 
+fn record_slowdown(run: &Path, mean: f64) {
+    let slowdown = json!({ "mean": mean, "peak": 8.0 });
+    fs::write(run.join("slowdown.json"), slowdown.to_string()).unwrap();
+}
+
+#[test]
+fn missed_objective_is_inconclusive_only_on_a_busy_machine() {
+    let (_folder, run) = written_run(answer_late_after_the_last_kill);
+    for (mean, has_note) in [(1.4, false), (1.5, true), (1.9, true)] {
+        record_slowdown(&run, mean);
+        let (code, printed) = tool("recheck", &run, &[]);
+        assert_eq!((code, printed.contains("other programs")), (1, has_note), "{printed}");
+        assert!(!printed.contains("busy"), "{printed}");
+    }
+
+    record_slowdown(&run, 2.0);
+    let (code, printed) = tool("recheck", &run, &[]);
+    assert_eq!(code, 2, "{printed}");
+    assert_eq!(verdicts(&run), json!(["inconclusive", "held", "inconclusive"]));
+    assert!(
+        printed.contains("\nThe machine was busy, and a check was inconclusive: V14: "),
+        "{printed}"
+    );
+    assert_eq!(tool("recheck", &run, &["--fail-on", "safety"]).0, 0);
+}
+
+#[test]
+fn run_that_held_on_a_busy_machine_says_so_first_and_once() {
+    let (_folder, run) = written_run(|_| ());
+    record_slowdown(&run, 7.2);
+    let (code, printed) = tool("recheck", &run, &[]);
+    assert_eq!(code, 0, "{printed}");
+    assert!(printed.contains("verdict held\nnote    the machine was busy"), "{printed}");
+
+    let page = fs::read_to_string(run.join("report.html")).unwrap();
+    assert!(page.contains("</h1><p id=\"busy\">"));
+    for text in [printed, page] {
+        assert_eq!(text.matches("by a factor of 7.2").count(), 1);
+    }
+}
+
+#[test]
+fn busy_machine_excuses_no_safety_violation() {
+    let (_folder, run) = written_run(|run| {
+        answer_late_after_the_last_kill(run);
+        written(answer(run, 100, is_issue)).receipt.place.log_index += 1;
+    });
+    record_slowdown(&run, 8.0);
+    let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
+    assert_eq!(code, 1, "{printed}");
+    assert_eq!(verdicts(&run), json!(["violated", "violated", "inconclusive"]));
+    assert!(printed.contains("; the machine was busy, which is no excuse.\n"), "{printed}");
+}
+
 #[test]
 fn older_verdict_without_the_two_parts_counts_as_a_whole() {
     let (_folder, run) = written_run(answer_late_after_the_last_kill);

@@ -107,6 +107,24 @@ fn run_without_a_violation_keeps_the_exit_code_of_its_ending() {
 }
 
 #[test]
+fn only_doubts_that_do_not_follow_from_the_stop_are_kept() {
+    let mut run = with_payouts(SEED, ORDERS, PER_ROUND);
+    run.records.truncate(run.records.len() / 2);
+    run.log.clear();
+    run.facts.problems.push("node 2 ended by itself".into());
+
+    let (_root, folder) = stop(run);
+    assert_eq!(
+        recheck(&folder).unwrap().doubts(),
+        [
+            "V20: the run did not finish, so only its recorded calls were checked",
+            "V20: node 2 ended by itself"
+        ]
+    );
+    assert!(!std::fs::read_to_string(folder.report()).unwrap().contains("No such file"));
+}
+
+#[test]
 fn exports_that_end_early_are_no_violation() {
     for (entries, events) in [(0, 0), (200, 50), (50, 200)] {
         let mut run = with_payouts(SEED, ORDERS, PER_ROUND);

@@ -1,0 +1,62 @@
+//! The effect of the machine's slowdown on a verdict.
+//!
+//! A correct system can miss any objective on a busy machine, so a missed objective is inconclusive
+//! there. A safety violation always counts.
+
+use std::io;
+
+use stampede_chaos_history::RunFolder;
+use stampede_chaos_util::limits::SLOWDOWN_MIN;
+use stampede_chaos_util::slowdown::{Summary, is_busy};
+
+use super::{Objectives, Verdict, overall_ruling};
+
+/// The opening of the note on a busy machine.
+const BUSY: &str = "the machine was busy";
+
+/// Runs on external nodes, and those of older tools, record no slowdown and count as not slowed.
+pub(crate) fn read_slowdown(folder: &RunFolder) -> io::Result<Summary> {
+    match std::fs::read(folder.slowdown()) {
+        Ok(bytes) => Ok(serde_json::from_slice(&bytes)?),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            Ok(Summary { mean: 1.0, peak: 1.0 })
+        }
+        Err(error) => Err(error),
+    }
+}
+
+impl Verdict {
+    /// The one of `notes` that says that the machine was busy.
+    #[must_use]
+    pub fn busy_machine_note(&self) -> Option<&String> {
+        self.notes.iter().find(|note| note.starts_with(BUSY))
+    }
+
+    /// Notes the run's slowdown, unless it was low, and excuses the misses of a busy machine.
+    pub(crate) fn allow_for_slowdown(&mut self, folder: &RunFolder) {
+        let Summary { mean, peak } = match read_slowdown(folder) {
+            Ok(summary) => summary,
+            Err(error) => return self.notes.push(format!("slowdown.json cannot be read: {error}")),
+        };
+
+        let cause = format!("other programs slowed the run by a factor of {mean:.1}");
+        if is_busy(mean) {
+            self.notes.push(format!("{BUSY}: {cause}, so no objective counts as missed"));
+            self.excuse_misses(&cause);
+        } else if mean >= SLOWDOWN_MIN {
+            self.notes.push(format!("{cause}, and {peak:.1} at the peak"));
+        }
+    }
+
+    fn excuse_misses(&mut self, excuse: &str) {
+        self.revise_findings(|finding| {
+            for why in finding.take_misses() {
+                finding.missed_unless(Some(excuse.to_owned()), &[], why);
+            }
+        });
+
+        let findings = self.findings();
+        self.verdict = overall_ruling(&findings);
+        self.objectives = Some(Objectives::from_findings(&findings));
+    }
+}
