@@ -2,7 +2,6 @@
 //! failed.
 
 use maud::{Markup, html};
-use stampede_chaos_checks::Invariant;
 use stampede_chaos_checks::verdict::{Explanation, Ruling, Verdict, excerpt};
 use stampede_chaos_util::stats::timestamp;
 
@@ -18,17 +17,13 @@ pub(crate) fn banner(verdict: &Verdict) -> Markup {
         header class=(class) {
             p { (verdict.scenario) ", seed " (verdict.seed) }
             h1 class=(class) { (verdict.headline()) }
+            @if let Some(note) = verdict.busy_machine_note() { p id="busy" { "Note: " (note) } }
             p id="orders" { "Orders: " (verdict.orders_text()) }
             @if let Some(explanation) = &verdict.explanation {
                 @let at_ms = explanation.checks.first().and_then(|cause| cause.at_ms);
                 p id="explanation" data-at-ms=[at_ms] { (explanation.sentence) }
             }
-            @if verdict.only_objectives_failed().is_some() {
-                p {
-                    "Only timing is in question. "
-                    "A slow or busy machine can cause that, and so can a slow system."
-                }
-            }
+            @if verdict.only_objectives_failed().is_some() { p { "Only timing is in question." } }
             (results(verdict))
         }
     }
@@ -36,18 +31,16 @@ pub(crate) fn banner(verdict: &Verdict) -> Markup {
 
 fn results(verdict: &Verdict) -> Markup {
     let impact = verdict.buyer_impact();
-    let main_invariants = [Invariant::Durability, Invariant::UniqueSerials];
     let outside_promise = verdict.explanation.iter().flat_map(|it| &it.outside_promise);
+    let notes = verdict.notes.iter().filter(|note| Some(*note) != verdict.busy_machine_note());
     html! {
         dl class="facts" {
             dt { "Faults" } dd { (verdict.faults_text()) }
+            @if let Some(surge) = verdict.surge_text() { dt { "Surge" } dd { (surge) } }
             @if !impact.is_empty() { dt { "Buyers" } dd { @for line in impact { p { (line) } } } }
-            @for finding in main_invariants.into_iter().filter_map(|it| verdict.finding(it)) {
-                dt { (finding.id) } dd { (finding.state()) " (" (finding.name) ")" }
-            }
             dt { "Safety" } dd id="safety" { (verdict.safety_text()) }
             dt { "Objectives" } dd id="objectives" { (verdict.objectives_text()) }
-            @for note in outside_promise.chain(&verdict.notes) { dt { "Note" } dd { (note) } }
+            @for note in outside_promise.chain(notes) { dt { "Note" } dd { (note) } }
             @if let Some(drill_id) = verdict.drill_id {
                 dt { "Live drill" }
                 dd { (drill_id) ": " a href="#narrowed" { "some checks were narrowed" } }

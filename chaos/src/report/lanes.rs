@@ -1,8 +1,9 @@
-//! Timeline lanes above the plots: the run's phases, each kind of fault, and each node.
+//! Timeline lanes above the plots: the run's phases, its surge, each kind of fault, and each node.
 
 use maud::{Markup, html};
 use stampede_chaos_checks::Evidence;
 use stampede_chaos_checks::liveness::fault_times::FaultTimes;
+use stampede_chaos_checks::liveness::surge::overloaded_ns;
 use stampede_chaos_history::{FaultStage, NodeRole, Phase};
 use stampede_chaos_util::stats::{duration, float, ms, timestamp};
 
@@ -46,6 +47,7 @@ pub(crate) fn lanes(evidence: &Evidence, faults: &[FaultTimes], length_ms: u64) 
             span class="swatch down" { "fault target" }
         }
         (row(&html! { "phases" }, &html! {}, &phases(evidence, length)))
+        @if let Some(bar) = bar_of_surge(evidence) { (lane("deliberate surge", &[bar], length_ms)) }
         @for kind in kinds {
             @let bars: Vec<Bar> =
                 faults.iter().filter(|fault| fault.kind == kind).flat_map(|fault| bars_of_fault(fault, length)).collect();
@@ -65,7 +67,7 @@ fn phases(evidence: &Evidence, length: f64) -> Markup {
     let ends = evidence.phases.iter().skip(1).map(|(at_ns, _)| ms(*at_ns)).chain([length]);
     let label = |name: &str, from: f64, end: f64| {
         let left = from / length * 100.0;
-        let width = (end - from) / length * 100.0;
+        let width = (end.min(length) - from) / length * 100.0;
         html! {
             span data-from-ms=(from) data-to-ms=(end) title={ (name) ", from " (timestamp(from)) }
                 style=(format!("left:{left:.2}%;width:{width:.2}%")) { (name) }
@@ -75,7 +77,7 @@ fn phases(evidence: &Evidence, length: f64) -> Markup {
         div class="phases" {
             @if let Some((name, end)) = set_up(evidence) { (label(name, 0.0, end)) }
             @for ((at_ns, phase), end) in evidence.phases.iter().zip(ends) {
-                @if *phase != Phase::End { (label(phase_name(*phase), ms(*at_ns), end)) }
+                @if *phase != Phase::End && ms(*at_ns) < length { (label(phase_name(*phase), ms(*at_ns), end)) }
             }
         }
     }
@@ -99,6 +101,12 @@ const fn phase_name(phase: Phase) -> &'static str {
         Phase::Scan => "scan",
         Phase::End => "end",
     }
+}
+
+fn bar_of_surge(evidence: &Evidence) -> Option<Bar> {
+    let period = overloaded_ns(evidence)?;
+    let title = "the deliberate overload, until its queue had drained".to_owned();
+    Some(Bar { from_ms: ms(period.start), to_ms: ms(period.end), class: "surge", title })
 }
 
 fn bars_of_fault(fault: &FaultTimes, length: f64) -> Vec<Bar> {

@@ -4,8 +4,9 @@
 use maud::{Markup, html};
 use stampede_chaos_checks::Evidence;
 use stampede_chaos_checks::liveness::fault_times::FaultTimes;
-use stampede_chaos_checks::liveness::timeline::Acknowledged;
+use stampede_chaos_checks::liveness::timeline::{Acknowledged, arrivals_end};
 use stampede_chaos_checks::slices::{Slice, Slices};
+use stampede_chaos_history::Phase;
 use stampede_chaos_util::stats::{MS, float, percent};
 
 use super::lanes;
@@ -121,24 +122,42 @@ fn rate(count: u64, width_ms: u64) -> Option<f64> {
     Some(float(count) * 1_000.0 / float(width_ms))
 }
 
+/// The time at which the plots end. They leave out the tool's checks after the traffic, which would
+/// look like an outage, unless the first violation was seen then.
+fn plotted_ms(evidence: &Evidence, violation_ms: Option<f64>) -> u64 {
+    let run_ms = evidence.last_ns.div_ceil(MS).max(1);
+    let Some(heal_ns) = evidence.phase_start(Phase::Heal) else { return run_ms };
+
+    let traffic_ms = arrivals_end(evidence).max(heal_ns) / MS;
+    // A last slice that is only partly filled would show a drop.
+    let end_ms = traffic_ms - traffic_ms % slice_width_ms(traffic_ms);
+    let is_too_early = end_ms == 0 || violation_ms.is_some_and(|at_ms| at_ms > float(end_ms));
+    if is_too_early { run_ms } else { end_ms }
+}
+
+fn slice_width_ms(length_ms: u64) -> u64 {
+    SLICE_WIDTHS_MS
+        .into_iter()
+        .find(|width_ms| length_ms / width_ms <= SLICES_MAX)
+        .unwrap_or(60_000)
+}
+
 pub(crate) fn over_time(
     evidence: &Evidence,
     writes: &[Acknowledged],
     faults: &[FaultTimes],
+    violation_ms: Option<f64>,
 ) -> Markup {
-    let length_ms = evidence.last_ns.div_ceil(MS).max(1);
-    let width_ms = SLICE_WIDTHS_MS
-        .into_iter()
-        .find(|width_ms| length_ms / width_ms <= SLICES_MAX)
-        .unwrap_or(60_000);
+    let length_ms = plotted_ms(evidence, violation_ms);
+    let width_ms = slice_width_ms(length_ms);
     let slices = |width_ms| Slices::from_evidence(evidence, writes, width_ms, length_ms);
     let coarse = slices(width_ms);
     let fine = slices(width_ms / FINER);
     let bands = lanes::bands(evidence, faults, length_ms);
     html! {
         p class="hint" {
-            "Drag over a time range to zoom in; double-click to see the whole run. Times are in seconds since the start of the run."
-            button type="button" class="reset" hidden { "Whole run" }
+            "Drag over a time range to zoom in; double-click to zoom out. Times are in seconds since the start of the run."
+            button type="button" class="reset" hidden { "Zoom out" }
         }
         div class="stack" data-length-ms=(length_ms) data-fine-below-ms=(width_ms * FINE_BELOW_SLICES) {
             (lanes::lanes(evidence, faults, length_ms))

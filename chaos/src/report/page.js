@@ -1,6 +1,6 @@
 // Zoom for the plots. All drawings show the same time range, which is the x part of their view box,
 // in milliseconds since the start of the run. This script draws only the labels of the time axis.
-// Without it the page shows the whole run. With it, a failed run opens on its first violation.
+// Without it the plots show the whole range. With it, a failed run opens on its first violation.
 "use strict";
 (() => {
   const SPAN_MIN_MS = 100;

@@ -159,7 +159,7 @@ fn values(points: &[Option<f64>]) -> String {
     texts.join(",")
 }
 
-/// A drawing over the whole of the run.
+/// A drawing over the first `length_ms` of the run.
 pub(crate) fn drawing(what: &str, length_ms: u64, content: &Markup) -> Markup {
     html! {
         svg viewBox=(format!("0 0 {length_ms} {HEIGHT}")) preserveAspectRatio="none" role="img" aria-label=(what) { (content) }

@@ -2,23 +2,54 @@
 
 use maud::{Markup, html};
 use stampede_chaos_checks::Evidence;
-use stampede_chaos_checks::verdict::{Pause, Verdict};
+use stampede_chaos_checks::verdict::{Availability, Pause, Verdict};
 use stampede_chaos_util::stats::{duration, float, grouped, wall_time};
 
-/// The orders, the longest pause and the slowest restart: each with its name, value and details.
+/// The rate of sales, the longest pause and the slowest restart: each with its name, value and details.
 fn headline_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {
-    let rate = format!("{}/s over {} s", verdict.orders_per_s, verdict.traffic_s);
-    let total = grouped(verdict.orders_issued);
-    let Some(stats) = &verdict.stats else {
-        return vec![("orders in the whole run", total, rate)];
-    };
-    let details = format!("{rate}; {total} in the whole run");
-    let mut tiles = vec![("orders issued", grouped(stats.orders_in_traffic), details)];
+    let period = format!("the mean over {} s of warm-up and faults", verdict.traffic_s);
+    let mut tiles = vec![("orders issued", format!("{}/s", verdict.orders_per_s), period)];
+    let Some(stats) = &verdict.stats else { return tiles };
+
     if let Some(pause) = &stats.longest_pause {
         tiles.push(("longest pause of writes", pause.length_text(), pause.circumstances()));
     }
     if let Some(restart) = stats.slowest_restart {
         tiles.push(("slowest restart", duration(restart.took_ms), restart.circumstances()));
+    }
+    tiles
+}
+
+/// The latency and the availability. As in the banner, their values leave out a surge.
+fn service_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {
+    let outside = verdict.outside_surge();
+    let mut tiles = Vec::new();
+
+    if let Some(latency) = verdict.latency_ms {
+        let [p50, p99, max] = [latency.p50, latency.p99, latency.max].map(duration);
+        let (value, details) = match outside {
+            Some(outside) => {
+                (duration(outside.latency_ms.p99), format!("outside the surge; {p99} with it"))
+            }
+            None => (p99, format!("p50 {p50}, max {max}")),
+        };
+        tiles.push(("write latency, p99", value, details));
+    }
+
+    if let Some(Availability { answered_percent, seconds, seconds_without_write }) =
+        verdict.availability
+    {
+        let (percent, details) = match outside {
+            Some(outside) => (
+                outside.answered_percent,
+                format!("outside the surge; {answered_percent} % with it"),
+            ),
+            None => (
+                answered_percent,
+                format!("{seconds_without_write} of {seconds} s without a write"),
+            ),
+        };
+        tiles.push(("answered first try", format!("{percent} %"), details));
     }
     tiles
 }
@@ -51,20 +82,7 @@ pub(crate) fn tiles(verdict: &Verdict) -> Markup {
             format!("at {} times the capacity", flood.multiple),
         ));
     }
-    if let Some(latency) = verdict.latency_ms {
-        tiles.push((
-            "write latency, p99",
-            duration(latency.p99),
-            format!("p50 {}, max {}", duration(latency.p50), duration(latency.max)),
-        ));
-    }
-    if let Some(availability) = verdict.availability {
-        let without = format!(
-            "{} of {} s without a write",
-            availability.seconds_without_write, availability.seconds
-        );
-        tiles.push(("answered first try", format!("{} %", availability.answered_percent), without));
-    }
+    tiles.extend(service_tiles(verdict));
     tiles.push((
         "unknown outcomes",
         grouped(verdict.calls.unknown),
@@ -77,9 +95,9 @@ pub(crate) fn tiles(verdict: &Verdict) -> Markup {
             format!("{} acknowledged writes", grouped(rest.written)),
         ));
     }
-    let kinds: Vec<String> =
-        verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    tiles.push(("effective faults", format!("{effective} of {planned}"), kinds.join(", ")));
+    let names: Vec<String> =
+        verdict.faults_by_name().iter().map(|(name, count)| format!("{count} {name}")).collect();
+    tiles.push(("effective faults", format!("{effective} of {planned}"), names.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let details = format!("longest of {count} leader kills, median {}", duration(median));
         tiles.push(("pause at a leader kill", duration(max), details));

@@ -12,8 +12,14 @@ pub(crate) fn print_verdict(verdict: &Verdict) {
     let rows_max = if is_unsafe { 1 } else { SUMMARY_ROWS_MAX };
 
     say!("\nverdict {}", verdict.headline());
+    if let Some(note) = verdict.busy_machine_note() {
+        say!("note    {note}");
+    }
     say!("orders  {}", verdict.orders_text());
     say!("faults  {}", verdict.faults_text());
+    if let Some(surge) = verdict.surge_text().filter(|_| !is_unsafe) {
+        say!("surge   {surge}");
+    }
     for (nth, line) in verdict.buyer_impact().iter().take(rows_max).enumerate() {
         say!("{:<7} {line}", if nth == 0 { "buyers" } else { "" });
     }
@@ -97,10 +103,6 @@ fn print_statistics(verdict: &Verdict) {
     }
     if let Some(sizing) = verdict.sizing {
         say!("load    {sizing}");
-    }
-    if let Some(surge) = verdict.stats.as_ref().and_then(|stats| stats.surge.as_ref()) {
-        let [(label, peak), ..] = surge.lines();
-        say!("{label:<7} {peak}");
     }
     for (key, measurement) in verdict.measurements() {
         if !measurement.is_within_bound() {

@@ -1,8 +1,10 @@
 //! `report.html`: it is self-contained, its links resolve, and it escapes hostile names.
 
+use serde_json::json;
 use stampede_chaos_checks::verdict::Ruling;
 use stampede_chaos_history::*;
 use stampede_chaos_run::recheck::recheck;
+use stampede_chaos_util::stats::MS;
 
 use crate::fixtures::{Run, clean};
 
@@ -44,6 +46,19 @@ fn broken_run() -> Run {
 
 fn ids(page: &str) -> Vec<&str> {
     page.split(" id=\"").skip(1).map(|rest| rest.split('"').next().unwrap()).collect()
+}
+
+fn plotted_ms(page: &str) -> u64 {
+    let (_, rest) = page.split_once("data-length-ms=\"").unwrap();
+    rest.split('"').next().unwrap().parse().unwrap()
+}
+
+fn phase_ms(run: &Run, wanted: Phase) -> u64 {
+    let start_ms = |record: &Record| match record {
+        Record::Phase { at_ns, phase } if *phase == wanted => Some(at_ns / MS),
+        _ => None,
+    };
+    run.records.iter().find_map(start_ms).unwrap()
 }
 
 #[test]
@@ -124,20 +139,58 @@ fn violation_links_resolve() {
 fn plots_share_one_time_range_and_have_both_resolutions() {
     let run = clean(7, 600, 12);
     let page = page_of(&run);
-    let mut end_ms = run.records.iter().filter_map(|record| match record {
-        Record::Phase { at_ns, phase: Phase::End } => Some(at_ns.div_ceil(1_000_000)),
-        _ => None,
-    });
-    let whole = format!("viewBox=\"0 0 {} 1000\"", end_ms.next_back().unwrap());
+    let whole = format!("viewBox=\"0 0 {} 1000\"", plotted_ms(&page));
     // Six plots, a lane for the one kind of fault, three for the nodes.
     assert_eq!(page.matches("<svg ").count(), 10);
-    assert_eq!(page.matches(&whole).count(), 10, "without a script each shows the whole run");
+    assert_eq!(page.matches(&whole).count(), 10, "without a script each shows the whole range");
     for detail in
         ["<g class=\"coarse\" data-slice-ms=\"200\">", "<g class=\"fine\" data-slice-ms=\"50\">"]
     {
         assert_eq!(page.matches(detail).count(), 6, "{detail}");
     }
     assert_eq!(page.matches("class=\"effective\"").count(), 2, "two kills");
+}
+
+#[test]
+fn plots_end_with_the_traffic_unless_a_violation_was_seen_later() {
+    let mut run = clean(7, 600, 12);
+    run.records.pop();
+    let end_ms = phase_ms(&run, Phase::Scan) + 30_000;
+    let at_ns = end_ms * MS;
+    run.records.push(Record::Phase { at_ns, phase: Phase::End });
+
+    let page = page_of(&run);
+    assert!(plotted_ms(&page).abs_diff(phase_ms(&run, Phase::Heal)) < 200);
+    assert!(!page.contains(">scan</span>"));
+
+    for (node, digest) in [(1, "one"), (2, "another")] {
+        let digest = Record::Digest { at_ns, node, log_index: 5, digest: digest.into() };
+        run.records.insert(run.records.len() - 1, digest);
+    }
+    assert_eq!(plotted_ms(&page_of(&run)), end_ms);
+}
+
+#[test]
+fn surge_is_named_and_kept_out_of_the_figures_for_buyers() {
+    let mut run = clean(7, 600, 12);
+    assert!(!page_of(&run).contains("the surge"));
+
+    let first_kill_ms = run.records.iter().find_map(|record| match record {
+        Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns / MS),
+        _ => None,
+    });
+    let lasts_ms = first_kill_ms.unwrap() - phase_ms(&run, Phase::Faults) + 100;
+    run.facts.plan = json!({ "surge": {
+        "at": "0s", "ramp": "0s", "lasts": format!("{lasts_ms}ms"), "orders": "9/s",
+        "drained_within": "100ms",
+    }});
+
+    let page = page_of(&run);
+    let (banner, rest) = page.split_once("</header>").unwrap();
+    assert!(banner.contains("<dt>Surge</dt><dd>a deliberate overload of "));
+    assert_eq!(banner.matches("<p>outside the surge, ").count(), 2);
+    assert_eq!(rest.matches(">kill-leader in the surge<").count(), 2, "once in each table");
+    assert!(rest.contains("<rect class=\"surge\""));
 }
 
 #[test]

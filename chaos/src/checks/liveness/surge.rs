@@ -65,6 +65,13 @@ pub(super) fn calm_from(evidence: &Evidence, from_ns: u64) -> u64 {
     from_ns.max(drained_ns.min(deadline_ns))
 }
 
+/// The time from the start of the run's surge until it no longer explains a high latency.
+#[must_use]
+pub fn overloaded_ns(evidence: &Evidence) -> Option<Range<u64>> {
+    let start_ns = SurgeTimes::from_evidence(evidence)?.whole.start;
+    Some(start_ns..calm_from(evidence, start_ns))
+}
+
 /// The end of the undisturbed time that V14 and V15 take as their baseline.
 pub(super) fn baseline_end(evidence: &Evidence, first_fault_ns: u64) -> u64 {
     SurgeTimes::from_evidence(evidence)

@@ -8,6 +8,7 @@ use stampede_chaos_util::words::how_often;
 
 use super::Verdict;
 use crate::finding::OrderCount;
+use crate::liveness::run_stats::Service;
 use crate::{Finding, Invariant};
 
 impl Verdict {
@@ -42,17 +43,42 @@ impl Verdict {
     /// The faults that took effect, with the most frequent first.
     #[must_use]
     pub fn faults_text(&self) -> String {
-        let mut faults: Vec<_> = self.faults.iter().collect();
-        faults.sort_by_key(|(_, count)| Reverse(**count));
+        let mut faults: Vec<_> = self.faults_by_name().into_iter().collect();
+        faults.sort_by_key(|(_, count)| Reverse(*count));
 
         let actions: Vec<String> = faults
             .into_iter()
-            .map(|(kind, count)| format!("{} {}", action(kind), how_often(count)))
+            .map(|(name, count)| format!("{} {}", action(&name), how_often(count)))
             .collect();
         if actions.is_empty() { "none took effect".to_owned() } else { actions.join(", ") }
     }
 
-    /// The longest outage, the share of calls that needed no retry, and the latency.
+    /// The deliberate overload, if the run had one.
+    #[must_use]
+    pub fn surge_text(&self) -> Option<String> {
+        let surge = self.stats.as_ref()?.surge.as_ref()?;
+        let multiple = self.sizing.map_or_else(String::new, |sizing| {
+            let times = surge.offered_per_s / f64::from(sizing.capacity_per_s.max(1));
+            format!(", {times:.1} times the measured capacity")
+        });
+
+        Some(format!(
+            "a deliberate overload of {:.0} orders/s for {}{multiple}; the cluster sold {:.0} a \
+             second",
+            surge.offered_per_s,
+            duration(surge.peak_ms),
+            surge.sold_per_s
+        ))
+    }
+
+    /// Returns `None` if the run had no surge, or was checked by an older tool.
+    #[must_use]
+    pub fn outside_surge(&self) -> Option<Service> {
+        self.stats.as_ref()?.outside_surge
+    }
+
+    /// The longest outage, the share of calls that needed no retry, and the latency. The last two
+    /// leave out a surge, in which the cluster is meant to shed calls.
     #[must_use]
     pub fn buyer_impact(&self) -> Vec<String> {
         let mut lines = Vec::new();
@@ -63,14 +89,18 @@ impl Verdict {
                 pause.circumstances()
             ));
         }
-        if let Some(availability) = self.availability {
-            let percent = availability.answered_percent;
-            lines.push(format!("{percent} % of calls were answered at the first attempt"));
+
+        let outside = self.outside_surge();
+        let scope = if outside.is_some() { "outside the surge, " } else { "" };
+        let overall_percent = self.availability.map(|availability| availability.answered_percent);
+        if let Some(percent) = outside.map(|service| service.answered_percent).or(overall_percent) {
+            lines.push(format!("{scope}{percent} % of calls were answered at the first attempt"));
         }
-        if let Some(latency) = self.latency_ms {
+        if let Some(latency) = outside.map(|service| service.latency_ms).or(self.latency_ms) {
             let [p50, p99, max] = [latency.p50, latency.p99, latency.max].map(duration);
             lines.push(format!(
-                "half of the writes took up to {p50}, 99 % up to {p99}, and the slowest {max}"
+                "{scope}half of the writes took up to {p50}, 99 % up to {p99}, and the slowest \
+                 {max}"
             ));
         }
         lines
@@ -87,8 +117,8 @@ fn number(count: u64, is_exact: bool) -> String {
 }
 
 /// Describes the common faults. The others keep the name under which the manual lists them.
-fn action(kind: &str) -> String {
-    let action = match kind {
+fn action(name: &str) -> String {
+    let action = match name {
         "kill-leader" => "killed the leader",
         "kill-follower" => "killed a follower",
         "kill-all" => "killed every node",

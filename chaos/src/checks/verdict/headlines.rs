@@ -10,13 +10,9 @@ impl Verdict {
     #[must_use]
     pub fn headlines(&self) -> Vec<(&'static str, String)> {
         let rate = format!("{} orders/s over {} s of traffic", self.orders_per_s, self.traffic_s);
-        let total = self.orders_issued;
-        let Some(stats) = &self.stats else {
-            return vec![("issued", format!("{total} orders in the whole run; {rate}"))];
-        };
-        let issued = stats.orders_in_traffic;
-        let mut lines =
-            vec![("issued", format!("{issued} orders, {rate}; {total} in the whole run"))];
+        let mut lines = vec![("issued", rate)];
+        let Some(stats) = &self.stats else { return lines };
+
         if let Some(surge) = &stats.surge {
             lines.extend(surge.lines());
         }

@@ -1,6 +1,7 @@
 //! The verdict of a run: the contents of `verdict.json`, and the tool's exit codes.
 
 mod answer;
+mod busy_machine;
 mod calls;
 mod chronology;
 mod explanation;
@@ -28,12 +29,14 @@ use crate::liveness::bulk::BulkResult;
 use crate::liveness::fault_times::{FaultTimes, fault_times};
 use crate::liveness::overload::{Goodput, goodput};
 use crate::liveness::resource_growth::{Growth, growths};
-use crate::liveness::run_stats::RunStats;
+use crate::liveness::run_stats::{RunStats, Service};
+use crate::liveness::surge::overloaded_ns;
 use crate::liveness::timeline::{self, Acknowledged};
 use crate::portals::PortalResults;
 use crate::provoked::mark_unprovoked;
 use crate::{Evidence, Finding, Replay, ShardResults, coverage};
 
+pub(crate) use busy_machine::read_slowdown;
 pub use calls::Calls;
 pub use explanation::{Explanation, FirstViolation, excerpt};
 pub use gate::{FailOn, Objectives};
@@ -143,7 +146,7 @@ pub struct Verdict {
     /// Absent if the run held, and in verdicts of older tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explanation: Option<Explanation>,
-    /// Circumstances that do not change the verdict, such as a busy machine.
+    /// Circumstances of the run, such as a busy machine.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
     pub scenario: String,
@@ -334,7 +337,7 @@ impl Verdict {
             rest_calls: facts.requires_rest.then(|| {
                 Calls::from_summaries(evidence.moments.iter().filter(|call| call.through_rest))
             }),
-            latency_ms: latency(writes, timeline::arrivals_start(evidence)),
+            latency_ms: latency(evidence, writes.iter()),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),
             fault_times: fault_times(evidence, writes),
             alerts: None,
@@ -370,6 +373,12 @@ impl Verdict {
     pub fn findings(&self) -> Vec<Finding> {
         all_findings(&self.invariants, &self.failures_2024)
     }
+
+    /// Applies `change` to all findings. The caller must update the rulings.
+    fn revise_findings(&mut self, change: impl Fn(&mut Finding)) {
+        self.invariants.iter_mut().for_each(&change);
+        self.failures_2024.iter_mut().for_each(|failure| failure.revise(&change));
+    }
 }
 
 fn all_findings(invariants: &[Finding], failures: &[Failure2024]) -> Vec<Finding> {
@@ -402,12 +411,43 @@ fn pause(mut pauses_ns: Vec<u64>) -> Pause {
     Pause { median, max: pauses_ns.last().copied().map(ms), count: pauses_ns.len() as u64 }
 }
 
-fn latency(writes: &[Acknowledged], from_ns: u64) -> Option<Latency> {
-    let mut latencies: Vec<u64> = writes
-        .iter()
-        .filter(|write| write.invoked_ns >= from_ns)
-        .map(Acknowledged::latency_ns)
-        .collect();
+/// The service without the deliberate overload, which would otherwise dominate the figures.
+pub(crate) fn service_outside_surge(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+) -> Option<Service> {
+    let surge = overloaded_ns(evidence)?;
+    let traffic = traffic(evidence)?;
+
+    let calls =
+        first_attempts(evidence, &traffic).filter(|call| !surge.contains(&call.intended_ns));
+    let writes = writes.iter().filter(|write| !surge.contains(&write.intended_ns));
+    Some(Service {
+        answered_percent: answered_percent(calls)?,
+        latency_ms: latency(evidence, writes)?,
+    })
+}
+
+fn first_attempts<'a>(
+    evidence: &'a Evidence,
+    during: &Range<u64>,
+) -> impl Iterator<Item = &'a CallSummary> + Clone {
+    let calls = evidence.moments.iter();
+    calls.filter(move |call| during.contains(&call.invoked_ns) && call.purpose != Purpose::Retry)
+}
+
+fn answered_percent<'a>(calls: impl Iterator<Item = &'a CallSummary> + Clone) -> Option<f64> {
+    let answered = calls.clone().filter(|call| is_answered(call)).count();
+    percent(answered as u64, calls.count() as u64)
+}
+
+fn latency<'a>(
+    evidence: &Evidence,
+    writes: impl Iterator<Item = &'a Acknowledged>,
+) -> Option<Latency> {
+    let from_ns = timeline::arrivals_start(evidence);
+    let mut latencies: Vec<u64> =
+        writes.filter(|write| write.invoked_ns >= from_ns).map(Acknowledged::latency_ns).collect();
     latencies.sort_unstable();
     let at = |percent| percentile(&latencies, percent).map(ms);
     Some(Latency { p50: at(50)?, p99: at(99)?, max: at(100)? })
@@ -419,13 +459,6 @@ fn availability(
     traffic: &Range<u64>,
 ) -> Option<Availability> {
     const SECOND_NS: u64 = 1_000 * MS;
-    let sent = || {
-        evidence
-            .moments
-            .iter()
-            .filter(|call| traffic.contains(&call.invoked_ns) && call.purpose != Purpose::Retry)
-    };
-    let answered = sent().filter(|call| is_answered(call)).count() as u64;
     let mut times = writes
         .iter()
         .map(|write| write.returned_ns)
@@ -439,7 +472,7 @@ fn availability(
         seconds_without_write += u64::from(!has_write);
     }
     Some(Availability {
-        answered_percent: percent(answered, sent().count() as u64)?,
+        answered_percent: answered_percent(first_attempts(evidence, traffic))?,
         seconds,
         seconds_without_write,
     })
