@@ -10,6 +10,7 @@ use stampede_chaos_scenario::{FaultKind, Required};
 use stampede_chaos_util::hash::Set;
 use stampede_chaos_util::words::how_often;
 
+use super::fault_names::names_of_kind;
 use super::{Evidence, Finding, Invariant};
 
 #[must_use]
@@ -39,7 +40,7 @@ pub fn faults_took_effect(evidence: &Evidence) -> Finding {
             };
             finding.mark_inconclusive(format!(
                 "{} took effect {}{role}, but the scenario requires {}",
-                required.kind,
+                names_of_kind(evidence, &required.kind),
                 how_often(count),
                 required.at_least
             ));

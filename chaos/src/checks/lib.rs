@@ -36,6 +36,7 @@ mod deprecated;
 mod documents;
 pub mod evidence;
 pub mod failures_2024;
+pub mod fault_names;
 mod final_state;
 pub mod finding;
 pub mod folder;

@@ -345,12 +345,10 @@ impl ClusterFile {
             );
         }
         for (kind, parameters) in scenario.faults.with_parameters() {
-            let suffix = parameters.suffix();
+            let name = kind.name_with(&parameters);
             ensure!(
-                suffix.is_empty()
-                    || !matches!(kind.effect(), FaultEffect::Cuts | FaultEffect::Pauses),
-                "{}{suffix} is supported only on nodes that the tool starts itself",
-                kind.name()
+                name == kind.name(),
+                "{name} is supported only on nodes that the tool starts itself"
             );
         }
         scenario.faults.kinds().try_for_each(|kind| self.check_supported(kind))
@@ -820,7 +818,7 @@ mod tests {
         let (mut scenario, _) = Scenario::load("front-door").unwrap();
         scenario.cluster.tls = false;
 
-        assert!(file.serves(&scenario).unwrap_err().to_string().contains("at machine"));
+        assert!(file.serves(&scenario).unwrap_err().to_string().contains("dead-machine"));
         assert!(scenario.drop_dead_machine());
         file.serves(&scenario).unwrap();
         assert_eq!(scenario.required.faults[&FaultKind::IsolateLeader], 1);

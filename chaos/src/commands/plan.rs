@@ -5,10 +5,12 @@ use std::fmt::Write;
 use stampede_chaos_checks::verdict::outside_promise;
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::PlannedFault;
-use stampede_chaos_scenario::{BackEnd, Disaster, FaultEffect, Scenario, Span};
+use stampede_chaos_scenario::{BackEnd, Disaster, FaultEffect, FaultKind, Scenario, Span};
 use stampede_chaos_util::words::how_often;
 
 use crate::doctor;
+
+const NAME_COLUMNS_MIN: usize = 16;
 
 /// The cluster that a plan is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -176,7 +178,7 @@ fn write_plan(
     }
     scenario.disaster.iter().try_for_each(|disaster| write_disaster(text, disaster))?;
     let faults_required =
-        scenario.required.faults.iter().map(|(kind, count)| format!("{count} {}", kind.name()));
+        scenario.required.faults.iter().map(|(kind, count)| requirement(scenario, *kind, *count));
     let installs = Some(scenario.required.snapshot_installs).filter(|count| *count > 0);
     let required: Vec<String> =
         faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
@@ -201,6 +203,22 @@ fn write_plan(
         write!(text, ", {} IDR at risk for {}", money.above_idr, money.lasts)?;
     }
     writeln!(text)
+}
+
+/// Describes that `count` faults of this kind must take effect, by the names of those faults.
+fn requirement(scenario: &Scenario, kind: FaultKind, count: u32) -> String {
+    let planned = scenario.planned_by_name(kind);
+    if planned.is_empty() {
+        return format!("{count} {}", kind.name());
+    }
+
+    if planned.values().sum::<u32>() == count {
+        let each: Vec<_> = planned.iter().map(|(name, count)| format!("{count} {name}")).collect();
+        return each.join(", ");
+    }
+
+    let names: Vec<&str> = planned.into_keys().collect();
+    format!("{count} {}", names.join(" or "))
 }
 
 fn write_cluster(text: &mut String, scenario: &Scenario, subject: Subject<'_>) -> std::fmt::Result {
@@ -281,15 +299,19 @@ fn write_faults(
         }
         _ => "",
     };
+    let names = scenario.faults.with_parameters().map(|(kind, given)| kind.name_with(&given));
+    let width = names.map(str::len).fold(NAME_COLUMNS_MIN, usize::max);
+
     for fault in together {
         let beside =
             fault.beside.map(|other| format!("  (during fault {other})")).unwrap_or_default();
         let number = fault.number;
-        let kind = fault.kind.name();
+        let name = fault.name();
         let at_ms = fault.at_ms;
         let lasts_ms = fault.lasts_ms;
-        let planned =
-            format!("{number:>3}  {at:>2} {at_ms:>6} ms  {kind:<16} undone after {lasts_ms:>5} ms");
+        let planned = format!(
+            "{number:>3}  {at:>2} {at_ms:>6} ms  {name:<width$} undone after {lasts_ms:>5} ms"
+        );
         writeln!(text, "  {planned}  nodes unaffected: {left} of {nodes}{beside}{refused}")?;
     }
     Ok(())
@@ -326,8 +348,6 @@ fn write_undo(text: &mut String, scenario: &Scenario, is_local: bool) -> std::fm
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_scenario::FaultKind;
-
     use super::*;
 
     #[test]
@@ -406,6 +426,22 @@ mod tests {
                 && text.contains("a lost disk is not restored"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn plan_tells_the_faults_of_one_kind_apart() {
+        let (scenario, _) = Scenario::load("grey-failures").unwrap();
+        let text = plan(&scenario, 7);
+        assert!(!text.contains("isolate-") && !text.contains("pause-"), "{text}");
+        for name in ["block-ports-follower", "block-peer-port-follower", "slow-follower"] {
+            assert!(text.contains(&format!("ms  {name} ")), "{text}");
+            assert!(text.contains(&format!(" 1 {name}")), "{text}");
+        }
+
+        let (mut scenario, _) = Scenario::load("front-door").unwrap();
+        assert!(plan(&scenario, 7).contains("1 dead-machine, 1 isolate-leader"));
+        scenario.required.faults.insert(FaultKind::IsolateLeader, 1);
+        assert!(plan(&scenario, 7).contains("1 dead-machine or isolate-leader"));
     }
 
     #[test]

@@ -53,17 +53,17 @@ fn fixed_overlap(scenario: &Scenario, seed: u64) -> Option<String> {
     let active = pair[0].faults;
     let late = &pair[1].faults[0];
 
-    let name = late.kind.name();
+    let name = late.name();
     let due = Span::from_millis(late.at_ms);
-    let last = active.iter().max_by_key(|fault| fault.at_ms + fault.lasts_ms)?.kind.name();
+    let last = active.iter().max_by_key(|fault| fault.at_ms + fault.lasts_ms)?.name();
     let free = Span::from_millis(pair[0].end_ms());
     let host = &active[0];
     let advice = match active.iter().find(|other| !late.kind.can_be_beside(other.kind)) {
-        Some(other) => format!("move it later, since it cannot overlap with {}", other.kind.name()),
+        Some(other) => format!("move it later, since it cannot overlap with {}", other.name()),
         None if late.at_ms < host.at_ms + host.lasts_ms => {
             "give it beside = true, or move it later".to_owned()
         }
-        None => format!("move it later, or fire it beside {} while that lasts", host.kind.name()),
+        None => format!("move it later, or fire it beside {} while that lasts", host.name()),
     };
     Some(format!(
         "faults.at: {name} is due at {due}, but waits for {last}, which lasts until {free}; \

@@ -33,7 +33,7 @@ pub(crate) async fn refusal(
             return None;
         }
         if healthy.len() == usize::from(nodes) || until.has_passed() {
-            let names: Vec<&str> = aimed.iter().map(|one| one.fault.kind.name()).collect();
+            let names: Vec<&str> = aimed.iter().map(|one| one.fault.name()).collect();
             let names = names.join(" and ");
             let healthy = healthy.len();
             return Some(format!(

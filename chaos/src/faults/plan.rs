@@ -218,6 +218,14 @@ fn planned_when(
 }
 
 impl Plan {
+    /// The name of the fault with this number.
+    #[must_use]
+    pub fn name_of(&self, number: u32) -> Option<&'static str> {
+        let conditional = self.when.iter().flat_map(|when| &when.rounds).flatten();
+        let mut faults = self.faults.iter().chain(conditional);
+        faults.find(|fault| fault.number == number).map(PlannedFault::name)
+    }
+
     /// The rounds of each condition that must take effect.
     #[must_use]
     pub fn required_by_conditions(&self) -> Vec<RequiredFault> {
@@ -236,6 +244,11 @@ impl Plan {
 }
 
 impl PlannedFault {
+    #[must_use]
+    pub fn name(&self) -> &'static str {
+        self.kind.name_with(&self.parameters)
+    }
+
     #[must_use]
     pub fn at(&self) -> Duration {
         Duration::from_millis(self.at_ms)

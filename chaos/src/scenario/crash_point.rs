@@ -34,8 +34,10 @@ impl CrashPoint {
     pub(crate) const JOINT: &str = "ledger.apply.joint";
     /// The point at which a firewall drops every packet, as if the machine were dead.
     pub const MACHINE: &str = "machine";
-    /// The points that a firewall can block: all listeners, the one for peers, or the machine.
-    pub(crate) const FIREWALL: [&str; 3] = ["listen", "listen.peer", Self::MACHINE];
+    pub(crate) const ALL_PORTS: &str = "listen";
+    pub(crate) const PEER_PORT: &str = "listen.peer";
+    /// The points that a firewall can block.
+    pub(crate) const FIREWALL: [&str; 3] = [Self::ALL_PORTS, Self::PEER_PORT, Self::MACHINE];
 
     pub const fn named(name: &'static str) -> Self {
         Self(name)

@@ -3,7 +3,7 @@
 //! The parser gives its errors only as text, so the tests pin each wording that is read here. Any
 //! other message is passed on unchanged, with its key.
 
-use crate::{Required, limits};
+use crate::{Required, limits, names};
 
 const MANUAL: &str = "docs/reference/scenario-keys.md";
 
@@ -90,6 +90,10 @@ fn suggest(key: &str, given: &str, expected: &str) -> String {
     // of their table is read.
     known.extend((key == "traffic").then_some("like"));
     known.extend((key == "required").then_some(Required::SNAPSHOT_INSTALLS));
+    if key == "required" || key.starts_with("faults.") && key.ends_with(".kind") {
+        known.extend(names::of_variants());
+    }
+
     known.sort_by(|a, b| similarity(given, b).total_cmp(&similarity(given, a)));
     if let Some(closest) = known.first()
         && similarity(given, closest) >= limits::SUGGESTION_SIMILARITY_MIN

@@ -26,6 +26,7 @@ mod kinds;
 mod limit;
 pub mod limits;
 mod mistake;
+mod names;
 mod network;
 mod parameters;
 mod refunds;
@@ -39,7 +40,7 @@ use std::ops::Not;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, bail};
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::{Bounds, RequiredFault};
 
@@ -56,6 +57,7 @@ pub use guards::{Guards, MoneyAtRisk, RealTraffic};
 pub use kinds::FaultKind;
 pub use limit::Limit;
 pub use mistake::Mistake;
+pub use names::from_toml;
 pub use network::{BackEnd, Network, Packets};
 pub use parameters::Parameters;
 pub use refunds::{Mishap, RefundTimes, Refunds};
@@ -313,15 +315,15 @@ impl Scenario {
     /// As [`Self::load`].
     pub fn parse(text: &str) -> anyhow::Result<Self> {
         // The text is first read as it is, so that an error has its line number.
-        let given: Self =
-            toml::from_str(text).map_err(|error| anyhow!(errors::explain(text, error)))?;
+        let given: Self = from_toml(text)?;
 
-        let file: toml::Table = text.parse()?;
+        let file: toml::Table = from_toml(text)?;
         let mut whole = implied::settings(&file, &given);
         merge(&mut whole, &file);
 
-        let scenario: Self = whole.try_into()?;
+        let mut scenario: Self = whole.try_into()?;
         validate(&scenario)?;
+        scenario.require_variants(text)?;
         Ok(scenario)
     }
 

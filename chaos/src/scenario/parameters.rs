@@ -9,7 +9,7 @@ use super::{CrashPoint, FaultEffect, FaultKind, Limit, Packets, Span};
 #[serde(deny_unknown_fields, default)]
 pub struct Parameters {
     /// For slow links: the delay in each direction, plus up to half as much jitter. For slow disks
-    /// and providers: the exact delay. For pauses: the length of each of many pauses.
+    /// and providers: the exact delay. For starvation: the length of each of many pauses.
     pub delay: Option<Span>,
     /// For lossy and corrupting links.
     pub packets: Option<Packets>,
@@ -23,19 +23,11 @@ pub struct Parameters {
 }
 
 impl Parameters {
-    /// The effect that `kind` has with these parameters. A `delay` makes `isolate-follower` the
-    /// counterpart of `slow-leader`.
+    /// The effect that `kind` has with these parameters. Only `slow-follower` differs from its
+    /// kind in this.
     #[must_use]
     pub fn effect_of(&self, kind: FaultKind) -> FaultEffect {
         let only_delays = kind == FaultKind::IsolateFollower && self.delay.is_some();
         if only_delays { FaultEffect::Slows } else { kind.effect() }
-    }
-
-    /// The point or the delay, in words that follow the kind's name. Empty if there is neither.
-    #[must_use]
-    pub fn suffix(&self) -> String {
-        let point = self.point.map(|point| format!(" at {}", point.name()));
-        let delay = self.delay.map(|delay| format!(" with delay {delay}"));
-        point.or(delay).unwrap_or_default()
     }
 }

@@ -20,6 +20,28 @@ fn built_in_scenarios_are_valid_and_match_file_names() {
     }
 }
 
+/// V15 compares at least 50 orders and 50 payments from before the faults with as many from after
+/// them. The margin allows for buyers who do not pay, and for a last fault that heals late.
+#[test]
+fn built_in_scenarios_have_enough_orders_around_their_faults() {
+    const ORDERS_MIN: u64 = 75;
+    const LATE_HEAL_MS: u64 = 1_000;
+
+    for (name, text) in BUILT_IN {
+        let Scenario { phases, traffic, faults, bounds, .. } = Scenario::parse(text).unwrap();
+        if faults.kinds().next().is_none() {
+            continue;
+        }
+
+        let unmeasured_ms = bounds.whole_again.ms() + bounds.p99_floor.ms() + LATE_HEAL_MS;
+        let after_ms = phases.settle.ms().saturating_sub(unmeasured_ms);
+        for period_ms in [phases.warm_up.ms(), after_ms] {
+            let orders = period_ms * u64::from(traffic.orders.per_second()) / 1_000;
+            assert!(orders >= ORDERS_MIN, "{name}: {orders} orders in {period_ms} ms");
+        }
+    }
+}
+
 #[test]
 fn unknown_key_is_named_in_error() {
     let error = error_of(&smoke_with("[phases]", "[phases]\ncool_down = \"3s\""));
@@ -73,9 +95,19 @@ fn fault_parameters_and_cluster_size_are_validated() {
 #[test]
 fn point_must_suit_its_fault() {
     for (name, from, to, expected) in [
-        ("grey-failures", "\"listen.peer\"", "\"ledger.apply.joint\"", "must be one of listen,"),
+        (
+            "grey-failures",
+            "\"block-ports-leader\"",
+            "\"isolate-leader\"\npoint = \"ledger.apply.joint\"",
+            "must be one of listen,",
+        ),
         ("grey-failures", "\"switch\"", "\"proxies\"", "needs a firewall"),
-        ("replace-interrupted", "\"lose-disk-follower\"", "\"crash-leader\"", "one of log."),
+        (
+            "replace-interrupted",
+            "\"interrupt-replacement\"",
+            "\"crash-leader\"\npoint = \"ledger.apply.joint\"",
+            "one of log.",
+        ),
         ("replace-interrupted", "[guards]", "[guards]\nquorum_margin = 0", "the leader down too"),
     ] {
         let (scenario, text) = Scenario::load(name).unwrap();

@@ -4,7 +4,9 @@
 //! states. Either `faults` or `lasting` adds the schedule.
 
 use anyhow::Context;
-use stampede_chaos_scenario::{Arrivals, BackEnd, Faults, Policy, Rate, Scenario, Share, Span};
+use stampede_chaos_scenario::{
+    Arrivals, BackEnd, Faults, Policy, Rate, Scenario, Share, Span, from_toml,
+};
 
 use super::draft::{Draft, configure, use_deployed_profile};
 use super::faults;
@@ -34,7 +36,7 @@ pub(super) struct Generator {
 impl Generator {
     pub(super) fn new(host: Host) -> anyhow::Result<Self> {
         let parts = toml::from_str(PARTS).context("parsing the parts of explored scenarios")?;
-        let lasting = toml::from_str(lasting::PARTS).context("parsing the lasting faults")?;
+        let lasting = from_toml(lasting::PARTS).context("parsing the lasting faults")?;
         let mut disasters = Vec::new();
         for name in DISASTERS {
             let (scenario, _) = Scenario::load(name)?;

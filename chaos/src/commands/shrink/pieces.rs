@@ -81,10 +81,11 @@ impl Pieces {
     #[must_use]
     pub(super) fn names(&self, places: &[usize]) -> String {
         let name = |place: &usize| match self.pieces[*place] {
-            Piece::At(one) => format!("{} at {}", one.kind.name(), one.at),
+            Piece::At(one) => format!("{} at {}", one.kind.name_with(&one.parameters()), one.at),
             Piece::When { condition, fault } => {
                 let when = &self.whole.faults.when[condition];
-                format!("{} when {}", when.faults[fault].kind.name(), when.state)
+                let one = &when.faults[fault];
+                format!("{} when {}", one.kind.name_with(&one.parameters()), when.state)
             }
         };
         let names: Vec<String> = places.iter().map(name).collect();

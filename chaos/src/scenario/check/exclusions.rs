@@ -3,9 +3,11 @@
 //! The table in `docs/reference/scenario-keys.md` is generated from this file. After a change, run
 //! `make generate`.
 
-use anyhow::bail;
+use std::collections::BTreeSet;
 
-use crate::{BackEnd, FaultEffect, FaultKind, Scenario, Share};
+use anyhow::ensure;
+
+use crate::{BackEnd, CrashPoint, FaultEffect, FaultKind, Parameters, Scenario, Share};
 
 /// A feature's name in Markdown, and the test of whether a scenario uses it.
 struct Feature(&'static str, fn(&Scenario) -> bool);
@@ -190,7 +192,7 @@ const GIVE_UP: Feature =
 const REPLACEMENT: Feature = Feature("`lose-disk-follower` or `give-up-member`", |it| {
     it.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks)
 });
-const INTERRUPTED_REPLACEMENT: Feature = Feature("`lose-disk-follower` with a `point`", |it| {
+const INTERRUPTED_REPLACEMENT: Feature = Feature("`interrupt-replacement`", |it| {
     let mut faults = it.faults.with_parameters();
     faults.any(|(kind, given)| kind == FaultKind::LoseDiskFollower && given.point.is_some())
 });
@@ -200,20 +202,61 @@ const MEMORY: Feature = Feature("`bounds.memory`", |it| it.bounds.memory.is_some
 const QUORUM_MARGIN: Feature =
     Feature("`guards.quorum_margin`", |it| it.guards.quorum_margin.is_some());
 
+/// The error has a line for every conflict, and for every fault whose substitute would avoid one.
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
-    for Exclusion { any_of, excludes, reason } in EXCLUSIONS {
-        if let Some(one) = first_used(any_of, scenario)
-            && let Some(other) = first_used(excludes, scenario)
-        {
-            let message = format!("{one} cannot be combined with {other}: {reason}");
-            bail!(message.replace('`', ""));
-        }
+    let mut lines = conflicts(scenario);
+
+    let mut on_proxies = scenario.clone();
+    on_proxies.network.back_end = BackEnd::Proxies;
+    if conflicts(&on_proxies) != lines {
+        lines.extend(substitutes(scenario));
     }
+
+    ensure!(lines.is_empty(), "{}", lines.join("\n  "));
     Ok(())
 }
 
-fn first_used(features: &[Feature], scenario: &Scenario) -> Option<&'static str> {
-    features.iter().find_map(|Feature(name, is_used)| is_used(scenario).then_some(*name))
+fn conflicts(scenario: &Scenario) -> Vec<String> {
+    let describe = |Exclusion { any_of, excludes, reason }: &Exclusion| {
+        let ones = used(any_of, scenario)?.join(" and ");
+        let others = used(excludes, scenario)?.join(" or ");
+        Some(format!("{ones} cannot be combined with {others}: {reason}").replace('`', ""))
+    };
+    EXCLUSIONS.iter().filter_map(describe).collect()
+}
+
+/// The names of those features that the scenario uses, if it uses any.
+fn used(features: &[Feature], scenario: &Scenario) -> Option<Vec<&'static str>> {
+    let used = features.iter().filter(|Feature(_, is_used)| is_used(scenario));
+    let names: Vec<&str> = used.map(|Feature(name, _)| *name).collect();
+    (!names.is_empty()).then_some(names)
+}
+
+/// Suggests a substitute for each fault that the proxies cannot inject.
+fn substitutes(scenario: &Scenario) -> BTreeSet<String> {
+    let suggest = |(kind, parameters): (FaultKind, Parameters)| {
+        let substitute = substitute(kind, &parameters)?;
+        let is_excluded = scenario.disaster.is_some() && substitute.effect() != FaultEffect::Pauses;
+        (!is_excluded).then(|| {
+            format!(
+                "with network.back_end = \"proxies\", the nearest substitute for {} is {}",
+                kind.name_with(&parameters),
+                substitute.name()
+            )
+        })
+    };
+    scenario.faults.with_parameters().filter_map(suggest).collect()
+}
+
+fn substitute(kind: FaultKind, parameters: &Parameters) -> Option<FaultKind> {
+    match (kind, parameters.point.map(CrashPoint::name)) {
+        (FaultKind::LossyLinks | FaultKind::CorruptLinks, _) => Some(FaultKind::SlowLeader),
+        (_, Some(CrashPoint::PEER_PORT)) => Some(kind),
+        // A paused node also leaves its peers and its clients without an answer.
+        (FaultKind::IsolateLeader, Some(_)) => Some(FaultKind::PauseLeader),
+        (FaultKind::IsolateFollower, Some(_)) => Some(FaultKind::PauseFollower),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -242,6 +285,37 @@ mod tests {
     #[test]
     fn generated_exclusions_are_current() {
         stampede_chaos_util::manual::assert_table_is_current(PAGE, BEGIN, END, &markdown_table());
+    }
+
+    #[test]
+    fn one_error_has_every_conflict_and_the_nearest_substitute() {
+        let parse = |back_end: &str, kind: &str| {
+            Scenario::parse(&format!(
+                "name = 'mine'
+                hypothesis = 'it holds'
+                cluster.nodes = 3
+                network.back_end = '{back_end}'
+                phases = {{ warm_up = '2s', faults = '20s', settle = '6s' }}
+                traffic.like = 'ordinary'
+                faults.at = [{{ kind = '{kind}', at = '1s', lasts = '1s' }}]
+                [refunds]
+                [documents]
+                [portals.webhooks]"
+            ))
+        };
+
+        // With the proxies, the error anticipates the conflicts of the back end that it advises.
+        for back_end in ["proxies", "switch"] {
+            let error = parse(back_end, "dead-machine").unwrap_err().to_string();
+            for expected in [
+                "refunds and portals.webhooks cannot be combined with a network.back_end",
+                "documents cannot be combined with a network.back_end",
+                "the nearest substitute for dead-machine is pause-leader",
+            ] {
+                assert!(error.contains(expected), "{error}");
+            }
+        }
+        parse("proxies", "pause-leader").unwrap();
     }
 
     #[test]

@@ -282,7 +282,7 @@ fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
         check_when(scenario, when)?;
     }
     for (kind, count) in &scenario.required.faults {
-        let planned = planned_count(scenario, *kind);
+        let planned: u32 = scenario.planned_by_name(*kind).values().sum();
         ensure!(
             *count <= planned,
             "required.{} is {count}, but only {planned} are planned",
@@ -331,7 +331,7 @@ fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
     };
     let beside = count(&|one| one.beside);
     for one in random.iter().filter(|one| one.beside) {
-        let name = one.kind.name();
+        let name = one.kind.name_with(&one.parameters());
         let suitable = count(&|host| !host.beside && one.kind.can_be_beside(host.kind));
         ensure!(
             suitable >= beside,
@@ -366,13 +366,13 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
             limits::OVERLAPPING_FAULT_MAX,
         )?;
         check_kind("faults.when.faults", scenario, one.kind, &one.parameters())?;
-        let name = one.kind.name();
+        let name = one.kind.name_with(&one.parameters());
         let group = one.kind.effect().means();
         let other = when.faults[..at].iter().find(|other| other.kind.effect().means() == group);
         ensure!(
             other.is_none(),
             "faults.when.faults: {name} and {} overlap, and undoing one would undo the other",
-            other.map_or("", |other| other.kind.name())
+            other.map_or("", |other| other.kind.name_with(&other.parameters()))
         );
         ensure!(
             one.kind.leaves_majority_alone() || when.faults.len() == 1,
@@ -424,23 +424,12 @@ fn check_kind(
 ) -> anyhow::Result<()> {
     let nodes = scenario.cluster.nodes;
     let least = kind.nodes_min();
-    let name = kind.name();
+    let name = kind.name_with(parameters);
     ensure!(
         nodes >= least,
         "{key}: {name} needs a cluster of at least {least} nodes, but cluster.nodes is {nodes}"
     );
     parameters::check(key, scenario, kind, parameters)
-}
-
-fn planned_count(scenario: &Scenario, kind: FaultKind) -> u32 {
-    let random: u32 =
-        scenario.faults.random.iter().filter(|one| one.kind == kind).map(|one| one.count).sum();
-    let fixed = scenario.faults.at.iter().filter(|one| one.kind == kind);
-    let at: u32 = fixed.flat_map(|one| one.times_ms(scenario.phases.faults)).map(|_| 1).sum();
-    let by_condition = |when: &FaultsWhen| {
-        when.faults.iter().filter(|one| one.kind == kind).map(|_| when.times).sum::<u32>()
-    };
-    random + at + scenario.faults.when.iter().map(by_condition).sum::<u32>()
 }
 
 fn check_range<T: PartialOrd + Display>(key: &str, value: T, min: T, max: T) -> anyhow::Result<()> {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 
-use super::{check_range, check_span_range};
+use super::{check_range, check_span_range, exclusions};
 use crate::{
     BackEnd, CrashPoint, FaultEffect, FaultKind, Limit, Packets, Parameters, Scenario, Share, Size,
     limits,
@@ -22,10 +22,10 @@ pub(super) fn check(
     kind: FaultKind,
     given: &Parameters,
 ) -> anyhow::Result<()> {
-    let name = kind.name();
+    let name = kind.name_with(given);
     let isolates_one = matches!(kind, FaultKind::IsolateLeader | FaultKind::IsolateFollower);
     let effect = given.effect_of(kind);
-    check_back_end(key, scenario.network.back_end, name, effect)?;
+    check_back_end(key, scenario, name, effect)?;
     let required_for = |wanted: FaultEffect| {
         if effect == wanted { Presence::Required } else { Presence::Forbidden }
     };
@@ -75,10 +75,9 @@ pub(super) fn check(
             "{key}: the point of {name} must be one of {}",
             points.join(", ")
         );
-        ensure!(
-            !isolates_one || scenario.network.back_end != BackEnd::Proxies,
-            "{key}: {name} with a point needs a firewall; set network.back_end = \"switch\""
-        );
+        if isolates_one && scenario.network.back_end == BackEnd::Proxies {
+            bail!("{key}: {name} needs a firewall; {}", advise(scenario, BackEnd::Switch));
+        }
     }
     if let Some(limit) = given.limit {
         check_limit(key, kind, limit)?;
@@ -123,10 +122,11 @@ const fn affects_packets(effect: FaultEffect) -> bool {
 
 fn check_back_end(
     key: &str,
-    back_end: BackEnd,
+    scenario: &Scenario,
     name: &str,
     effect: FaultEffect,
 ) -> anyhow::Result<()> {
+    let back_end = scenario.network.back_end;
     let is_supported = match back_end {
         // The switch sees packets, not connections.
         BackEnd::Switch => effect != FaultEffect::Resets,
@@ -135,15 +135,30 @@ fn check_back_end(
             !affects_packets(effect) && !matches!(effect, FaultEffect::Slows | FaultEffect::Resets)
         }
     };
-    // The proxies need no root, and support every fault except packet loss and corruption.
-    let suitable = if affects_packets(effect) { BackEnd::Switch } else { BackEnd::Proxies };
+
+    // The proxies need no root, but cannot lose packets or block a port.
+    let needs_switch =
+        affects_packets(effect) || effect == FaultEffect::Slows && scenario.faults.need_firewall();
+    let suitable = if needs_switch { BackEnd::Switch } else { BackEnd::Proxies };
     ensure!(
         is_supported,
-        "{key}: {name} is not supported by network.back_end {:?}; set network.back_end = {:?}",
+        "{key}: {name} is not supported by network.back_end {:?}; {}",
         back_end.name(),
-        suitable.name()
+        advise(scenario, suitable)
     );
     Ok(())
+}
+
+/// Advises another back end, and lists the conflicts that the scenario would have with it.
+fn advise(scenario: &Scenario, back_end: BackEnd) -> String {
+    let advice = format!("set network.back_end = {:?}", back_end.name());
+
+    let mut changed = scenario.clone();
+    changed.network.back_end = back_end;
+    match exclusions::check(&changed) {
+        Ok(()) => advice,
+        Err(conflicts) => format!("{advice}, but then:\n  {conflicts}"),
+    }
 }
 
 fn check_packets(key: &str, kind: FaultKind, packets: &Packets) -> anyhow::Result<()> {
