@@ -4,7 +4,10 @@ use std::fs;
 use std::process::Command;
 
 use serde_json::json;
+use stampede_chaos_checks::verdict::Ruling;
 use stampede_chaos_history::{Outcome, Record, RunFolder};
+use stampede_chaos_proto::admin::ScanHeader;
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
 use stampede_chaos_run::recheck::recheck;
 use stampede_chaos_util::stats::{MS, ms, wall_time};
 
@@ -85,6 +88,60 @@ fn divergence_is_dated_when_it_was_seen_and_not_when_its_entry_was_committed() {
     let cause = &verdict.explanation.unwrap().checks[0];
     assert!(cause.text.ends_with("different ledgers after log entry 5"), "{cause:?}");
     assert_eq!(cause.at_ms, Some(ms(at_ns)));
+}
+
+/// Removes the orders of three stamps from node 3's scan, and lets `alter` change its header.
+fn sentence_for_missing_orders(alter: impl FnOnce(&mut ScanHeader)) -> String {
+    let drills = tempfile::tempdir().unwrap();
+    let mut run = clean(7, 600, 12);
+    let scan = run.scans.get_mut(&3).unwrap();
+    scan.retain(|item| !matches!(&item.item, Some(Item::Order(order)) if order.quantity == 3));
+    let Some(Item::Header(header)) = &mut scan[0].item else { panic!("a scan has a header") };
+    alter(header);
+
+    let verdict = recheck(&run.write(&drills.path().join("run"))).unwrap();
+    assert_eq!(verdict.safety, Some(Ruling::Violated));
+    verdict.explanation.unwrap().sentence
+}
+
+#[test]
+fn incomplete_scan_is_the_cause_only_if_the_ledger_is_intact() {
+    let skipped = sentence_for_missing_orders(|_| {});
+    assert!(skipped.contains("the scan of node 3 is incomplete: it lacks "), "{skipped}");
+
+    for lost in [
+        sentence_for_missing_orders(|header| header.scanned_digest = "00ff".into()),
+        sentence_for_missing_orders(|header| header.totals.as_mut().unwrap().orders_issued -= 1),
+    ] {
+        assert!(!lost.contains("incomplete"), "{lost}");
+    }
+}
+
+#[test]
+fn people_read_a_faults_name_and_programs_its_kind() {
+    let drills = tempfile::tempdir().unwrap();
+    let mut run = clean(7, 600, 12);
+    let mut number = 0;
+    for record in &mut run.records {
+        if let Record::Fault(event) = record {
+            event.kind = "isolate-leader".into();
+            number = event.fault;
+        }
+    }
+    let last =
+        json!({ "number": number, "kind": "isolate-leader", "parameters": { "point": "machine" } });
+    run.facts.plan = json!({ "when": [{ "rounds": [[last]] }] });
+    let folder = run.write(&drills.path().join("run"));
+
+    let verdict = recheck(&folder).unwrap();
+    assert_eq!(json!(verdict.faults), json!({ "isolate-leader": 2 }));
+    assert!(verdict.fault_times.iter().all(|fault| fault.kind == "isolate-leader"));
+    assert_eq!(json!(verdict.faults_by_name()), json!({ "dead-machine": 1, "isolate-leader": 1 }));
+
+    let page = fs::read_to_string(folder.report()).unwrap();
+    for text in [printed("recheck", &folder), printed("show", &folder), page] {
+        assert!(text.contains("dead-machine"), "{text}");
+    }
 }
 
 #[test]

@@ -160,19 +160,24 @@ fn apply_recovery(
         replacements = held.substitutes.len() as u64;
         held.allocated.extend(held.substitutes.iter().map(|number| (*number, 1)));
     }
-    let kept = (series.restored, series.replacements);
-    if kept != (restored, replacements) {
+    let counts = [
+        ("restored", series.restored, restored),
+        ("replacement", series.replacements, replacements),
+    ];
+    if let Some(difference) = difference(&counts, "records") {
         finding.violated(&[], Some(index), || {
-            let code = &series.series_code;
-            let sums = (restored, replacements);
-            format!(
-                "node {node}: series {code} counts (restored, replacements) {}, but its \
-                 records sum to {}",
-                plain(&kept),
-                plain(&sums)
-            )
+            format!("node {node}: series {} {difference}", series.series_code)
         });
     }
+}
+
+/// Describes the counts that differ. Each has its name, the series' value and the sum of `source`.
+fn difference(counts: &[(&str, u64, u64)], source: &str) -> Option<String> {
+    let describe = |(name, kept, sum): &(&str, u64, u64)| {
+        (kept != sum).then(|| format!("{kept} {name} serials, but its {source} sum to {sum}"))
+    };
+    let differences: Vec<String> = counts.iter().filter_map(describe).collect();
+    (!differences.is_empty()).then(|| format!("counts {}", differences.join("; and ")))
 }
 
 fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, finding: &mut Finding) {
@@ -196,17 +201,20 @@ fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, findi
         }
         next = first.saturating_add(u64::from(quantity));
     }
-    let sums = (held.issued, held.voided, held.reserved);
-    let kept = (series.issued, series.voided, series.reserved);
+
+    let counts = [
+        ("issued", series.issued, held.issued),
+        ("voided", series.voided, held.voided),
+        ("reserved", series.reserved, held.reserved),
+    ];
     let taken = held.issued.saturating_add(held.voided).saturating_add(held.reserved);
-    if sums != kept || taken > series.capacity {
+    if let Some(difference) = difference(&counts, "orders") {
+        finding.violated(&[], Some(index), || format!("node {node}: series {code} {difference}"));
+    } else if taken > series.capacity {
         finding.violated(&[], Some(index), || {
             let capacity = series.capacity;
             format!(
-                "node {node}: series {code} counts (issued, voided, reserved) {} of \
-                 {capacity}, but its orders sum to {}",
-                plain(&kept),
-                plain(&sums)
+                "node {node}: series {code} has {capacity} serials, but its orders hold {taken}"
             )
         });
     }

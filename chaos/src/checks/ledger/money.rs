@@ -5,7 +5,7 @@ use stampede_chaos_history::{
     withdrawn_idr,
 };
 use stampede_chaos_util::hash::Map;
-use stampede_chaos_util::plain::{differing, plain};
+use stampede_chaos_util::plain::differing;
 
 use super::reversals::given_idr;
 use crate::evidence::ScanRecords;
@@ -50,15 +50,7 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
             continue;
         }
         finding.checked += 1;
-        if !balances(&totals) {
-            finding.violated(&[], Some(index), || {
-                format!(
-                    "node {node}: received + lost does not equal issued + fees + held + refund \
-                     due + refunded + reversed: {}",
-                    plain(&totals)
-                )
-            });
-        } else if let Some(expected) = replay.totals_at(index)
+        if let Some(expected) = replay.totals_at(index)
             && *expected != totals
         {
             finding.violated(&[], Some(index), || {
@@ -67,6 +59,11 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
                     differing(&totals, expected),
                     differing(expected, &totals)
                 )
+            });
+        } else if !balances(&totals) {
+            finding.violated(&[], Some(index), || {
+                let unaccounted_idr = totals.unaccounted_idr();
+                format!("node {node}: the totals are out of balance by {unaccounted_idr} IDR")
             });
         }
     }

@@ -217,6 +217,7 @@ impl Replay {
                         &ledger,
                         node,
                         &scan.header,
+                        evidence.last_ns,
                         scans,
                         links,
                     ));

@@ -16,11 +16,12 @@ use crate::evidence::{Common, ScanSorter, Scanned, ShardKeys};
 
 /// Compares in both directions: every scanned record is in the model, and every record of the model
 /// was scanned. A scan that cannot be read to its end gives an empty finding, because it is a gap
-/// in the evidence.
+/// in the evidence. `at_ns` is the time at which the scan counts as seen.
 pub(crate) fn compare(
     ledger: &Ledger,
     node: u16,
     header: &ScanHeader,
+    at_ns: u64,
     scans: &mut ScanSorter,
     links: &ShardKeys,
 ) -> Finding {
@@ -31,9 +32,28 @@ pub(crate) fn compare(
     else {
         return Finding::default();
     };
+    let scanned_records_match = faults.finding.violations == 0;
+
     report_missing(ledger, &there, &mut faults);
+    let missing = faults.finding.violations;
     compare_common(ledger, header, common, &mut faults);
+
+    // Every other check would blame the ledger for the records that the scan left out.
+    if scanned_records_match && missing > 0 && ledger_is_intact(ledger, header) {
+        let text = format!(
+            "the scan of node {node} is incomplete: it lacks {missing} of the log's records, \
+             although the node's totals agree with the log"
+        );
+        finding.violated_as_cause(at_ns, &[], text);
+    }
     finding
+}
+
+/// Whether the node's totals are the model's, and its stored records match its digest. The node
+/// computes that digest apart from the records that it sends.
+fn ledger_is_intact(ledger: &Ledger, header: &ScanHeader) -> bool {
+    let totals = header.totals.as_ref().map(wire::totals);
+    totals == Some(ledger.totals) && header.digest == header.scanned_digest
 }
 
 /// Records the mismatches of one scan.

@@ -180,7 +180,7 @@ fn v7_wrong_amount_survives_its_correction() {
 
 #[test]
 fn v6_loss_is_missing_from_the_totals() {
-    violates(&[("V6", "received + lost does not equal")], |run| {
+    violates(&[("V6", "the totals have lost idr 0, but the log gives lost idr ")], |run| {
         let last = run.records.iter_mut().rev().find_map(|record| {
             if let Record::Status(sample) = record { sample.totals.as_mut() } else { None }
         });

@@ -134,5 +134,8 @@ fn totals_are_checked_only_where_the_log_is_known() {
             (checked, checked),
             "{applied_index} {hole}"
         );
+        for violation in finding.shown {
+            assert_eq!(violation.text, "node 0: the totals are out of balance by 1 IDR");
+        }
     }
 }
