@@ -8,6 +8,7 @@ use bytes::Bytes;
 use hyper::HeaderMap;
 use prost::Message;
 use stampede_transport::security::Dialer;
+use tokio::runtime::Handle;
 
 use crate::load::grpc::Connection;
 use crate::support::cluster::Cluster;
@@ -24,15 +25,27 @@ pub struct Client {
 }
 
 impl Client {
-    /// Returns `count` clients of the leader.
-    pub async fn many(cluster: &Cluster, count: usize) -> Result<Vec<Arc<Self>>, BenchError> {
-        let connections = cluster.connections(cluster.leader().await, "portal", count).await?;
-        let client = |connection| Self {
-            connection: Mutex::new(connection),
-            is_reconnecting: AtomicBool::new(false),
-            addresses: cluster.nodes().map(|node| cluster.client_address(node)).collect(),
-        };
-        Ok(connections.into_iter().map(client).map(Arc::new).collect())
+    /// Returns `count` clients of the leader, whose connections are served by `runtime`.
+    pub async fn many(
+        cluster: &Cluster,
+        count: usize,
+        runtime: &Handle,
+    ) -> Result<Vec<Arc<Self>>, BenchError> {
+        let leader = cluster.client_address(cluster.leader().await);
+        let mut clients = Vec::new();
+        for _ in 0..count {
+            let leader = leader.clone();
+            let opening = async move { Connection::open(&leader, &Dialer::Plaintext).await };
+            let opened = runtime.spawn(opening).await.expect("no panic");
+            let connection = opened.map_err(|status| BenchError::failed("connecting", status))?;
+
+            clients.push(Arc::new(Self {
+                connection: Mutex::new(connection),
+                is_reconnecting: AtomicBool::new(false),
+                addresses: cluster.nodes().map(|node| cluster.client_address(node)).collect(),
+            }));
+        }
+        Ok(clients)
     }
 
     /// Returns the response and the headers with its status, or `None` if the connection is broken.

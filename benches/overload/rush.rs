@@ -1,12 +1,13 @@
 //! Open-loop load: buyers arrive whether or not earlier ones were served.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt as _;
 use hyper::HeaderMap;
-use prost::Message as _;
+use prost::Message;
+use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinSet;
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
@@ -26,6 +27,11 @@ const TICK: Duration = Duration::from_millis(5);
 const RAMP_UP: Duration = Duration::from_secs(3);
 const PAYMENT_RETRY_PAUSE: Duration = Duration::from_millis(100);
 const PAYMENT_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// A gateway is another machine, so its calls must not wait for the portals' tasks.
+static GATEWAY: LazyLock<Runtime> = LazyLock::new(|| {
+    Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("a runtime")
+});
 
 /// The result of one rush.
 pub struct Outcome {
@@ -111,10 +117,10 @@ pub struct Rush {
 
 impl Rush {
     pub async fn at_leader(cluster: &Cluster, policy: BackoffPolicy) -> Result<Self, BenchError> {
-        let portals = Client::many(cluster, PORTALS).await?;
+        let portals = Client::many(cluster, PORTALS, &Handle::current()).await?;
         Ok(Self {
             portals: portals.into_iter().map(|client| Portal::new(client, policy)).collect(),
-            gateway: Client::many(cluster, GATEWAY_CONNECTIONS).await?,
+            gateway: Client::many(cluster, GATEWAY_CONNECTIONS, GATEWAY.handle()).await?,
         })
     }
 
@@ -189,6 +195,15 @@ async fn buy_once(
         return Ok(None);
     }
 
+    GATEWAY.spawn(pay(gateway, payment, counts)).await.expect("no panic").map(Some)
+}
+
+/// Returns the time until the payment was accepted.
+async fn pay(
+    gateway: Arc<Client>,
+    payment: impl Message,
+    counts: Arc<Counts>,
+) -> Result<Duration, BenchError> {
     let begun = Instant::now();
     while begun.elapsed() < PAYMENT_TIME_MAX {
         let (response, headers) =
@@ -197,7 +212,7 @@ async fn buy_once(
             let paid = PaymentResponse::decode(response).expect("a valid response");
             paid.check().map_err(|status| BenchError::call("a payment", &status))?;
             counts.issued.fetch_add(1, Ordering::Relaxed);
-            return Ok(Some(begun.elapsed()));
+            return Ok(begun.elapsed());
         }
 
         let is_shed = code_in(&headers) == Some(Code::ResourceExhausted);
