@@ -10,7 +10,7 @@ use super::connection::known_clusters::KnownClusters;
 use super::connection::sealer::Sealers;
 use super::connection::{Servers, addresses};
 use super::output::Format;
-use super::security::context;
+use super::security::context::{self, Context};
 use super::values;
 use crate::limits::CLI_TIMEOUT;
 
@@ -28,6 +28,9 @@ pub(super) struct Global {
     /// Context that provides the addresses and credentials, or `none` [default: the current one]
     #[arg(long, global = true, value_name = "NAME", env = "STAMPEDE_CONTEXT")]
     pub(super) context: Option<String>,
+    /// The selected context and its name.
+    #[arg(skip)]
+    selected: Option<(String, Context)>,
     /// Use TLS: folder with ca.crt, and with tls.crt and tls.key for a client certificate
     #[arg(long, global = true, value_name = "DIR", env = "STAMPEDE_TLS_DIR")]
     pub(super) tls_dir: Option<String>,
@@ -56,6 +59,7 @@ impl Global {
     pub(super) fn servers(&self) -> Servers {
         Servers {
             addresses: self.server.clone(),
+            context: self.context_of(&self.server),
             flag: "--server",
             timeout: self.timeout,
             credentials: self.credentials.clone(),
@@ -65,6 +69,7 @@ impl Global {
     pub(super) fn admins(&self) -> Servers {
         Servers {
             addresses: self.admin.clone(),
+            context: self.context_of(&self.admin),
             flag: "--admin",
             timeout: self.timeout,
             credentials: self.credentials.clone(),
@@ -77,10 +82,17 @@ impl Global {
         let given = addresses::SEALER.resolve_urls(given)?;
         let addresses = if given.is_empty() { self.sealer.clone() } else { given };
         Ok(Sealers {
+            context: self.context_of(&addresses),
             addresses,
             timeout: self.given_timeout,
             credentials: self.credentials.clone(),
         })
+    }
+
+    /// Returns the name of the selected context, if it has one of these addresses.
+    pub(super) fn context_of(&self, addresses: &[String]) -> Option<String> {
+        let (name, context) = self.selected.as_ref()?;
+        addresses.iter().any(|address| context.has_address(address)).then(|| name.clone())
     }
 
     /// Returns the admin port of one node.
@@ -98,8 +110,11 @@ impl Global {
     pub(super) fn in_context(self) -> Result<Self, Failure> {
         let selected = context::selected(self.context.as_deref())?;
         let contexts_file = context::file().filter(|_| selected.is_some());
-        let context = selected.unwrap_or_default().overridden_by(&self)?;
+        let (_, saved) = selected.clone().unwrap_or_default();
+        let context = saved.overridden_by(&self)?;
+
         Ok(Self {
+            selected,
             known_clusters: KnownClusters::new(context.tls_dir.as_deref(), contexts_file),
             server: addresses::SERVER.or_default(context.server),
             admin: addresses::ADMIN.or_default(context.admin),

@@ -13,6 +13,7 @@ pub(super) mod known_clusters;
 pub(super) mod resolve;
 pub(super) mod sealer;
 
+use std::sync::Once;
 use std::time::Duration;
 
 use stampede_base::exit::{Code, Failure};
@@ -28,11 +29,14 @@ use self::advice::{ALREADY_INITIALIZED, MEMBERS_INVALID, advice, after_restore};
 use self::clients::Client;
 use self::credentials::Credentials;
 use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_RETRY_DELAY};
+use crate::output::note;
 
 /// Client or admin addresses, and the timeout of the command.
 #[derive(Debug, Clone)]
 pub(super) struct Servers {
     pub(super) addresses: Vec<String>,
+    /// The context that the addresses come from, if any.
+    pub(super) context: Option<String>,
     /// `--server` or `--admin`, for use in error messages.
     pub(super) flag: &'static str,
     pub(super) timeout: Duration,
@@ -61,6 +65,20 @@ impl Call {
         again: impl Into<String>,
     ) -> Self {
         Self { action: doing, check_command: Some(ask.into()), retry_command: Some(again.into()) }
+    }
+
+    const fn is_write(&self) -> bool {
+        self.check_command.is_some()
+    }
+}
+
+/// Names the context before a command's first write. A saved context can lead to production
+/// although the command line shows no address.
+pub(super) fn announce_write(context: Option<&str>, action: &str) {
+    static ANNOUNCED: Once = Once::new();
+
+    if let Some(context) = context {
+        ANNOUNCED.call_once(|| note!("context {context}: {action}"));
     }
 }
 
@@ -154,6 +172,10 @@ impl Servers {
         send: impl AsyncFn(Attempt) -> Result<Response<T>, Status>,
     ) -> Result<T, Failure> {
         self.addresses.iter().try_for_each(|address| self.credentials.check(address))?;
+        if call.is_write() {
+            announce_write(self.context.as_deref(), call.action);
+        }
+
         let begun = Instant::now();
         let deadline = begun + self.timeout;
         let mut attempts = Attempts::default();
@@ -205,7 +227,7 @@ impl Servers {
                         refuse_at_follower(call, &status)?;
                     }
                     Effect::Retry => {}
-                    Effect::Unknown => attempts.may_have_happened |= call.check_command.is_some(),
+                    Effect::Unknown => attempts.may_have_happened |= call.is_write(),
                 }
             }
             attempts.is_unimplemented &= connected;
@@ -394,6 +416,7 @@ mod tests {
         let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
         Servers {
             addresses,
+            context: None,
             flag: "--server",
             timeout: Duration::from_secs(60),
             credentials: Credentials::default(),

@@ -17,6 +17,7 @@ use tonic::Code as GrpcCode;
 use uuid::Uuid;
 
 use super::advice::{about_sealing, advice, after_restore};
+use super::announce_write;
 use super::credentials::Credentials;
 use super::{hides_earlier_attempt, is_transient_refusal};
 use crate::limits::{
@@ -36,6 +37,8 @@ const REFUSALS_OF_ONE_SEALER: [&str; 5] =
 
 pub(crate) struct Sealers {
     pub(crate) addresses: Vec<String>,
+    /// The context that the addresses come from, if any.
+    pub(crate) context: Option<String>,
     /// If this is `None`, the timeout is computed from the file's size.
     pub(crate) timeout: Option<Duration>,
     pub(crate) credentials: Credentials,
@@ -166,6 +169,10 @@ impl Sealers {
             Ok(request.header(CONTENT_TYPE, "application/pdf").body(upload.original.clone()))
         };
         let requests = self.addresses.iter().map(request).collect::<Result<Vec<_>, Failure>>()?;
+        if !upload.is_preview {
+            announce_write(self.context.as_deref(), upload.action());
+        }
+
         let transfer =
             Duration::from_secs(upload.original.len() as u64 / CLI_UPLOAD_BYTES_PER_SECOND_MIN);
         let within = self.timeout.unwrap_or(CLI_SEALER_TIMEOUT + transfer);

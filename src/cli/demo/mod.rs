@@ -117,6 +117,7 @@ impl Demo {
             .collect();
         Servers {
             addresses,
+            context: None,
             flag: "--admin",
             timeout: START_TIMEOUT,
             credentials: Credentials::default(),

@@ -208,7 +208,8 @@ pub(super) fn admin_address(config: &Config, host: &str) -> String {
 /// Prefers the flags, then the context's admin certificate in this folder, and then the newest one.
 fn credentials(global: &Global, dir: &Path, config: &Config) -> Credentials {
     let certs = dir.join(CERTS);
-    let saved = context::selected(Some(&config.cluster.name)).ok().flatten().unwrap_or_default();
+    let (_, saved) =
+        context::selected(Some(&config.cluster.name)).ok().flatten().unwrap_or_default();
     let saved = Credentials::read(saved.tls_dir.as_deref(), None);
     let own_key = saved.certificate().map(|certificate| certificate.public_key);
 

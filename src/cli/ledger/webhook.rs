@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::Global;
 use crate::connection::addresses::WEBHOOK;
+use crate::connection::announce_write;
 use crate::connection::credentials::{host_of, without_scheme};
 use crate::limits::{
     CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, REPLAY_FILE_BYTES_MAX,
@@ -60,6 +61,8 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
         .unwrap_or_else(|| global.webhook.clone());
     let notifications = read(&file)?;
     let dialer = global.credentials.dialer()?;
+    announce_write(global.context_of(&webhook).as_deref(), "replaying the notifications");
+
     let mut records = Vec::new();
     let mut left = Vec::new();
     let mut rejected = 0;

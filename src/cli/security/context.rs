@@ -86,6 +86,11 @@ pub(crate) struct Context {
 }
 
 impl Context {
+    pub(crate) fn has_address(&self, address: &String) -> bool {
+        let lists = [&self.server, &self.admin, &self.webhook, &self.sealer];
+        lists.iter().any(|addresses| addresses.contains(address))
+    }
+
     pub(crate) fn overridden_by(self, flags: &Global) -> Result<Self, Failure> {
         let or = |given: Vec<String>, saved| if given.is_empty() { saved } else { given };
         let path = |given: &Option<String>| {
@@ -194,15 +199,18 @@ impl Contexts {
     }
 }
 
-/// Returns the context with this name, or else the current one.
-pub(crate) fn selected(name: Option<&str>) -> Result<Option<Context>, Failure> {
+/// Returns the context that `name` selects, or else the current one, together with its name.
+pub(crate) fn selected(name: Option<&str>) -> Result<Option<(String, Context)>, Failure> {
     let name =
         name.map(|name| input::unquote(name).to_ascii_lowercase()).filter(|name| !name.is_empty());
     if name.as_deref() == Some(NONE) {
         return Ok(None);
     }
+
     let all = Contexts::read()?;
-    name.or(all.current.clone()).map(|name| all.get(&name)).transpose()
+    let Some(name) = name.or(all.current.clone()) else { return Ok(None) };
+    let context = all.get(&name)?;
+    Ok(Some((name, context)))
 }
 
 /// Checks that [`select`] would not overwrite another cluster's context. A context belongs to

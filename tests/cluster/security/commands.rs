@@ -154,6 +154,49 @@ fn context_replaces_all_flags() {
 }
 
 #[test]
+fn write_names_the_context_that_it_takes_its_address_from() {
+    let (cluster, _ca) = secure(1);
+    let server = cluster.client_address(1);
+    let admin = cluster.admin_address(1);
+    let flags = format!("--server {server} --admin {admin} --tls-dir certs/admin-ops");
+    // Nothing listens on port 1.
+    let closed = "127.0.0.1:1";
+    let others = format!("--sealer {closed} --webhook {closed}");
+    assert_ok(&run(&cluster, &format!("context set prod {flags} {others}")));
+    assert_ok(&run(&cluster, &format!("context set other --server {closed}")));
+
+    let notes = |line: &str| {
+        let stderr = String::from_utf8(run(&cluster, line).stderr).unwrap();
+        let notes = stderr.lines().filter(|line| line.starts_with("context "));
+        notes.collect::<Vec<_>>().join("\n")
+    };
+
+    let order = assert_ok(&run(&cluster, "order place --series CPN"));
+    let order_id = order["order_id"].as_str().expect("the output is still JSON");
+    let letter = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/letter.pdf");
+    fs::copy(letter, cluster.path("letter.pdf")).unwrap();
+    fs::write(cluster.path("saved.jsonl"), r#"{"gateway":"xendit","headers":{},"body":"{}"}"#)
+        .unwrap();
+
+    let pay = format!("order pay {order_id} --gateway manual");
+    let stamp = format!("stamp apply {order_id} --file letter.pdf --out stamped.pdf");
+    for (line, action) in [
+        ("order place --series CPN", "placing the order"),
+        (pay.as_str(), "recording the payment"),
+        ("portal quota set --portal-limit 5000", "setting the quota"),
+        (stamp.as_str(), "stamping the PDF"),
+        ("webhook replay saved.jsonl --timeout 1s", "replaying the notifications"),
+    ] {
+        assert_eq!(notes(line), format!("context prod: {action}"), "{line}");
+    }
+
+    assert_eq!(notes(&format!("order get {order_id}")), "");
+    assert_eq!(notes(&format!("{stamp} --preview")), "");
+    assert_eq!(notes(&format!("order place --series CPN --context none {flags}")), "");
+    assert_eq!(notes(&format!("order place --series CPN --context other {flags}")), "");
+}
+
+#[test]
 fn listener_beyond_loopback_needs_tls_and_roles_or_insecure() {
     let (cluster, _ca) = configured(1);
     let validate = |settings: &str| {
