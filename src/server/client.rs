@@ -1,18 +1,20 @@
 //! Server of the client port. gRPC and REST calls pass the same access check and load shedding.
 
+use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures_util::{FutureExt, TryFutureExt};
-use hyper::Request;
 use hyper::body::Incoming;
+use hyper::{Request, Response};
 use stampede_base::descriptors::Share;
 use stampede_proto as proto;
 use stampede_proto::v1::document_service_server::DocumentServiceServer;
-use stampede_proto::v1::event_service_server::EventServiceServer;
+use stampede_proto::v1::event_service_server::{EventServiceServer, SERVICE_NAME as EVENTS};
 use stampede_proto::v1::issuance_service_server::IssuanceServiceServer;
 use stampede_proto::v1::payout_link_service_server::PayoutLinkServiceServer;
 use stampede_proto::v1::receipt_service_server::ReceiptServiceServer;
-use stampede_proto::v1::stamp_service_server::StampServiceServer;
+use stampede_proto::v1::stamp_service_server::{SERVICE_NAME as STAMPS, StampServiceServer};
 use stampede_refunds::{Apis, PayoutLinks, Refunder, Settings};
 use stampede_transport::accepting;
 use stampede_transport::admission::load_shed::{LoadShed, NodeCallbacks};
@@ -36,18 +38,14 @@ use stampede_transport::metrics::CallMetrics;
 use stampede_transport::rest::{self, Rest};
 use stampede_transport::security::{Remote, Rights};
 use stampede_transport::server::{ServeError, Signals, standard_services};
+use tokio::sync::watch;
 use tonic::body::Body;
 use tonic::codegen::Service;
+use tonic::server::NamedService;
 
 use crate::limits;
 
-const DOCUMENTS: &str = "/stampede.v1.DocumentService/";
-const EVENTS: &str = "/stampede.v1.EventService/";
-const ISSUANCE: &str = "/stampede.v1.IssuanceService/";
 const SUBMIT_STREAM: &str = "/stampede.v1.IssuanceService/SubmitStream";
-const PAYOUT_LINKS: &str = "/stampede.v1.PayoutLinkService/";
-const RECEIPTS: &str = "/stampede.v1.ReceiptService/";
-const STAMPS: &str = "/stampede.v1.StampService/";
 
 /// Serves the client port: issuance and stamps in gRPC and REST, the verification page, health and
 /// reflection.
@@ -121,66 +119,6 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
     Ok(())
 }
 
-/// Puts `service` behind the node's concurrency limiter.
-fn shedding<N: LedgerNode, S>(
-    service: S,
-    handler: &Handler<N>,
-    calls: &Arc<CallMetrics>,
-) -> LoadShed<S> {
-    let callbacks = NodeCallbacks::new(handler.node().clone());
-    LoadShed::new(service, handler.limiter().clone(), calls.clone(), callbacks)
-}
-
-/// Returns the service that serves each drill from its own ledger.
-fn per_drill<N: LedgerNode, S>(
-    handler: Handler<N>,
-    calls: &Arc<CallMetrics>,
-    service_of: impl Fn(Handler<N>, &Arc<CallMetrics>) -> S + Send + Sync + 'static,
-) -> PerDrill<S> {
-    let calls = calls.of_drills().clone();
-    PerDrill::new(move |drill| service_of(handler.for_ledger(Some(drill)), &calls))
-}
-
-/// Returns the function that serves a call for events. Such a call may wait a long time, so it has
-/// its own limiter and cannot use up the capacity for orders.
-fn event_service<N: LedgerNode>(
-    handler: &Handler<N>,
-    feed: Arc<Feed>,
-    calls: &Arc<CallMetrics>,
-    signals: &Signals,
-) -> impl Fn(Request<Body>) -> CallResponse + Send + Sync + use<N> {
-    let in_flight = Arc::<InFlight>::default();
-    let stop = signals.stop.clone();
-    let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
-        let events = Events {
-            handler,
-            calls: calls.clone(),
-            feed: feed.clone(),
-            in_flight: in_flight.clone(),
-            stop: stop.clone(),
-        };
-        accepting!(EventServiceServer::new(events), CALL_BYTES_MAX)
-    };
-
-    let callbacks = || NodeCallbacks::new(handler.node().clone());
-    let real = LoadShed::new(
-        service_of(handler.clone(), calls),
-        Arc::default(),
-        calls.clone(),
-        callbacks(),
-    );
-    let drills = per_drill(handler.clone(), calls, service_of);
-    let drills = LoadShed::new(drills, Arc::default(), calls.of_drills().clone(), callbacks());
-
-    move |request| {
-        if drill_ledger::drill_id(&request).is_some() {
-            drills.call(request)
-        } else {
-            real.call(request)
-        }
-    }
-}
-
 /// Returns the function that checks, admits and serves one gRPC call.
 fn grpc_services<N: LedgerNode>(
     listener: &Listener,
@@ -190,40 +128,40 @@ fn grpc_services<N: LedgerNode>(
     calls: &Arc<CallMetrics>,
     signals: &Signals,
 ) -> Result<impl Fn(Request<Body>, &Remote) -> CallResponse + Send + Sync + use<N>, ServeError> {
-    let stop = signals.stop.clone();
-    let events = event_service(&handler, feed, calls, signals);
+    let backend = Backend { handler, calls: calls.clone(), stop: signals.stop.clone() };
+    let in_flight = Arc::<InFlight>::default();
 
-    let stamps =
-        StampServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
-    let stamps = shedding(accepting!(stamps, CALL_BYTES_MAX), &handler, calls);
-
-    let receipts =
-        ReceiptServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
-    let receipts = shedding(accepting!(receipts, CALL_BYTES_MAX), &handler, calls);
-
-    let links = PayoutLinkServiceServer::new(PayoutLinks { refunder, calls: calls.clone() });
-    let links = shedding(accepting!(links, CALL_BYTES_MAX), &handler, calls);
-
-    let documents_of = {
-        let stop = stop.clone();
-        move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
-            let issuance = Issuance::new(handler, calls.clone(), stop.clone());
-            accepting!(DocumentServiceServer::new(issuance), CALL_BYTES_MAX)
-        }
-    };
-    let documents = shedding(documents_of(handler.clone(), calls), &handler, calls);
-    let drill_documents = per_drill(handler.clone(), calls, documents_of);
-    let drill_documents = shedding(drill_documents, &handler, calls.of_drills());
-
-    let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
-        let service =
-            IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone()));
-        accepting!(service, CLIENT_MESSAGE_BYTES_MAX)
+    let issuance = backend.with_drills(Limiter::Shared, |backend| {
+        accepting!(IssuanceServiceServer::new(backend.issuance()), CLIENT_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(CLIENT_MESSAGE_BYTES_MAX)
-    };
-    let real = shedding(service_of(handler.clone(), calls), &handler, calls);
-    let drills = per_drill(handler.clone(), calls, service_of);
-    let drills = shedding(drills, &handler, calls.of_drills());
+    });
+    let documents = backend.with_drills(Limiter::Shared, |backend| {
+        accepting!(DocumentServiceServer::new(backend.issuance()), CALL_BYTES_MAX)
+    });
+    let events = backend.with_drills(Limiter::Own, move |Backend { handler, calls, stop }| {
+        let events =
+            Events { handler, calls, feed: feed.clone(), in_flight: in_flight.clone(), stop };
+        accepting!(EventServiceServer::new(events), CALL_BYTES_MAX)
+    });
+    let stamps = backend.without_drills(|backend| {
+        accepting!(StampServiceServer::new(backend.issuance()), CALL_BYTES_MAX)
+    });
+    let receipts = backend.without_drills(|backend| {
+        accepting!(ReceiptServiceServer::new(backend.issuance()), CALL_BYTES_MAX)
+    });
+    let links = backend.without_drills(|Backend { calls, .. }| {
+        accepting!(PayoutLinkServiceServer::new(PayoutLinks { refunder, calls }), CALL_BYTES_MAX)
+    });
+
+    let denials = issuance.real.clone();
+    let routes = BTreeMap::from([
+        issuance.route(),
+        documents.route(),
+        events.route(),
+        stamps.route(),
+        receipts.route(),
+        links.route(),
+    ]);
 
     let standard = standard_services(proto::CLIENT_DESCRIPTORS, signals)?.prepare();
     let access = listener.access.clone();
@@ -232,39 +170,121 @@ fn grpc_services<N: LedgerNode>(
     Ok(move |mut request: Request<Body>, remote: &Remote| {
         let revocable = match access.authorize(&mut request, remote) {
             Ok(revocable) => revocable,
-            Err(failure) => return real.deny(failure, request),
+            Err(failure) => return denials.deny(failure, request),
         };
 
         let sharer =
             Sharer::new(request.extensions().get().and_then(Rights::caller), remote.address());
         request.extensions_mut().insert(sharer);
 
-        let is_drill = drill_ledger::drill_id(&request).is_some();
-        let call = |request| if is_drill { drills.call(request) } else { real.call(request) };
-        match request.uri().path() {
-            SUBMIT_STREAM => {
-                Ok(call(request)?.map_ok(|response| revocable.watch(response)).boxed())
-            }
-            path if path.starts_with(ISSUANCE) => call(request),
-            path if path.starts_with(DOCUMENTS) && is_drill => drill_documents.call(request),
-            path if path.starts_with(DOCUMENTS) => documents.call(request),
-            path if path.starts_with(EVENTS) => {
-                Ok(events(request)?.map_ok(|response| revocable.recheck(response)).boxed())
-            }
-            path if path.starts_with(PAYOUT_LINKS) => links.call(request),
-            path if path.starts_with(RECEIPTS) => receipts.call(request),
-            path if path.starts_with(STAMPS) => {
-                if let Some(url) =
-                    public_url.clone().or_else(|| PublicUrl::from_request(&request, remote))
-                {
-                    request.extensions_mut().insert(url);
-                }
-                stamps.call(request)
-            }
-            path => {
-                let explain = stampede_transport::server::explaining(Port::Client, path);
-                Ok(standard.clone().call(request).map_ok(explain).boxed())
-            }
+        let path = request.uri().path();
+        let is_stream = path == SUBMIT_STREAM;
+        let Some((&service, route)) = service_of(path).and_then(|name| routes.get_key_value(name))
+        else {
+            let explain = stampede_transport::server::explaining(Port::Client, path);
+            return Ok(standard.clone().call(request).map_ok(explain).boxed());
+        };
+
+        if service == STAMPS
+            && let Some(url) =
+                public_url.clone().or_else(|| PublicUrl::from_request(&request, remote))
+        {
+            request.extensions_mut().insert(url);
+        }
+
+        // A stream or a wait for events may last until after its credentials are revoked.
+        let served = route(request)?;
+        if is_stream {
+            Ok(served.map_ok(|response| revocable.watch(response)).boxed())
+        } else if service == EVENTS {
+            Ok(served.map_ok(|response| revocable.recheck(response)).boxed())
+        } else {
+            Ok(served)
         }
     })
+}
+
+/// Returns the service's name in a path of the form `/SERVICE/METHOD`.
+fn service_of(path: &str) -> Option<&str> {
+    let (service, _method) = path.strip_prefix('/')?.split_once('/')?;
+    Some(service)
+}
+
+/// The concurrency limiter that counts a service's calls.
+#[derive(Clone, Copy)]
+enum Limiter {
+    /// The node's limiter, which also counts orders and payments.
+    Shared,
+    /// A separate limiter, so that calls which wait long cannot use up the capacity for orders.
+    Own,
+}
+
+/// The ledger that a service works on, and the metrics that count its calls.
+#[derive(Clone)]
+struct Backend<N> {
+    handler: Handler<N>,
+    calls: Arc<CallMetrics>,
+    stop: watch::Receiver<bool>,
+}
+
+impl<N: LedgerNode> Backend<N> {
+    fn issuance(self) -> Issuance<N> {
+        Issuance::new(self.handler, self.calls, self.stop)
+    }
+
+    /// Builds a service that works only on the real ledger.
+    fn without_drills<S>(&self, build: impl FnOnce(Self) -> S) -> Instances<S> {
+        Instances { real: self.shedding(build(self.clone()), Limiter::Shared), drills: None }
+    }
+
+    /// Builds a service that also serves each drill, from that drill's own ledger.
+    fn with_drills<S>(
+        &self,
+        limiter: Limiter,
+        build: impl Fn(Self) -> S + Send + Sync + 'static,
+    ) -> Instances<S> {
+        let real = self.shedding(build(self.clone()), limiter);
+
+        let of_drills = Self { calls: self.calls.of_drills().clone(), ..self.clone() };
+        let template = of_drills.clone();
+        let per_drill = PerDrill::new(move |drill| {
+            build(Self { handler: template.handler.for_ledger(Some(drill)), ..template.clone() })
+        });
+
+        Instances { real, drills: Some(of_drills.shedding(per_drill, limiter)) }
+    }
+
+    fn shedding<S>(&self, service: S, limiter: Limiter) -> LoadShed<S> {
+        let limiter = match limiter {
+            Limiter::Shared => self.handler.limiter().clone(),
+            Limiter::Own => Arc::default(),
+        };
+        let callbacks = NodeCallbacks::new(self.handler.node().clone());
+        LoadShed::new(service, limiter, self.calls.clone(), callbacks)
+    }
+}
+
+/// The instances of one gRPC service, each behind load shedding.
+struct Instances<S> {
+    real: LoadShed<S>,
+    drills: Option<LoadShed<PerDrill<S>>>,
+}
+
+/// Function that admits and serves the calls of one gRPC service.
+type Route = Box<dyn Fn(Request<Body>) -> CallResponse + Send + Sync>;
+
+impl<S> Instances<S>
+where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
+    S: NamedService + Clone + Send + Sync + 'static,
+    S::Future: Send + 'static,
+{
+    /// Returns the service's name, and the function that passes each call to its instance.
+    fn route(self) -> (&'static str, Route) {
+        let route = move |request: Request<Body>| match &self.drills {
+            Some(drills) if drill_ledger::drill_id(&request).is_some() => drills.call(request),
+            _ => self.real.call(request),
+        };
+        (S::NAME, Box::new(route))
+    }
 }
