@@ -66,43 +66,61 @@ impl Survey<'_> {
     ///
     /// `has_branches` says that one of [`Self::logs`] is not in this node's log.
     pub(crate) fn decision(&self, has_branches: bool) -> Option<RepairDecision> {
-        let own = self.states.get(&self.me).filter(|own| own.is_voter)?.last?;
-        let in_repair =
-            || self.states.iter().filter(|(_, state)| state.phase() != RepairPhase::None);
-        if in_repair().next().is_none() || self.logs().any(|last| last.rank() > own.rank()) {
+        let own_state = self.states.get(&self.me).filter(|state| state.is_voter)?;
+        let own = own_state.last?;
+
+        let needs_repair = self.in_repair().next().is_some();
+        let is_behind = self.logs().any(|last| last.rank() > own.rank());
+        if !needs_repair || is_behind || self.has_given_up_too_many() {
             return None;
         }
-        if self.has_given_up_too_many() {
-            return None;
-        }
-        // Every committed entry is on a quorum. So some trusted node still has the entry, unless
-        // the nodes that are in repair or given up form a quorum by themselves.
-        let has_untrusted_quorum = |voters: &BTreeSet<u64>| {
-            let repairing = in_repair().filter(|(id, _)| voters.contains(id)).count();
-            let given_up = voters.intersection(self.given_up).count();
-            2 * (repairing + given_up) > voters.len()
-        };
-        // A node in repair may have lost entries that this node's log lacks. That is possible if it
-        // had synced a later entry than this node's last. It is also possible if the logs have
-        // branches and it followed a later leader, which may have committed another branch with an
-        // entry that is now lost.
-        let may_have_more = |state: &NodeState| {
-            rank(state.had_synced) > Some(own.rank())
-                || has_branches && state.leader_term > own.term
-        };
-        let lacks_committed_entries =
-            self.states.values().any(|state| state.committed_entries > own.index + 1);
-        let may_have_lost_every_copy = || {
-            self.voter_sets.iter().any(has_untrusted_quorum)
-                && in_repair().any(|(_, state)| may_have_more(state))
-        };
-        let is_lost = lacks_committed_entries || may_have_lost_every_copy();
-        if is_lost && !DiskBug::IgnoreLostHistory.is_active() {
+
+        if self.is_history_lost(own, has_branches) && !DiskBug::IgnoreLostHistory.is_active() {
             return Some(RepairDecision::HistoryLost);
         }
+
         let highest_term = self.states.values().map(|state| state.term).fold(own.term, u64::max);
         Some(RepairDecision::MinimumVote(highest_term, own))
     }
+
+    fn in_repair(&self) -> impl Iterator<Item = (&u64, &NodeState)> {
+        self.states.iter().filter(|(_, state)| state.phase() != RepairPhase::None)
+    }
+
+    /// Whether the most up-to-date log, which ends at `best`, may lack a committed entry.
+    fn is_history_lost(&self, best: LogPosition, has_branches: bool) -> bool {
+        debug_assert!(self.logs().all(|last| last.rank() <= best.rank()), "a voter is ahead");
+
+        let entries = best.index + 1;
+        if self.states.values().any(|state| state.committed_entries > entries) {
+            return true;
+        }
+
+        // Every committed entry is on a quorum. So some trusted node still has the entry, unless
+        // the nodes that are in repair or given up form a quorum by themselves.
+        if !self.voter_sets.iter().any(|voters| self.has_untrusted_quorum(voters)) {
+            return false;
+        }
+
+        self.in_repair().any(|(_, state)| may_have_had_more(state, best, has_branches))
+    }
+
+    /// Whether most of `voters` are in repair or given up.
+    fn has_untrusted_quorum(&self, voters: &BTreeSet<u64>) -> bool {
+        let repairing = self.in_repair().filter(|(node_id, _)| voters.contains(node_id)).count();
+        let given_up = voters.intersection(self.given_up).count();
+        2 * (repairing + given_up) > voters.len()
+    }
+}
+
+/// Whether a node in repair may have lost an entry that the log which ends at `best` lacks.
+fn may_have_had_more(state: &NodeState, best: LogPosition, has_branches: bool) -> bool {
+    let synced_later_entry = rank(state.had_synced) > Some(best.rank());
+
+    // A later leader may have committed another branch, with an entry that is now lost.
+    let followed_later_leader = state.leader_term > best.term;
+
+    synced_later_entry || (has_branches && followed_later_leader)
 }
 
 #[cfg(test)]

@@ -31,14 +31,13 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     now_ms: u64,
 ) -> Result<Arc<Gate>, StorageError> {
     let store = log.store();
-    let before = log.store().integrity();
+    let before = store.integrity();
+
     store.update_integrity(move |record| record.add_start(now_ms)).await?;
-    let run =
-        Run { node_id, nonce: random_nonce(RT::thread_rng()), starts: store.integrity().starts };
-    let distrusts = store.repair_policy().distrust_restarts && !DiskBug::TrustRestarts.is_active();
-    let restart =
-        || Repair::new(RepairCause::Restart, "repair.distrust_restarts is set".to_owned(), now_ms);
-    let repair = before.unfinished().cloned().or_else(|| distrusts.then(restart));
+    let nonce = random_nonce(RT::thread_rng());
+    let run = Run { node_id, nonce, starts: store.integrity().starts };
+
+    let repair = before.unfinished().cloned().or_else(|| repair_after_restart(store, now_ms));
     if let Some(repair) = &repair {
         let cause = repair.cause().name();
         let detail = &repair.detail;
@@ -50,21 +49,30 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
         );
         drop_replaced_entries::<RT, L, S>(log, ledger).await?;
     }
+
     let log = log.clone();
     let ledger = ledger.clone();
-    let has_entries = move |entries| {
-        log.next_index() >= entries
-            || ledger.meta().applied.is_some_and(|at| at.index + 1 >= entries)
-    };
-    let records = store.member_marks();
-    Ok(Arc::new(Gate::new(
-        run,
-        repair,
-        before.fork,
-        before.given_up,
-        records,
-        Box::new(has_entries),
-    )))
+    let has_entries = Box::new(move |entries: u64| has_entries(&log, &ledger, entries));
+
+    let marks = store.member_marks();
+    let gate = Gate::new(run, repair, before.fork, before.given_up, marks, has_entries);
+    Ok(Arc::new(gate))
+}
+
+/// Returns the repair that every start needs if the node is set to distrust restarts.
+fn repair_after_restart(store: &impl LogStore, now_ms: u64) -> Option<Repair> {
+    if !store.repair_policy().distrust_restarts || DiskBug::TrustRestarts.is_active() {
+        return None;
+    }
+
+    let detail = "repair.distrust_restarts is set".to_owned();
+    Some(Repair::new(RepairCause::Restart, detail, now_ms))
+}
+
+/// Whether the log has reached a length of `entries`, or the ledger has applied that many.
+fn has_entries<L: LogStore>(log: &RaftLog<L>, ledger: &impl LedgerStore, entries: u64) -> bool {
+    log.next_index() >= entries
+        || ledger.meta().applied.is_some_and(|applied| applied.index + 1 >= entries)
 }
 
 fn random_nonce(mut source: impl rand::Rng) -> u64 {
