@@ -29,7 +29,7 @@ use compare::loads;
 use support::cluster::{self, Cluster};
 use support::failed::BenchError;
 use support::machine::Machine;
-use support::{backup, documents, handover, restarts, scrape, tls};
+use support::{documents, restarts, scrape};
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -43,7 +43,7 @@ struct Arguments {
     /// Measure, as under `cargo bench`
     #[arg(long)]
     bench: bool,
-    #[arg(default_values = ["compare", "deployed", "scrape", "handover", "rolling", "restart", "overload", "tls", "documents"])]
+    #[arg(default_values = ["compare", "deployed", "scrape", "rolling", "restart", "overload", "documents"])]
     parts: Vec<Part>,
 }
 
@@ -58,12 +58,9 @@ enum Part {
     Growth,
     GrowthRates,
     Scrape,
-    Handover,
     Rolling,
     Restart,
     Overload,
-    Tls,
-    Backup,
     Documents,
 }
 
@@ -88,7 +85,7 @@ fn main() -> ExitCode {
 fn run(part: Part) -> Result<(), BenchError> {
     let mut runtime = match part {
         // Their load must continue while the main task starts a process, or needs several cores.
-        Part::Handover | Part::Rolling | Part::Overload => Builder::new_multi_thread(),
+        Part::Rolling | Part::Overload => Builder::new_multi_thread(),
         _ => Builder::new_current_thread(),
     };
     runtime.enable_all().build()?.block_on(async {
@@ -118,12 +115,9 @@ async fn measure(part: Part) -> Result<(), BenchError> {
         Part::Growth => growth::run(growth::Scope::Operations).await?,
         Part::GrowthRates => growth::run(growth::Scope::Rates).await?,
         Part::Scrape => scrape::scrape(&Cluster::start().await).await,
-        Part::Handover => handover::handover(&mut Cluster::start().await).await,
         Part::Rolling => restarts::rolling(&mut Cluster::start().await).await?,
         Part::Restart => restarts::with_a_million_orders(&mut Cluster::start().await).await?,
         Part::Overload => overload::run().await?,
-        Part::Tls => tls::with_and_without().await?,
-        Part::Backup => backup::backup_and_restore().await?,
         Part::Documents => documents::beside_pyhanko().await?,
     }
     Ok(())

@@ -121,7 +121,7 @@ impl Cluster {
     }
 
     /// Starts every node, and runs `init` on the first.
-    pub async fn form(&mut self) {
+    async fn form(&mut self) {
         for node in self.nodes() {
             self.restart(node).await;
         }
@@ -287,8 +287,8 @@ impl Cluster {
         }
     }
 
-    async fn leader_now(&self, not: u64) -> Option<u64> {
-        for node in self.nodes().filter(|node| *node != not) {
+    async fn leader_now(&self) -> Option<u64> {
+        for node in self.nodes() {
             if self.status(node).await.is_some_and(|status| status.role() == NodeRole::Leader) {
                 return Some(node);
             }
@@ -297,13 +297,9 @@ impl Cluster {
     }
 
     pub async fn leader(&self) -> u64 {
-        self.leader_other_than(0).await
-    }
-
-    pub async fn leader_other_than(&self, not: u64) -> u64 {
         let leader = Cell::new(0);
         self.until("there is a leader", async || {
-            self.leader_now(not).await.inspect(|node| leader.set(*node)).is_some()
+            self.leader_now().await.inspect(|node| leader.set(*node)).is_some()
         })
         .await;
         leader.get()
