@@ -1,8 +1,8 @@
-//! Links of the manual: every relative link, anchor and cited repository path exists.
+//! Links of the manual: every relative link, anchor, cited path and `make` target exists.
 
 use std::path::Path;
 
-use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
+use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
 use super::source::{CODE, assert_clean, entries, files_under, read, root};
 
@@ -90,6 +90,57 @@ fn broken_links_anchors_and_paths_are_found() {
     );
 }
 
+/// Returns the inline code of a page, and the lines of its shell blocks.
+fn commands(markdown: &str) -> Vec<String> {
+    let mut commands = Vec::new();
+    let mut is_shell = false;
+    for event in Parser::new_ext(markdown, Options::ENABLE_TABLES) {
+        match event {
+            Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(language))) => {
+                is_shell = ["sh", "console"].contains(&&*language);
+            }
+            Event::End(TagEnd::CodeBlock) => is_shell = false,
+            Event::Text(text) if is_shell => commands.extend(text.lines().map(str::to_owned)),
+            Event::Code(code) => commands.push(code.to_string()),
+            _ => {}
+        }
+    }
+    commands
+}
+
+/// Returns the targets of each `make` command on a page. They end at a variable or a comment.
+fn make_targets(markdown: &str) -> Vec<String> {
+    let is_target = |word: &&str| word.chars().all(|c| c.is_ascii_lowercase() || c == '-');
+
+    let mut targets = Vec::new();
+    for command in commands(markdown) {
+        if let Some(arguments) = command.trim_start_matches("$ ").strip_prefix("make ") {
+            targets.extend(arguments.split_whitespace().take_while(is_target).map(str::to_owned));
+        }
+    }
+    targets
+}
+
+#[test]
+fn make_targets_in_the_manual_exist() {
+    let makefile = read("Makefile");
+    let exists = |target: &str| makefile.contains(&format!("\n{target}:"));
+
+    // The changelog also names the targets of earlier releases.
+    let mut violations = Vec::new();
+    for page in pages().iter().filter(|page| *page != "CHANGELOG.md") {
+        let missing = make_targets(&read(page)).into_iter().filter(|target| !exists(target));
+        violations.extend(missing.map(|target| format!("{page}: make has no target {target}")));
+    }
+    assert_clean(&violations);
+}
+
+#[test]
+fn make_targets_are_found_in_commands_but_not_in_prose() {
+    let page = "make sure of `make a b`\n\n```console\n$ make c X=\"y z\"\nmake d-e # f\n```";
+    assert_eq!(make_targets(page), ["a", "b", "c", "d-e"]);
+}
+
 #[test]
 fn links_that_releases_print_still_work() {
     let printed = read("tests/tidy/printed-links.txt");
@@ -105,8 +156,8 @@ fn has_moved(page: &str) -> bool {
     read("docs/book.toml").contains(&redirect)
 }
 
-/// mdBook leaves out a page that its summary does not list. `.ci/book` adds the runbooks, and the
-/// drill tool's README is about its source.
+/// mdBook leaves out a page that its summary does not list. `.ci/book` adds the runbooks. The
+/// drill tool's README is about its source, and the manual's is for repository browsers.
 #[test]
 fn summary_lists_every_page() {
     let summary = read(SUMMARY);
@@ -116,8 +167,11 @@ fn summary_lists_every_page() {
             .map_or_else(|| format!("(../{page})"), |inside| format!("({inside})"));
         summary.contains(&link)
     };
-    let is_chapter =
-        |page: &str| page != SUMMARY && !page.contains("/runbooks/") && !page.starts_with("chaos/");
+    let is_chapter = |page: &str| {
+        ![SUMMARY, "docs/README.md"].contains(&page)
+            && !page.contains("/runbooks/")
+            && !page.starts_with("chaos/")
+    };
     let missing =
         pages().into_iter().filter(|page| is_chapter(page) && !is_listed(page) && !has_moved(page));
     assert_clean(
