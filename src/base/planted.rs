@@ -26,7 +26,7 @@ macro_rules! return_if_planted {
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = FilterBug::FlushOmitsPayments as u8;
+pub const LAST: u8 = SilentBug::LeadWhileDrained as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -263,6 +263,25 @@ pub enum FilterBug {
 }
 
 impl FilterBug {
+    #[inline]
+    pub fn is_active(self) -> bool {
+        is(self as u8)
+    }
+}
+
+/// A planted bug that leaves the ledger correct. The numbers continue [`FilterBug`]'s.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum SilentBug {
+    /// A sealer prints a wrong code. The QR code and the signature have the right one.
+    MisprintLabel = 58,
+    /// A sealer reports that it used no stamp, while its call to a node is still on the way.
+    DenyLateStamp = 59,
+    /// A leader does not transfer leadership when it is drained.
+    LeadWhileDrained = 60,
+}
+
+impl SilentBug {
     #[inline]
     pub fn is_active(self) -> bool {
         is(self as u8)

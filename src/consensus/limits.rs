@@ -230,6 +230,8 @@ pub(crate) const BACKLOG_WAIT_MAX: Duration = Duration::from_secs(10);
 /// A voter that keeps up earns that time back this many times more slowly. So in the long run, a
 /// sick voter slows batches for at most a fifth of the time.
 pub(crate) const BACKLOG_WAIT_REFILL_DIVISOR: u32 = 4;
+/// Rounds of [`FITNESS_INTERVAL`] between two log messages about flow control: one minute.
+pub(crate) const FLOW_CONTROL_LOG_ROUNDS: u32 = 600;
 /// Commands that a node's slowed lanes still send in each [`FITNESS_INTERVAL`]. They are fewer
 /// than a node applies, but a full batch waits for only a quarter of a second.
 pub(crate) const SLOWED_BATCH_COMMANDS: isize = 400;

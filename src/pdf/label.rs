@@ -16,6 +16,7 @@ use qrcode::{Color, EcLevel, Version};
 use super::Layout;
 use super::lettering::Line;
 use crate::limits::QR_MODULES_USUAL;
+use crate::planted;
 
 /// The label's height divided by its width. The drawing is 100 units wide and 130 high.
 pub(super) const ASPECT: f64 = 1.3;
@@ -71,7 +72,7 @@ impl Label<'_> {
             frame(CRIMSON, "METERAI ELEKTRONIK"),
             VALUE.draw(&self.face_value()),
             format!("{BLACK} sc\n"),
-            CODE.draw(self.code),
+            CODE.draw(&planted::misprint(self.code)),
             TIME.draw(&format!("{day:02}-{month:02}-{year} {hour:02}.{minute:02} WIB")),
             qr_code(&format!("{}/{}", self.verification_page(), self.code), layout),
         ])

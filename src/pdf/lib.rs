@@ -21,6 +21,7 @@ pub mod limits;
 mod page;
 mod placement;
 mod planning;
+mod planted;
 mod rejection;
 mod repair;
 mod revision;

@@ -148,6 +148,7 @@ async fn serve(
     })?;
     let document_sha256 = original.sha256();
     let notice = layouts.in_force.notice();
+    planted::stamp_late(sealer, head, source, query, document_sha256)?;
     let stamp = use_stamp(sealer, &caller, source, query.reference, document_sha256).await?;
     let update = sign(sealer, &caller, layouts, original, &stamp).await?;
     let headers = seal(sealer, stamp, document_sha256, update.sealed_sha256).await?;
@@ -229,7 +230,7 @@ fn not_done(failed: Failed) -> Problem {
 }
 
 /// A stamp that is on the document.
-struct Stamp {
+pub(super) struct Stamp {
     order_id: String,
     code: String,
     stamped_at_ms: i64,
@@ -237,7 +238,7 @@ struct Stamp {
     is_replayed: bool,
 }
 
-async fn use_stamp(
+pub(super) async fn use_stamp(
     sealer: &Sealer,
     caller: &Party,
     source: &Source,

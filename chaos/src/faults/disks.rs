@@ -168,7 +168,11 @@ impl Injection<'_> {
             let acts = || async {
                 node.status().await.is_some_and(|status| reacted_to_low_disk(kind, &status))
             };
-            if poll_until(limits::LOW_DISK_REACTION_TIMEOUT, acts).await {
+            let has_reacted = poll_until(limits::LOW_DISK_REACTION_TIMEOUT, acts).await;
+
+            // V14 reports a leader that has noticed its low disk, and still leads.
+            let has_noticed = node.status().await.is_some_and(|status| status.disk_low);
+            if has_reacted || (has_noticed && kind == FaultKind::LowDiskLeader) {
                 self.record_stage(FaultStage::Effective, *target)?;
                 continue;
             }

@@ -203,7 +203,7 @@ impl Injection<'_> {
             }
             FaultEffect::TearsLogs => self.tear_log(single_target(targets)?).await,
             FaultEffect::EndsStarts => self.crash_loop(single_target(targets)?).await,
-            FaultEffect::Drains => self.drain(single_target(targets)?, problems).await,
+            FaultEffect::Drains => self.drain(single_target(targets)?).await,
             FaultEffect::StartsWrongly => self.start_misconfigured(single_target(targets)?).await,
             FaultEffect::ChangesPrograms => {
                 self.change_program(single_target(targets)?, problems).await

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+pub use stampede_chaos_scenario::limits::{DRAINED_WITHIN, LOW_DISK_REACTION_TIMEOUT};
+
 /// Polling interval of fault conditions. It is short compared with an election timeout.
 pub const CONDITION_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -20,8 +22,6 @@ pub const ROTATION_STEP_DEADLINE: Duration = Duration::from_secs(20);
 pub const DISTRUSTED_WITHIN: Duration = Duration::from_millis(3_500);
 /// Pause before each probe of a rotation, which costs the node a handshake.
 pub const ROTATION_PROBE_INTERVAL: Duration = Duration::from_millis(100);
-/// Time for a drained leader to transfer leadership: enough for many attempts.
-pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
 /// Time for a damaged node to rejoin. It may need an election, and then a snapshot.
 pub(crate) const REPAIRED_WITHIN: Duration = Duration::from_secs(60);
 /// Polling interval of a node that is rejoining. Each status goes into the history.
@@ -41,8 +41,6 @@ pub const IDLE_CONNECTIONS_MAX: usize = 1_024;
 pub const FLAP_INTERVAL: Duration = Duration::from_millis(250);
 /// Free space that a low-disk fault leaves.
 pub const LOW_DISK_BYTES: u64 = 128 << 20;
-/// Time for a node with a low disk to transfer leadership or to reject new orders.
-pub const LOW_DISK_REACTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for a node to exit after its disk fails. It writes constantly, so it notices soon.
 pub const DISK_FAILURE_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which a fault waits for the state that it needs, such as a leader.

@@ -137,3 +137,9 @@ pub(crate) const SUGGESTION_SIMILARITY_MIN: f64 = 0.6;
 /// Names that an error lists if no name is similar enough to suggest. They fit on two lines of a
 /// terminal.
 pub(crate) const NAMES_LISTED_MAX: usize = 8;
+
+/// Time for a drained leader to transfer leadership: enough for many attempts.
+pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
+/// Time for a node with a low disk to transfer leadership or to reject new orders. After an earlier
+/// transfer, a leader first waits for up to five seconds.
+pub const LOW_DISK_REACTION_TIMEOUT: Duration = Duration::from_secs(8);

@@ -6,6 +6,7 @@
 //! The same rules apply after a restore, because recovery receipts put the lost stampings and seals
 //! back.
 
+mod label;
 mod observed;
 mod restore;
 mod results;
@@ -25,6 +26,7 @@ use stampede_chaos_proto::admin::ScanLedgerResponse;
 use stampede_chaos_proto::v1::{SerialStatus, UsedStamp};
 use stampede_chaos_scenario::FaultKind;
 
+use self::label::Alphabet;
 use self::observed::{Account, Attempt, Observed, Stamp};
 use self::restore::Restore;
 use super::case::CommitProgress;
@@ -95,6 +97,7 @@ fn check(
     required: &BTreeMap<String, u64>,
 ) -> Finding {
     let mut finding = Finding::of(Invariant::DocumentsStampedOnce);
+    let mut alphabet = Alphabet::default();
     for (id, account) in &seen.accounts {
         if account.attempts.iter().any(|attempt| seen.restore.awaits_receipt(&attempt.upload)) {
             finding.doubt(1, "accounts have receipts that got no response after the restore");
@@ -125,6 +128,7 @@ fn check(
                 );
                 finding.violated_as_cause(at_ns, &[], text(&fault));
             } else if let Some(fault) = wrong_file(seen, account, attempt)
+                .or_else(|| wrong_label(account, attempt, &mut alphabet))
                 .or_else(|| wrong_verification_result(seen, attempt, &mut finding))
             {
                 finding.violated(&[], None, || text(&fault));
@@ -151,11 +155,12 @@ fn check(
     finding.conclude()
 }
 
+/// Whether the outcome of the attempt's request is unknown. If every attempt was reported to have no
+/// effect, the outcome is known although no response was final.
 fn is_unresolved(account: &Account, attempt: &Attempt) -> bool {
-    !account
-        .attempts
-        .iter()
-        .any(|other| other.upload.response.is_final() && other.request() == attempt.request())
+    let attempts = || account.attempts.iter().filter(|other| other.request() == attempt.request());
+    attempts().any(|other| other.ending() == Ending::Unknown)
+        && !attempts().any(|other| other.upload.response.is_final())
 }
 
 /// Whether the request may get this stamp. A request without a reference may get any stamp that is
@@ -289,6 +294,12 @@ fn wrong_file(seen: &Observed, account: &Account, attempt: &Attempt) -> Option<S
         }
         Some(_) => None,
     }
+}
+
+fn wrong_label(account: &Account, attempt: &Attempt, alphabet: &mut Alphabet) -> Option<String> {
+    let code = &attempt.upload.response.code;
+    let stamp = account.stamps.iter().find(|stamp| stamp.used.code == *code)?;
+    alphabet.misprint(attempt.label.as_ref()?, code, stamp.face_value_idr)
 }
 
 fn wrong_verification_result(

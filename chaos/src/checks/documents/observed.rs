@@ -15,6 +15,7 @@ use stampede_chaos_proto::admin::scan_ledger_response::Item;
 use stampede_chaos_proto::v1::UsedStamp;
 use stampede_chaos_util::hash::Map;
 
+use super::label::Label;
 use super::restore::Restore;
 use super::signature::{self, CODE_KEY};
 
@@ -50,6 +51,8 @@ pub(super) struct Attempt {
     pub(super) file: Digest,
     /// What is wrong with the returned file, if anything.
     pub(super) flaw: Option<&'static str>,
+    /// The label of a stamped file without a flaw.
+    pub(super) label: Option<Label>,
     /// How often the returned file had been verified before this attempt. An earlier upload may
     /// have received the same file.
     pub(super) earlier_checks: usize,
@@ -61,20 +64,23 @@ pub(super) struct Stamp {
     pub(super) place: Place,
     /// The position at which its order was placed.
     pub(super) order_placed: Place,
+    pub(super) face_value_idr: u64,
 }
 
 impl Attempt {
     fn from_upload(mut upload: Upload, public_key: &[u8]) -> Self {
         let document = sha256(&upload.original);
         let file = sha256(&upload.response.file);
-        let flaw = if upload.response.ending() == Ending::Served {
-            examine(&upload, file, public_key).err()
-        } else {
-            None
+        let examined = match upload.response.ending() {
+            Ending::Served => examine(&upload, file, public_key),
+            _ => Ok(None),
         };
+        let flaw = examined.as_ref().err().copied();
+        let label = examined.ok().flatten();
+
         upload.original = Vec::new();
         upload.response.file = Vec::new();
-        Self { upload, document, file, flaw, earlier_checks: 0 }
+        Self { upload, document, file, flaw, label, earlier_checks: 0 }
     }
 
     pub(super) fn ending(&self) -> Ending {
@@ -98,11 +104,12 @@ impl Attempt {
     }
 }
 
+/// Checks a served file. Returns its label, unless it is a preview.
 fn examine(
     Upload { original, response, is_preview, .. }: &Upload,
     file: Digest,
     public_key: &[u8],
-) -> Result<(), &'static str> {
+) -> Result<Option<Label>, &'static str> {
     let update = response
         .file
         .strip_prefix(original.as_slice())
@@ -112,13 +119,14 @@ fn examine(
     require(update.len() <= UPDATE_BYTES_MAX, "has an update of more than 15 KB")?;
     let hex: String = file.iter().map(|byte| format!("{byte:02x}")).collect();
     require(response.sha256 == hex, "has another digest than its header states")?;
+
     if *is_preview {
-        return require(
-            response.code.is_empty() && signature::find(update, CODE_KEY).is_none(),
-            "is a preview with a code",
-        );
+        let has_code = !response.code.is_empty() || signature::find(update, CODE_KEY).is_some();
+        return require(!has_code, "is a preview with a code").map(|()| None);
     }
-    signature::verify(&response.file, original.len(), &response.code, public_key)
+
+    signature::verify(&response.file, original.len(), &response.code, public_key)?;
+    Label::read(update, &response.code).map(Some)
 }
 
 impl Observed {
@@ -178,10 +186,14 @@ impl Observed {
         };
         let place = |position: Option<_>| position.map(wire::place).unwrap_or_default();
         let mut orders = Map::default();
+        let mut face_values = Map::default();
         let mut stampings = Vec::new();
         let mut seals = BTreeMap::<_, Vec<_>>::new();
         for item in scan {
             match item? {
+                Item::Series(series) => {
+                    face_values.insert(series.series_code, series.face_value_idr.unsigned_abs());
+                }
                 Item::Order(order) if order.account_id.contains(ACCOUNT_TAG) => {
                     orders.insert(order.order_id, (order.account_id, place(order.placed)));
                 }
@@ -205,6 +217,7 @@ impl Observed {
         for stamping in stampings {
             let Some((account, order_placed)) = orders.get(&stamping.order_id) else { continue };
             let code = code(&stamping.series_code, stamping.number);
+            let face_value_idr = face_values.get(&stamping.series_code).copied().unwrap_or(0);
             let used = UsedStamp {
                 order_id: stamping.order_id,
                 series_code: stamping.series_code,
@@ -219,6 +232,7 @@ impl Observed {
                 used,
                 place: place(stamping.position),
                 order_placed: *order_placed,
+                face_value_idr,
             });
         }
         self.sealed_elsewhere = seals.into_keys().collect();

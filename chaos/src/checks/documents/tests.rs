@@ -1,5 +1,7 @@
 //! Tests of V31: a clean run, and one alteration of it for each fault.
 
+use std::io::Write;
+
 use cms::cert::x509::attr::Attribute;
 use cms::cert::x509::ext::pkix::SubjectKeyIdentifier;
 use cms::cert::x509::spki::AlgorithmIdentifierOwned;
@@ -7,11 +9,14 @@ use cms::content_info::{CmsVersion, ContentInfo};
 use cms::signed_data::{EncapsulatedContentInfo, SignedData, SignerIdentifier, SignerInfo};
 use der::asn1::{ObjectIdentifier, OctetString, SetOfVec};
 use der::{Any, Encode};
+use flate2::Compression;
+use flate2::write::ZlibEncoder;
+use qrcode::{Color, QrCode};
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, KeyPair};
 use stampede_chaos_history::wire::uploads::{CONNECTION_BROKEN, Call, Listing, Upload, sha256};
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
-use stampede_chaos_proto::admin::{Seal, Seals, Stamping};
+use stampede_chaos_proto::admin::{Seal, Seals, Series, Stamping};
 use stampede_chaos_proto::v1::{Order, Position, VerifySerialResponse};
 
 use super::observed::UPDATE_BYTES_MAX;
@@ -77,17 +82,50 @@ fn cms(key: &EcdsaKeyPair, message: &[u8]) -> Vec<u8> {
     ContentInfo { content_type, content: Any::encode_from(&signed).unwrap() }.to_der().unwrap()
 }
 
-/// Builds a file from `original`, `label`, and a signature that covers both.
-fn signed(key: &EcdsaKeyPair, original: &str, label: &str) -> Vec<u8> {
+/// Draws a label with a QR code of `address`. A character stands for its own outline.
+fn drawing(lines: &[&str], address: &str) -> String {
+    let mut drawing = String::new();
+    for line in lines {
+        drawing.extend(line.chars().map(|character| format!("{character} cm ")));
+        drawing += "Q\n";
+    }
+
+    let qr = QrCode::new(address).unwrap();
+    for (at, colour) in qr.to_colors().into_iter().enumerate() {
+        if colour == Color::Dark {
+            drawing += &format!("{} {} 1 1 re ", at % qr.width(), at / qr.width());
+        }
+    }
+    drawing + "f"
+}
+
+fn address(number: u64) -> String {
+    format!("https://stamps.example/verify/{}", code(number))
+}
+
+/// Builds a file from `original`, `filler`, a correct label, and a signature that covers them.
+fn signed(key: &EcdsaKeyPair, original: &str, filler: &str) -> Vec<u8> {
+    let label = drawing(&["title", "Rp10.000", &code(100), "time"], &address(100));
+    signed_with_label(key, &format!("{original}{filler}"), &label)
+}
+
+fn signed_with_label(key: &EcdsaKeyPair, start: &str, drawing: &str) -> Vec<u8> {
     const HEX_DIGITS: usize = 600;
+    let form = format!("{start}/Subtype/Form>>stream\n").into_bytes();
+    let mut label = ZlibEncoder::new(form, Compression::default());
+    label.write_all(drawing.as_bytes()).unwrap();
+    let label = label.finish().unwrap();
+
     let head = |range: &str| {
-        format!("{original}{label}{CODE_KEY}{})/ByteRange[{range:<30}]/Contents", code(100))
+        let entries = format!("{CODE_KEY}{})/ByteRange[{range:<30}]/Contents", code(100));
+        [&label, entries.as_bytes()].concat()
     };
     let hole_at = head("").len();
-    let tail = ">>%%EOF";
+    let tail = b">>%%EOF";
     let head = head(&format!("0 {hole_at} {} {}", hole_at + HEX_DIGITS + 2, tail.len()));
-    format!("{head}<{:0<HEX_DIGITS$}>{tail}", hex(&cms(key, format!("{head}{tail}").as_bytes())))
-        .into_bytes()
+
+    let signature = hex(&cms(key, &[&head[..], tail].concat()));
+    [&head, format!("<{signature:0<HEX_DIGITS$}>").as_bytes(), tail].concat()
 }
 
 fn code(number: u64) -> String {
@@ -245,6 +283,12 @@ impl Run {
             account_id: ACCOUNT.into(),
             ..Order::default()
         })];
+        let series_code = "A24".into();
+        items.push(Item::Series(Series {
+            series_code,
+            face_value_idr: 10_000,
+            ..Series::default()
+        }));
         for used in self.stamps.iter().cloned() {
             let UsedStamp {
                 order_id,
@@ -418,10 +462,10 @@ fn outcome_is_the_one_that_the_file_deserves() {
 #[test]
 fn file_is_the_original_and_a_small_update_that_signs_it_all() {
     fn replaced(run: &Run, from: &str, to: &str) -> Vec<u8> {
-        String::from_utf8(signed(&run.key, "letter", "label"))
-            .unwrap()
-            .replace(from, to)
-            .into_bytes()
+        let mut file = signed(&run.key, "letter", "label");
+        let at = file.windows(from.len()).rposition(|bytes| bytes == from.as_bytes()).unwrap();
+        file.splice(at..at + from.len(), to.bytes());
+        file
     }
     assert_violations(&[
         (|run| run.serve(signed(&run.key, "better", "label")), "does not begin with the original"),
@@ -441,6 +485,48 @@ fn file_is_the_original_and_a_small_update_that_signs_it_all() {
         (|run| run.serve(replaced(run, "label", "libel")), "has a signature of other bytes"),
         (|run| run.serve(signed(&key_pair(), "letter", "label")), "the run's key did not make"),
     ]);
+}
+
+#[test]
+fn label_shows_the_code_and_the_face_value_of_its_stamp() {
+    fn print(run: &mut Run, lines: &[&str], address: &str) {
+        run.serve(signed_with_label(&run.key, "letter", &drawing(lines, address)));
+    }
+    fn print_text(run: &mut Run, face_value: &str, code: &str) {
+        print(run, &["title", face_value, code, "time"], &address(100));
+    }
+
+    assert_violations(&[
+        (
+            |run| run.serve(signed_with_label(&run.key, "letter", "0 0 9 9 re f")),
+            "without a readable QR code",
+        ),
+        (
+            |run| print(run, &["title", "Rp10.000", &code(100), "time"], &address(101)),
+            "QR code does not lead to its stamp",
+        ),
+        (|run| print(run, &["title", "Rp10.000", "time"], &address(100)), "four lines of text"),
+        (|run| print_text(run, "Rp10.000", &code(100)[1..]), "label does not show A24"),
+        (|run| print_text(run, "Rp10.000", &code(100_000)), "label does not show A24"),
+        (|run| print_text(run, "Rp10.001", &code(100)), "label does not show Rp10.000"),
+    ]);
+}
+
+#[test]
+fn request_that_a_buyer_gave_up_must_have_used_no_stamp() {
+    let give_up = |run: &mut Run| {
+        let response = problem("SEALER_UNAVAILABLE", "retry");
+        let upload = Upload { original: "memo".into(), response, ..run.uploads[PREVIEW].clone() };
+        run.uploads.push(Upload { is_preview: false, ..upload });
+    };
+    let unused = checked(give_up).0;
+    assert_eq!((unused.shown, unused.inconclusive), (vec![], vec![]));
+
+    let (stamped, _) = checked(|run| {
+        give_up(run);
+        run.stamps.push(used(101, "memo", ""));
+    });
+    assert!(stamped.shown[0].text.contains("reported to have no effect: SEALER_UNAVAILABLE"));
 }
 
 #[test]

@@ -5,6 +5,7 @@ pub mod alerts;
 pub(super) mod balancer;
 pub mod bulk;
 pub mod fault_times;
+mod hand_overs;
 pub(super) mod harness_lag;
 pub(super) mod low_disks;
 pub mod outages;

@@ -21,7 +21,7 @@ use super::harness_lag::lag_excuse;
 use super::timeline::{
     Acknowledged, Window, arrivals_end, arrivals_start, due_ns, windows, without_majority,
 };
-use super::{low_disks, surge, write_stalls};
+use super::{hand_overs, low_disks, surge, write_stalls};
 use crate::evidence::{CallSummary, Known};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
@@ -36,13 +36,8 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     let mut finding = Finding::of(Invariant::Recovery);
     let bounds = &evidence.facts.bounds;
     let windows = windows(evidence);
-    let arrivals_end_ns = arrivals_end(evidence);
-    let quick_ns = normal_latency_ns(evidence, writes);
     let mut recovering = Vec::new();
-    let mut latencies = 0;
-    for (at, window) in windows.iter().enumerate() {
-        let next_ns =
-            windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns).min(arrivals_end_ns);
+    for (window, next_ns) in with_ends(evidence, &windows) {
         let Some(healthy_ns) = window.healthy_ns else {
             finding.mark_inconclusive(format!(
                 "fault {}: a majority was never healthy again",
@@ -50,44 +45,29 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
             ));
             continue;
         };
-        // A bound is checked only if it expires before the next fault and the end of the arrivals.
-        let leaves = |from_ns: u64, bound_ms: u64| {
-            next_ns.saturating_sub(from_ns) >= bound_ms.saturating_mul(MS)
-        };
-        if leaves(healthy_ns, bounds.first_success_ms) {
+        if has_room(healthy_ns..next_ns, bounds.first_success_ms) {
             recovering.push(
                 healthy_ns..first_success(evidence, writes, window, healthy_ns, &mut finding),
             );
         }
+    }
 
-        let calm_ns = surge::calm_from(evidence, healthy_ns);
-        if leaves(calm_ns, bounds.p99_recovery_ms)
-            && let Some(quick_ns) = quick_ns
-            && let Some(recovery) =
-                latency_recovery(evidence, writes, window.fired_ns, calm_ns, quick_ns)
-        {
-            latencies += 1;
-            let bound_ms = bounds.p99_recovery_ms;
-            finding.measurements.time(Objective::P99Back, bound_ms, recovery.took_ns);
-            if recovery.took_ns.is_none() {
-                let quick_ms = quick_ns / MS;
-                let why =
-                    format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
-                record_miss(
-                    evidence,
-                    window.fault,
-                    window.fired_ns..due_ns(calm_ns, bound_ms),
-                    &why,
-                    &mut finding,
-                );
-            }
+    let latencies = latency_recoveries(evidence, writes);
+    for recovery in &latencies {
+        let bound_ms = bounds.p99_recovery_ms;
+        finding.measurements.time(Objective::P99Back, bound_ms, recovery.took_ns);
+        if recovery.took_ns.is_none() {
+            let quick_ms = recovery.quick_ns / MS;
+            let why = format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
+            record_miss(evidence, recovery.fault, recovery.period.clone(), &why, &mut finding);
         }
     }
-    finding.checked += recovering.len() as u64 + latencies;
+
+    finding.checked += (recovering.len() + latencies.len()) as u64;
     if recovering.is_empty() && !windows.is_empty() {
         finding.unmeasured("no fault left enough time to test the scenario's bounds.first_success");
     }
-    if latencies == 0 && !windows.is_empty() {
+    if latencies.is_empty() && !windows.is_empty() {
         finding.unmeasured(
             "no fault left enough time or enough writes to test the scenario's bounds.p99_back",
         );
@@ -108,9 +88,25 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
             &mut finding,
         );
     }
+    hand_overs::check(evidence, &windows, &mut finding);
     low_disks::check_responses(evidence, &windows, &mut finding);
     fresh_writes(evidence, &mut finding);
     finding
+}
+
+/// Pairs each fault with the time of the next one, or the end of the arrivals if that comes first.
+fn with_ends<'a>(
+    evidence: &Evidence,
+    windows: &'a [Window],
+) -> impl Iterator<Item = (&'a Window, u64)> {
+    let arrivals_end_ns = arrivals_end(evidence);
+    let nexts_ns = windows.iter().skip(1).map(|next| next.fired_ns).chain([u64::MAX]);
+    windows.iter().zip(nexts_ns.map(move |next_ns| next_ns.min(arrivals_end_ns)))
+}
+
+/// Whether a bound that starts with the period also expires within it.
+fn has_room(period: Range<u64>, bound_ms: u64) -> bool {
+    period.end.saturating_sub(period.start) >= bound_ms.saturating_mul(MS)
 }
 
 /// Checks the first successful write after a fault and returns its time, or `u64::MAX` if there was
@@ -193,32 +189,58 @@ fn latency_limit_ns(baseline_ns: u64, bounds: &Bounds) -> u64 {
 }
 
 /// The return of normal latency after a fault.
-struct LatencyRecovery {
-    /// The time from a healthy majority to the first one-second window with normal latency. `None`
-    /// if no such window began within the bound.
-    took_ns: Option<u64>,
+pub struct LatencyRecovery {
+    pub fault: u32,
+    /// The time from a healthy majority, or from the end of a surge's backlog, to the first
+    /// one-second window with normal latency. `None` if no such window began within the bound.
+    pub took_ns: Option<u64>,
+    /// The highest latency that counts as normal.
+    quick_ns: u64,
+    /// From the fault until the bound expires.
+    period: Range<u64>,
+}
+
+/// What `p99_back` measures, for each fault that left enough time and writes.
+#[must_use]
+pub fn latency_recoveries(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<LatencyRecovery> {
+    let Some(quick_ns) = normal_latency_ns(evidence, writes) else { return Vec::new() };
+    let bound_ms = evidence.facts.bounds.p99_recovery_ms;
+    let windows = windows(evidence);
+
+    let measure = |(window, next_ns): (&Window, u64)| {
+        let calm_ns = surge::calm_from(evidence, window.healthy_ns?);
+        if !has_room(calm_ns..next_ns, bound_ms) {
+            return None;
+        }
+        latency_recovery(evidence, writes, window, calm_ns, quick_ns)
+    };
+    with_ends(evidence, &windows).filter_map(measure).collect()
 }
 
 /// Finds when writes sent after the fault were fast again. `None` if the rate is too low to tell.
 fn latency_recovery(
     evidence: &Evidence,
     writes: &[Acknowledged],
-    fired_ns: u64,
+    window: &Window,
     healthy_ns: u64,
     quick_ns: u64,
 ) -> Option<LatencyRecovery> {
+    let Window { fault, fired_ns, .. } = *window;
     let bound_ns = evidence.facts.bounds.p99_recovery_ms.saturating_mul(MS);
     let allowed = healthy_ns..healthy_ns + bound_ns;
+    let recovery =
+        |took_ns| LatencyRecovery { fault, took_ns, quick_ns, period: fired_ns..allowed.end };
+
     let mut was_slow = false;
     for start_ns in allowed.clone().step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX)) {
         match is_fast_second(evidence, writes, fired_ns, start_ns, quick_ns) {
-            Some(true) => return Some(LatencyRecovery { took_ns: Some(start_ns - healthy_ns) }),
+            Some(true) => return Some(recovery(Some(start_ns - healthy_ns))),
             Some(false) => was_slow = true,
             None => {}
         }
     }
     let is_missed = was_slow || had_enough_calls(evidence, &allowed);
-    is_missed.then_some(LatencyRecovery { took_ns: None })
+    is_missed.then(|| recovery(None))
 }
 
 /// Whether buyers sent enough new writes to measure a percentile: on average, twice

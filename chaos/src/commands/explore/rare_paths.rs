@@ -23,7 +23,7 @@ const UPLOAD_INTERRUPTED: &str = "upload-interrupted";
 const LOST_REFUND_FOUND: &str = "lost-refund-found";
 
 /// The paths that a node or a sealer logs, each with its event.
-const LOGGED: [(&str, &str); 16] = [
+const LOGGED: [(&str, &str); 18] = [
     ("snapshot-taken", "snapshot"),
     ("torn-log-dropped", "log_tail_dropped"),
     ("node-repaired", "repair_finished"),
@@ -33,6 +33,8 @@ const LOGGED: [(&str, &str); 16] = [
     ("member-given-up", "member_given_up"),
     ("early-election", "leader_down"),
     ("stalled-leader-stepped-down", "disk_stalled"),
+    ("unfit-leader-handed-over", "unfit_hand_over"),
+    ("requests-slowed", "requests_slowed"),
     ("orders-refused-for-space", "new_orders_refused"),
     ("backup-taken", "backup_created"),
     ("lease-not-renewed", "lease_failed"),

@@ -31,7 +31,7 @@ use table::Row;
 /// Seeds tried for each bug before it counts as missed.
 pub const SEEDS_MAX: u64 = 6;
 /// Runs of the bug-free build.
-pub const CLEAN_RUNS: u64 = 23;
+pub const CLEAN_RUNS: u64 = 24;
 
 /// A deliberate defect in a build with the feature `planted-bugs`.
 pub struct PlantedBug {
@@ -359,6 +359,24 @@ const FURTHER_BUGS: &[PlantedBug] = &[
         scenario: "restore-from-backup",
         breaks: &[DocumentsStampedOnce.id()],
     },
+    PlantedBug {
+        number: 58,
+        what: "prints another code on a label",
+        scenario: "stamp-documents",
+        breaks: &[DocumentsStampedOnce.id()],
+    },
+    PlantedBug {
+        number: 59,
+        what: "says that no stamp was used, and then uses one",
+        scenario: "stamp-documents",
+        breaks: &[DocumentsStampedOnce.id()],
+    },
+    PlantedBug {
+        number: 60,
+        what: "keeps leading while it is drained",
+        scenario: "maintenance",
+        breaks: &[Recovery.id()],
+    },
 ];
 
 /// The bugs that a drill can find. The simulation and the storage tests find the others.
@@ -369,7 +387,7 @@ fn all_bugs() -> impl Iterator<Item = &'static PlantedBug> {
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
-const CLEAN_SCENARIOS: [&str; 23] = [
+const CLEAN_SCENARIOS: [&str; 24] = [
     "leader-kill",
     "restart-all",
     "slow-client-deadlines",
@@ -393,6 +411,7 @@ const CLEAN_SCENARIOS: [&str; 23] = [
     "stamp-documents",
     "portal-webhooks",
     "smoke",
+    "maintenance",
 ];
 
 pub struct Options {

@@ -1,6 +1,6 @@
 //! Buyers who send PDFs to the sealers, and the audit of their results after the drain.
 //!
-//! A request goes to each sealer in turn until it is served or refused. Every attempt is written to
+//! A request goes to each sealer in turn until its outcome is known. Every attempt is written to
 //! `uploads.bin`, from which V31 is checked. The history records these buyers' orders and payments.
 //! It also records every call of the [`accounts`] buyers, who need no sealer.
 
@@ -124,19 +124,28 @@ impl DocumentTraffic {
         })
     }
 
-    /// Sends a request until its outcome is final, and returns the file that it got, if any.
+    /// Sends a request until its outcome is known, and returns the file that it got, if any.
+    ///
+    /// A buyer who is told that no stamp was used gives up. If a stamp was used after all, a retry
+    /// would get that stamp, and so hide the wrong response.
     async fn upload(&self, upload: Upload, first_sealer: usize) -> Option<Vec<u8>> {
         let mut backoff = self.backoff(first_sealer);
         let mut next = first_sealer;
+        let mut may_have_stamp = false;
         let response = loop {
             let at = next % self.sealers.len();
             let sealer = u32::try_from(at + 1).expect("there are a few sealers");
             let sent = Upload { sealer, sent_ns: self.now_ns(), ..upload.clone() };
             let mut attempt = Attempt { traffic: self, upload: sent };
             attempt.upload.response = self.sealers[at].send(&upload, self.key.as_ref()).await;
-            if attempt.upload.response.is_final() {
-                break attempt.upload.response.clone();
+
+            let response = &attempt.upload.response;
+            may_have_stamp |= response.ending() == Ending::Unknown;
+            let has_reached_sealer = response.status != 0;
+            if response.is_final() || (has_reached_sealer && !may_have_stamp) {
+                break response.clone();
             }
+
             drop(attempt);
             next += 1;
             sleep(backoff.after(&CallResult::NotSent)).await;

@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering;
 
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, Instant as _};
-use stampede_base::planted::Bug;
+use stampede_base::planted::{Bug, SilentBug};
 use stampede_storage::{LedgerStore, LogStore};
 
 use crate::api::{MemberStatus, NodeStatus};
@@ -114,7 +114,8 @@ where
         let now = self.inner.started.elapsed();
         let hangs = self.fitness().hangs();
         match handicap {
-            Handicap::Drained | Handicap::Ledger => true,
+            Handicap::Drained => !SilentBug::LeadWhileDrained.is_active(),
+            Handicap::Ledger => true,
             // A leader that sells nothing must not wait out a long backoff.
             Handicap::DiskLow => backoff.since_last(now) >= limits::DISK_LOW_TRANSFER_INTERVAL,
             Handicap::Slow if hangs => backoff.since_last(now) >= limits::FITNESS_BACKOFF_MIN,

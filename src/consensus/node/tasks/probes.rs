@@ -13,7 +13,7 @@ use parking_lot::MutexGuard;
 use stampede_storage::{LedgerStore, LogStore};
 
 use crate::admission::PriorityClass;
-use crate::fitness::{Fitness, FitnessStatus, Step};
+use crate::fitness::{Fitness, FitnessStatus, Step, Throttle};
 use crate::limits;
 use crate::node::Node;
 use crate::peer_link::{PeerLink, Peers};
@@ -212,11 +212,23 @@ where
 struct Logged {
     is_catching_up: bool,
     is_slow: bool,
+    /// The rounds until flow control may be logged again.
+    quiet_rounds: u32,
 }
 
 impl Logged {
     /// Logs what has changed.
     fn follow(&mut self, status: &FitnessStatus) {
+        self.quiet_rounds = self.quiet_rounds.saturating_sub(1);
+        if status.throttle != Throttle::Off && self.quiet_rounds == 0 {
+            tracing::info!(
+                event = "requests_slowed",
+                new_orders = status.throttle == Throttle::BatchesAndOrders,
+                "this node slows requests, so that voters can catch up"
+            );
+            self.quiet_rounds = limits::FLOW_CONTROL_LOG_ROUNDS;
+        }
+
         if status.is_catching_up && !self.is_catching_up {
             tracing::info!(
                 event = "node_catching_up",

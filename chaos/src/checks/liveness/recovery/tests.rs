@@ -20,7 +20,7 @@ fn fast_responses_to_earlier_calls_are_no_recovery() {
     let slow = vec![written(1_100, 2_900); WINDOW_WRITES_MIN];
     let quick = vec![written(1_500, 1_510); WINDOW_WRITES_MIN];
     let back = |writes: &[&[Acknowledged]]| {
-        latency_recovery(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS)
+        latency_recovery(&evidence, &writes.concat(), &windows(&evidence)[0], fired_ns, 250 * MS)
             .map(|recovery| recovery.took_ns.is_some())
     };
     assert_eq!(back(&[&before, &slow]), Some(false));
@@ -117,6 +117,24 @@ fn each_bound_records_its_worst_value() {
         ["first_success 600 ms, beyond the bound", "p99_back more than 2.00 s"]
     );
     assert_eq!(worst(hangs_on_a_full_disk(501))[0], "first_success 501 ms, beyond the bound");
+}
+
+#[test]
+fn leader_that_does_not_hand_over_in_time_misses_an_objective() {
+    let handed_over = |kind: &str, after_ms: u64| {
+        let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + 5);
+        evidence.faults.iter_mut().for_each(|event| event.kind = kind.into());
+        evidence.faults[2].at_ns += after_ms * MS;
+        violation_texts(&evidence).concat()
+    };
+
+    assert_eq!(handed_over("drain-leader", 2_999), "");
+    assert_eq!(
+        handed_over("drain-leader", 3_000),
+        "fault 1: node 1 was drained, but did not transfer leadership within 3s"
+    );
+    assert_eq!(handed_over("low-disk-leader", 7_999), "");
+    assert!(handed_over("low-disk-leader", 8_000).contains("low on disk space, but did not"));
 }
 
 /// A node's disk fills at 1 s and the node exits at 4 s. From 2 s on, nothing completes for
