@@ -11,8 +11,6 @@ use stampede_chaos_history::RunFacts;
 use stampede_chaos_scenario::{FaultKind, Parameters};
 
 use crate::Evidence;
-use crate::liveness::fault_times::FaultTimes;
-use crate::verdict::Verdict;
 
 /// The name of each fault whose name differs from its kind, by the fault's number.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,38 +65,4 @@ pub(crate) fn names_of_kind(evidence: &Evidence, kind: &str) -> String {
     let names: BTreeSet<&str> = events.map(|event| all.get(event.fault, kind)).collect();
 
     if names.is_empty() { kind.to_owned() } else { Vec::from_iter(names).join(" or ") }
-}
-
-impl Verdict {
-    /// `fault_times`, with each fault's name in place of its kind.
-    #[must_use]
-    pub fn named_fault_times(&self) -> Vec<FaultTimes> {
-        let named = |fault: &FaultTimes| FaultTimes {
-            kind: self.fault_name(fault).to_owned(),
-            ..fault.clone()
-        };
-        self.fault_times.iter().map(named).collect()
-    }
-
-    /// `faults`, counted by name instead of by kind.
-    #[must_use]
-    pub fn faults_by_name(&self) -> BTreeMap<String, u64> {
-        let mut counts = self.faults.clone();
-        for fault in self.fault_times.iter().filter(|fault| fault.effective_ms.is_some()) {
-            if let Some(count) = counts.get_mut(&fault.kind).filter(|count| **count > 0) {
-                *count -= 1;
-                *counts.entry(self.fault_name(fault).to_owned()).or_default() += 1;
-            }
-        }
-
-        counts.retain(|_, count| *count > 0);
-        counts
-    }
-
-    fn fault_name<'a>(&'a self, fault: &'a FaultTimes) -> &'a str {
-        match &self.stats {
-            Some(stats) => stats.fault_names.get(fault.fault, &fault.kind),
-            None => &fault.kind,
-        }
-    }
 }

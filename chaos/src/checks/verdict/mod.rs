@@ -7,6 +7,7 @@ mod chronology;
 mod explanation;
 mod gate;
 mod headlines;
+mod named_faults;
 mod node_logs;
 mod promise;
 
