@@ -53,10 +53,10 @@ fn summary_table(kinds: &[KindTimes]) -> Markup {
                 tr { th { "kind" } th { "took effect" } th { "detected" } th { "new leader" } th { "writes" } th { "recovered" } }
                 @for kind in kinds {
                     tr {
-                        td.n { (kind.kind) }
+                        td { (kind.kind) }
                         td.n { (kind.landed) " of " (kind.planned) }
                         @for spread in [kind.detected_ms, kind.new_leader_ms, kind.writes_ms, kind.recovered_ms] {
-                            td.n { (spread.map_or("–".into(), Spread::table_cell)) }
+                            td { (spread.map_or("–".into(), Spread::table_cell)) }
                         }
                     }
                 }

@@ -13,6 +13,8 @@ use stampede_chaos_util::stats::{duration, ms, timestamp};
 use super::surge::SurgeResults;
 use super::timeline::{Acknowledged, arrivals_end};
 use crate::Evidence;
+use crate::fault_names::FaultNames;
+use crate::verdict::{Latency, service_outside_surge};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RunStats {
@@ -25,6 +27,19 @@ pub struct RunStats {
     /// Present if the scenario has `[calls.surge]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub surge: Option<SurgeResults>,
+    /// Present if the run had a surge, and calls outside it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outside_surge: Option<Service>,
+    /// The faults whose name differs from their kind.
+    #[serde(default, skip_serializing_if = "FaultNames::is_empty")]
+    pub fault_names: FaultNames,
+}
+
+/// The verdict's availability and latency, for a part of the run.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Service {
+    pub answered_percent: f64,
+    pub latency_ms: Latency,
 }
 
 /// A time in which no write was acknowledged.
@@ -37,6 +52,9 @@ pub struct WritePause {
     pub resumed: bool,
     /// The kinds of the faults that were active during the pause.
     pub faults: Vec<String>,
+    /// The names of the same faults. Absent in verdicts of older tools.
+    #[serde(default)]
+    pub fault_names: Option<Vec<String>>,
 }
 
 /// The time from the start of a node's process to its first response.
@@ -62,6 +80,8 @@ impl RunStats {
             longest_pause: start_ns.and_then(|start_ns| longest_pause(evidence, writes, start_ns)),
             slowest_restart: start_ns.and_then(|start_ns| slowest_restart(evidence, start_ns)),
             surge: SurgeResults::measure(evidence),
+            outside_surge: service_outside_surge(evidence, writes),
+            fault_names: FaultNames::of(&evidence.facts),
         }
     }
 
@@ -86,8 +106,8 @@ impl WritePause {
     /// Describes when the pause began, and which faults were active.
     #[must_use]
     pub fn circumstances(&self) -> String {
-        let faults =
-            if self.faults.is_empty() { "no fault".to_owned() } else { self.faults.join(" and ") };
+        let names = self.fault_names.as_ref().unwrap_or(&self.faults);
+        let faults = if names.is_empty() { "no fault".to_owned() } else { names.join(" and ") };
         let end = if self.resumed { "" } else { "; writes never resumed" };
         format!("at {}, under {faults}{end}", timestamp(self.at_ms))
     }
@@ -120,11 +140,13 @@ fn longest_pause(
         at_ms: ms(gap.start),
         took_ms: ms(gap.end - gap.start),
         resumed: writes.last().is_some_and(|last| last.returned_ns >= gap.end),
-        faults: active_kinds(evidence, &gap),
+        faults: active_faults(evidence, &gap, &FaultNames::default()),
+        fault_names: Some(active_faults(evidence, &gap, &FaultNames::of(&evidence.facts))),
     })
 }
 
-fn active_kinds(evidence: &Evidence, during: &Range<u64>) -> Vec<String> {
+/// Lists each active fault under its entry in `names`, or else under its kind.
+fn active_faults(evidence: &Evidence, during: &Range<u64>, names: &FaultNames) -> Vec<String> {
     let events = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
     let was_healed_before = |injected: &FaultEvent| {
         events(FaultStage::Healed)
@@ -133,7 +155,7 @@ fn active_kinds(evidence: &Evidence, during: &Range<u64>) -> Vec<String> {
     };
     let kinds: BTreeSet<String> = events(FaultStage::Injected)
         .filter(|injected| injected.at_ns < during.end && !was_healed_before(injected))
-        .map(|injected| injected.kind.to_string())
+        .map(|injected| names.get(injected.fault, &injected.kind).to_owned())
         .collect();
     kinds.into_iter().collect()
 }

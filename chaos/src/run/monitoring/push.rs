@@ -58,18 +58,27 @@ fn gauge(name: &str, help: &str, value: f64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_checks::fault_names::FaultNames;
     use stampede_chaos_checks::liveness::run_stats::WritePause;
 
     use super::*;
 
     #[test]
     fn only_measured_times_have_gauges() {
-        let pause = WritePause { at_ms: 1.0, took_ms: 3_250.0, resumed: true, faults: Vec::new() };
+        let pause = WritePause {
+            at_ms: 1.0,
+            took_ms: 3_250.0,
+            resumed: true,
+            faults: Vec::new(),
+            fault_names: None,
+        };
         let stats = RunStats {
             orders_in_traffic: 1,
             longest_pause: Some(pause),
             slowest_restart: None,
             surge: None,
+            outside_surge: None,
+            fault_names: FaultNames::default(),
         };
         let page = timing_gauges(&stats);
         let samples: Vec<&str> = page.lines().filter(|line| !line.starts_with('#')).collect();
