@@ -339,16 +339,21 @@ impl<'a> EventCheck<'a> {
     }
 
     /// The delays of the portal's webhooks. Events that were held after a restore, until an admin
-    /// resumed the endpoint, are left out.
+    /// resumed the endpoint, are left out. So are the events of a deliberate overload, or the
+    /// result would be the overload's length. A backlog that outlasts it delays later events too.
     fn delays(&self, portal: &str, hold_ended_ms: Option<i64>) -> Option<Spread> {
         let was_held = |at: usize, at_ms: i64| {
             let waited_ms = self.events_of(portal)[at].time_ms..=at_ms;
             hold_ended_ms.is_some_and(|ended_ms| waited_ms.contains(&ended_ms))
         };
-        let answered = self
-            .answered_at_ms
-            .iter()
-            .filter(|((owner, at), at_ms)| *owner == portal && !was_held(*at, **at_ms));
+        let is_from_overload = |at: usize| {
+            let time_ms = self.events_of(portal)[at].time_ms.cast_unsigned();
+            self.expected.overloads_ms.iter().any(|period| period.contains(&time_ms))
+        };
+
+        let answered = self.answered_at_ms.iter().filter(|((owner, at), at_ms)| {
+            *owner == portal && !was_held(*at, **at_ms) && !is_from_overload(*at)
+        });
         let delay_ms = |at: usize, at_ms: i64| {
             (at_ms - self.events_of(portal)[at].time_ms).max(0).cast_unsigned()
         };

@@ -34,7 +34,7 @@ use self::restore::Histories;
 use super::case::CommitProgress;
 use super::evidence::{CallSummary, Known};
 use super::ledger::restore::safety_violations;
-use super::liveness::timeline;
+use super::liveness::{surge, timeline};
 use super::{Evidence, Finding, Invariant};
 
 pub(crate) use self::quotas::orders_obey_quotas;
@@ -50,6 +50,8 @@ struct Expected {
     all_types_from: u64,
     /// The Unix times at which a webhook may come from a node with a wrong clock.
     wrong_clocks_ms: Vec<Range<u64>>,
+    /// The Unix times at which the tool overloaded the nodes on purpose.
+    overloads_ms: Vec<Range<u64>>,
     /// By portal, in log order.
     events: BTreeMap<String, Vec<Event>>,
     /// Each `SetQuota`, with its log index and result.
@@ -194,6 +196,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Vec<Seen>> {
 fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected> {
     let mut expected = Expected::new(log.read_entries()?, |index| log.has_level_five(index), seen)?;
     expected.wrong_clocks_ms = wrong_clocks_ms(evidence);
+    expected.overloads_ms = overloads_ms(evidence);
     let faults = timeline::windows(evidence);
     let first = |kind: FaultKind| faults.iter().find(|fault| *fault.kind == *kind.name());
     if first(FaultKind::UpgradeNode).is_none() {
@@ -216,6 +219,14 @@ fn first_index_after(calls: &[CallSummary], at_ns: u64) -> Option<u64> {
         .filter(|call| call.invoked_ns > at_ns && call.known == Known::Executed)
         .map(|call| call.index)
         .min()
+}
+
+/// The set-up, with its prefill and capacity probe, and the surge.
+fn overloads_ms(evidence: &Evidence) -> Vec<Range<u64>> {
+    let unix_ms = |at_ns: u64| evidence.facts.started_at_ms + at_ns / MS;
+    let set_up = 0..timeline::arrivals_start(evidence);
+    let periods = std::iter::once(set_up).chain(surge::overloaded_ns(evidence));
+    periods.map(|period| unix_ms(period.start)..unix_ms(period.end)).collect()
 }
 
 fn wrong_clocks_ms(evidence: &Evidence) -> Vec<Range<u64>> {

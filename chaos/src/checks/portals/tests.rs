@@ -122,6 +122,7 @@ struct Record {
     progress: Progress,
     mixed_through: u64,
     all_types_from: u64,
+    overloads_ms: Vec<Range<u64>>,
     /// Further events of the model, which neither the feed nor the endpoint got.
     withheld: Vec<Event>,
 }
@@ -137,6 +138,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
         deliveries,
         mixed_through: 0,
         all_types_from: 0,
+        overloads_ms: Vec::new(),
         withheld: Vec::new(),
         progress: Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() },
     };
@@ -177,6 +179,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     let mut expected = Expected {
         mixed_through: record.mixed_through,
         all_types_from: record.all_types_from,
+        overloads_ms: record.overloads_ms,
         ..expected(&seen)
     };
     let modelled = expected.events.get_mut("a").unwrap();
@@ -356,6 +359,18 @@ fn delay_of_a_healthy_endpoint_is_an_objective() {
         it.deliveries.iter_mut().for_each(|delivery| delivery.received_at_ms += 1_000)
     });
     assert_only(&slow, "the p95 of the webhooks' delay is 1005 ms for a");
+}
+
+#[test]
+fn overload_excuses_the_delay_of_its_own_events_only() {
+    let with_late = |nth: usize| {
+        faults_after(|it| {
+            it.overloads_ms.push(0..7 * STEP_MS.cast_unsigned());
+            it.deliveries[nth].received_at_ms += 1_000;
+        })
+    };
+    assert_eq!(with_late(0), [""; 0]);
+    assert_only(&with_late(1), "the p95 of the webhooks' delay is 1005 ms for a");
 }
 
 #[test]

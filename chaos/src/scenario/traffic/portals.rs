@@ -90,7 +90,7 @@ impl Default for Webhooks {
         Self {
             errors: Share::from_percent(1),
             lost_responses: Share::from_percent(1),
-            // The events of a capacity probe count too, and it leaves the nodes no spare time.
+            // The events after a surge wait until its backlog of webhooks is delivered.
             delivered_within: Span::from_millis(15_000),
             selective: false,
         }
