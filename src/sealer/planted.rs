@@ -25,7 +25,7 @@ pub(crate) async fn detach(
     recording.await
 }
 
-/// Bug 59: uses the stamp of one document in 16 a second later. Returns the response that denies it.
+/// Bug 59: uses the stamp of one document in 16 a second later, and denies that now.
 pub(crate) fn stamp_late(
     sealer: &Arc<Sealer>,
     head: &Parts,

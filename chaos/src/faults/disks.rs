@@ -8,6 +8,7 @@ use stampede_chaos_host::disk::Disk;
 use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
 use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::limits::HAND_OVER_TIME_MAX;
 use stampede_chaos_util::slowdown::timeout;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -162,23 +163,26 @@ impl Injection<'_> {
             self.record_stage(FaultStage::Injected, *target)?;
         }
         let kind = self.fault.kind;
+        let must_hand_over = kind == FaultKind::LowDiskLeader;
+        let within =
+            if must_hand_over { HAND_OVER_TIME_MAX } else { limits::LOW_DISK_REACTION_TIMEOUT };
+
         let mut took_effect = true;
         for target in targets {
             let node = self.cluster.node(target.node);
             let acts = || async {
                 node.status().await.is_some_and(|status| reacted_to_low_disk(kind, &status))
             };
-            let has_reacted = poll_until(limits::LOW_DISK_REACTION_TIMEOUT, acts).await;
+            let has_reacted = poll_until(within, acts).await;
 
             // V14 reports a leader that has noticed its low disk, and still leads.
             let has_noticed = node.status().await.is_some_and(|status| status.disk_low);
-            if has_reacted || (has_noticed && kind == FaultKind::LowDiskLeader) {
+            if has_reacted || (has_noticed && must_hand_over) {
                 self.record_stage(FaultStage::Effective, *target)?;
                 continue;
             }
             took_effect = false;
             let fault = self.fault.number;
-            let within = limits::LOW_DISK_REACTION_TIMEOUT;
             problems.push(format!(
                 "fault {fault} ({}): node {} did not react within {within:?}",
                 kind.name(),

@@ -4,10 +4,10 @@ use anyhow::Context;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
 use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::limits::HAND_OVER_TIME_MAX;
 use tokio::time::sleep;
 
 use super::{Injection, Target, kill, poll_until};
-use crate::limits;
 
 impl Injection<'_> {
     /// Takes effect when the node follows another leader, or should have. V14 checks the time.
@@ -20,7 +20,7 @@ impl Injection<'_> {
                 .await
                 .is_some_and(|status| wire::node_role(status.role) == NodeRole::Follower)
         };
-        poll_until(limits::DRAINED_WITHIN, follows).await;
+        poll_until(HAND_OVER_TIME_MAX, follows).await;
         self.record_stage(FaultStage::Effective, target)?;
 
         sleep(self.fault.lasts()).await;

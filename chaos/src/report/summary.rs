@@ -5,7 +5,7 @@ use stampede_chaos_checks::Evidence;
 use stampede_chaos_checks::verdict::{Availability, Pause, Verdict};
 use stampede_chaos_util::stats::{duration, float, grouped, wall_time};
 
-/// The rate of sales, the longest pause and the slowest restart: each with its name, value and details.
+/// The sales, the longest pause and the slowest restart: each with its name, value and details.
 fn headline_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {
     let period = format!("the mean over {} s of warm-up and faults", verdict.traffic_s);
     let mut tiles = vec![("orders issued", format!("{}/s", verdict.orders_per_s), period)];

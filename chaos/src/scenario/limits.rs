@@ -143,3 +143,5 @@ pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
 /// Time for a node with a low disk to transfer leadership or to reject new orders. After an earlier
 /// transfer, a leader first waits for up to five seconds.
 pub const LOW_DISK_REACTION_TIMEOUT: Duration = Duration::from_secs(8);
+/// A leader that is drained or low on disk space, and still leads after this time, violates safety.
+pub const HAND_OVER_TIME_MAX: Duration = Duration::from_secs(15);

@@ -5,8 +5,10 @@ use std::time::Duration;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos_client::{Gateway, Transport};
-use stampede_chaos_history::wire::SECOND_ID_SUFFIX;
-use stampede_chaos_history::{Consistency, OrderId, PaymentDetails, PaymentName, Purpose, Request};
+use stampede_chaos_history::wire::{RENAMED_SUFFIX, SECOND_ID_SUFFIX};
+use stampede_chaos_history::{
+    Consistency, OrderId, PaymentDetails, PaymentId, PaymentName, Purpose, Request,
+};
 use stampede_chaos_model::order_text;
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_scenario::arrivals::draw;
@@ -161,21 +163,37 @@ impl Charge {
         Request::RecordPayment { payment, order: self.order, amount_idr, details }
     }
 
-    /// Three requests that name the payment only by its second id: a look-up, a repeated
-    /// notification and a conflicting notification. The payment must already be recorded with both
-    /// of its ids.
-    pub(crate) fn calls_by_second_id(&self) -> [(Purpose, Request); 3] {
+    /// Requests that do not name the payment by its first id: a look-up, repeated notifications and
+    /// a conflicting notification. The payment must already be recorded with both of its ids.
+    pub(crate) fn calls_by_second_id(&self) -> [(Purpose, Request); 5] {
         let payment = PaymentName {
             gateway: self.payment.gateway.clone(),
             payment_id: self.second_id().into(),
         };
         let alone = Self { payment: payment.clone(), has_second_id: false, ..self.clone() };
         let get = Request::GetPayment { payment, consistency: Consistency::Linearizable };
+
+        let first_id = self.payment.payment_id.clone();
+        let exclusive_id = Some(first_id.clone());
         [
+            (Purpose::Duplicate, self.renamed(Vec::new(), exclusive_id)),
+            (Purpose::Duplicate, self.renamed(vec![first_id], None)),
             (Purpose::Traffic, get),
             (Purpose::Duplicate, alone.notice()),
             (Purpose::Conflict, alone.notice_with_other_body()),
         ]
+    }
+
+    /// A notification under an unknown id, so that only its further ids show it to be a repeat.
+    fn renamed(&self, other_ids: Vec<PaymentId>, exclusive_id: Option<PaymentId>) -> Request {
+        let payment = PaymentName {
+            gateway: self.payment.gateway.clone(),
+            payment_id: format!("{}{RENAMED_SUFFIX}", self.payment.payment_id).into(),
+        };
+        let method = self.method.map(|method| method.name.into());
+        let details = PaymentDetails { fee_idr: self.fee_idr, other_ids, exclusive_id, method };
+        let details = details.stated();
+        Request::RecordPayment { payment, order: self.order, amount_idr: self.amount_idr, details }
     }
 
     /// A second charge with the same details.

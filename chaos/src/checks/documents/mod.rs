@@ -155,12 +155,14 @@ fn check(
     finding.conclude()
 }
 
-/// Whether the outcome of the attempt's request is unknown. If every attempt was reported to have no
-/// effect, the outcome is known although no response was final.
+/// Whether the attempt's request got no final response, although its buyer did not give up. A buyer
+/// gives up only at the first response of a sealer, and only if no attempt may have used a stamp.
 fn is_unresolved(account: &Account, attempt: &Attempt) -> bool {
     let attempts = || account.attempts.iter().filter(|other| other.request() == attempt.request());
-    attempts().any(|other| other.ending() == Ending::Unknown)
-        && !attempts().any(|other| other.upload.response.is_final())
+    let responses = attempts().filter(|other| other.upload.response.status != 0).count();
+    let is_given_up = responses == 1 && attempts().all(|other| other.ending() == Ending::NotDone);
+
+    !is_given_up && !attempts().any(|other| other.upload.response.is_final())
 }
 
 /// Whether the request may get this stamp. A request without a reference may get any stamp that is

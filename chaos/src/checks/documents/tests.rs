@@ -522,6 +522,9 @@ fn request_that_a_buyer_gave_up_must_have_used_no_stamp() {
     let unused = checked(give_up).0;
     assert_eq!((unused.shown, unused.inconclusive), (vec![], vec![]));
 
+    let (never_served, _) = checked(|run| (0..2).for_each(|_| give_up(run)));
+    assert!(never_served.inconclusive[0].contains("never got a final response"));
+
     let (stamped, _) = checked(|run| {
         give_up(run);
         run.stamps.push(used(101, "memo", ""));

@@ -11,12 +11,11 @@ use stampede_chaos_history::{Phase, RunFolder};
 use stampede_chaos_scenario::{Balancer, Purchases, Share, Span};
 use stampede_chaos_util::stats::MS;
 
-use super::harness_lag::{lag_excuse, share_on_time};
+use super::harness_lag::{lag_excuse, read_slowdown, share_on_time};
 use super::outages::Sales;
 use super::timeline::{Window, arrivals_start, due_ns, windows};
 use crate::fault_names::FaultNames;
 use crate::measurement::Objective;
-use crate::verdict::read_slowdown;
 use crate::{Evidence, Finding, Invariant};
 
 /// A purchase that began this long before a fault may still be in flight when it fires.

@@ -1,13 +1,16 @@
 //! Part of V14: a leader that is drained or low on disk space must transfer leadership in time.
 //!
 //! Such a fault takes effect when the node follows another leader, or when the tool stops waiting
-//! for that. So the time until it takes effect is the time of the transfer.
+//! for that. So the time until it takes effect is the time of the transfer. A late transfer
+//! misses an objective, and none at all violates safety.
 
 use std::time::Duration;
 
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_scenario::FaultKind;
-use stampede_chaos_scenario::limits::{DRAINED_WITHIN, LOW_DISK_REACTION_TIMEOUT};
+use stampede_chaos_scenario::limits::{
+    DRAINED_WITHIN, HAND_OVER_TIME_MAX, LOW_DISK_REACTION_TIMEOUT,
+};
 
 use super::harness_lag::lag_excuse;
 use super::timeline::Window;
@@ -23,18 +26,26 @@ pub(super) fn check(evidence: &Evidence, windows: &[Window], finding: &mut Findi
         let Some(window) = windows.iter().find(|window| window.fault == event.fault) else {
             continue;
         };
-        if Duration::from_nanos(event.at_ns.saturating_sub(window.injected_ns)) < bound {
+        let took = Duration::from_nanos(event.at_ns.saturating_sub(window.injected_ns));
+        if took < bound {
             continue;
         }
 
+        let has_kept_leading = took >= HAND_OVER_TIME_MAX;
+        let exceeded = if has_kept_leading { HAND_OVER_TIME_MAX } else { bound };
         let text = format!(
-            "fault {}: node {} was {state}, but did not transfer leadership within {bound:?}",
-            event.fault, event.node
+            "fault {}: node {} was {state}, but did not transfer leadership within {} s",
+            event.fault,
+            event.node,
+            exceeded.as_secs()
         );
         let excuse = match windows.iter().find(|other| other.overlaps(window)) {
             Some(other) => Some(format!("fault {} may have left it no successor", other.fault)),
             None => lag_excuse(evidence, window.injected_ns..event.at_ns),
         };
-        finding.missed_unless(excuse, &[], text);
+        match excuse {
+            None if has_kept_leading => finding.violated_at(event.at_ns, None, text),
+            excuse => finding.missed_unless(excuse, &[], text),
+        }
     }
 }

@@ -1,11 +1,24 @@
 //! Detection of delays in the tool or its machine, which excuse a missed objective.
 
+use std::io;
 use std::ops::Range;
 
-use stampede_chaos_history::Purpose;
+use stampede_chaos_history::{Purpose, RunFolder};
+use stampede_chaos_util::slowdown::Summary;
 use stampede_chaos_util::stats::MS;
 
 use crate::{Evidence, limits};
+
+/// Runs on external nodes, and those of older tools, record no slowdown and count as not slowed.
+pub(crate) fn read_slowdown(folder: &RunFolder) -> io::Result<Summary> {
+    match std::fs::read(folder.slowdown()) {
+        Ok(bytes) => Ok(serde_json::from_slice(&bytes)?),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            Ok(Summary { mean: 1.0, peak: 1.0 })
+        }
+        Err(error) => Err(error),
+    }
+}
 
 /// The reason, if any, why slowness in `window` may be due to the tool or the machine.
 pub(crate) fn lag_excuse(evidence: &Evidence, window: Range<u64>) -> Option<String> {

@@ -13,6 +13,7 @@ pub mod overload;
 pub mod recovery;
 pub mod resource_growth;
 pub mod run_stats;
+pub mod service;
 pub(super) mod shedding;
 pub mod steady_state;
 pub mod surge;

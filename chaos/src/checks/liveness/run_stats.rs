@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use stampede_chaos_history::{FaultEvent, FaultStage, Phase, ProcessStep};
 use stampede_chaos_util::stats::{duration, ms, timestamp};
 
+use super::service::{Service, service_outside_surge};
 use super::surge::SurgeResults;
 use super::timeline::{Acknowledged, arrivals_end};
 use crate::Evidence;
 use crate::fault_names::FaultNames;
-use crate::verdict::{Latency, service_outside_surge};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RunStats {
@@ -33,13 +33,6 @@ pub struct RunStats {
     /// The faults whose name differs from their kind.
     #[serde(default, skip_serializing_if = "FaultNames::is_empty")]
     pub fault_names: FaultNames,
-}
-
-/// The verdict's availability and latency, for a part of the run.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub struct Service {
-    pub answered_percent: f64,
-    pub latency_ms: Latency,
 }
 
 /// A time in which no write was acknowledged.

@@ -8,7 +8,7 @@ use stampede_chaos_util::words::how_often;
 
 use super::Verdict;
 use crate::finding::OrderCount;
-use crate::liveness::run_stats::Service;
+use crate::liveness::service::Service;
 use crate::{Finding, Invariant};
 
 impl Verdict {

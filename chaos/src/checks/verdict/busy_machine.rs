@@ -3,27 +3,15 @@
 //! A correct system can miss any objective on a busy machine, so a missed objective is inconclusive
 //! there. A safety violation always counts.
 
-use std::io;
-
 use stampede_chaos_history::RunFolder;
 use stampede_chaos_util::limits::SLOWDOWN_MIN;
 use stampede_chaos_util::slowdown::{Summary, is_busy};
 
 use super::{Objectives, Verdict, overall_ruling};
+use crate::liveness::harness_lag::read_slowdown;
 
 /// The opening of the note on a busy machine.
 const BUSY: &str = "the machine was busy";
-
-/// Runs on external nodes, and those of older tools, record no slowdown and count as not slowed.
-pub(crate) fn read_slowdown(folder: &RunFolder) -> io::Result<Summary> {
-    match std::fs::read(folder.slowdown()) {
-        Ok(bytes) => Ok(serde_json::from_slice(&bytes)?),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            Ok(Summary { mean: 1.0, peak: 1.0 })
-        }
-        Err(error) => Err(error),
-    }
-}
 
 impl Verdict {
     /// The one of `notes` that says that the machine was busy.

@@ -17,11 +17,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use stampede_chaos_history::{Phase, Purpose, Sizing};
-use stampede_chaos_util::stats::{MS, Spread, float, ms, percent, percentile, tenths};
+use stampede_chaos_history::Sizing;
+use stampede_chaos_util::stats::{MS, Spread, float, ms, tenths};
 
 use crate::documents::DocumentResults;
-use crate::evidence::{CallSummary, OutcomeKind};
 use crate::failures_2024::{Failure2024, failures_2024};
 use crate::ledger::payouts::RefundResults;
 use crate::live::{Narrowed, narrowed};
@@ -30,14 +29,14 @@ use crate::liveness::bulk::BulkResult;
 use crate::liveness::fault_times::{FaultTimes, fault_times};
 use crate::liveness::overload::{Goodput, goodput};
 use crate::liveness::resource_growth::{Growth, growths};
-use crate::liveness::run_stats::{RunStats, Service};
-use crate::liveness::surge::overloaded_ns;
+use crate::liveness::run_stats::RunStats;
+use crate::liveness::service::{answered_percent, first_attempts, latency, traffic};
 use crate::liveness::timeline::{self, Acknowledged};
 use crate::portals::PortalResults;
 use crate::provoked::mark_unprovoked;
 use crate::{Evidence, Finding, Replay, ShardResults, coverage};
 
-pub(crate) use busy_machine::read_slowdown;
+pub use crate::liveness::service::{Latency, is_answered};
 pub use calls::Calls;
 pub use explanation::{Explanation, FirstViolation, excerpt};
 pub use gate::{FailOn, Objectives};
@@ -254,13 +253,6 @@ pub struct Pause {
     pub count: u64,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub struct Latency {
-    pub p50: f64,
-    pub p99: f64,
-    pub max: f64,
-}
-
 /// Availability over the warm-up and fault phases.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Availability {
@@ -399,59 +391,10 @@ fn overall_ruling(findings: &[Finding]) -> Ruling {
     }
 }
 
-/// The warm-up and fault phases, without the traffic after the heal.
-fn traffic(evidence: &Evidence) -> Option<Range<u64>> {
-    let start =
-        evidence.phase_start(Phase::WarmUp).or_else(|| evidence.phase_start(Phase::Faults))?;
-    Some(start..evidence.phase_start(Phase::Heal)?)
-}
-
 fn pause(mut pauses_ns: Vec<u64>) -> Pause {
     pauses_ns.sort_unstable();
     let median = pauses_ns.get(pauses_ns.len() / 2).copied().map(ms);
     Pause { median, max: pauses_ns.last().copied().map(ms), count: pauses_ns.len() as u64 }
-}
-
-/// The service without the deliberate overload, which would otherwise dominate the figures.
-pub(crate) fn service_outside_surge(
-    evidence: &Evidence,
-    writes: &[Acknowledged],
-) -> Option<Service> {
-    let surge = overloaded_ns(evidence)?;
-    let traffic = traffic(evidence)?;
-
-    let calls =
-        first_attempts(evidence, &traffic).filter(|call| !surge.contains(&call.intended_ns));
-    let writes = writes.iter().filter(|write| !surge.contains(&write.intended_ns));
-    Some(Service {
-        answered_percent: answered_percent(calls)?,
-        latency_ms: latency(evidence, writes)?,
-    })
-}
-
-fn first_attempts<'a>(
-    evidence: &'a Evidence,
-    during: &Range<u64>,
-) -> impl Iterator<Item = &'a CallSummary> + Clone {
-    let calls = evidence.moments.iter();
-    calls.filter(move |call| during.contains(&call.invoked_ns) && call.purpose != Purpose::Retry)
-}
-
-fn answered_percent<'a>(calls: impl Iterator<Item = &'a CallSummary> + Clone) -> Option<f64> {
-    let answered = calls.clone().filter(|call| is_answered(call)).count();
-    percent(answered as u64, calls.count() as u64)
-}
-
-fn latency<'a>(
-    evidence: &Evidence,
-    writes: impl Iterator<Item = &'a Acknowledged>,
-) -> Option<Latency> {
-    let from_ns = timeline::arrivals_start(evidence);
-    let mut latencies: Vec<u64> =
-        writes.filter(|write| write.invoked_ns >= from_ns).map(Acknowledged::latency_ns).collect();
-    latencies.sort_unstable();
-    let at = |percent| percentile(&latencies, percent).map(ms);
-    Some(Latency { p50: at(50)?, p99: at(99)?, max: at(100)? })
 }
 
 fn availability(
@@ -477,12 +420,6 @@ fn availability(
         seconds,
         seconds_without_write,
     })
-}
-
-/// Whether the call got a definite response before its deadline.
-#[must_use]
-pub const fn is_answered(call: &CallSummary) -> bool {
-    !matches!(call.ended, OutcomeKind::NotDone | OutcomeKind::Unknown)
 }
 
 fn seconds(ns: u64) -> f64 {

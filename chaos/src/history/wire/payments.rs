@@ -245,12 +245,17 @@ pub fn correction_message(seen: &CorrectionSeen) -> admin::Correction {
 
 /// The tool makes a payment's second id by appending this suffix to the first id.
 pub const SECOND_ID_SUFFIX: &str = "-second-id";
+/// The tool appends this suffix to a payment's id or a reversal's reference in a repeat that the
+/// ledger must recognise by its other fields.
+pub const RENAMED_SUFFIX: &str = "-renamed";
 
 impl Request {
-    /// If the call names a payment by its second id, rewrites the call to use the first id. The
-    /// checker's shards need this, because they know a payment only by its first id. The model gets
-    /// the call as it was sent.
+    /// If the call is renamed, or names a payment by its second id, rewrites it to use the first
+    /// id. The checker's shards need this, because they know a payment only by its first id. The
+    /// model gets the call as it was sent.
     pub fn use_first_id(&mut self) {
+        self.undo_renaming();
+
         let (Self::RecordPayment { payment, .. } | Self::GetPayment { payment, .. }) = self else {
             return;
         };
@@ -259,6 +264,24 @@ impl Request {
         let second = std::mem::replace(&mut payment.payment_id, first);
         if let Self::RecordPayment { details, .. } = self {
             details.get_or_insert_default().other_ids.push(second);
+        }
+    }
+
+    fn undo_renaming(&mut self) {
+        match self {
+            Self::ReversePayment { reference, .. } => {
+                if let Some(first) = reference.strip_suffix(RENAMED_SUFFIX) {
+                    *reference = first.to_owned().into();
+                }
+            }
+            Self::RecordPayment { payment, details: Some(details), .. } => {
+                if let Some(first) = payment.payment_id.strip_suffix(RENAMED_SUFFIX) {
+                    details.other_ids = vec![format!("{first}{SECOND_ID_SUFFIX}").into()];
+                    details.exclusive_id = None;
+                    payment.payment_id = first.to_owned().into();
+                }
+            }
+            _ => {}
         }
     }
 }

@@ -77,7 +77,8 @@ pub struct Webhooks {
     pub errors: Share,
     /// Deliveries after which the flaky endpoint closes the connection without a response.
     pub lost_responses: Share,
-    /// The objective: the 95th percentile of the time from an event to a healthy endpoint.
+    /// The objective: the 95th percentile of the time from an event to a healthy endpoint. Events
+    /// before the warm-up, and from a surge until its queue has drained, do not count.
     pub(crate) delivered_within: Span,
     /// The fourth endpoint subscribes to only some event types, and must receive no others. It
     /// answers `order.paid` with 400 until the drain phase, but still counts as healthy.

@@ -60,11 +60,14 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     };
     let sealer = rng.random_range(0..traffic.sealers.len());
     tokio::time::sleep(limits::UPLOAD_PAUSE_MAX.mul_f64(rng.random())).await;
+
+    // The other buyers show that the sealers serve again, and cover the required use cases.
+    let may_give_up = nth % 2 == 1 && nth as usize >= traffic.terms.use_cases().count();
+    let other_order = orders.swap_remove(0);
+
     // The session ends early if a request does not get the file that it should. No error is needed
     // here, because the checker finds that request in the evidence.
-    Session { traffic: &traffic, rng, first, other_order: orders.swap_remove(0), sealer }
-        .run(use_case)
-        .await;
+    Session { traffic: &traffic, rng, first, other_order, sealer, may_give_up }.run(use_case).await;
     Ok(())
 }
 
@@ -133,6 +136,8 @@ struct Session<'a> {
     other_order: String,
     /// Each request goes to the next sealer.
     sealer: usize,
+    /// Applies only to the first request, so that no use case ends halfway.
+    may_give_up: bool,
 }
 
 impl Session<'_> {
@@ -146,8 +151,8 @@ impl Session<'_> {
                 self.send(first).await
             }
             UseCase::Repeated => {
-                let [one, other] =
-                    [0, 1].map(|next| self.traffic.upload(first.clone(), self.sealer + next));
+                let [one, other] = [0, 1]
+                    .map(|next| self.traffic.upload(first.clone(), self.sealer + next, false));
                 tokio::join!(one, other).0
             }
             UseCase::RenderedAgain => {
@@ -234,7 +239,8 @@ impl Session<'_> {
 
     async fn send(&mut self, upload: Upload) -> Option<Vec<u8>> {
         self.sealer += 1;
-        self.traffic.upload(upload, self.sealer).await
+        let may_give_up = std::mem::take(&mut self.may_give_up);
+        self.traffic.upload(upload, self.sealer, may_give_up).await
     }
 
     async fn send_refusable(&mut self, upload: Upload, reason: &str) -> Option<Vec<u8>> {

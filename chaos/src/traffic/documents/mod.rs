@@ -126,12 +126,16 @@ impl DocumentTraffic {
 
     /// Sends a request until its outcome is known, and returns the file that it got, if any.
     ///
-    /// A buyer who is told that no stamp was used gives up. If a stamp was used after all, a retry
-    /// would get that stamp, and so hide the wrong response.
-    async fn upload(&self, upload: Upload, first_sealer: usize) -> Option<Vec<u8>> {
+    /// A buyer who `may_give_up` does so when it is told that no stamp was used. If a stamp was
+    /// used after all, a retry would get that stamp, and so hide the wrong response.
+    async fn upload(
+        &self,
+        upload: Upload,
+        first_sealer: usize,
+        mut may_give_up: bool,
+    ) -> Option<Vec<u8>> {
         let mut backoff = self.backoff(first_sealer);
         let mut next = first_sealer;
-        let mut may_have_stamp = false;
         let response = loop {
             let at = next % self.sealers.len();
             let sealer = u32::try_from(at + 1).expect("there are a few sealers");
@@ -140,9 +144,9 @@ impl DocumentTraffic {
             attempt.upload.response = self.sealers[at].send(&upload, self.key.as_ref()).await;
 
             let response = &attempt.upload.response;
-            may_have_stamp |= response.ending() == Ending::Unknown;
+            may_give_up &= response.ending() != Ending::Unknown;
             let has_reached_sealer = response.status != 0;
-            if response.is_final() || (has_reached_sealer && !may_have_stamp) {
+            if response.is_final() || (has_reached_sealer && may_give_up) {
                 break response.clone();
             }
 

@@ -9,6 +9,7 @@
 //! had done by then, and no incident starts until it has.
 
 mod doubts;
+mod partial_payout;
 mod plan;
 mod returns;
 mod second_clerk;
@@ -23,7 +24,7 @@ pub(crate) use wrong_entries::WrongEntry;
 use stampede_chaos_client::Transport;
 use stampede_chaos_history::{
     Consistency, HistoryClosed, Outcome, PaymentName, ProviderStep, Purpose, Read, ReadAnswer,
-    Request,
+    RefundSeen, Request,
 };
 
 use super::Workload;
@@ -65,14 +66,19 @@ impl Workload {
         let Some(refund) = payment.refund.filter(|refund| refund.settled.is_none()) else {
             return Ok(false);
         };
+        self.pay(*refund).await.map(|()| true)
+    }
+
+    async fn pay(&self, refund: RefundSeen) -> Result<(), HistoryClosed> {
         let reference = reference_of(&refund);
         pay_out(self, &refund, &reference)?;
+
         let settle = Request::SettleRefund {
             payment: refund.payment,
             amount_idr: refund.amount_idr,
             reference,
         };
-        self.insist(Purpose::Traffic, settle, UNARY).await.map(|_| true)
+        self.insist(Purpose::Traffic, settle, UNARY).await.map(drop)
     }
 
     async fn look_up(&self, request: Request) -> Result<Option<ReadAnswer>, HistoryClosed> {
@@ -90,6 +96,7 @@ impl Workload {
         self.insist(Purpose::Traffic, request.clone(), way).await?;
         if is_repeated {
             self.insist(Purpose::Duplicate, request, way).await?;
+            self.repeat_total(charge, reversal).await?;
         }
         Ok(())
     }
@@ -106,8 +113,8 @@ pub(crate) async fn before_payment(
     let order = buyer.order;
     let price_idr = charge.amount_idr - charge.fee_idr;
     let (payment, amount_idr, document) = match incident {
-        Incident::SellerFault => return Ok(None),
-        Incident::Reversed { .. } => {
+        Incident::SellerFault if !partial_payout::is_drawn(buyer) => return Ok(None),
+        Incident::SellerFault | Incident::Reversed { .. } => {
             workload.provider.keep_from_clerk(&charge.payment);
             return Ok(None);
         }
@@ -200,6 +207,9 @@ async fn play_and_verify(
             }
         }
         Incident::SellerFault => {
+            if partial_payout::is_drawn(buyer) {
+                workload.pay_refund_that_grows(charge).await?;
+            }
             workload.insist_twice(Request::VoidForSellerFault { order }).await?
         }
         Incident::WrongAmount | Incident::WrongOrder { .. } => {}

@@ -131,8 +131,13 @@ fn draw_incident(buyer: &mut Buyer, traffic: &Traffic, rng: &mut ChaCha8Rng) -> 
 fn draw_reversals(charge: &Charge, rng: &mut ChaCha8Rng) -> Vec<Reversal> {
     let whole_idr = charge.amount_idr;
     let [quarter_idr, half_idr] = [4, 2].map(|parts| (whole_idr / parts).max(1));
-    let plans: [&[i64]; 4] =
-        [&[whole_idr], &[half_idr], &[quarter_idr, half_idr], &[half_idr, whole_idr]];
+    let plans: [&[i64]; 5] = [
+        &[whole_idr],
+        &[half_idr],
+        &[quarter_idr, half_idr],
+        &[half_idr, whole_idr],
+        &[quarter_idr, whole_idr],
+    ];
     let mut totals = plans[rng.random_range(0..plans.len())].to_vec();
     totals.dedup();
     let is_refund = rng.random() || charge.way == Transport::Webhook(Gateway::Xendit);

@@ -3,6 +3,7 @@
 //! These steps are drawn from the payment's id and are not in the buyer's plan. They depend on the
 //! cluster's feature level, which is unknown when the plan is drawn.
 
+use stampede_chaos_history::wire::RENAMED_SUFFIX;
 use stampede_chaos_history::{
     Consistency, HistoryClosed, ProviderStep, Purpose, ReadAnswer, RefundStep, Request,
     ReversalKind, ReversedAmount, Text,
@@ -55,6 +56,23 @@ impl Workload {
         self.fail_transfer(charge, &undone.reference, undone.amount_idr).await?;
         self.insist(Purpose::Duplicate, undone.report(charge), undone.way).await?;
         Ok(true)
+    }
+
+    /// Reports a running total again under another reference, which must reverse nothing more.
+    /// It is sent as a mistake, so that no attempt is applied after the reversal is undone.
+    pub(super) async fn repeat_total(
+        &self,
+        charge: &Charge,
+        reversal: &Reversal,
+    ) -> Result<(), HistoryClosed> {
+        // A restore may lose the first report, and this one would then take its place.
+        if matches!(reversal.stated, ReversedAmount::Part(_)) || self.records.is_some() {
+            return Ok(());
+        }
+
+        let reference = format!("{}{RENAMED_SUFFIX}", reversal.reference).into();
+        let report = Reversal { reference, ..reversal.clone() }.report(charge);
+        self.insist(Purpose::Mistake, report, UNARY).await.map(drop)
     }
 
     /// Corrects each refund at the gateway that the ledger took for the clerk's earlier payout.

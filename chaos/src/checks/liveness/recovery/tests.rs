@@ -120,7 +120,7 @@ fn each_bound_records_its_worst_value() {
 }
 
 #[test]
-fn leader_that_does_not_hand_over_in_time_misses_an_objective() {
+fn leader_that_does_not_hand_over_in_time_is_reported() {
     let handed_over = |kind: &str, after_ms: u64| {
         let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + 5);
         evidence.faults.iter_mut().for_each(|event| event.kind = kind.into());
@@ -131,10 +131,11 @@ fn leader_that_does_not_hand_over_in_time_misses_an_objective() {
     assert_eq!(handed_over("drain-leader", 2_999), "");
     assert_eq!(
         handed_over("drain-leader", 3_000),
-        "fault 1: node 1 was drained, but did not transfer leadership within 3s"
+        "fault 1: node 1 was drained, but did not transfer leadership within 3 s"
     );
     assert_eq!(handed_over("low-disk-leader", 7_999), "");
     assert!(handed_over("low-disk-leader", 8_000).contains("low on disk space, but did not"));
+    assert!(handed_over("drain-leader", 15_000).ends_with("within 15 s"));
 }
 
 /// A node's disk fills at 1 s and the node exits at 4 s. From 2 s on, nothing completes for
