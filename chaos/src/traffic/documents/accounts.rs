@@ -28,6 +28,10 @@ use crate::incidents::UNARY;
 use crate::method::DANA;
 use crate::{Workload, limits};
 
+/// A reference of the kind that a node derives from an `Idempotency-Key`, and the feature level
+/// from which it repeats an earlier stamping of the same document.
+const KEY_REFERENCE: &str = "stampede:key:1";
+const KEY_LEVEL: u32 = 3;
 /// The first account buyer's number. It lies between the numbers of the buyers who use sealers and
 /// the numbers of the prefill's buyers.
 const FIRST_BUYER: u32 = 3 << 26;
@@ -174,6 +178,9 @@ impl AccountBuyer {
 
         let stamped = self.stamp(Purpose::Traffic, first, "").await?;
         self.stamp(Purpose::Duplicate, first, "").await?;
+        if self.workload.records.is_none() && self.workload.client.finds_level(KEY_LEVEL).await {
+            self.stamp(Purpose::Duplicate, first, KEY_REFERENCE).await?;
+        }
         let [large, small] = [0, 1].map(|at| self.purchases[at].1.order);
         self.send(Purpose::Duplicate, Request::StampDocument { order: small, document: first })
             .await?;

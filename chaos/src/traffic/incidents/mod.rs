@@ -9,7 +9,6 @@
 //! had done by then, and no incident starts until it has.
 
 mod doubts;
-mod partial_payout;
 mod plan;
 mod returns;
 mod second_clerk;
@@ -58,15 +57,17 @@ impl Workload {
 
     /// Pays out and settles the payment's refund. Returns false if no refund is due.
     pub(crate) async fn pay_if_due(&self, payment: &PaymentName) -> Result<bool, HistoryClosed> {
+        let Some(refund) = self.refund_due(payment).await? else { return Ok(false) };
+        self.pay(refund).await.map(|()| true)
+    }
+
+    async fn refund_due(&self, payment: &PaymentName) -> Result<Option<RefundSeen>, HistoryClosed> {
         let get = Request::GetPayment {
             payment: payment.clone(),
             consistency: Consistency::Linearizable,
         };
-        let Some(ReadAnswer::Payment(payment)) = self.look_up(get).await? else { return Ok(false) };
-        let Some(refund) = payment.refund.filter(|refund| refund.settled.is_none()) else {
-            return Ok(false);
-        };
-        self.pay(*refund).await.map(|()| true)
+        let Some(ReadAnswer::Payment(payment)) = self.look_up(get).await? else { return Ok(None) };
+        Ok(payment.refund.map(|refund| *refund).filter(|refund| refund.settled.is_none()))
     }
 
     async fn pay(&self, refund: RefundSeen) -> Result<(), HistoryClosed> {
@@ -113,8 +114,8 @@ pub(crate) async fn before_payment(
     let order = buyer.order;
     let price_idr = charge.amount_idr - charge.fee_idr;
     let (payment, amount_idr, document) = match incident {
-        Incident::SellerFault if !partial_payout::is_drawn(buyer) => return Ok(None),
-        Incident::SellerFault | Incident::Reversed { .. } => {
+        Incident::SellerFault => return Ok(None),
+        Incident::Reversed { .. } => {
             workload.provider.keep_from_clerk(&charge.payment);
             return Ok(None);
         }
@@ -196,8 +197,9 @@ async fn play_and_verify(
             // Do not undo a reversal if the clerk has already paid the refund. The ledger would
             // treat the clerk's settlement and the gateway's refund as one payout, although here
             // they are two.
-            if workload.reverse_all(charge, reversals, !is_paid).await? && after_payout {
-                workload.pay_if_due(&charge.payment).await?;
+            let to_undo = workload.reverse_all(charge, reversals).await?.filter(|_| !is_paid);
+            if let Some(reversal) = to_undo {
+                workload.undo(charge, reversal, after_payout).await?;
             }
             if is_paid {
                 workload.book_second_transfers(charge).await?;
@@ -207,9 +209,6 @@ async fn play_and_verify(
             }
         }
         Incident::SellerFault => {
-            if partial_payout::is_drawn(buyer) {
-                workload.pay_refund_that_grows(charge).await?;
-            }
             workload.insist_twice(Request::VoidForSellerFault { order }).await?
         }
         Incident::WrongAmount | Incident::WrongOrder { .. } => {}

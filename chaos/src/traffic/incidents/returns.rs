@@ -5,8 +5,8 @@
 
 use stampede_chaos_history::wire::RENAMED_SUFFIX;
 use stampede_chaos_history::{
-    Consistency, HistoryClosed, ProviderStep, Purpose, ReadAnswer, RefundStep, Request,
-    ReversalKind, ReversedAmount, Text,
+    Consistency, HistoryClosed, Outcome, ProviderStep, Purpose, ReadAnswer, RefundSeen, RefundStep,
+    Request, ReversalKind, ReversedAmount, Text,
 };
 
 use super::{Reversal, UNARY};
@@ -20,14 +20,12 @@ const WON_DISPUTE: &str = "dispute-1";
 const PAID_TWICE_LEVEL: u32 = 4;
 
 impl Workload {
-    /// Plays `reversals`, and returns whether one of them was then undone. None is undone unless
-    /// `may_undo` is set.
-    pub(super) async fn reverse_all(
+    /// Plays `reversals`, and returns the one that is to be undone, if any.
+    pub(super) async fn reverse_all<'a>(
         &self,
         charge: &Charge,
-        reversals: &[Reversal],
-        may_undo: bool,
-    ) -> Result<bool, HistoryClosed> {
+        reversals: &'a [Reversal],
+    ) -> Result<Option<&'a Reversal>, HistoryClosed> {
         let has_steps = self.client.finds_refund_service().await;
         let [drawn, _] = draw(0, &charge.payment);
         let [is_disputed, is_late, is_undone, undoes_first] =
@@ -51,11 +49,46 @@ impl Workload {
         let are_parts =
             reversals.iter().all(|reversal| matches!(reversal.stated, ReversedAmount::Part(_)));
         let undone = if undoes_first && are_parts { reversals.first() } else { reversals.last() };
-        let Some(undone) = undone.filter(|_| is_undone && may_undo) else { return Ok(false) };
-        self.provider.statement.note_undone(charge, undone);
-        self.fail_transfer(charge, &undone.reference, undone.amount_idr).await?;
-        self.insist(Purpose::Duplicate, undone.report(charge), undone.way).await?;
-        Ok(true)
+        Ok(undone.filter(|_| is_undone))
+    }
+
+    /// Undoes a reversal. With `pays_all`, the clerk then pays whatever is due. Otherwise it may
+    /// claim a refund first, and so pay only a part of what is due afterwards.
+    pub(super) async fn undo(
+        &self,
+        charge: &Charge,
+        reversal: &Reversal,
+        pays_all: bool,
+    ) -> Result<(), HistoryClosed> {
+        // Clerks make no claims in a scenario with a disaster.
+        let [_, drawn] = draw(0, &charge.payment);
+        let claims = !pays_all && self.records.is_none() && drawn.is_multiple_of(2);
+        let claimed = if claims { self.void_and_claim(charge).await? } else { None };
+
+        self.provider.statement.note_undone(charge, reversal);
+        self.fail_transfer(charge, &reversal.reference, reversal.amount_idr).await?;
+        self.insist(Purpose::Duplicate, reversal.report(charge), reversal.way).await?;
+
+        match claimed {
+            Some(refund) => self.pay(refund).await,
+            None if pays_all => self.pay_if_due(&charge.payment).await.map(drop),
+            None => Ok(()),
+        }
+    }
+
+    /// Voids the order as the seller's fault. Returns its refund, if the clerk could claim it.
+    async fn void_and_claim(&self, charge: &Charge) -> Result<Option<RefundSeen>, HistoryClosed> {
+        let void = Request::VoidForSellerFault { order: charge.order };
+        self.insist(Purpose::Traffic, void, UNARY).await?;
+
+        let Some(refund) = self.refund_due(&charge.payment).await? else { return Ok(None) };
+        if refund.payout.as_ref().is_none_or(|payout| payout.obstacle != "automatic_off") {
+            return Ok(None);
+        }
+
+        let claim = Request::refund_step(&refund.payment, RefundStep::Claim(BATCH.into()));
+        let outcome = self.insist(Purpose::Traffic, claim, UNARY).await?;
+        Ok(matches!(outcome, Outcome::Written(_)).then_some(refund))
     }
 
     /// Reports a running total again under another reference, which must reverse nothing more.
