@@ -56,6 +56,8 @@ pub(super) struct Attempts {
     pub(super) permits: Vec<Permit>,
     /// The attempts that were started before a restore's recovery point.
     pub(super) kept: Set<AttemptId>,
+    /// The log index of that recovery point, or 0.
+    pub(super) kept_through: u64,
     /// The index of the last event of the surviving history.
     pub(super) last_index: u64,
 }
@@ -79,7 +81,7 @@ impl Attempts {
         kept_through: u64,
         new: &[LedgerEntry],
     ) -> Self {
-        let mut attempts = Self::default();
+        let mut attempts = Self { kept_through, ..Self::default() };
         let mut terms = Terms::default();
         let (kept, lost) =
             old.split_at(old.partition_point(|entry| entry.log_index <= kept_through));

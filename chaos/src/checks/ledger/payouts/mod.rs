@@ -110,13 +110,14 @@ impl Observed {
         Ok(Self { books, attempts, ledger, unexported_ns })
     }
 
-    /// Whether the leader was right to leave this refund to a clerk. There are three valid reasons:
+    /// Whether the leader was right to leave this refund to a clerk. There are four valid reasons:
     ///
     /// - The lost history paid less than is owed now. It may also have refunded too much of the
     ///   order's other payment.
     /// - The lost history created a payout link that nobody claimed. No API shows that link, and
     ///   its key cannot be used again.
     /// - The payment must cover stamps that are already used.
+    /// - The order's stamps were still valid, although the lost history had refunded their void.
     fn is_left_to_clerk(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
         let is_part = |it: &Transfer| {
             it.is_paid() && it.amount_idr < recorded.owed_idr && self.began_in_lost_history(it)
@@ -131,7 +132,8 @@ impl Observed {
         let has_key_in_use = recorded.is_duplicate && transfers.last().is_some_and(is_lost_link);
         let has_cause = transfers.iter().any(is_part)
             || has_key_in_use
-            || self.is_held_for_used_stamps(payment, recorded);
+            || self.is_held_for_used_stamps(payment, recorded)
+            || self.is_held_for_lost_void(payment, recorded);
         // The attempt stays open, with the portal as its payer, until a clerk abandons it.
         let must_be_abandoned = recorded.has_unanswered_link && has_key_in_use;
         must_be_abandoned || (recorded.is_with_clerk && has_cause)
@@ -141,8 +143,23 @@ impl Observed {
     /// payment issued the stamps, but the lost history had refunded that other payment in full.
     fn is_held_for_used_stamps(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
         let Some(issuing) = &recorded.used_stamps_paid_by else { return false };
-        let is_held = recorded.books_differ && !recorded.is_settled && recorded.paid_idr == 0;
-        is_held && issuing != payment && self.is_returned_whole_by_lost_history(issuing)
+        recorded.is_held() && issuing != payment && self.is_returned_whole_by_lost_history(issuing)
+    }
+
+    /// Whether an unpaid refund is held because a restore lost its order's void. Until the portal
+    /// repeats the void, the stamps are valid, but the gateway shows that their money went back.
+    fn is_held_for_lost_void(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
+        let Some(void) = &recorded.later_void else { return false };
+        let is_repeated = void.log_index > self.attempts.kept_through;
+
+        // A gateway does not show a payout link among a payment's refunds.
+        let is_shown_at_restore = |transfer: &Transfer| {
+            let had_failed = transfer.failed_ns.is_some_and(|at_ns| at_ns < self.unexported_ns.end);
+            !transfer.is_link && !had_failed && self.began_in_lost_history(transfer)
+        };
+        let was_refunded = self.books.transfers_of(&void.paid_by).iter().any(is_shown_at_restore);
+
+        recorded.is_held() && void.paid_by != *payment && is_repeated && was_refunded
     }
 
     /// Whether the lost history refunded all of the payment `issuing`, whose stamps are used.

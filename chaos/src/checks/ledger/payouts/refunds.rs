@@ -6,7 +6,9 @@ use std::path::Path;
 use stampede_chaos_history::{DelimitedReader, ORDER_DOUBTS, PaymentName, Text, wire};
 use stampede_chaos_proto::admin::ScanLedgerResponse;
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
-use stampede_chaos_proto::v1::{self, Payment, Refund, RefundPayer, RefundReason, RefundState};
+use stampede_chaos_proto::v1::{
+    self, Order, OrderState, Payment, Refund, RefundPayer, RefundReason, RefundState,
+};
 use stampede_chaos_util::hash::Map;
 
 #[derive(Debug, Default)]
@@ -26,6 +28,8 @@ pub(super) struct Recorded {
     pub(super) books_differ: bool,
     /// The payment that issued the order's stamps. `None` unless one of the stamps is used.
     pub(super) used_stamps_paid_by: Option<PaymentName>,
+    /// The void of the payment's order, if it came after the refund was due.
+    pub(super) later_void: Option<Void>,
     /// The log index of the settlement, or 0.
     pub(super) paid_index: u64,
     /// The sum of the payment's reversals and settlements, whose references are in `references`.
@@ -35,7 +39,28 @@ pub(super) struct Recorded {
     pub(super) whereabouts: String,
 }
 
+#[derive(Debug)]
+pub(super) struct Void {
+    /// The payment that had issued the order's stamps.
+    pub(super) paid_by: PaymentName,
+    pub(super) log_index: u64,
+}
+
+impl Void {
+    fn of_order_since(order: &Order, since_ms: i64) -> Option<Self> {
+        if order.state() != OrderState::Voided || order.settled_at_ms < since_ms {
+            return None;
+        }
+        Some(Self { paid_by: issuing_payment(order)?, log_index: order.settled?.log_index })
+    }
+}
+
 impl Recorded {
+    /// Whether the leader has paid none of the refund, because it doubts the gateway's books.
+    pub(super) const fn is_held(&self) -> bool {
+        self.books_differ && !self.is_settled && self.paid_idr == 0
+    }
+
     fn from_payment(payment: &Payment, refund: Option<&Refund>) -> Self {
         let mut recorded = Self::default();
         for reversal in &payment.reversals {
@@ -78,6 +103,10 @@ impl Recorded {
     }
 }
 
+fn issuing_payment(order: &Order) -> Option<PaymentName> {
+    order.paid_by.as_ref().map(wire::payment_name)
+}
+
 fn whereabouts(refund: &Refund) -> String {
     let attempt = match &refund.attempt {
         Some(attempt) => format!("attempt {} is {}", attempt.number, attempt.state),
@@ -104,11 +133,13 @@ pub(super) fn by_payment(
     let name = |name: &Option<v1::PaymentName>| name.as_ref().map(wire::payment_name);
     let mut payments = Vec::new();
     let mut refunds = Map::default();
-    let mut used_orders: Map<String, PaymentName> = Map::default();
+    let mut orders: Map<String, Order> = Map::default();
     for item in items {
         match item? {
-            Some(Item::Order(order)) if order.stamped > 0 => {
-                used_orders.extend(name(&order.paid_by).map(|name| (order.order_id, name)))
+            Some(Item::Order(order))
+                if order.stamped > 0 || order.state() == OrderState::Voided =>
+            {
+                orders.insert(order.order_id.clone(), order);
             }
             Some(Item::Payment(payment)) => {
                 payments.extend(name(&payment.name).map(|name| (name, payment)))
@@ -121,7 +152,10 @@ pub(super) fn by_payment(
     }
     let recorded = |(name, payment): (PaymentName, Payment)| {
         let mut recorded = Recorded::from_payment(&payment, refunds.get(&name));
-        recorded.used_stamps_paid_by = used_orders.get(&payment.order_id).cloned();
+        if let Some(order) = orders.get(&payment.order_id) {
+            recorded.used_stamps_paid_by = issuing_payment(order).filter(|_| order.stamped > 0);
+            recorded.later_void = Void::of_order_since(order, recorded.due_at_ms);
+        }
         (name, recorded)
     };
     Ok(payments.into_iter().filter(|(name, _)| has_refund_api(name)).map(recorded).collect())

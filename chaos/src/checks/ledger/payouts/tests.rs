@@ -471,6 +471,31 @@ fn swapped_payment_waits_for_a_clerk_only_if_used_stamps_are_unpaid() {
 }
 
 #[test]
+fn second_payment_waits_for_a_clerk_only_if_a_refunded_void_was_lost() {
+    let is_reported = |alter: fn(&mut Run)| {
+        let (finding, _) = checked(|run| {
+            swap_payments(run);
+            run.books[0].1 = CHARGED_IDR;
+            run.order.stamped = 0;
+            run.order.set_state(v1::OrderState::Voided);
+            run.order.settled = Some(v1::Position { log_index: 1, offset: 0 });
+            alter(run);
+        });
+        finding.shown.iter().any(|it| it.text.starts_with("payment kept "))
+    };
+    assert!(!is_reported(|_| {}));
+    assert!(!is_reported(|run| run.bounce("api", "a")), "the transfer came back later");
+
+    assert!(is_reported(|run| run.order.set_state(v1::OrderState::Issued)), "no void");
+    assert!(is_reported(|run| run.order.settled = Some(v1::Position::default())), "a kept void");
+    assert!(is_reported(|run| held_refund(run).due_at_ms = 1), "due after the void");
+    assert!(is_reported(|run| run.restored_after = 3), "refunded after the restore");
+    assert!(is_reported(|run| run.order.paid_by = Some(wire_name("link"))), "refunded by link");
+    assert!(is_reported(|run| held_refund(run).obstacle.clear()), "another obstacle");
+    assert!(is_reported(|run| held_refund(run).set_payer(RefundPayer::Automatic)), "no clerk");
+}
+
+#[test]
 fn lost_payout_by_the_clerk_can_leave_used_stamps_unpaid_too() {
     let violations = |paid_idr: i64, alter: fn(&mut Run)| {
         let (finding, _) = checked(|run| {
