@@ -110,14 +110,13 @@ impl Observed {
         Ok(Self { books, attempts, ledger, unexported_ns })
     }
 
-    /// Whether the leader was right to leave this refund to a clerk. There are four valid reasons:
+    /// Whether the leader was right to leave this refund to a clerk. There are three valid reasons:
     ///
     /// - The lost history paid less than is owed now. It may also have refunded too much of the
     ///   order's other payment.
     /// - The lost history created a payout link that nobody claimed. No API shows that link, and
     ///   its key cannot be used again.
-    /// - The payment must cover stamps that are already used.
-    /// - The order's stamps were still valid, although the lost history had refunded their void.
+    /// - The payment may have to cover stamps whose own payment the lost history refunded.
     fn is_left_to_clerk(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
         let is_part = |it: &Transfer| {
             it.is_paid() && it.amount_idr < recorded.owed_idr && self.began_in_lost_history(it)
@@ -132,34 +131,41 @@ impl Observed {
         let has_key_in_use = recorded.is_duplicate && transfers.last().is_some_and(is_lost_link);
         let has_cause = transfers.iter().any(is_part)
             || has_key_in_use
-            || self.is_held_for_used_stamps(payment, recorded)
-            || self.is_held_for_lost_void(payment, recorded);
+            || self.is_held_for_stamps(payment, recorded);
         // The attempt stays open, with the portal as its payer, until a clerk abandons it.
         let must_be_abandoned = recorded.has_unanswered_link && has_key_in_use;
         must_be_abandoned || (recorded.is_with_clerk && has_cause)
     }
 
-    /// Whether an unpaid refund is held to cover its order's used stamps. That happens if another
-    /// payment issued the stamps, but the lost history had refunded that other payment in full.
-    fn is_held_for_used_stamps(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
-        let Some(issuing) = &recorded.used_stamps_paid_by else { return false };
-        recorded.is_held() && issuing != payment && self.is_returned_whole_by_lost_history(issuing)
+    /// Whether an unpaid refund is held because the lost history refunded the other payment of its
+    /// order, and that payment has now issued the stamps.
+    fn is_held_for_stamps(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
+        let Some(issue) = &recorded.issue else { return false };
+        if !recorded.is_held() || issue.paid_by == *payment {
+            return false;
+        }
+
+        let has_unpaid_used_stamps =
+            issue.has_used_stamps && self.is_returned_whole_by_lost_history(&issue.paid_by);
+        let had_valid_stamps = issue.void.is_none_or(|void| {
+            void.at_ms >= recorded.due_at_ms && void.log_index > self.attempts.kept_through
+        });
+        has_unpaid_used_stamps
+            || (had_valid_stamps && self.lacked_lost_refund(&issue.paid_by, recorded.due_at_ms))
     }
 
-    /// Whether an unpaid refund is held because a restore lost its order's void. Until the portal
-    /// repeats the void, the stamps are valid, but the gateway shows that their money went back.
-    fn is_held_for_lost_void(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
-        let Some(void) = &recorded.later_void else { return false };
-        let is_repeated = void.log_index > self.attempts.kept_through;
-
+    /// Whether the gateway showed a lost refund of `issuing` that the ledger lacked at that time.
+    fn lacked_lost_refund(&self, issuing: &PaymentName, time_ms: i64) -> bool {
+        let restored_ns = self.unexported_ns.end;
         // A gateway does not show a payout link among a payment's refunds.
-        let is_shown_at_restore = |transfer: &Transfer| {
-            let had_failed = transfer.failed_ns.is_some_and(|at_ns| at_ns < self.unexported_ns.end);
-            !transfer.is_link && !had_failed && self.began_in_lost_history(transfer)
-        };
-        let was_refunded = self.books.transfers_of(&void.paid_by).iter().any(is_shown_at_restore);
+        let shown = self.books.transfers_of(issuing).iter().filter(|transfer| {
+            let had_failed = transfer.failed_ns.is_some_and(|at_ns| at_ns < restored_ns);
+            !transfer.is_link && transfer.accepted_ns < restored_ns && !had_failed
+        });
 
-        recorded.is_held() && void.paid_by != *payment && is_repeated && was_refunded
+        let shown_idr: i64 = shown.clone().map(|transfer| transfer.amount_idr).sum();
+        let known_idr = self.ledger.get(issuing).map_or(0, |it| it.reversed_idr_at(time_ms));
+        shown_idr > known_idr && shown.clone().any(|it| self.began_in_lost_history(it))
     }
 
     /// Whether the lost history refunded all of the payment `issuing`, whose stamps are used.

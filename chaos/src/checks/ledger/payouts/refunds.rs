@@ -26,10 +26,10 @@ pub(super) struct Recorded {
     pub(super) is_duplicate: bool,
     /// The refund's obstacle is `books_differ`.
     pub(super) books_differ: bool,
-    /// The payment that issued the order's stamps. `None` unless one of the stamps is used.
-    pub(super) used_stamps_paid_by: Option<PaymentName>,
-    /// The void of the payment's order, if it came after the refund was due.
-    pub(super) later_void: Option<Void>,
+    /// `None` unless the payment's order was issued.
+    pub(super) issue: Option<Issue>,
+    /// The ledger time and the amount of each reversal.
+    reversals: Vec<(i64, i64)>,
     /// The log index of the settlement, or 0.
     pub(super) paid_index: u64,
     /// The sum of the payment's reversals and settlements, whose references are in `references`.
@@ -39,19 +39,28 @@ pub(super) struct Recorded {
     pub(super) whereabouts: String,
 }
 
-#[derive(Debug)]
-pub(super) struct Void {
-    /// The payment that had issued the order's stamps.
+/// The stamps of an order.
+#[derive(Debug, Clone)]
+pub(super) struct Issue {
     pub(super) paid_by: PaymentName,
+    pub(super) has_used_stamps: bool,
+    pub(super) void: Option<Void>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Void {
+    pub(super) at_ms: i64,
     pub(super) log_index: u64,
 }
 
-impl Void {
-    fn of_order_since(order: &Order, since_ms: i64) -> Option<Self> {
-        if order.state() != OrderState::Voided || order.settled_at_ms < since_ms {
-            return None;
-        }
-        Some(Self { paid_by: issuing_payment(order)?, log_index: order.settled?.log_index })
+impl Issue {
+    fn from_order(order: &Order) -> Option<Self> {
+        let voided = order.settled.filter(|_| order.state() == OrderState::Voided);
+        Some(Self {
+            paid_by: wire::payment_name(order.paid_by.as_ref()?),
+            has_used_stamps: order.stamped > 0,
+            void: voided.map(|at| Void { at_ms: order.settled_at_ms, log_index: at.log_index }),
+        })
     }
 }
 
@@ -61,10 +70,17 @@ impl Recorded {
         self.books_differ && !self.is_settled && self.paid_idr == 0
     }
 
+    /// The sum of the reversals that the ledger had at that time.
+    pub(super) fn reversed_idr_at(&self, time_ms: i64) -> i64 {
+        let known = self.reversals.iter().filter(|(at_ms, _)| *at_ms <= time_ms);
+        known.map(|(_, amount_idr)| amount_idr).sum()
+    }
+
     fn from_payment(payment: &Payment, refund: Option<&Refund>) -> Self {
         let mut recorded = Self::default();
         for reversal in &payment.reversals {
             recorded.add(&reversal.reference, reversal.amount_idr);
+            recorded.reversals.push((reversal.reversed_at_ms, reversal.amount_idr));
         }
         let Some(refund) = refund else { return recorded };
         let parts = refund.parts.iter().map(|part| (&part.settlement, part.amount_idr));
@@ -103,10 +119,6 @@ impl Recorded {
     }
 }
 
-fn issuing_payment(order: &Order) -> Option<PaymentName> {
-    order.paid_by.as_ref().map(wire::payment_name)
-}
-
 fn whereabouts(refund: &Refund) -> String {
     let attempt = match &refund.attempt {
         Some(attempt) => format!("attempt {} is {}", attempt.number, attempt.state),
@@ -133,13 +145,11 @@ pub(super) fn by_payment(
     let name = |name: &Option<v1::PaymentName>| name.as_ref().map(wire::payment_name);
     let mut payments = Vec::new();
     let mut refunds = Map::default();
-    let mut orders: Map<String, Order> = Map::default();
+    let mut issues: Map<String, Issue> = Map::default();
     for item in items {
         match item? {
-            Some(Item::Order(order))
-                if order.stamped > 0 || order.state() == OrderState::Voided =>
-            {
-                orders.insert(order.order_id.clone(), order);
+            Some(Item::Order(order)) => {
+                issues.extend(Issue::from_order(&order).map(|issue| (order.order_id, issue)))
             }
             Some(Item::Payment(payment)) => {
                 payments.extend(name(&payment.name).map(|name| (name, payment)))
@@ -152,10 +162,7 @@ pub(super) fn by_payment(
     }
     let recorded = |(name, payment): (PaymentName, Payment)| {
         let mut recorded = Recorded::from_payment(&payment, refunds.get(&name));
-        if let Some(order) = orders.get(&payment.order_id) {
-            recorded.used_stamps_paid_by = issuing_payment(order).filter(|_| order.stamped > 0);
-            recorded.later_void = Void::of_order_since(order, recorded.due_at_ms);
-        }
+        recorded.issue = issues.get(&payment.order_id).cloned();
         (name, recorded)
     };
     Ok(payments.into_iter().filter(|(name, _)| has_refund_api(name)).map(recorded).collect())

@@ -471,24 +471,34 @@ fn swapped_payment_waits_for_a_clerk_only_if_used_stamps_are_unpaid() {
 }
 
 #[test]
-fn second_payment_waits_for_a_clerk_only_if_a_refunded_void_was_lost() {
+fn second_payment_waits_for_a_clerk_only_if_valid_stamps_hid_a_lost_refund() {
+    fn void(run: &mut Run, at_ms: i64, log_index: u64) {
+        run.order.set_state(v1::OrderState::Voided);
+        run.order.settled_at_ms = at_ms;
+        run.order.settled = Some(v1::Position { log_index, offset: 0 });
+    }
+    fn first_payment(run: &mut Run) -> &mut Payment {
+        &mut run.ledger.get_mut("api").unwrap().0
+    }
     let is_reported = |alter: fn(&mut Run)| {
         let (finding, _) = checked(|run| {
             swap_payments(run);
             run.books[0].1 = CHARGED_IDR;
             run.order.stamped = 0;
-            run.order.set_state(v1::OrderState::Voided);
-            run.order.settled = Some(v1::Position { log_index: 1, offset: 0 });
+            held_refund(run).due_at_ms = 5;
+            first_payment(run).reversals[0].reversed_at_ms = 6;
             alter(run);
         });
         finding.shown.iter().any(|it| it.text.starts_with("payment kept "))
     };
-    assert!(!is_reported(|_| {}));
+    assert!(!is_reported(|_| {}), "the refund was recorded later");
+    assert!(!is_reported(|run| first_payment(run).reversals.clear()), "it was never recorded");
+    assert!(!is_reported(|run| void(run, 6, 1)), "the void was repeated later");
     assert!(!is_reported(|run| run.bounce("api", "a")), "the transfer came back later");
 
-    assert!(is_reported(|run| run.order.set_state(v1::OrderState::Issued)), "no void");
-    assert!(is_reported(|run| run.order.settled = Some(v1::Position::default())), "a kept void");
-    assert!(is_reported(|run| held_refund(run).due_at_ms = 1), "due after the void");
+    assert!(is_reported(|run| held_refund(run).due_at_ms = 6), "the ledger had the refund");
+    assert!(is_reported(|run| void(run, 4, 1)), "the stamps were already void");
+    assert!(is_reported(|run| void(run, 6, 0)), "the restore kept the void");
     assert!(is_reported(|run| run.restored_after = 3), "refunded after the restore");
     assert!(is_reported(|run| run.order.paid_by = Some(wire_name("link"))), "refunded by link");
     assert!(is_reported(|run| held_refund(run).obstacle.clear()), "another obstacle");
