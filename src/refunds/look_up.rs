@@ -187,7 +187,19 @@ impl<N: LedgerNode> Refunder<N> {
         }
 
         let found = self.look_up(first).await?;
-        Ok(machine::doubt_about_first_payment(records, first, found.shown()))
+        let doubt = machine::doubt_about_first_payment(records, first, found.shown());
+        if doubt != Some(Obstacle::BooksDiffer) {
+            return Ok(doubt);
+        }
+
+        // Only a clerk ends this doubt, so it must not rest on outdated records. The order may have
+        // been voided and refunded during the look-ups.
+        let latest = self.records(&records.payment.name, Consistency::Stale).await?;
+        let is_unchanged = latest.is_some_and(|latest| {
+            latest.has_valid_stamps == records.has_valid_stamps
+                && latest.first_payment == records.first_payment
+        });
+        Ok(if is_unchanged { doubt } else { Some(Obstacle::StatusLagging) })
     }
 
     /// Looks up the links that have paid, and the one that ended last.

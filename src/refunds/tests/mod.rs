@@ -4,4 +4,5 @@ mod gateways;
 mod links;
 mod node;
 mod random_faults;
+mod second_payments;
 mod shop;

@@ -31,10 +31,10 @@ use crate::{Apis, Refunder, Settings};
 pub(super) const EMAIL: &str = "buyer@example.com";
 pub(super) const OTHER_EMAIL: &str = "other@example.com";
 /// The simulated length of a round, which exceeds the default timeouts and the status lag.
-const ROUND_MS: u64 = 15 * 60 * 1_000;
+pub(super) const ROUND_MS: u64 = 15 * 60 * 1_000;
 
 pub(super) struct Shop {
-    refunder: Arc<Refunder<MemoryNode>>,
+    pub(super) refunder: Arc<Refunder<MemoryNode>>,
     gateways: Arc<Mutex<Gateways>>,
     pub(super) payment: PaymentName,
     progress: Progress,
@@ -64,6 +64,17 @@ impl Shop {
 
     /// Starts afresh with one payment, which is due in full because it is not its order's price.
     pub(super) fn owe(&mut self, level: FeatureLevel, gateway: &str, method: PaymentMethod) {
+        self.sell(1, level, gateway, method);
+    }
+
+    /// Starts afresh with one order and its payment, which is the price of two stamps.
+    pub(super) fn sell(
+        &mut self,
+        stamps: u32,
+        level: FeatureLevel,
+        gateway: &str,
+        method: PaymentMethod,
+    ) {
         *self.state() = State::new(level);
         *self.gateways() = Gateways::default();
         self.payment = payment(gateway, &[PAYMENT_ID]).name;
@@ -87,7 +98,7 @@ impl Shop {
 
         let order = OrderId::parse(ORDER).unwrap();
         let account = AccountId::new("shop.buyer").unwrap();
-        let quantity = Quantity::new(1).unwrap();
+        let quantity = Quantity::new(stamps).unwrap();
         self.apply(&Command::PlaceOrder { order, account, series, quantity });
 
         let payment = self.payment.clone();
@@ -129,11 +140,11 @@ impl Shop {
         self.gateways.lock().unwrap()
     }
 
-    async fn records(&self) -> Records {
+    pub(super) async fn records(&self) -> Records {
         self.refunder.records(&self.payment, Consistency::Stale).await.unwrap().unwrap()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    pub(super) fn state(&self) -> MutexGuard<'_, State> {
         self.refunder.handler.node().0.lock().unwrap()
     }
 }
