@@ -7,7 +7,10 @@ use std::path::Path;
 use stampede_chaos_history::{DelimitedReader, PaymentName, RunFolder, wire};
 use stampede_chaos_proto::admin::ledger_event::Event;
 use stampede_chaos_proto::admin::refund_command::Command;
-use stampede_chaos_proto::admin::{LedgerEntry, RefundCommand, WatchLedgerResponse};
+use stampede_chaos_proto::admin::{
+    ExportLogResponse, LedgerEntry, LoggedCommand, RefundCommand, WatchLedgerResponse,
+    logged_command, recovery_command,
+};
 use stampede_chaos_util::hash::{Map, Set};
 
 /// The prefix of a payout link's key. The link's number comes next.
@@ -56,8 +59,6 @@ pub(super) struct Attempts {
     pub(super) permits: Vec<Permit>,
     /// The attempts that were started before a restore's recovery point.
     pub(super) kept: Set<AttemptId>,
-    /// The log index of that recovery point, or 0.
-    pub(super) kept_through: u64,
     /// The index of the last event of the surviving history.
     pub(super) last_index: u64,
 }
@@ -81,7 +82,7 @@ impl Attempts {
         kept_through: u64,
         new: &[LedgerEntry],
     ) -> Self {
-        let mut attempts = Self { kept_through, ..Self::default() };
+        let mut attempts = Self::default();
         let mut terms = Terms::default();
         let (kept, lost) =
             old.split_at(old.partition_point(|entry| entry.log_index <= kept_through));
@@ -154,4 +155,20 @@ fn entries(path: &Path) -> io::Result<Vec<LedgerEntry>> {
         }
     }
     Ok(entries)
+}
+
+/// Returns the ledger time from which a restored leader may make attempts, or 0 if the exported log
+/// has no end of a recovery. That end has no event.
+pub(super) fn recovery_end_ms(log: &Path) -> io::Result<i64> {
+    let is_end = |logged: &LoggedCommand| {
+        let Some(logged_command::Command::Recovery(step)) = &logged.command else { return false };
+        matches!(step.command, Some(recovery_command::Command::Finish(_)))
+    };
+    for entry in DelimitedReader::<ExportLogResponse>::open(log)? {
+        let entry = entry?;
+        if entry.commands.iter().any(is_end) {
+            return Ok(entry.proposed_at_ms);
+        }
+    }
+    Ok(0)
 }

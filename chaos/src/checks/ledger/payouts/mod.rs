@@ -21,7 +21,7 @@ use std::ops::Range;
 use stampede_chaos_history::{HistoryReader, PaymentName, Phase, RunFolder};
 use stampede_chaos_util::hash::{Map, Set};
 
-use self::attempts::{AttemptId, Attempts};
+use self::attempts::{AttemptId, Attempts, recovery_end_ms};
 use self::books::{Books, Transfer};
 use self::refunds::Recorded;
 use crate::{Evidence, Finding, Invariant};
@@ -37,6 +37,8 @@ struct Observed {
     /// The time from the last export of a destroyed cluster until its restore. The range is empty
     /// if the run had no restore.
     unexported_ns: Range<u64>,
+    /// The ledger time at which the recovery finished, or 0.
+    recovered_at_ms: i64,
 }
 
 /// Returns `None` unless the scenario has the nodes pay refunds.
@@ -76,7 +78,13 @@ fn read_books(folder: &RunFolder) -> Books {
 /// Finds refunds that were paid twice, in the provider's books alone.
 fn transfers_are_single(books: Books, finding: &mut Finding) {
     let attempts = Attempts::default();
-    let seen = Observed { books, attempts, ledger: Map::default(), unexported_ns: 0..0 };
+    let seen = Observed {
+        books,
+        attempts,
+        ledger: Map::default(),
+        unexported_ns: 0..0,
+        recovered_at_ms: 0,
+    };
 
     for (payment, transfers) in &seen.books.transfers {
         if let Some(fault) = double_payment(&seen, transfers) {
@@ -107,7 +115,8 @@ impl Observed {
         let books = read_books(folder);
         let unexported_ns =
             restore.map_or(0..0, |restore| restore.exported_ns..restore.restored_ns);
-        Ok(Self { books, attempts, ledger, unexported_ns })
+        let recovered_at_ms = if restore.is_some() { recovery_end_ms(&folder.log())? } else { 0 };
+        Ok(Self { books, attempts, ledger, unexported_ns, recovered_at_ms })
     }
 
     /// Whether the leader was right to leave this refund to a clerk. There are three valid reasons:
@@ -147,11 +156,11 @@ impl Observed {
 
         let has_unpaid_used_stamps =
             issue.has_used_stamps && self.is_returned_whole_by_lost_history(&issue.paid_by);
-        let had_valid_stamps = issue.void.is_none_or(|void| {
-            void.at_ms >= recorded.due_at_ms && void.log_index > self.attempts.kept_through
-        });
+        // The leader examines no refund before it is due, and holds none during a recovery.
+        let since_ms = recorded.due_at_ms.max(self.recovered_at_ms);
+        let had_valid_stamps = issue.voided_at_ms.is_none_or(|at_ms| at_ms >= since_ms);
         has_unpaid_used_stamps
-            || (had_valid_stamps && self.lacked_lost_refund(&issue.paid_by, recorded.due_at_ms))
+            || (had_valid_stamps && self.lacked_lost_refund(&issue.paid_by, since_ms))
     }
 
     /// Whether the gateway showed a lost refund of `issuing` that the ledger lacked at that time.

@@ -44,22 +44,15 @@ pub(super) struct Recorded {
 pub(super) struct Issue {
     pub(super) paid_by: PaymentName,
     pub(super) has_used_stamps: bool,
-    pub(super) void: Option<Void>,
-}
-
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Void {
-    pub(super) at_ms: i64,
-    pub(super) log_index: u64,
+    pub(super) voided_at_ms: Option<i64>,
 }
 
 impl Issue {
     fn from_order(order: &Order) -> Option<Self> {
-        let voided = order.settled.filter(|_| order.state() == OrderState::Voided);
         Some(Self {
             paid_by: wire::payment_name(order.paid_by.as_ref()?),
             has_used_stamps: order.stamped > 0,
-            void: voided.map(|at| Void { at_ms: order.settled_at_ms, log_index: at.log_index }),
+            voided_at_ms: (order.state() == OrderState::Voided).then_some(order.settled_at_ms),
         })
     }
 }

@@ -27,6 +27,7 @@ struct Run {
     ledger: BTreeMap<&'static str, (Payment, Option<Refund>)>,
     /// The order of every payment.
     order: v1::Order,
+    recovered_at_ms: i64,
     required: BTreeMap<String, u64>,
 }
 
@@ -143,6 +144,7 @@ impl Run {
             attempts: Attempts::from_entries(&self.lost, 0, &self.entries),
             ledger: refunds::by_payment(items.into_iter().map(Ok)).unwrap(),
             unexported_ns: self.restored_after * MS..self.restored_after * MS,
+            recovered_at_ms: self.recovered_at_ms,
         }
     }
 }
@@ -169,6 +171,7 @@ fn correct_run() -> Run {
         ]
         .into(),
         order: v1::Order::default(),
+        recovered_at_ms: 0,
         required: [("due".to_owned(), 2), ("link".to_owned(), 1), ("partial".to_owned(), 2)].into(),
     };
     run.pay("api", "stp-0-1", "a");
@@ -472,10 +475,9 @@ fn swapped_payment_waits_for_a_clerk_only_if_used_stamps_are_unpaid() {
 
 #[test]
 fn second_payment_waits_for_a_clerk_only_if_valid_stamps_hid_a_lost_refund() {
-    fn void(run: &mut Run, at_ms: i64, log_index: u64) {
+    fn void(run: &mut Run, at_ms: i64) {
         run.order.set_state(v1::OrderState::Voided);
         run.order.settled_at_ms = at_ms;
-        run.order.settled = Some(v1::Position { log_index, offset: 0 });
     }
     fn first_payment(run: &mut Run) -> &mut Payment {
         &mut run.ledger.get_mut("api").unwrap().0
@@ -485,7 +487,8 @@ fn second_payment_waits_for_a_clerk_only_if_valid_stamps_hid_a_lost_refund() {
             swap_payments(run);
             run.books[0].1 = CHARGED_IDR;
             run.order.stamped = 0;
-            held_refund(run).due_at_ms = 5;
+            held_refund(run).due_at_ms = 3;
+            run.recovered_at_ms = 5;
             first_payment(run).reversals[0].reversed_at_ms = 6;
             alter(run);
         });
@@ -493,12 +496,12 @@ fn second_payment_waits_for_a_clerk_only_if_valid_stamps_hid_a_lost_refund() {
     };
     assert!(!is_reported(|_| {}), "the refund was recorded later");
     assert!(!is_reported(|run| first_payment(run).reversals.clear()), "it was never recorded");
-    assert!(!is_reported(|run| void(run, 6, 1)), "the void was repeated later");
+    assert!(!is_reported(|run| void(run, 6)), "the void was repeated later");
     assert!(!is_reported(|run| run.bounce("api", "a")), "the transfer came back later");
 
     assert!(is_reported(|run| held_refund(run).due_at_ms = 6), "the ledger had the refund");
-    assert!(is_reported(|run| void(run, 4, 1)), "the stamps were already void");
-    assert!(is_reported(|run| void(run, 6, 0)), "the restore kept the void");
+    assert!(is_reported(|run| void(run, 4)), "voided during the recovery");
+    assert!(is_reported(|run| run.recovered_at_ms = 7), "recorded during the recovery");
     assert!(is_reported(|run| run.restored_after = 3), "refunded after the restore");
     assert!(is_reported(|run| run.order.paid_by = Some(wire_name("link"))), "refunded by link");
     assert!(is_reported(|run| held_refund(run).obstacle.clear()), "another obstacle");
