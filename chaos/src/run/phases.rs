@@ -477,7 +477,8 @@ impl Phases<'_> {
             self.workload.close().await;
             return Ok(());
         }
-        let wait = scenario.stay_max() + limits::FINISH_DEADLINE;
+        // A clerk may be waiting for a call to expire that the longest fault could have delayed.
+        let wait = scenario.stay_max() + scenario.faults.longest().get() + limits::FINISH_DEADLINE;
         aftermath.problems.extend(actors.stop(wait).await?);
         if !self.workload.wait_finished(wait).await {
             // Stop the remaining clients, or their writes could arrive after the scan.

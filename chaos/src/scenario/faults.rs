@@ -88,6 +88,15 @@ impl Faults {
         self.kinds().any(|kind| kind == FaultKind::UpgradeNode)
     }
 
+    /// The longest time for which one of the faults lasts.
+    #[must_use]
+    pub fn longest(&self) -> Span {
+        let random = self.random.iter().map(|one| one.lasts_max);
+        let fixed = self.at.iter().map(|one| one.lasts);
+        let conditional = self.when.iter().flat_map(|when| &when.faults).map(|one| one.lasts);
+        random.chain(fixed).chain(conditional).max().unwrap_or_default()
+    }
+
     pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
         self.with_parameters().map(|(kind, _)| kind)
     }

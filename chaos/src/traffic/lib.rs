@@ -99,7 +99,7 @@ impl Workload {
             records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
             old_requests: (scenario.traffic.prefill > 0).then(OldRequests::default),
             starts_with_release: AtomicBool::new(false),
-            retry_budget: RetryBudget::default(),
+            retry_budget: RetryBudget::for_scenario(scenario),
             open_reports: OpenReports::default(),
             buyers: TaskGroup::new(scenario.clients.buyers_in_flight_max),
             history_closed: AtomicBool::new(false),

@@ -9,8 +9,8 @@ use std::time::Duration;
 use stampede_chaos_client::{Call, CallResult, ExtraRecord, Transport};
 use stampede_chaos_history::balancer::ANY_NODE;
 use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
-use stampede_chaos_scenario::Clients;
 use stampede_chaos_scenario::limits::ATTEMPTS_MAX;
+use stampede_chaos_scenario::{Clients, Scenario};
 use tokio::sync::Semaphore;
 
 use super::Workload;
@@ -146,7 +146,7 @@ impl Workload {
         // Wait until the unanswered attempts have expired. Otherwise one could take effect after
         // its retry was refused or, below feature level 5, after its entry was corrected.
         if is_mistake && was_unknown.into_inner() {
-            tokio::time::sleep(limits::SERVER_DEADLINE).await;
+            tokio::time::sleep(self.retry_budget.attempt_lifetime).await;
         }
         Ok(outcome.expect(
             "no run lasts for so many attempts, and a disaster forbids none of these calls",
@@ -227,18 +227,20 @@ pub(crate) fn retry_purpose(purpose: Purpose) -> Purpose {
 pub(crate) struct RetryBudget {
     payments: Semaphore,
     other_calls: Semaphore,
-}
-
-impl Default for RetryBudget {
-    fn default() -> Self {
-        Self {
-            payments: Semaphore::new(limits::RETRIES_IN_FLIGHT_MAX),
-            other_calls: Semaphore::new(limits::RETRIES_IN_FLIGHT_MAX),
-        }
-    }
+    /// How long an attempt can still take effect after its sender has given up. Its deadline starts
+    /// only when a node reads it, and a fault such as a pause can delay that.
+    pub(crate) attempt_lifetime: Duration,
 }
 
 impl RetryBudget {
+    pub(crate) fn for_scenario(scenario: &Scenario) -> Self {
+        Self {
+            payments: Semaphore::new(limits::RETRIES_IN_FLIGHT_MAX),
+            other_calls: Semaphore::new(limits::RETRIES_IN_FLIGHT_MAX),
+            attempt_lifetime: scenario.faults.longest().get() + limits::SERVER_DEADLINE,
+        }
+    }
+
     /// Whether some retries have to wait for their turn.
     pub(crate) fn is_exhausted(&self) -> bool {
         self.other_calls.available_permits() == 0 || self.payments.available_permits() == 0

@@ -167,7 +167,8 @@ impl RefundProvider {
         // node. If the node served it after the correction, the wrong address would win. So the
         // correction waits until that request's deadline has passed.
         let has_taken_effect = account.transfers.iter().any(Transfer::is_link);
-        let pause = if has_taken_effect { Duration::ZERO } else { limits::SERVER_DEADLINE };
+        let lifetime = self.workload.retry_budget.attempt_lifetime;
+        let pause = if has_taken_effect { Duration::ZERO } else { lifetime };
         account.address_entry = AddressEntry::Mistyped(Instant::now() + pause);
     }
 
