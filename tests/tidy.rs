@@ -4,7 +4,6 @@
 mod tidy {
     mod catch_alls;
     mod cycles;
-    mod facades;
     mod features;
     mod layers;
     mod links;

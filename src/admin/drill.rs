@@ -1,6 +1,6 @@
 //! `stampede.drill.v1.DrillService`: in-process fault injection for drills.
 //!
-//! Release builds exclude it (see `src/lib.rs`).
+//! Release builds exclude it (see `src/base/lib.rs`).
 
 use stampede_base::clock;
 use stampede_proto::drill::drill_service_server::{DrillService, DrillServiceServer};

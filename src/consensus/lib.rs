@@ -9,7 +9,6 @@
 pub mod admission;
 pub mod api;
 mod compaction;
-mod deprecated;
 pub mod fair_share;
 pub mod fitness;
 mod health;

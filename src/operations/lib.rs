@@ -4,7 +4,6 @@
 //! `consensus`. Nothing here parses arguments or prints a result: that is left to `cli`.
 
 pub mod config;
-mod deprecated;
 pub mod disk_floor;
 pub mod gateway_secrets;
 pub mod health;

@@ -17,7 +17,6 @@ pub mod cluster;
 pub mod codec;
 pub mod crash_point;
 pub mod data_dir;
-mod deprecated;
 mod diagnostics;
 pub mod digest;
 mod files;

@@ -22,7 +22,6 @@
 pub mod admission;
 pub mod balancer;
 pub mod connection;
-mod deprecated;
 pub mod drill_ledger;
 pub mod errors;
 pub mod events;

@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use stampede::domain::FeatureLevel;
+use stampede_domain::FeatureLevel;
 use stampede_proto::v1::command::Command as Kind;
 use stampede_proto::v1::command_result::Result as Answer;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use stampede::operations::exit::Code;
+use stampede_base::exit::Code;
 
 use crate::PROGRAM;
 use crate::harness::free_port;

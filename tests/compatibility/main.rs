@@ -15,11 +15,6 @@ mod exit_codes;
 mod json_output;
 mod log_events;
 mod metrics;
-mod rust_generics;
-#[path = "released/rust_paths.rs"]
-mod rust_paths;
-#[path = "released/rust_shapes.rs"]
-mod rust_shapes;
 mod stored;
 mod workload;
 

@@ -71,10 +71,6 @@ fn version_flag_gives_the_number_and_the_revision() {
     let printed = run(Path::new("."), env!("CARGO_BIN_EXE_stampede"), "--version", None);
     assert_eq!(
         printed,
-        format!(
-            "stampede {} ({})",
-            env!("CARGO_PKG_VERSION"),
-            stampede::operations::build::REVISION
-        )
+        format!("stampede {} ({})", env!("CARGO_PKG_VERSION"), env!("BUILD_REVISION"))
     );
 }

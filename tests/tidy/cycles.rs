@@ -128,10 +128,9 @@ fn reaches(edges: &BTreeMap<Path, BTreeSet<Path>>, from: &Path, to: &Path) -> bo
 
 #[test]
 fn siblings_do_not_import_each_other() {
-    // Tests may use anything, and the released paths point everywhere.
-    let is_exempt = |file: &str| {
-        file.split(['/', '.']).any(|name| ["tests", "fixtures", "released"].contains(&name))
-    };
+    // Tests may use anything.
+    let is_exempt =
+        |file: &str| file.split(['/', '.']).any(|name| ["tests", "fixtures"].contains(&name));
     for source in SOURCES {
         let files = files_under(&[source], "rs").into_iter().filter(|path| !is_exempt(path));
         let files = files.map(|path| (path[source.len() + 1..].to_owned(), read(&path))).collect();

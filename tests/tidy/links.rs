@@ -81,7 +81,7 @@ fn links_and_paths_in_the_manual_exist() {
 fn broken_links_anchors_and_paths_are_found() {
     let page = "docs/contributing/development.md";
     assert_eq!(
-        broken(page, "[a](../../README.md) [b](#profiles) `src/lib.rs` [c](https://example.org)"),
+        broken(page, "[a](../../README.md) [b](#profiles) `src/main.rs` [c](https://example.org)"),
         [""; 0]
     );
     assert_eq!(

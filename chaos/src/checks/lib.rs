@@ -32,7 +32,6 @@
 pub mod case;
 pub mod consistency;
 pub mod coverage;
-mod deprecated;
 mod documents;
 pub mod evidence;
 pub mod failures_2024;

@@ -14,7 +14,6 @@ mod balancer;
 mod certificates;
 mod commands;
 mod config;
-mod deprecated;
 mod file;
 pub mod limits;
 mod links;

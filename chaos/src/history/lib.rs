@@ -15,7 +15,6 @@ pub mod cluster;
 mod codec;
 pub mod coded;
 pub mod delimited;
-mod deprecated;
 pub mod final_state;
 pub mod folder;
 pub mod lists;

@@ -156,20 +156,6 @@ mod tests {
     }
 
     #[test]
-    #[expect(deprecated, reason = "the released method must keep working")]
-    fn flipping_twice_restores_the_file() {
-        let folder = folder(&[("000012.sst", 50_000)]);
-        let damage = BitFlips::draw(folder.path(), true, 99_991).unwrap().unwrap();
-        let bytes = || fs::read(damage.file()).unwrap();
-        damage.turn_over().unwrap();
-        assert_eq!(bytes().iter().filter(|byte| **byte != 7).count(), damage.at.len());
-        damage.turn_over().unwrap();
-        assert!(bytes().iter().all(|byte| *byte == 7));
-        fs::remove_file(damage.file()).unwrap();
-        damage.turn_over().unwrap();
-    }
-
-    #[test]
     fn repair_reaches_hard_link_of_deleted_file() {
         let folder = folder(&[("000012.sst", 50_000)]);
         let damage = BitFlips::draw(folder.path(), false, 1).unwrap().unwrap();

@@ -5,7 +5,6 @@
 pub mod bit_flip;
 pub mod contention;
 pub mod data_folder;
-mod deprecated;
 pub mod disk;
 mod ioctl;
 pub mod journal_tail;

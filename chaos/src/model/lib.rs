@@ -11,7 +11,6 @@ mod after_issue;
 mod balance;
 mod books;
 mod corrections;
-mod deprecated;
 pub mod describe;
 mod documents;
 mod event;

@@ -19,7 +19,6 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-mod deprecated;
 mod dialer;
 mod firewall;
 pub mod limits;

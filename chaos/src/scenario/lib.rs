@@ -13,7 +13,6 @@ pub mod arrivals;
 mod check;
 mod crash_point;
 mod default_drill;
-mod deprecated;
 mod disaster;
 mod documents;
 mod effect;

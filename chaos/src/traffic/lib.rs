@@ -14,7 +14,6 @@ pub mod buyer;
 pub mod capacity_probe;
 pub mod charge;
 pub mod clerk;
-mod deprecated;
 pub mod documents;
 pub mod gauges;
 pub mod incidents;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use stampede_chaos::cluster::ClusterFile;
+use stampede_chaos_cluster::ClusterFile;
 
 use crate::support::contract::ADVICE;
 use crate::tool;

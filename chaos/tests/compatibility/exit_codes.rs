@@ -1,6 +1,6 @@
 //! Exit codes: their numbers, and which one a command ends with.
 
-use stampede_chaos::checks::verdict::Exit;
+use stampede_chaos_checks::verdict::Exit;
 
 use crate::support::contract::{self, Facts};
 use crate::tool;

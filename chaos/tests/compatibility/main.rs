@@ -17,9 +17,4 @@ mod exit_codes;
 mod feature_drills;
 mod json_output;
 mod live_run;
-mod rust_generics;
-#[path = "released/rust_paths.rs"]
-mod rust_paths;
-#[path = "released/rust_shapes.rs"]
-mod rust_shapes;
 mod scenarios;

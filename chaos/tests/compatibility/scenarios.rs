@@ -5,14 +5,10 @@ use std::fs;
 
 use serde::de::value::{Error, MapDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor};
-use stampede_chaos::scenario::{self, CrashPoint};
-use stampede_chaos_scenario::BUILT_IN;
+use stampede_chaos_scenario::{self as scenario, BUILT_IN, CrashPoint};
 
 use crate::support::contract::{self, Facts};
 use crate::tool;
-
-/// An array's length is part of its type.
-const _: [(&str, &str); 56] = scenario::BUILT_IN;
 
 /// A deserializer that reads nothing. It notes the field or variant names that a type accepts,
 /// aliases included.

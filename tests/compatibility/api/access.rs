@@ -1,9 +1,9 @@
 //! The role table and the error reasons. `tests/cluster/security/roles.rs` shows that nodes enforce
 //! the table.
 
-use stampede::domain::Role;
-use stampede::transport::errors::Reason;
-use stampede::transport::security::table::{Allowed, TABLE};
+use stampede_domain::Role;
+use stampede_transport::errors::Reason;
+use stampede_transport::security::table::{Allowed, TABLE};
 
 use crate::support::contract::{self, Facts};
 

@@ -1,7 +1,7 @@
 //! Backups that a release wrote, with their archive: they verify, and restore every record.
 
 use serde_json::{Value, json};
-use stampede::domain::FeatureLevel;
+use stampede_domain::FeatureLevel;
 
 use super::fixture::{self, BACKUPS, Fixture};
 use crate::harness::until;

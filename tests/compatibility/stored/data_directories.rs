@@ -4,8 +4,8 @@ use std::ffi::OsStr;
 use std::fs;
 
 use serde_json::{Value, json};
-use stampede::domain::FeatureLevel;
-use stampede::transport::peers::token;
+use stampede_domain::FeatureLevel;
+use stampede_transport::peers::token;
 
 use super::fixture::{self, Answers, Fixture};
 use crate::harness::{Cluster, until};

@@ -17,8 +17,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use stampede::proto::admin::TriggerSnapshotRequest;
-use stampede::proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::TriggerSnapshotRequest;
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use tempfile::TempDir;
 
 use crate::harness::{Cluster, until};

@@ -6,4 +6,3 @@ pub(crate) mod command_line;
 pub(crate) mod contract;
 pub(crate) mod json;
 pub(crate) mod metrics_page;
-pub(crate) mod rust_paths;

@@ -1,6 +1,6 @@
 //! What came with feature level 4: refunds that were paid twice, and obstacles of payout links.
 
-use stampede::proto::v1::payout_link_service_client::PayoutLinkServiceClient;
+use stampede_proto::v1::payout_link_service_client::PayoutLinkServiceClient;
 use stampede_test_support::gateways::Gateways;
 use stampede_test_support::gateways::books::Fate;
 use tonic::Response;

@@ -1,10 +1,10 @@
 //! The ledger records of feature level 1: fees, payment aliases, reversals, corrections, voids for
 //! the seller's fault, stamping from an account, and drill ledgers.
 
-use stampede::proto::admin::admin_service_client::AdminServiceClient;
-use stampede::proto::admin::{ListOrdersRequest, OpenSeriesRequest};
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede::proto::v1::{OrderState, PlaceOrderRequest, RecordPaymentRequest};
+use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::{ListOrdersRequest, OpenSeriesRequest};
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::{OrderState, PlaceOrderRequest, RecordPaymentRequest};
 use tonic::Request;
 
 use super::{Client, order_id, secure};

@@ -1,7 +1,7 @@
 //! What came with feature level 3: the books, idempotency keys, selective endpoints and give-ups.
 
-use stampede::proto::v1::StampFromAccountRequest;
-use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_proto::v1::StampFromAccountRequest;
+use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_test_support::receiver::Receiver;
 use tonic::Request;
 

@@ -5,9 +5,9 @@ use std::fs;
 
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::json;
-use stampede::domain::serial_code::SerialKey;
-use stampede::operations::tls_dir;
-use stampede::transport::security::{Connector, Dialer};
+use stampede_domain::serial_code::SerialKey;
+use stampede_operations::tls_dir;
+use stampede_transport::security::{Connector, Dialer};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Response, Status};
 

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use stampede::proto::v1::RequestPayoutLinkRequest;
-use stampede::proto::v1::payout_link_service_client::PayoutLinkServiceClient;
+use stampede_proto::v1::RequestPayoutLinkRequest;
+use stampede_proto::v1::payout_link_service_client::PayoutLinkServiceClient;
 use stampede_test_support::gateways::Gateways;
 use stampede_test_support::gateways::books::{Charge, Fate, LinkState, Product, Status};
 use stampede_test_support::gateways::xendit::API_KEY;
