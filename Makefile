@@ -49,7 +49,7 @@ PYTHON_SOURCES += $(wildcard tests/installer/*.py)
 PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 
 # The release from which `make upgrade-drill` and `make installer-test` upgrade.
-FROM ?= 0.5.0
+FROM ?= 0.6.0
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
 # Which verdicts make a drill fail: `safety`, or `any` for the objectives too.

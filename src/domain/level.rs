@@ -25,10 +25,13 @@ impl FeatureLevel {
     /// Release 0.5.0. Has refunds that were paid twice, obstacles of payout links, lasting doubts
     /// and restores that are booked on their own day.
     pub const FOUR: Self = Self(4);
-    /// Not yet released, so every new command, field and rule belongs here.
+    /// Release 0.6.0. Has refunds that an order's other payments put in doubt, permanent
+    /// corrections, and the refusal of late claims, retries and approvals.
     pub const FIVE: Self = Self(5);
+    /// Not yet released, so every new command, field and rule belongs here.
+    pub const SIX: Self = Self(6);
     /// The highest level that this program implements.
-    pub const LATEST: Self = Self::FIVE;
+    pub const LATEST: Self = Self::SIX;
 
     /// Returns the higher of two levels. `Ord::max` cannot be called in a `const fn`.
     pub(crate) const fn at_least(self, other: Self) -> Self {
