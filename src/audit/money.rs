@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use stampede_domain::{
     Correction, CorrectionReason, OrderId, PaymentDetails, PaymentId, PaymentName, Place,
-    ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference,
+    ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
 };
 
 pub(super) fn payment(
@@ -62,12 +62,10 @@ pub(super) fn reversed(reversed: &ReversedPayment) -> Value {
 
 /// Returns the name of the outcome, and its fields.
 pub(super) fn corrected(correction: &Correction) -> (&'static str, Value) {
-    let name = if correction.is_paid_twice() {
-        "REFUND_PAID_TWICE"
-    } else if correction.reopens_refund() {
-        "SETTLEMENT_CORRECTED"
-    } else {
-        "PAYMENT_CORRECTED"
+    let name = match correction.undone {
+        Undone::Payment(_) => "PAYMENT_CORRECTED",
+        Undone::Settlement => "SETTLEMENT_CORRECTED",
+        Undone::SecondTransfer => "REFUND_PAID_TWICE",
     };
     let fields = json!({
         "order_id": correction.order.to_string(),

@@ -10,7 +10,9 @@ use stampede_domain::description::{Description, Effect};
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::restore::Discarded;
-use stampede_domain::{Command, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference};
+use stampede_domain::{
+    Command, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference, Undone,
+};
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
 use stampede_storage::cluster::ClusterOutcome;
 use stampede_storage::{ClusterCommand, LogPosition, StorageError};
@@ -296,7 +298,7 @@ impl Evidence {
             }
             (Effect::Correction { .. }, _) => {
                 if let Outcome::EntryCorrected(correction) = outcome
-                    && correction.reopens_refund()
+                    && correction.undone == Undone::Settlement
                 {
                     self.payouts.retain(|payout| payout.payment != correction.payment);
                 }

@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use stampede_domain::refund::command::RefundOutcome;
-use stampede_domain::{Command, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference};
+use stampede_domain::{
+    Command, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference, Undone,
+};
 
 /// Each payment's transfers, oldest first.
 #[derive(Default)]
@@ -35,7 +37,7 @@ impl Transfers {
                     transfers.retain(|(_, reference)| *reference != failed.failure.reference);
                 }
             }
-            Outcome::EntryCorrected(correction) if correction.reopens_refund() => {
+            Outcome::EntryCorrected(correction) if correction.undone == Undone::Settlement => {
                 self.0.get_mut(&correction.payment).and_then(Vec::pop);
             }
             _ => {}

@@ -132,7 +132,9 @@ fn kind_of(outcome: &Outcome) -> &'static str {
         Outcome::PaymentReversed(it) if it.reversal.voids_order => "voids an order",
         Outcome::PaymentReversed(it) if it.reversal.stamps_voided > 0 => "voids some stamps",
         Outcome::PaymentReversed(it) if it.reversal.loss > Rupiah::ZERO => "is a loss",
-        Outcome::EntryCorrected(it) if it.undone == Undone::Settlement => "corrects a settlement",
+        Outcome::EntryCorrected(it) if !matches!(it.undone, Undone::Payment(_)) => {
+            "corrects a settlement"
+        }
         Outcome::EntryCorrected(it) if it.loss > Rupiah::ZERO => "corrects used stamps",
         Outcome::EntryCorrected(it)
             if matches!(it.undone, Undone::Payment(PaymentOutcome::Applied(_))) =>

@@ -185,7 +185,7 @@ impl Oracle {
                     found.extend(state.sighted(*order, *range));
                 }
                 if let Outcome::EntryCorrected(correction) = &reply.outcome
-                    && !correction.is_paid_twice()
+                    && correction.undone != Undone::SecondTransfer
                     && !state.attempts.contains_key(&Id::Corrected(correction.entry))
                 {
                     let freed = if correction.undone == Undone::Settlement {

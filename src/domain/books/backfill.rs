@@ -186,7 +186,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         correction: &Correction,
     ) -> Result<(), V::Error> {
         self.update(movement, &correction.payment, |position| position.correct(correction))?;
-        if correction.undone != Undone::Settlement {
+        if matches!(correction.undone, Undone::Payment(_)) {
             self.positions.remove(&correction.payment);
             self.removed_later.remove(&correction.payment);
         }

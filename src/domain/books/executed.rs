@@ -9,7 +9,7 @@ use crate::ledger::LedgerView;
 use crate::names::{
     LedgerTime, OrderId, Place, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
-use crate::payment::ReversalKind;
+use crate::payment::{ReversalKind, Undone};
 use crate::refund::command::RefundOutcome;
 use crate::stamping::StampSource;
 
@@ -103,8 +103,10 @@ impl<'a> Executed<'a> {
                 ReversalKind::Chargeback => MovementKind::Chargeback,
             },
             Outcome::Refund(_) => MovementKind::FailedTransfer,
-            Outcome::EntryCorrected(it) if it.is_paid_twice() => MovementKind::GatewayRefund,
-            Outcome::EntryCorrected(_) => MovementKind::Correction,
+            Outcome::EntryCorrected(correction) => match correction.undone {
+                Undone::Payment(_) | Undone::Settlement => MovementKind::Correction,
+                Undone::SecondTransfer => MovementKind::GatewayRefund,
+            },
             Outcome::SerialsSkipped(_) => MovementKind::SerialsSkipped,
             Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => {
                 MovementKind::Replacement

@@ -2,7 +2,7 @@
 
 use super::amounts::{Amounts, signed};
 use crate::names::{OrderId, PaymentName, Rupiah, SettlementReference};
-use crate::payment::{Correction, PaymentOutcome, Reversal};
+use crate::payment::{Correction, PaymentOutcome, Reversal, Undone};
 use crate::refund::failure::FailedTransfer;
 use crate::series::SerialRange;
 
@@ -95,16 +95,20 @@ impl Position {
     }
 
     pub(super) fn correct(&mut self, correction: &Correction) {
-        if correction.is_paid_twice() {
-            self.refunded_by_reversals -= signed(correction.amount);
-            self.withdrawn += signed(correction.amount);
-        } else if correction.reopens_refund() {
-            self.pay(-signed(correction.amount));
-            self.payouts.pop();
-        } else {
-            self.revoke(correction.stamps_voided.into());
-            self.amount = 0;
-            self.due = 0;
+        match correction.undone {
+            Undone::Payment(_) => {
+                self.revoke(correction.stamps_voided.into());
+                self.amount = 0;
+                self.due = 0;
+            }
+            Undone::Settlement => {
+                self.pay(-signed(correction.amount));
+                self.payouts.pop();
+            }
+            Undone::SecondTransfer => {
+                self.refunded_by_reversals -= signed(correction.amount);
+                self.withdrawn += signed(correction.amount);
+            }
         }
     }
 

@@ -230,7 +230,7 @@ fn count_second_transfer(
     records.store_payment(before, after);
     Correction {
         entry,
-        undone: Undone::Settlement,
+        undone: Undone::SecondTransfer,
         payment: records.payment.name.clone(),
         order: records.payment.order,
         amount,

@@ -31,7 +31,7 @@ pub(super) struct MoneySums {
 impl MoneySums {
     pub(super) fn add_correction(&mut self, correction: &Correction) {
         // A payment whose refund was paid twice stays in the ledger, and holds its own loss.
-        if !correction.is_paid_twice() {
+        if correction.undone != Undone::SecondTransfer {
             self.lost += idr(correction.loss);
         }
     }

@@ -107,7 +107,7 @@ impl Counted {
         self.latest = self.latest.max(correction.at.0);
         match &correction.undone {
             Undone::Payment(outcome) => self.add_outcome(outcome),
-            Undone::Settlement if correction.is_paid_twice() => {}
+            Undone::SecondTransfer => {}
             Undone::Settlement => {
                 self.refunds += 1;
                 self.refunds_settled += 1;

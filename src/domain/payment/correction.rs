@@ -26,28 +26,16 @@ pub struct Correction {
     pub at: LedgerTime,
 }
 
-impl Correction {
-    /// Whether the correction says that a settlement and a reversal were two transfers. [`Undone`]
-    /// is released and cannot gain a variant, so this is recorded as a settlement with a loss.
-    #[must_use]
-    pub fn is_paid_twice(&self) -> bool {
-        self.undone == Undone::Settlement && self.loss > Rupiah::ZERO
-    }
-
-    /// Whether the correction removed a settlement, so that its amount is due again.
-    #[must_use]
-    pub fn reopens_refund(&self) -> bool {
-        self.undone == Undone::Settlement && !self.is_paid_twice()
-    }
-}
-
 /// The kind of the wrong entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Undone {
     /// A payment, with the outcome that it had.
     Payment(PaymentOutcome),
-    /// A settlement, or a reversal that was taken for one: see [`Correction::is_paid_twice`].
+    /// A settlement. Its amount is due again, and nothing is lost.
     Settlement,
+    /// A reversal that was assumed to report a settlement, but paid the refund a second time. Both
+    /// transfers stay in the ledger, and the correction's whole amount is its loss.
+    SecondTransfer,
 }
 
 /// One line of text that says why an entry was wrong. It is never a person's name or number.

@@ -1,4 +1,7 @@
 //! Encoding of corrections.
+//!
+//! The record has no field for the kind of the wrong entry. A payment has its outcome. Of the other
+//! two kinds, only a second transfer has a loss.
 
 use prost::Message;
 use stampede_domain::{
@@ -30,7 +33,7 @@ pub(super) fn correction_to_proto(correction: &Correction) -> proto::CorrectionR
         request: Some(request_to_proto(&correction.payment, correction.entry, &correction.reason)),
         payment: match &correction.undone {
             Undone::Payment(outcome) => Some(recorded_to_proto(outcome)),
-            Undone::Settlement => None,
+            Undone::Settlement | Undone::SecondTransfer => None,
         },
         order_id: order_id_bytes(correction.order),
         amount_idr: correction.amount.as_idr(),
@@ -47,11 +50,15 @@ pub(super) fn correction_from_proto(
 ) -> Result<Correction, StorageError> {
     let (payment, entry, reason) =
         request_from_proto(required(WHAT, "request", record.request.as_ref())?)?;
-    let outcome =
-        record.payment.as_ref().map(|recorded| recorded_from_proto(WHAT, recorded)).transpose()?;
+    let undone = match &record.payment {
+        Some(recorded) => Undone::Payment(recorded_from_proto(WHAT, recorded)?),
+        None if record.loss_idr > 0 => Undone::SecondTransfer,
+        None => Undone::Settlement,
+    };
+
     Ok(Correction {
         entry,
-        undone: outcome.map_or(Undone::Settlement, Undone::Payment),
+        undone,
         payment,
         order: order_id(WHAT, &record.order_id)?,
         amount: paid_amount(WHAT, record.amount_idr)?,
@@ -85,4 +92,40 @@ pub(super) fn request_from_proto(
         place(WHAT, "entry", request.entry)?,
         checked(WHAT, "reason", CorrectionReason::new(&request.reason))?,
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_domain::{OrderId, PaymentOutcome};
+
+    use super::*;
+
+    #[test]
+    fn kind_is_stored_as_an_outcome_and_a_loss() {
+        let payment = Undone::Payment(PaymentOutcome::WrongAmount);
+        for (undone, has_outcome, loss_idr) in [
+            (payment.clone(), true, 0),
+            (payment, true, 20_000),
+            (Undone::Settlement, false, 0),
+            (Undone::SecondTransfer, false, 20_000),
+        ] {
+            let correction = Correction {
+                entry: Place { log_index: 7, offset: 0 },
+                undone,
+                payment: payment_name(WHAT, "midtrans", "p").unwrap(),
+                order: OrderId::from_bytes([7; 16]),
+                amount: Rupiah::from_idr(20_000),
+                reason: CorrectionReason::new("wrong").unwrap(),
+                stamps_voided: 0,
+                voids_order: false,
+                loss: Rupiah::from_idr(loss_idr),
+                place: Place { log_index: 9, offset: 0 },
+                at: LedgerTime(5),
+            };
+
+            let record = correction_to_proto(&correction);
+            assert_eq!((record.payment.is_some(), record.loss_idr), (has_outcome, loss_idr));
+            assert_eq!(correction_from_proto(&record), Ok(correction));
+        }
+    }
 }

@@ -19,7 +19,7 @@ use stampede_domain::refund::obstacle::Remedy;
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{
     AccountId, Command, DrillId, LedgerTime, LedgerView as _, OrderId, Outcome, PaymentId,
-    PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah,
+    PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah, Undone,
 };
 use stampede_proto::v1;
 use stampede_storage::audit::{AuditHash, AuditRecord, AuditedCommand};
@@ -214,17 +214,23 @@ fn reversed(ReversedPayment { payment, order, reversal }: &ReversedPayment) -> V
 
 fn corrected(correction: &Correction) -> Option<Fact> {
     let Correction { order, payment, .. } = correction;
-    if correction.reopens_refund() {
-        return Some(Fact::money(REFUND_DUE, *order, payment, correction.amount));
+    match correction.undone {
+        Undone::Settlement => {
+            return Some(Fact::money(REFUND_DUE, *order, payment, correction.amount));
+        }
+        // The refund stays settled, so nothing changes for the portal.
+        Undone::SecondTransfer => return None,
+        Undone::Payment(_) => {}
     }
+
     if correction.voids_order {
         return Some(Fact::about(ORDER_VOIDED, *order));
     }
     if correction.stamps_voided > 0 {
         return Some(Fact::partly_voided(*order, correction.stamps_voided));
     }
-    // No stamp was voided. If there is a loss, all stamps were already used or a refund was paid
-    // twice, so nothing changes for the portal. Otherwise the correction removed the refund.
+    // No stamp was voided. If there is a loss, all stamps were already used, so nothing changes for
+    // the portal. Otherwise the correction removed the refund.
     (correction.loss == Rupiah::ZERO).then(|| Fact::refund_updated(*order, payment))
 }
 

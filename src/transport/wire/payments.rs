@@ -59,7 +59,7 @@ pub fn reversed_payment(reversed: &ReversedPayment) -> admin::PaymentReversed {
 pub fn correction(correction: &Correction) -> admin::Correction {
     let outcome = match &correction.undone {
         Undone::Payment(outcome) => payment_outcome(outcome),
-        Undone::Settlement => v1::PaymentOutcome::Unspecified,
+        Undone::Settlement | Undone::SecondTransfer => v1::PaymentOutcome::Unspecified,
     };
     admin::Correction {
         payment: Some(payment_name(&correction.payment)),
@@ -73,7 +73,7 @@ pub fn correction(correction: &Correction) -> admin::Correction {
         loss_idr: idr(correction.loss),
         position: Some(position(correction.place)),
         corrected_at_ms: ms(correction.at.0),
-        paid_twice: correction.is_paid_twice(),
+        paid_twice: correction.undone == Undone::SecondTransfer,
     }
 }
 
