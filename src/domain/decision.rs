@@ -194,9 +194,6 @@ macro_rules! refusals {
 
         impl fmt::Display for Refusal {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                if self.is_corrected_entry() {
-                    return f.write_str(CORRECTED_ENTRY);
-                }
                 match self { $( Self::$variant $({ $field })? => write!(f, $message), )* }
             }
         }
@@ -207,7 +204,8 @@ macro_rules! refusals {
                 [ $( Self::$variant $({ $field: field })?, )* ].into_iter()
             }
 
-            /// Stable name on the wire.
+            /// Stable name on the wire. The repeat of a corrected entry has the name of a reused
+            /// id, and its [`Self::field`] tells the two apart.
             #[must_use]
             pub const fn reason(self) -> &'static str {
                 match self { $( Self::$variant { .. } => $name, )* }
@@ -226,11 +224,15 @@ macro_rules! refusals {
                 match self { $( Self::$variant { .. } => $may_pass, )* }
             }
 
-            /// The field that differs, for the `*_REUSED` refusals.
+            /// The field that goes with a `*_REUSED` name on the wire: the one that differs, or
+            /// [`Self::CORRECTION_FIELD`].
             #[must_use]
             pub const fn field(self) -> Option<&'static str> {
                 match self {
                     $( $( Self::$variant { $field } => Some($field), )? )*
+                    Self::PaymentCorrected | Self::SettlementCorrected => {
+                        Some(Self::CORRECTION_FIELD)
+                    }
                     _ => None,
                 }
             }
@@ -311,30 +313,29 @@ refusals! {
     ReceiptConflict "RECEIPT_CONFLICT" TEMPORARY
         "the ledger contradicts this genuine receipt, so a serial may have been issued twice: keep it, and notify the operator";
     LeaseExhausted "LEASE_EXHAUSTED" TEMPORARY "the series has reached its serial lease, which the leader extends in the backup target";
+    PaymentCorrected "PAYMENT_ID_REUSED" PERMANENT
+        "a clerk has corrected this entry, so it is not recorded again: if it is right after all, run `stampede payment allow` \
+         and then repeat it";
+    SettlementCorrected "REFUND_REUSED" PERMANENT
+        "a clerk has corrected this entry, so it is not recorded again: if it is right after all, run `stampede payment allow` \
+         and then repeat it";
     ApprovalRequired "APPROVAL_REQUIRED" TEMPORARY
         "an entry of this amount needs a second clerk: ask one to run the same command with --approve, then run it again";
 }
 
 impl std::error::Error for Refusal {}
 
-/// The message of the refusals for a repeat of a corrected entry.
-const CORRECTED_ENTRY: &str = "a clerk has corrected this entry, so it is not recorded again: if it \
-                               is right after all, run `stampede payment allow` and then repeat it";
-
 impl Refusal {
-    /// The command repeats a payment that was corrected. [`Refusal`] is released and cannot gain a
-    /// variant, so this is the refusal for a used id, with a field of its own.
-    pub const PAYMENT_CORRECTED: Self = Self::PaymentIdReused { field: "correction" };
-    /// The command repeats a settlement that was corrected.
-    pub const SETTLEMENT_CORRECTED: Self = Self::RefundReused { field: "correction" };
+    /// The field on the wire that marks the repeat of a corrected entry.
+    pub const CORRECTION_FIELD: &'static str = "correction";
 
-    pub fn is_corrected_entry(self) -> bool {
-        self == Self::PAYMENT_CORRECTED || self == Self::SETTLEMENT_CORRECTED
-    }
-
-    /// Parses a wire name. `field` is used only by the refusals that name a field.
+    /// The inverse of [`Self::reason`] and [`Self::field`]. Only the `*_REUSED` names use `field`.
     #[must_use]
     pub fn of_reason(reason: &str, field: &'static str) -> Option<Self> {
-        Self::all(field).find(|refusal| refusal.reason() == reason)
+        Some(match Self::all(field).find(|refusal| refusal.reason() == reason)? {
+            Self::PaymentIdReused { field: Self::CORRECTION_FIELD } => Self::PaymentCorrected,
+            Self::RefundReused { field: Self::CORRECTION_FIELD } => Self::SettlementCorrected,
+            refusal => refusal,
+        })
     }
 }

@@ -225,7 +225,7 @@ impl<N: LedgerNode> Refunder<N> {
                 refusal @ (Refusal::ReversalTooLarge
                 | Refusal::ReversalsFull
                 | Refusal::ReversalReused { .. }
-                | Refusal::SETTLEMENT_CORRECTED),
+                | Refusal::SettlementCorrected),
             ) => {
                 let payment = &records.payment.name;
                 let obstacle = Obstacle::BooksDiffer.name();

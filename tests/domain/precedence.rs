@@ -79,6 +79,8 @@ fn refusals() -> Vec<Refusal> {
         Refusal::CallerUnknown,
         Refusal::ReceiptConflict,
         Refusal::LeaseExhausted,
+        Refusal::PaymentCorrected,
+        Refusal::SettlementCorrected,
         Refusal::ApprovalRequired,
     ];
     assert!(all.is_sorted(), "not the order of the enum");
@@ -131,6 +133,7 @@ fn refusals() -> Vec<Refusal> {
             | Refusal::StampNotOnDocument
             | Refusal::SealsFull => {}
             Refusal::EndpointStale | Refusal::EndpointUnknown => {}
+            Refusal::PaymentCorrected | Refusal::SettlementCorrected => {}
             Refusal::QuotaStale | Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded => {}
         }
     }
@@ -167,7 +170,10 @@ fn methods(proto: &str) -> Vec<(&str, Vec<&str>)> {
 
 /// Returns the documented refusals that are out of order or unknown.
 fn misplaced<'a>(methods: &[(&str, Vec<&'a str>)]) -> Vec<&'a str> {
-    let all = refusals();
+    // The protos list the repeat of a corrected entry with the reused id whose name it has.
+    let mut all = refusals();
+    all.retain(|refusal| refusal.field() != Some(Refusal::CORRECTION_FIELD));
+
     let mut found = Vec::new();
     for (_, reasons) in methods {
         let mut from = 0;
@@ -232,7 +238,8 @@ fn protos_list_refusals_in_precedence_order() {
 #[test]
 fn refusals_round_trip_through_reason() {
     for refusal in refusals() {
-        assert_eq!(Refusal::of_reason(refusal.reason(), ""), Some(refusal));
+        let field = refusal.field().unwrap_or_default();
+        assert_eq!(Refusal::of_reason(refusal.reason(), field), Some(refusal));
     }
     assert_eq!(Refusal::of_reason("NO_SUCH_REASON", ""), None);
 }

@@ -388,7 +388,7 @@ pub(super) fn refusal(call: &Call, status: &Status) -> Failure {
     let message = format!("{}: {}", call.action, status.message());
     let message = if reason.is_empty() { message } else { format!("{message} ({reason})") };
     let (code, next) = advice(&reason, status.code());
-    if detail(status, "field").as_deref() == Refusal::PAYMENT_CORRECTED.field() {
+    if detail(status, "field").as_deref() == Some(Refusal::CORRECTION_FIELD) {
         let next = "nothing was changed; `stampede payment get` shows what the ledger has now";
         return Failure::new(code, message, next);
     }

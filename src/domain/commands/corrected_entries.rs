@@ -70,7 +70,7 @@ pub(super) fn refusal<V: LedgerView>(
     let Some(payment) = find_payment(view, step, name)? else { return Ok(None) };
     let content = EntryContent::Settlement { amount, reference: reference.clone() };
     let is_repeat = corrected_under(view, &payment.name)?.iter().any(|it| it.content == content);
-    Ok(is_repeat.then_some(Refusal::SETTLEMENT_CORRECTED))
+    Ok(is_repeat.then_some(Refusal::SettlementCorrected))
 }
 
 /// The ids of a report are matched as in [`super::record_payment::find_recorded`].
@@ -96,7 +96,7 @@ fn payment_refusal<V: LedgerView>(
     for id in once(&name.payment_id).chain(&details.exclusive_id) {
         let corrected = corrected_under(view, &name.with_id(id.clone()))?;
         if corrected.iter().any(is_repeat_of) {
-            return Ok(Some(Refusal::PAYMENT_CORRECTED));
+            return Ok(Some(Refusal::PaymentCorrected));
         }
     }
 
@@ -104,7 +104,7 @@ fn payment_refusal<V: LedgerView>(
     for id in &details.other_ids {
         let record = view.clerk_record(&without_prefix(&name.with_id(id.clone())))?;
         if record.iter().flat_map(ClerkRecord::own_entries).any(is_repeat_of) {
-            return Ok(Some(Refusal::PAYMENT_CORRECTED));
+            return Ok(Some(Refusal::PaymentCorrected));
         }
     }
     Ok(None)

@@ -265,7 +265,7 @@ pub(super) fn payment_outcome(
 }
 
 /// Fields that a `*_REUSED` refusal can name.
-const FIELDS: [&str; 21] = [
+const FIELDS: [&str; 20] = [
     "first_number",
     "capacity",
     "face_value_idr",
@@ -286,7 +286,6 @@ const FIELDS: [&str; 21] = [
     "payment_id",
     "reason",
     "document_sha256",
-    "correction",
 ];
 
 fn refusal(refused: &proto::Refused) -> Result<Refusal, StorageError> {
@@ -296,7 +295,8 @@ fn refusal(refused: &proto::Refused) -> Result<Refusal, StorageError> {
     if refusal.field().is_none() {
         return Ok(refusal);
     }
-    let known = FIELDS.into_iter().find(|field| *field == refused.field);
+    let mut fields = FIELDS.into_iter().chain([Refusal::CORRECTION_FIELD]);
+    let known = fields.find(|field| *field == refused.field);
     let field =
         known.ok_or_else(|| corrupt(WHAT, format_args!("unknown field {:?}", refused.field)))?;
     Ok(Refusal::of_reason(&refused.reason, field).expect("the reason is known"))
@@ -392,6 +392,21 @@ mod tests {
             Fields(&mut generated).message(2, &reply_to_proto(&reply));
             assert_eq!(written, generated);
             assert_eq!(reply_from_proto(&reply_to_proto(&reply)), Ok(reply));
+        }
+    }
+
+    #[test]
+    fn repeat_of_a_corrected_entry_is_stored_as_a_reused_id() {
+        for (repeat, reason) in [
+            (Refusal::PaymentCorrected, "PAYMENT_ID_REUSED"),
+            (Refusal::SettlementCorrected, "REFUND_REUSED"),
+        ] {
+            let place = Place { log_index: 9, offset: 0 };
+            let reply = Reply { place, replayed: false, outcome: Outcome::Refused(repeat) };
+            let stored = proto::Refused { reason: reason.into(), field: "correction".into() };
+
+            assert_eq!(refusal(&stored), Ok(repeat));
+            assert_eq!(reply_to_proto(&reply).outcome, Some(Kind::Refused(stored)));
         }
     }
 

@@ -15,8 +15,8 @@ fn allow(log_index: u64) -> Command {
 fn repeat_of_a_corrected_payment_changes_nothing_until_a_clerk_allows_it() {
     let wrong = pay("p", 1, 200_000);
     let mut books = Books::of([wrong.clone(), correct("p", 10)]);
-    books.refuses(&wrong, Refusal::PAYMENT_CORRECTED);
-    books.refuses(&by(Role::Gateway, "midtrans", wrong.clone()), Refusal::PAYMENT_CORRECTED);
+    books.refuses(&wrong, Refusal::PaymentCorrected);
+    books.refuses(&by(Role::Gateway, "midtrans", wrong.clone()), Refusal::PaymentCorrected);
     assert_eq!(books.sums(), [0; 7]);
 
     books.refuses(&allow(11), Refusal::EntryUnknown);
@@ -27,7 +27,7 @@ fn repeat_of_a_corrected_payment_changes_nothing_until_a_clerk_allows_it() {
 
     // A late repeat of the consent does not cover the second correction.
     books.replays(&allow(10));
-    books.refuses(&wrong, Refusal::PAYMENT_CORRECTED);
+    books.refuses(&wrong, Refusal::PaymentCorrected);
 }
 
 #[test]
@@ -40,7 +40,7 @@ fn true_payment_may_differ_from_the_corrected_one_in_any_field() {
 
         // The first correction outlives a second one.
         books.does([correct("p", right_entry)]);
-        books.refuses(&wrong, Refusal::PAYMENT_CORRECTED);
+        books.refuses(&wrong, Refusal::PaymentCorrected);
     }
 }
 
@@ -56,8 +56,8 @@ fn report_without_the_fee_is_a_repeat_and_a_further_transaction_is_not() {
     };
     let mut books = Books::of([report("t-1", 4_000), correct("p", 10)]);
 
-    books.refuses(&report("t-1", 0), Refusal::PAYMENT_CORRECTED);
-    books.refuses(&pay("p", 1, 24_000), Refusal::PAYMENT_CORRECTED);
+    books.refuses(&report("t-1", 0), Refusal::PaymentCorrected);
+    books.refuses(&pay("p", 1, 24_000), Refusal::PaymentCorrected);
     books.does([report("t-2", 4_000)]);
 }
 
@@ -80,7 +80,7 @@ fn corrected_payment_is_recognised_by_every_id_and_spelling() {
 
     for repeat in repeats {
         let mut books = Books::of([wrong.clone(), correction.clone()]);
-        books.refuses(&repeat, Refusal::PAYMENT_CORRECTED);
+        books.refuses(&repeat, Refusal::PaymentCorrected);
         books.does([RefundStep::Allow { entry }.into_command(payment.clone()), repeat]);
     }
 
@@ -92,14 +92,14 @@ fn corrected_payment_is_recognised_by_every_id_and_spelling() {
 fn repeat_of_a_corrected_settlement_leaves_the_refund_due() {
     let wrong = settle("p", 15_000, "t-1");
     let mut books = Books::of([pay("p", 1, 15_000), wrong.clone(), correct("p", 11)]);
-    books.refuses(&wrong, Refusal::SETTLEMENT_CORRECTED);
+    books.refuses(&wrong, Refusal::SettlementCorrected);
     let by_link = paid_out(1, PaidOut::Link(1, idr(15_000)), "t-1");
-    books.refuses(&by_link, Refusal::SETTLEMENT_CORRECTED);
+    books.refuses(&by_link, Refusal::SettlementCorrected);
     assert_eq!(books.status("p").0, RefundState::Due);
 
     // The payment is recorded again for its true order, and the bank's file still has the row.
     books.does([correct("p", 10), pay("p", 2, 15_000)]);
-    books.refuses(&wrong, Refusal::SETTLEMENT_CORRECTED);
+    books.refuses(&wrong, Refusal::SettlementCorrected);
 
     books.does([allow(11), wrong]);
     assert_eq!(books.status("p").0, RefundState::Paid);
@@ -107,7 +107,7 @@ fn repeat_of_a_corrected_settlement_leaves_the_refund_due() {
 
 #[test]
 fn refusal_says_why_and_how_to_insist() {
-    for refusal in [Refusal::PAYMENT_CORRECTED, Refusal::SETTLEMENT_CORRECTED] {
+    for refusal in [Refusal::PaymentCorrected, Refusal::SettlementCorrected] {
         let message = refusal.to_string();
         assert!(message.contains("corrected") && message.contains("payment allow"), "{message}");
     }
@@ -120,7 +120,7 @@ fn one_id_keeps_a_bounded_number_of_corrected_entries() {
         let entry = books.next_index;
         books.does([pay("p", 1, amount_idr), correct("p", entry)]);
     }
-    books.refuses(&pay("p", 1, 2), Refusal::PAYMENT_CORRECTED);
+    books.refuses(&pay("p", 1, 2), Refusal::PaymentCorrected);
     books.does([pay("p", 1, 1)]);
 }
 

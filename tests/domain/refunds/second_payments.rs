@@ -136,7 +136,7 @@ fn clerk_decides_by_a_correction_or_a_retry_which_covers_nothing_later() {
 
     let mut books = in_doubt();
     books.does([correct("p", 11)]);
-    books.refuses(&pay("p", 1, PRICE), Refusal::PAYMENT_CORRECTED);
+    books.refuses(&pay("p", 1, PRICE), Refusal::PaymentCorrected);
     assert_eq!(books.sums(), [PRICE, 0, 0, 0, 0, 0, 0]);
 
     let mut books = in_doubt();
