@@ -204,6 +204,7 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             money::reverse(payment, reference, *kind, *amount)
         }
         Command::CorrectEntry { payment, entry, reason } => money::correct(payment, *entry, reason),
+        Command::AllowEntry { payment, entry } => money::allow(payment, *entry),
         Command::VoidForSellerFault { order } => {
             json!({"command": "VOID_FOR_SELLER_FAULT", "order_id": order.to_string()})
         }

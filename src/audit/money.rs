@@ -48,6 +48,10 @@ pub(super) fn correct(payment: &PaymentName, entry: Place, reason: &CorrectionRe
     json!({"command": "CORRECT_ENTRY", "payment": payment.to_string(), "entry": entry.to_string(), "reason": reason.as_str()})
 }
 
+pub(super) fn allow(payment: &PaymentName, entry: Place) -> Value {
+    json!({"command": "ALLOW_ENTRY", "entry": entry.to_string(), "payment": payment.to_string()})
+}
+
 pub(super) fn reversed(reversed: &ReversedPayment) -> Value {
     let ReversedPayment { payment, order, reversal } = reversed;
     json!({

@@ -38,9 +38,6 @@ fn step(step: &RefundStep) -> Value {
         RefundStep::Approve(entry) => {
             json!({"command": "APPROVE_ENTRY", "approved": manual_entry(entry)})
         }
-        RefundStep::Allow { entry } => {
-            json!({"command": "ALLOW_ENTRY", "entry": entry.to_string()})
-        }
         RefundStep::Claim { batch } => json!({"command": "CLAIM_REFUND", "batch": batch.as_str()}),
         RefundStep::Unclaim { batch } => {
             json!({"command": "UNCLAIM_REFUND", "batch": batch.as_str()})

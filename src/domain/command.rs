@@ -95,6 +95,11 @@ pub enum Command {
         entry: Place,
         reason: CorrectionReason,
     },
+    /// Lets the corrected payment or settlement at `entry` be recorded again.
+    AllowEntry {
+        payment: PaymentName,
+        entry: Place,
+    },
     /// Voids an order at any time after its issue, and owes the whole payment back.
     VoidForSellerFault {
         order: OrderId,

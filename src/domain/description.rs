@@ -155,6 +155,10 @@ impl Command {
                 effect: Effect::Correction { entry: *entry },
                 ..rules(FeatureLevel::ONE, Confirmation, Never, &[Admin, Clerk])
             },
+            Self::AllowEntry { payment, .. } => Description {
+                payment: Some(payment),
+                ..rules(FeatureLevel::FIVE, Confirmation, Never, &[Admin, Clerk])
+            },
             Self::Refund(command) => match &**command {
                 RefundCommand::Of(payment, step) => {
                     Description { payment: Some(payment), ..describe_refund_step(step) }
@@ -248,9 +252,6 @@ const fn describe_refund_step(step: &RefundStep) -> Description<'_> {
         | RefundStep::Claim { .. }
         | RefundStep::Unclaim { .. }
         | RefundStep::Retry => by_clerk,
-        RefundStep::Allow { .. } => {
-            Description { level: FeatureLevel::FIVE, hold: Never, ..by_clerk }
-        }
         RefundStep::Abandon { number } => {
             Description { effect: Effect::AbandonedAttempt { number: *number }, ..by_clerk }
         }

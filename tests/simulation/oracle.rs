@@ -88,6 +88,7 @@ impl Id {
             | Command::Recovery(_)
             | Command::Portal(_)
             | Command::Refund(_)
+            | Command::AllowEntry { .. }
             | Command::RecordRestore { .. }
             | Command::SkipSerials { .. }
             | Command::RotateSerialKey { .. } => None,
@@ -659,6 +660,7 @@ fn is_kept(
         Command::Attributed(_) | Command::Drill(_) => unreachable!("the simulation's clients are anonymous and real"),
         Command::Recovery(_) => unreachable!("the simulation has no backup target"),
         Command::Refund(_) => unreachable!("the simulation has no gateway"),
+        Command::AllowEntry { .. } => unreachable!("the simulation allows no corrected entry"),
         Command::Portal(_) => unreachable!("the simulation configures no portal"),
     };
     if kept { Ok(()) } else { Err(format!("{command:?} is not in the ledger with {outcome:?}")) }

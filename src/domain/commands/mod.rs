@@ -135,6 +135,9 @@ fn dispatch<V: LedgerView>(
         Command::CorrectEntry { payment, entry, reason } => {
             correct_entry::decide(view, step, payment, *entry, reason)
         }
+        Command::AllowEntry { payment, entry } => {
+            corrected_entries::allow(view, step, payment, *entry)
+        }
         Command::CancelOrder { order } => cancel_order::decide(view, step, *order),
         Command::VoidOrder { order } => void_order::decide(view, step, *order, RefundReason::Void),
         Command::VoidForSellerFault { order } => {

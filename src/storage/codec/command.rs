@@ -46,6 +46,9 @@ pub fn command_to_proto(command: &Command) -> proto::Command {
         Command::CorrectEntry { payment, entry, reason } => {
             Kind::CorrectEntry(request_to_proto(payment, *entry, reason))
         }
+        Command::AllowEntry { payment, entry } => {
+            Kind::Refund(Box::new(super::refund_command::allow_to_proto(payment, *entry)))
+        }
         Command::VoidForSellerFault { order } => {
             Kind::VoidForSellerFault(proto::VoidOrder { order_id: order_id_bytes(*order) })
         }
@@ -160,9 +163,7 @@ fn action_from_proto(command: &proto::Command) -> Result<Command, StorageError> 
             })
         }
         Kind::Recovery(command) => super::recovery::command_from_proto(command).map(Command::from),
-        Kind::Refund(command) => {
-            super::refund_command::command_from_proto(command).map(Command::from)
-        }
+        Kind::Refund(command) => super::refund_command::command_from_proto(command),
         Kind::Portal(command) => super::portal::command_from_proto(command).map(Command::from),
         Kind::StampWithReference(command) => {
             super::stamping::stamp_from_proto(command).map(Command::from)

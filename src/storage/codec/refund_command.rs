@@ -1,9 +1,10 @@
-//! Encoding of the commands that pay refunds, and of their outcomes.
+//! Encoding of the commands that pay refunds, and of their outcomes. `AllowEntry` is stored in the
+//! same message.
 
 use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
 use stampede_domain::refund::failure::FailedTransferOf;
 use stampede_domain::refund::payout::{AttemptNote, Channel};
-use stampede_domain::{ReversedAmount, Rupiah};
+use stampede_domain::{Command, PaymentName, Place, ReversedAmount, Rupiah};
 
 use super::command::paid_amount;
 use super::payment::{failure_from_proto, failure_to_proto};
@@ -37,6 +38,15 @@ pub(super) fn command_to_proto(command: &RefundCommand) -> proto::RefundCommand 
     }
 }
 
+pub(super) fn allow_to_proto(payment: &PaymentName, entry: Place) -> proto::RefundCommand {
+    proto::RefundCommand {
+        gateway: payment.gateway.to_string(),
+        payment_id: payment.payment_id.to_string(),
+        command: Some(Kind::Allow(place_to_proto(entry))),
+        read_index: None,
+    }
+}
+
 fn step_to_proto(action: &RefundStep) -> Kind {
     let start = |number: u32, channel: Channel, amount: Rupiah, reference: String| step::Start {
         number,
@@ -46,7 +56,6 @@ fn step_to_proto(action: &RefundStep) -> Kind {
     };
     match action {
         RefundStep::Approve(entry) => Kind::Approve(entry_to_proto(entry)),
-        RefundStep::Allow { entry } => Kind::Allow(place_to_proto(*entry)),
         RefundStep::Claim { batch } => Kind::Claim(batch.to_string()),
         RefundStep::Unclaim { batch } => Kind::Unclaim(batch.to_string()),
         RefundStep::Retry => Kind::Retry(step::Retry {}),
@@ -88,13 +97,17 @@ fn step_to_proto(action: &RefundStep) -> Kind {
     }
 }
 
-pub(super) fn command_from_proto(
-    command: &proto::RefundCommand,
-) -> Result<RefundCommand, StorageError> {
+pub(super) fn command_from_proto(command: &proto::RefundCommand) -> Result<Command, StorageError> {
+    let payment = || payment_name(WHAT, &command.gateway, &command.payment_id);
     let action = match required(WHAT, "kind", command.command.as_ref())? {
-        Kind::SetPolicy(policy) => return Ok(RefundCommand::SetPolicy(policy_from_proto(policy))),
+        Kind::SetPolicy(policy) => {
+            return Ok(RefundCommand::SetPolicy(policy_from_proto(policy)).into());
+        }
+        Kind::Allow(entry) => {
+            let entry = place(WHAT, "allow", Some(*entry))?;
+            return Ok(Command::AllowEntry { payment: payment()?, entry });
+        }
         Kind::Approve(entry) => RefundStep::Approve(entry_from_proto(entry)?),
-        Kind::Allow(entry) => RefundStep::Allow { entry: place(WHAT, "allow", Some(*entry))? },
         Kind::Claim(batch) => RefundStep::Claim { batch: reference(WHAT, batch)? },
         Kind::Unclaim(batch) => RefundStep::Unclaim { batch: reference(WHAT, batch)? },
         Kind::Retry(_) => RefundStep::Retry,
@@ -143,10 +156,9 @@ pub(super) fn command_from_proto(
         }
     };
 
-    let payment = payment_name(WHAT, &command.gateway, &command.payment_id)?;
     Ok(match command.read_index {
-        Some(read_index) => RefundCommand::AsOf(read_index, payment, action),
-        None => RefundCommand::Of(payment, action),
+        Some(read_index) => RefundCommand::AsOf(read_index, payment()?, action).into(),
+        None => action.into_command(payment()?),
     })
 }
 

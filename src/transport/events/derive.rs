@@ -265,7 +265,6 @@ fn may_need_destination(step: &RefundStep) -> bool {
         | RefundStep::FailTransfer { .. }
         | RefundStep::RecordPayout { .. } => true,
         RefundStep::Approve(_)
-        | RefundStep::Allow { .. }
         | RefundStep::Claim { .. }
         | RefundStep::Retry
         | RefundStep::Abandon { .. }

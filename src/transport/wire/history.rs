@@ -88,6 +88,9 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
         Command::Recovery(command) => Logged::Recovery(recovery::logged(command)),
         Command::Portal(command) => portals::logged(command),
         Command::Refund(command) => Logged::Refund(refunds::logged(command)),
+        Command::AllowEntry { payment, entry } => {
+            Logged::Refund(refunds::logged_allow(payment, *entry))
+        }
     }
 }
 
@@ -217,6 +220,9 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
         }
         Command::Recovery(command) => return recovery::events(command, outcome, now),
         Command::Refund(command) => refund_event(command, outcome),
+        Command::AllowEntry { payment, entry } => {
+            Event::RefundStep(refunds::logged_allow(payment, *entry))
+        }
         Command::CorrectEntry { .. } => {
             let Outcome::EntryCorrected(correction) = outcome else { return Vec::new() };
             let voided =

@@ -12,7 +12,7 @@ use stampede_domain::refund::payout::{Attempt, AttemptNote, Channel, Claim, Paid
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{Payer, RefundContext, RefundState, RefundStatus};
 use stampede_domain::{
-    LedgerTime, LedgerView, Payment, PaymentName, Refund, ReversedAmount, Totals,
+    LedgerTime, LedgerView, Payment, PaymentName, Place, Refund, ReversedAmount, Totals,
 };
 use stampede_proto::admin::manual_entry::{self, Entry};
 use stampede_proto::admin::refund_command as logged;
@@ -250,12 +250,21 @@ pub(super) fn logged(command: &RefundCommand) -> admin::RefundCommand {
     admin::RefundCommand { payment, command: Some(command), read_index }
 }
 
+/// On the wire, `AllowEntry` is a refund command.
+pub(super) fn logged_allow(payment: &PaymentName, entry: Place) -> admin::RefundCommand {
+    let command = Logged::Allow(position(entry));
+    admin::RefundCommand {
+        payment: Some(payment_name(payment)),
+        command: Some(command),
+        read_index: 0,
+    }
+}
+
 fn logged_step(step: &RefundStep) -> Logged {
     use logged::note::Fact;
     use logged::record_payout::Amount;
     match step {
         RefundStep::Approve(entry) => Logged::Approve(manual_entry(entry)),
-        RefundStep::Allow { entry } => Logged::Allow(position(*entry)),
         RefundStep::Claim { batch } => Logged::Claim(batch.to_string()),
         RefundStep::Unclaim { batch } => Logged::Unclaim(batch.to_string()),
         RefundStep::Retry => Logged::Retry(logged::Retry {}),

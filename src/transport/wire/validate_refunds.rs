@@ -79,7 +79,7 @@ pub fn allow(request: &admin::AllowEntryRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
     let at = request.entry.ok_or(BadField::new("entry", "is missing"))?;
     let entry = Place { log_index: at.log_index, offset: at.offset };
-    Ok(RefundStep::Allow { entry }.into_command(payment))
+    Ok(Command::AllowEntry { payment, entry })
 }
 
 pub fn claim(request: &admin::ClaimRefundRequest) -> Result<Command, BadField> {

@@ -8,7 +8,7 @@ use super::*;
 const UUID: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
 
 fn allow(log_index: u64) -> Command {
-    of_p(RefundStep::Allow { entry: Place { log_index, offset: 0 } })
+    Command::AllowEntry { payment: payment_name("p"), entry: Place { log_index, offset: 0 } }
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn corrected_payment_is_recognised_by_every_id_and_spelling() {
     for repeat in repeats {
         let mut books = Books::of([wrong.clone(), correction.clone()]);
         books.refuses(&repeat, Refusal::PaymentCorrected);
-        books.does([RefundStep::Allow { entry }.into_command(payment.clone()), repeat]);
+        books.does([Command::AllowEntry { payment: payment.clone(), entry }, repeat]);
     }
 
     // Another payment of the same payment request is other money.

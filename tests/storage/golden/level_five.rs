@@ -12,7 +12,7 @@ use crate::support::payment_name;
 
 pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let entry = Place { log_index: 9, offset: 2 };
-    let allow = RefundStep::Allow { entry }.into_command(payment_name(5));
+    let allow = Command::AllowEntry { payment: payment_name(5), entry };
     let retry = Command::from(RefundCommand::AsOf(300, payment_name(5), RefundStep::Retry));
     let mut all = Vec::new();
     for command in [allow, retry] {

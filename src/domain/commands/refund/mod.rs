@@ -8,7 +8,7 @@ mod record_payout;
 pub(super) mod settle;
 mod undo_transfer;
 
-use super::{Step, corrected_entries, find_payment};
+use super::{Step, find_payment};
 use crate::caller::Caller;
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::doubt;
@@ -36,12 +36,9 @@ pub(super) fn decide<V: LedgerView>(
     };
     let read_index = command.read_index();
 
-    // These two steps need no payment.
+    // An approval needs no payment.
     if let RefundStep::Approve(entry) = action {
         return approval::decide(view, step, caller, name, entry, read_index);
-    }
-    if let RefundStep::Allow { entry } = action {
-        return corrected_entries::allow(view, step, name, *entry);
     }
 
     let Some(payment) = find_payment(view, step, name)? else {
@@ -58,7 +55,6 @@ pub(super) fn decide<V: LedgerView>(
             return record_payout::decide(view, step, payment, *number, *paid, reference);
         }
         RefundStep::Approve(_)
-        | RefundStep::Allow { .. }
         | RefundStep::Claim { .. }
         | RefundStep::Unclaim { .. }
         | RefundStep::Retry
@@ -93,7 +89,6 @@ pub(super) fn decide<V: LedgerView>(
         }
         RefundStep::Note { number, note } => owed.note(*number, *note),
         RefundStep::Approve(_)
-        | RefundStep::Allow { .. }
         | RefundStep::OpenDispute { .. }
         | RefundStep::FailTransfer { .. }
         | RefundStep::RecordPayout { .. } => unreachable!("decided above"),

@@ -4,7 +4,7 @@ use super::approval::ManualEntry;
 use super::failure::FailedTransferOf;
 use super::obstacle::Obstacle;
 use super::payout::{AttemptNote, Channel};
-use crate::names::{PaymentName, Place, Rupiah, SettlementReference};
+use crate::names::{PaymentName, Rupiah, SettlementReference};
 use crate::payment::ReversedAmount;
 use crate::refund::policy::RefundPolicy;
 
@@ -40,8 +40,6 @@ impl RefundCommand {
 pub enum RefundStep {
     /// Consents to another clerk's entry.
     Approve(ManualEntry),
-    /// Lets the corrected entry at this position be recorded again.
-    Allow { entry: Place },
     /// Reserves the refund for a clerk, who then pays it by hand and settles it.
     Claim { batch: SettlementReference },
     /// Ends a claim without a payout.
@@ -95,8 +93,8 @@ impl PaidOut {
     }
 }
 
-/// The outcome of a refund command. A `RecordPayout` has the outcome of a reversal or a settlement
-/// instead, unless it only ends its attempt.
+/// The outcome of a refund command or of `AllowEntry`. A `RecordPayout` has the outcome of a
+/// reversal or a settlement instead, unless it only ends its attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RefundOutcome {
     /// The command took effect, and there is nothing more to report.
