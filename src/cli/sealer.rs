@@ -10,7 +10,7 @@ use clap::builder::PossibleValuesParser;
 use stampede_base::exit::{Code, Failure};
 use stampede_input as input;
 use stampede_input::typed;
-use stampede_operations::config::{Log, LogFormat, LogLevel, Size};
+use stampede_operations::config::{self, Log, LogFormat, LogLevel, Size};
 use stampede_operations::node::stop::StopRequests;
 use stampede_operations::telemetry;
 use stampede_sealer as sealer;
@@ -51,10 +51,6 @@ pub(super) struct SealerArgs {
     /// is private
     #[arg(long, env = "STAMPEDE_SEALER_ALLOW_PLAINTEXT", action = ArgAction::SetTrue, value_parser = parse_flag)]
     allow_plaintext: bool,
-    /// Place and size new labels as release 0.3.0 did: by default at the bottom right, and at full
-    /// size on small pages
-    #[arg(long, env = "STAMPEDE_SEALER_LEGACY_STAMPING", action = ArgAction::SetTrue, value_parser = parse_flag)]
-    legacy_stamping: bool,
     /// Processes that read documents [default: one for each core, but 2 to 8]
     #[arg(long, value_name = "N", env = "STAMPEDE_SEALER_WORKERS", value_parser = parse_workers)]
     workers: Option<usize>,
@@ -166,7 +162,6 @@ impl SealerArgs {
             listen: self.listen,
             metrics_listen: self.metrics_listen,
             allows_plaintext: self.allow_plaintext,
-            legacy_stamping: self.legacy_stamping,
             workers: self.workers.unwrap_or(
                 cores.clamp(*SEALER_WORKERS_DEFAULT.start(), *SEALER_WORKERS_DEFAULT.end()),
             ),
@@ -198,6 +193,10 @@ pub(super) fn run(global: &Global, args: &SealerArgs) -> Result<(), Failure> {
     let settings = args.settings(global)?;
     let _control = telemetry::start(&args.log());
     telemetry::queue_panics();
+    for warning in config::removed_variables() {
+        tracing::warn!(event = "configuration", "{warning}");
+    }
+
     let cannot = |error| {
         Failure::new(
             Code::Failed,

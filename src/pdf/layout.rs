@@ -1,7 +1,7 @@
 //! Layouts: the versions of the label's default place, its QR code and the signature's entries.
 //!
 //! A repeated request must give the same bytes, so a released layout never changes. A plan is made
-//! in the latest layout, and can be converted to the first. The sealer chooses between them.
+//! in the latest layout, and can be converted to the first in order to repeat an old request.
 
 use serde::{Deserialize, Serialize};
 

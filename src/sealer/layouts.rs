@@ -1,12 +1,10 @@
 //! Choice of the layout in which a document is signed, so that a repeat gives the same bytes.
 //!
-//! Below feature level 3, a retry may reach a sealer of release 0.3.0, so new files get the layout
-//! of that release. With `--legacy-stamping`, they get it at every level. Whatever the level and
-//! the setting, a repeated request gets the layout of the file that the ledger has recorded.
+//! New files get the latest layout. A repeated request gets the first layout if the ledger has
+//! recorded its file in that layout.
 
 use std::sync::Arc;
 
-use stampede_domain::FeatureLevel;
 use stampede_pdf::{Plan, Signer};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{ReadConsistency, VerifySerialRequest};
@@ -18,30 +16,19 @@ use super::problems;
 /// The plans of one request, with the key that signs them.
 pub(super) struct Layouts {
     /// The plan of a new file.
-    pub(super) in_force: Plan,
-    /// The plan in the other layout. The same request may have been answered with it earlier, at
-    /// another feature level or with another setting.
-    pub(super) other: Option<Plan>,
+    pub(super) latest: Plan,
+    /// The plan with which an earlier release may have answered the same request.
+    pub(super) first: Option<Plan>,
     pub(super) signer: Arc<Signer>,
-    /// The size bound of both plans, which does not depend on the level.
+    /// The size bound of both plans.
     pub(super) sealed_bytes_max: u64,
 }
 
 impl Layouts {
-    pub(super) fn new(
-        latest: Plan,
-        level: FeatureLevel,
-        legacy_stamping: bool,
-        signer: Arc<Signer>,
-    ) -> Self {
+    pub(super) fn new(latest: Plan, signer: Arc<Signer>) -> Self {
         let first = latest.in_first_layout();
         let sealed_bytes_max = first.as_ref().unwrap_or(&latest).sealed_bytes_max(&signer);
-        match first {
-            Some(first) if legacy_stamping || level < FeatureLevel::THREE => {
-                Self { in_force: first, other: Some(latest), signer, sealed_bytes_max }
-            }
-            other => Self { in_force: latest, other, signer, sealed_bytes_max },
-        }
+        Self { latest, first, signer, sealed_bytes_max }
     }
 }
 

@@ -17,8 +17,6 @@ pub struct Settings {
     pub listen: SocketAddr,
     pub metrics_listen: SocketAddr,
     pub allows_plaintext: bool,
-    /// Whether new files get the layout of release 0.3.0 at every feature level.
-    pub legacy_stamping: bool,
     pub workers: usize,
     pub file_size_max: Size,
     /// Client ports of the nodes, as `host:port`. There is at least one.
@@ -126,7 +124,6 @@ mod tests {
             listen: ([127, 0, 0, 1], 1).into(),
             metrics_listen: ([0, 0, 0, 0], 2).into(),
             allows_plaintext: false,
-            legacy_stamping: false,
             workers: 1,
             file_size_max: Size::of(1),
             servers: vec!["localhost:1".to_owned(), "[::1]:1".to_owned()],

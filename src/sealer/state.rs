@@ -21,7 +21,6 @@ use crate::limits::SEALER_CERTIFICATE_MARGIN;
 
 pub(super) struct Sealer {
     pub(super) public_url: String,
-    pub(super) legacy_stamping: bool,
     pub(super) keys: Keys,
     pub(super) nodes: Nodes,
     pub(super) pool: Pool,
@@ -53,7 +52,6 @@ impl Sealer {
         })?;
         Ok(Self {
             public_url: settings.public_url.clone(),
-            legacy_stamping: settings.legacy_stamping,
             nodes: Nodes::new(keys.connections.clone()),
             keys,
             pool,

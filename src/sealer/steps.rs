@@ -14,7 +14,6 @@ use hyper::header::{HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
 use ring::digest::{Context, SHA256};
-use stampede_domain::FeatureLevel;
 use stampede_domain::stamping::DocumentRef;
 use stampede_pdf::{
     FoundStamp, Label, Original, Plan, Rejection, RejectionKind, Update, find_stamps,
@@ -114,7 +113,7 @@ async fn serve(
     let admitted = sealer.budget.admit(&body)?;
     request::check_headers(&head.headers, query)?;
     let caller = Party::caller_of(&head.headers);
-    let level = authenticate(sealer, &caller).await?;
+    authenticate(sealer, &caller).await?;
     let document = sealer.budget.receive(admitted, body).await?;
     transfer::check_unwrapped(&document, &request::content_type(&head.headers))?;
     let plan = sealer.pool.plan(&document, &query.layout).await?;
@@ -126,13 +125,13 @@ async fn serve(
 
     // Load the signer once, so that a reload cannot change the certificate between the size check
     // and the signing.
-    let layouts = Layouts::new(plan, level, sealer.legacy_stamping, sealer.keys.signer.load_full());
+    let layouts = Layouts::new(plan, sealer.keys.signer.load_full());
     let sealed_bytes_max = layouts.sealed_bytes_max;
     if let Some(max_bytes) = query.max_bytes.filter(|max_bytes| sealed_bytes_max > *max_bytes) {
         return Err(problems::result_too_large(sealed_bytes_max, max_bytes));
     }
     if query.is_preview {
-        return spawn_blocking(move || preview(document, &layouts.in_force, sealed_bytes_max))
+        return spawn_blocking(move || preview(document, &layouts.latest, sealed_bytes_max))
             .await
             .map_err(panicked);
     }
@@ -147,7 +146,7 @@ async fn serve(
         problems::unavailable(&format!("the signing certificate is unusable: {problem}"))
     })?;
     let document_sha256 = original.sha256();
-    let notice = layouts.in_force.notice();
+    let notice = layouts.latest.notice();
     planted::stamp_late(sealer, head, source, query, document_sha256)?;
     let stamp = use_stamp(sealer, &caller, source, query.reference, document_sha256).await?;
     let update = sign(sealer, &caller, layouts, original, &stamp).await?;
@@ -155,11 +154,11 @@ async fn serve(
     Ok(file_response(document, update.bytes, headers, notice))
 }
 
-/// Checks the caller's rights before the body is read, and returns the cluster's feature level.
-/// When the stamp is used, the node checks the caller again, including its right to the account.
-async fn authenticate(sealer: &Sealer, caller: &Party) -> Result<FeatureLevel, Problem> {
+/// Checks the caller's rights before the body is read. When the stamp is used, the node checks the
+/// caller again, including its right to the account.
+async fn authenticate(sealer: &Sealer, caller: &Party) -> Result<(), Problem> {
     let failure = match sealer.nodes.check_sealing(caller).await {
-        Ok(rights) if rights.may_stamp => return Ok(FeatureLevel(rights.feature_level)),
+        Ok(rights) if rights.may_stamp => return Ok(()),
         Ok(_) => Failure::new(
             Reason::NotPermitted,
             "the role of this API key may not stamp documents: use a portal's",
@@ -317,7 +316,7 @@ pub(super) async fn use_stamp(
 async fn sign(
     sealer: &Sealer,
     caller: &Party,
-    Layouts { in_force, other, signer, .. }: Layouts,
+    Layouts { latest, first, signer, .. }: Layouts,
     original: Original,
     stamp: &Stamp,
 ) -> Result<Update, Problem> {
@@ -334,16 +333,16 @@ async fn sign(
         })
     };
     // Only a replayed stamping can have an earlier sealed file. If the ledger recorded that file in
-    // the other layout, return the same bytes again.
+    // the first layout, return the same bytes again.
     if stamp.is_replayed
-        && let Some(other) = other
+        && let Some(first) = first
     {
-        let update = sign_plan(other).await.map_err(panicked)?;
+        let update = sign_plan(first).await.map_err(panicked)?;
         if layouts::is_recorded(&sealer.nodes, caller, &stamp.code, update.sealed_sha256).await? {
             return Ok(update);
         }
     }
-    sign_plan(in_force).await.map_err(panicked)
+    sign_plan(latest).await.map_err(panicked)
 }
 
 /// Records the seal, and returns the headers of the stamped file.

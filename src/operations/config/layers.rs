@@ -9,12 +9,12 @@ use std::time::Duration;
 use stampede_input as input;
 use stampede_transport::security::TlsMode;
 
-use super::ConfigError;
 use super::profile::Profile;
-use super::schema::{Key, keys, sections};
+use super::schema::{KEYS, Key, SECTIONS};
 use super::security::Roles;
 use super::size::Size;
 use super::value::{LogFormat, LogLevel, MemberAddresses, Value};
+use super::{ConfigError, removed};
 
 /// Prefix of configuration variables: `STAMPEDE_RAFT__HEARTBEAT` sets `raft.heartbeat`.
 const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
@@ -22,7 +22,7 @@ const ENVIRONMENT_PREFIX: &str = "STAMPEDE_";
 const ENVIRONMENT_SEPARATOR: &str = "__";
 /// Variables with the same prefix that are not configuration keys. The CLI, the Compose file, the
 /// build and the tests use them.
-const OTHER_VARIABLES: [&str; 24] = [
+const OTHER_VARIABLES: [&str; 23] = [
     "PORTAL_LIMIT",
     "ACCOUNT_LIMIT",
     "TLS_DIR",
@@ -37,7 +37,6 @@ const OTHER_VARIABLES: [&str; 24] = [
     "JOIN",
     "PREFER_STORED_ID",
     "INSTALLER",
-    "LENIENT",
     "REVISION",
     "SIM_SEED",
     "SIM_TRACE",
@@ -150,7 +149,7 @@ impl Values {
 
     pub(super) fn fill_defaults(&mut self) -> Result<(), ConfigError> {
         let mut problems = Vec::new();
-        for key in keys() {
+        for key in KEYS {
             if self.by_key.contains_key(key.name) {
                 continue;
             }
@@ -169,125 +168,117 @@ impl Values {
 
 /// Returns the values that the sources set, and warnings.
 pub(super) fn merge(sources: &Sources) -> Result<(Values, Vec<String>), ConfigError> {
-    let mut values = Values::default();
-    let mut problems = Vec::new();
-    let mut warnings = Vec::new();
+    let mut reader = Reader::default();
     for path in &sources.files {
-        read_file(path, &mut values, &mut problems);
+        reader.read_file(path);
     }
     for (name, text) in &sources.environment {
-        read_variable(name, text, &mut values, &mut problems, &mut warnings);
+        reader.read_variable(name, text);
     }
     for flag in &sources.flags {
-        read_flag(flag, &mut values, &mut problems);
+        reader.read_flag(flag);
     }
+
+    let Reader { values, problems, warnings } = reader;
     if problems.is_empty() { Ok((values, warnings)) } else { Err(ConfigError { problems }) }
 }
 
-fn read_file(path: &Path, values: &mut Values, problems: &mut Vec<String>) {
-    let shown = path.display();
-    let table = match input::read_file(path) {
-        Ok(text) => match text.parse::<toml::Table>() {
-            Ok(table) => table,
-            Err(error) => return problems.push(format!("{shown} is not valid TOML: {error}")),
-        },
-        Err(error) => return problems.push(format!("cannot read {shown}: {error}")),
-    };
-    let directory = path.parent().unwrap_or(Path::new(""));
-    for (section, fields) in &table {
-        if !sections().any(|(name, _)| name == section) {
-            let known: Vec<&str> = sections().map(|(name, _)| *name).collect();
-            problems.push(format!(
-                "unknown key {section} in {shown}; the sections are {}",
-                known.join(", ")
-            ));
-            continue;
-        }
-        let Some(fields) = fields.as_table() else {
-            problems.push(format!("{section} in {shown} must be a section: [{section}]"));
-            continue;
+/// The result of the sources that have been read so far.
+#[derive(Default)]
+struct Reader {
+    values: Values,
+    problems: Vec<String>,
+    warnings: Vec<String>,
+}
+
+impl Reader {
+    fn read_file(&mut self, path: &Path) {
+        let shown = path.display();
+        let table = match input::read_file(path).map(|text| text.parse::<toml::Table>()) {
+            Ok(Ok(table)) => table,
+            Ok(Err(error)) => {
+                return self.problems.push(format!("{shown} is not valid TOML: {error}"));
+            }
+            Err(error) => return self.problems.push(format!("cannot read {shown}: {error}")),
         };
-        for (field, value) in fields {
-            let name = format!("{section}.{field}");
-            let origin = Origin::File(path.to_owned());
-            match find(&name) {
-                None => problems.push(unknown(&name, &origin)),
-                Some(key) => match key.kind.read_toml(value, directory) {
-                    Ok(value) => drop(values.by_key.insert(key.name, (value, origin))),
-                    Err(problem) => problems.push(format!("{name} in {origin}: {problem}")),
-                },
+
+        let directory = path.parent().unwrap_or(Path::new(""));
+        let known: Vec<&str> = SECTIONS.iter().map(|(name, _)| *name).collect();
+        for (section, fields) in &table {
+            if !known.contains(&section.as_str()) && !removed::had_section(section) {
+                self.problems.push(format!(
+                    "unknown key {section} in {shown}; the sections are {}",
+                    known.join(", ")
+                ));
+                continue;
+            }
+            let Some(fields) = fields.as_table() else {
+                self.problems.push(format!("{section} in {shown} must be a section: [{section}]"));
+                continue;
+            };
+            for (field, value) in fields {
+                let name = format!("{section}.{field}");
+                let origin = Origin::File(path.to_owned());
+                self.set(&name, origin, |key| key.kind.read_toml(value, directory));
             }
         }
     }
-}
 
-fn read_variable(
-    variable: &str,
-    text: &str,
-    values: &mut Values,
-    problems: &mut Vec<String>,
-    warnings: &mut Vec<String>,
-) {
-    let Some(rest) = input::trim(variable).strip_prefix(ENVIRONMENT_PREFIX) else { return };
-    let is_empty = input::unquote(text).is_empty();
-    let Some((section, field)) = rest.split_once(ENVIRONMENT_SEPARATOR) else {
-        let is_from_kubernetes = rest.ends_with("PORT")
-            || KUBERNETES_FRAGMENTS.iter().any(|fragment| rest.contains(fragment));
-        let is_known = OTHER_VARIABLES.contains(&rest) || rest.starts_with(SEALER_PREFIX);
-        if !is_empty && !is_known && !is_from_kubernetes {
-            warnings.push(format!(
-                "ignoring unknown variable {variable}; the closest match is {}",
-                nearest_variable(rest)
-            ));
+    fn read_variable(&mut self, variable: &str, text: &str) {
+        let Some(rest) = input::trim(variable).strip_prefix(ENVIRONMENT_PREFIX) else { return };
+        let is_empty = input::unquote(text).is_empty();
+        let Some((section, field)) = rest.split_once(ENVIRONMENT_SEPARATOR) else {
+            let is_from_kubernetes = rest.ends_with("PORT")
+                || KUBERNETES_FRAGMENTS.iter().any(|fragment| rest.contains(fragment));
+            let is_known = OTHER_VARIABLES.contains(&rest) || rest.starts_with(SEALER_PREFIX);
+            if !is_empty && !is_known && !is_from_kubernetes {
+                self.warnings.push(format!(
+                    "ignoring unknown variable {variable}; the closest match is {}",
+                    nearest_variable(rest)
+                ));
+            }
+            return;
+        };
+
+        let name = format!("{section}.{field}").to_ascii_lowercase();
+        // Deployment templates leave a variable empty to mean unset, so an empty variable is
+        // ignored. The exception is a key that accepts an empty value, which is then cleared.
+        if is_empty && find(&name).is_some_and(|key| key.kind.read_text("").is_err()) {
+            return;
         }
-        return;
-    };
-    let name = format!("{section}.{field}").to_ascii_lowercase();
-    // Deployment templates leave a variable empty to mean unset, so an empty variable is ignored.
-    // The exception is a key that accepts an empty value, which is then cleared.
-    if is_empty && find(&name).is_some_and(|key| key.kind.read_text("").is_err()) {
-        return;
+        self.set(&name, Origin::Environment(variable.to_owned()), |key| key.kind.read_text(text));
     }
-    read_one(&name, text, Origin::Environment(variable.to_owned()), values, problems);
-}
 
-fn read_flag(flag: &str, values: &mut Values, problems: &mut Vec<String>) {
-    match flag.split_once('=') {
-        Some((name, text)) => read_one(
-            &input::trim(name).to_ascii_lowercase(),
-            text.trim(),
-            Origin::Flag,
-            values,
-            problems,
-        ),
-        None => problems.push(format!("--set {flag}: expected section.field=value")),
+    fn read_flag(&mut self, flag: &str) {
+        let Some((name, text)) = flag.split_once('=') else {
+            return self.problems.push(format!("--set {flag}: expected section.field=value"));
+        };
+        let name = input::trim(name).to_ascii_lowercase();
+        self.set(&name, Origin::Flag, |key| key.kind.read_text(text.trim()));
     }
-}
 
-fn read_one(
-    name: &str,
-    text: &str,
-    origin: Origin,
-    values: &mut Values,
-    problems: &mut Vec<String>,
-) {
-    match find(name) {
-        None => problems.push(unknown(name, &origin)),
-        Some(key) => match key.kind.read_text(text) {
-            Ok(value) => drop(values.by_key.insert(key.name, (value, origin))),
-            Err(problem) => problems.push(format!("{name} in {origin}: {problem}")),
-        },
+    fn set(&mut self, name: &str, origin: Origin, read: impl Fn(&Key) -> Result<Value, String>) {
+        let Some(key) = find(name) else {
+            return match removed::warning(name, &origin) {
+                Some(warning) => self.warnings.push(warning),
+                None => self.problems.push(unknown(name, &origin)),
+            };
+        };
+        match read(key) {
+            Ok(value) => drop(self.values.by_key.insert(key.name, (value, origin))),
+            Err(problem) => self.problems.push(format!("{name} in {origin}: {problem}")),
+        }
     }
 }
 
 fn find(name: &str) -> Option<&'static Key> {
-    keys().find(|key| key.name == name)
+    KEYS.iter().find(|key| key.name == name)
 }
 
 /// Suggests the configuration variable with the smallest edit distance.
 fn nearest_variable(rest: &str) -> String {
     let variables =
-        keys().map(|key| key.name.replace('.', ENVIRONMENT_SEPARATOR).to_ascii_uppercase());
+        KEYS.iter().map(|key| key.name.replace('.', ENVIRONMENT_SEPARATOR).to_ascii_uppercase());
     let nearest =
         variables.min_by_key(|variable| strsim::levenshtein(variable, rest)).unwrap_or_default();
     format!("{ENVIRONMENT_PREFIX}{nearest}")
@@ -296,7 +287,8 @@ fn nearest_variable(rest: &str) -> String {
 /// Reports an unknown key and lists the keys of its section, so that a typo is easy to spot.
 fn unknown(name: &str, origin: &Origin) -> String {
     let section = name.split_once('.').map_or(name, |(section, _)| section);
-    let fields: Vec<&str> = keys()
+    let fields: Vec<&str> = KEYS
+        .iter()
         .filter_map(|key| key.name.split_once('.'))
         .filter(|(prefix, _)| *prefix == section)
         .map(|(_, field)| field)

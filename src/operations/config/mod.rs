@@ -3,7 +3,7 @@
 //!
 //! `schema` defines each key once, with its type, default, bounds and the text that `config print`
 //! shows. An unknown key or an out-of-bounds value is an error that names the key and its source.
-//! All problems are reported, not only the first.
+//! All problems are reported, not only the first. A key in `removed` causes only a warning.
 //!
 //! Settings that must always be identical on all nodes are replicated, not configured.
 
@@ -12,6 +12,7 @@ mod gateways;
 mod layers;
 mod print;
 mod profile;
+mod removed;
 mod schema;
 mod security;
 mod size;
@@ -24,9 +25,9 @@ pub(crate) use gateways::GatewayApi;
 pub use layers::{Origin, Sources};
 pub use print::{effective, reference};
 pub use profile::{Profile, Timing};
+pub use removed::removed_variables;
 pub use schema::{
-    Additions, Advertise, Backup, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security,
-    Serials,
+    Advertise, Backup, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security, Serials,
 };
 pub use security::Roles;
 pub use size::Size;
@@ -49,7 +50,6 @@ impl From<String> for ConfigError {
 #[derive(Debug, Clone)]
 pub struct LoadedConfig {
     pub config: Config,
-    pub additions: Additions,
     values: layers::Values,
     /// Settings that are allowed but should be logged as warnings.
     pub warnings: Vec<String>,
@@ -75,14 +75,13 @@ pub fn load(sources: &Sources) -> Result<LoadedConfig, ConfigError> {
     warnings.extend(values.apply_profile());
     values.fill_defaults()?;
     let config = Config::from_values(&values);
-    let additions = Additions::from_values(&values);
     warnings.extend(check::check(&config)?);
     let mut mistakes = Vec::new();
     for mismatch in check::port_mismatches(&config) {
         mistakes.extend(mismatch.is_mistake.then(|| mismatch.message.clone()));
         warnings.push(mismatch.message);
     }
-    Ok(LoadedConfig { config, additions, values, warnings, mistakes })
+    Ok(LoadedConfig { config, values, warnings, mistakes })
 }
 
 #[cfg(test)]

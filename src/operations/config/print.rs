@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::LoadedConfig;
-use super::schema::{Key, keys, sections};
+use super::schema::{KEYS, Key, SECTIONS};
 
 /// Returns every key with its description, bounds and default. The result is a valid file, except
 /// that keys without a default are commented out.
@@ -41,7 +41,7 @@ pub fn effective(loaded: &LoadedConfig, show_origin: bool) -> String {
 
 fn print(mut print_key: impl FnMut(&Key, &mut String)) -> String {
     let mut text = String::new();
-    for (section, doc) in sections() {
+    for (section, doc) in SECTIONS {
         if !text.is_empty() && !text.ends_with("\n\n") {
             text.push('\n');
         }
@@ -49,7 +49,8 @@ fn print(mut print_key: impl FnMut(&Key, &mut String)) -> String {
             let _ = writeln!(text, "#{line}");
         }
         let _ = writeln!(text, "[{section}]");
-        for key in keys()
+        for key in KEYS
+            .iter()
             .filter(|key| key.name.split_once('.').is_some_and(|(prefix, _)| prefix == *section))
         {
             print_key(key, &mut text);

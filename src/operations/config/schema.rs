@@ -4,7 +4,7 @@
 //! documentation, the parser and the fields cannot drift apart. `config print` shows the doc
 //! comments below.
 //!
-//! [`Config`] and its sections are released, and cannot grow. New keys go into [`Additions`].
+//! A key that is deleted from here gets a row in `removed`.
 
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::path::PathBuf;
@@ -30,39 +30,27 @@ pub(super) struct Key {
 /// A section's name, and the lines of its description.
 type Section = (&'static str, &'static [&'static str]);
 
-pub(super) fn keys() -> impl Iterator<Item = &'static Key> {
-    Config::KEYS.iter().chain(Additions::KEYS)
-}
-
-/// Returns each section once, even if both [`Config`] and [`Additions`] have keys in it.
-pub(super) fn sections() -> impl Iterator<Item = &'static Section> {
-    let is_new = |name: &str| Config::SECTIONS.iter().all(|(released, _)| *released != name);
-    let added = Additions::SECTIONS.iter().filter(move |(name, _)| is_new(name));
-    Config::SECTIONS.iter().chain(added)
-}
-
 macro_rules! sections {
-    ($(#[doc = $root_doc:literal])* struct $root:ident;
-     $( $(#[doc = $section_doc:literal])* $section:ident : $name:ident { $( $(#[doc = $doc:literal])* $field:ident : $type:ty = $kind:expr; )* } )*) => {
+    ($( $(#[doc = $section_doc:literal])* $section:ident : $name:ident { $( $(#[doc = $doc:literal])* $field:ident : $type:ty = $kind:expr; )* } )*) => {
         $(
             $(#[doc = $section_doc])*
             #[derive(Debug, Clone)]
             pub struct $name { $( $(#[doc = $doc])* pub $field: $type, )* }
         )*
 
-        $(#[doc = $root_doc])*
+        /// The checked values of all keys.
         #[derive(Debug, Clone)]
-        pub struct $root { $( pub $section: $name, )* }
+        pub struct Config { $( pub $section: $name, )* }
 
-        impl $root {
-            const SECTIONS: &[Section] = &[ $( (stringify!($section), &[ $( $section_doc ),* ]), )* ];
+        pub(super) const SECTIONS: &[Section] = &[ $( (stringify!($section), &[ $( $section_doc ),* ]), )* ];
 
-            const KEYS: &[Key] = &[ $( $( Key {
-                name: concat!(stringify!($section), ".", stringify!($field)),
-                doc: &[ $( $doc ),* ],
-                kind: $kind,
-            }, )* )* ];
+        pub(super) const KEYS: &[Key] = &[ $( $( Key {
+            name: concat!(stringify!($section), ".", stringify!($field)),
+            doc: &[ $( $doc ),* ],
+            kind: $kind,
+        }, )* )* ];
 
+        impl Config {
             pub(super) fn from_values(values: &Values) -> Self {
                 Self {
                     $( $section: $name {
@@ -93,9 +81,6 @@ const fn bytes(default: u64, min: u64, max: u64) -> Kind {
 const MINUTE_MS: u64 = 60_000;
 
 sections! {
-    /// The checked values of the keys that release 0.4.0 had.
-    struct Config;
-
     /// This node.
     node: Node {
         /// Id of this node in `cluster.members`. Use 0 on a node that joins with a token: the
@@ -451,22 +436,5 @@ sections! {
         /// `json` writes one object per line; `text` is for human readers.
         /// If wrong: a log collector cannot extract fields from `text`.
         format: LogFormat = Kind::Choice { default: "json", among: LOG_FORMATS };
-    }
-}
-
-sections! {
-    /// The checked values of the keys that came after release 0.4.0. This type is not released, so
-    /// it may grow. To add a key to a section of [`Config`], repeat that section here with another
-    /// type name, as in `raft: RaftAdditions`.
-    struct Additions;
-
-    /// Behaviour of earlier releases, for programs that rely on it.
-    compatibility: Compatibility {
-        /// Ignores the header `Idempotency-Key` on stampings, as release 0.3.0 did. Use the same
-        /// value on all nodes, and read docs/integrate/documents.md before you change it.
-        /// If wrong: with `false`, a portal that sends one key for several documents is refused
-        /// (DOCUMENT_REF_REUSED). With `true`, a retry with other bytes and no `document_ref` uses
-        /// a second stamp.
-        legacy_stamping: bool = Kind::Flag { default: false };
     }
 }

@@ -128,6 +128,45 @@ fn with_variables(variables: &[(&str, &str)]) -> Result<LoadedConfig, ConfigErro
 }
 
 #[test]
+fn removed_key_is_ignored_with_a_warning_in_every_layer() {
+    let files = Files::new();
+    let edited = files.file("edited.toml", "[compatibility]\nlegacy_stamping = true");
+    let in_file = load(&Sources {
+        files: vec![files.file("least.toml", MINIMAL), edited],
+        ..Sources::default()
+    });
+    let variable = "STAMPEDE_COMPATIBILITY__LEGACY_STAMPING";
+    for (loaded, origin) in [
+        (in_file, "edited.toml"),
+        (with_variables(&[(variable, "on")]), variable),
+        (with_flags(&["compatibility.legacy_stamping=false"]), "--set"),
+    ] {
+        let loaded = loaded.unwrap();
+        let [warning] = &loaded.warnings[..] else { panic!("{:?}", loaded.warnings) };
+        for part in ["compatibility.legacy_stamping", origin, "send a document_ref"] {
+            assert!(warning.contains(part), "{part} is missing in {warning}");
+        }
+        assert_eq!(loaded.mistakes, [""; 0]);
+        assert!(!effective(&loaded, false).contains("compatibility"));
+    }
+}
+
+#[test]
+fn section_of_a_removed_key_may_be_empty_but_has_no_other_keys() {
+    assert_eq!(problems_of("[compatibility]\n# legacy_stamping = true"), [""; 0]);
+
+    let problems = problems_of("[compatibility]\nlegacy = true");
+    assert!(problems[0].starts_with("unknown key compatibility.legacy in "), "{problems:?}");
+}
+
+#[test]
+fn no_key_is_both_present_and_removed() {
+    for key in schema::KEYS {
+        assert_eq!(removed::warning(key.name, Origin::Default), None);
+    }
+}
+
+#[test]
 fn unrelated_variable_warns_at_most_and_mistyped_key_is_rejected() {
     let warnings = |variable| with_variables(&[(variable, "1ms")]).unwrap().warnings;
     for (variable, meant) in [
@@ -193,7 +232,7 @@ fn typed_value_means_the_same_in_a_file_a_flag_and_a_variable() {
         ("log.format", "'Text'", "\"text\""),
         ("security.insecure", "True", "true"),
         ("security.insecure", "yes", "true"),
-        ("compatibility.legacy_stamping", "on", "true"),
+        ("security.insecure", "on", "true"),
         ("raft.snapshot_after_entries", "250_000", "250000"),
         ("listen.admin", "LocalHost:7000", "\"127.0.0.1:7000\""),
         ("advertise.peer", " http://a:1/", "\"a:1\""),

@@ -129,7 +129,6 @@ impl Ports {
 
         let apis = super::refunds::apis(&secrets);
         let edge = start_handler(running, secrets.serial_keys).await?;
-        let edge = edge.with_legacy_stamping(loaded.additions.compatibility.legacy_stamping);
         start_watchers(config, running, &edge, &metrics, clients, &close_outer);
         protection.lock_out_removed_nodes(running, wait_for(close_peers.subscribe()));
         super::routes::start(edge.clone(), &apis, wait_for(close_outer.subscribe()));

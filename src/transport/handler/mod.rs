@@ -57,8 +57,6 @@ pub struct Handler<N> {
     /// For a call on the client port: the caller whose fair share the writes use, and the metrics
     /// that count its orders.
     caller: Option<(Sharer, Arc<CallMetrics>)>,
-    /// Whether stampings ignore the header `Idempotency-Key`.
-    legacy_stamping: bool,
 }
 
 struct Inner<N> {
@@ -72,12 +70,7 @@ struct Inner<N> {
 
 impl<N> Clone for Handler<N> {
     fn clone(&self) -> Self {
-        Self {
-            inner: self.inner.clone(),
-            drill: self.drill,
-            caller: self.caller.clone(),
-            legacy_stamping: self.legacy_stamping,
-        }
+        Self { inner: self.inner.clone(), drill: self.drill, caller: self.caller.clone() }
     }
 }
 
@@ -94,17 +87,7 @@ impl<N: LedgerNode> Handler<N> {
         let drill_keys = Keys::for_drills();
         let inner =
             Inner { node, real_keys, drill_keys, reads, limiter: Arc::default(), on_storage_error };
-        Ok(Self { inner: Arc::new(inner), drill: None, caller: None, legacy_stamping: false })
-    }
-
-    /// Applies the setting `compatibility.legacy_stamping`.
-    #[must_use]
-    pub fn with_legacy_stamping(self, legacy_stamping: bool) -> Self {
-        Self { legacy_stamping, ..self }
-    }
-
-    pub(super) const fn has_legacy_stamping(&self) -> bool {
-        self.legacy_stamping
+        Ok(Self { inner: Arc::new(inner), drill: None, caller: None })
     }
 
     /// Returns the handler of a drill's ledger, or of the real one.

@@ -71,7 +71,7 @@ impl<N: LedgerNode> Issuance<N> {
         let handler = self.handler.for_caller(&request, &self.calls);
         let metadata = request.metadata();
         let responded = async {
-            let command = idempotency_key::attach(command, metadata, &self.handler, within).await?;
+            let command = idempotency_key::attach(command, metadata);
             let command = rights.attribute(command)?;
             self.handler.check_new_ids(&command, &rights, deadline).await?;
 

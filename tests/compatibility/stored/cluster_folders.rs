@@ -13,13 +13,15 @@ const HOSTS: [&str; 3] = ["node1.example", "node2.example", "node3.example"];
 const SECRETS: [&str; 5] =
     ["serial.key", "certs/ca.crt", "certs/ca.key", "backup.env", "backup-identity.txt"];
 
-pub(super) fn run(folder: &Path, line: &str) {
+/// Runs a command that must succeed, and returns its standard error.
+pub(super) fn run(folder: &Path, line: &str) -> String {
     let mut command = Command::new(PROGRAM);
     command.current_dir(folder).env("STAMPEDE_CONTEXTS_FILE", folder.join("contexts.toml"));
 
     let output = command.args(line.split(' ')).output().unwrap();
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "`stampede {line}` failed: {error}\n{ADVICE}");
+    error.into_owned()
 }
 
 fn write(folder: &Path) {
@@ -66,5 +68,32 @@ fn a_released_folder_serves_an_upgrade_and_a_restore_with_the_same_secrets() {
 
         assert_eq!(SECRETS.map(read), secrets);
         assert_eq!(read("machines/new1.example/etc/serial.key"), read("serial.key"));
+    }
+}
+
+#[test]
+fn a_folder_that_names_a_removed_key_still_opens() {
+    for fixture in archive::unpack_all("generated", write) {
+        let folder = fixture.path();
+        let etc = folder.join("prod/machines/node1.example/etc");
+        let add_key = |file: &Path| {
+            let text = fs::read_to_string(file).unwrap();
+            fs::write(file, text + "\n[compatibility]\nlegacy_stamping = true\n").unwrap();
+        };
+        add_key(&folder.join("prod/shared.toml"));
+
+        run(folder, "generate balancer --dir prod");
+        run(folder, "generate machine node1.example --dir prod --program program");
+
+        // The installer shows the lines of this command that begin with `warning`.
+        add_key(&etc.join("node.toml"));
+        let notes = run(&etc, "config validate --config shared.toml --config node.toml");
+        for file in ["shared.toml", "node.toml"] {
+            let warning = format!("warning: compatibility.legacy_stamping in {file} no longer");
+            assert!(notes.contains(&warning), "{notes}");
+        }
+
+        let hosts = "new1.example,new2.example,new3.example";
+        run(folder, &format!("generate cluster prod --restore --hosts {hosts} --program program"));
     }
 }

@@ -179,6 +179,7 @@ async fn retry_with_an_idempotency_key_uses_no_second_stamp() {
         let rendered_again = stamp("first", "cd").await;
         let problem: Value = serde_json::from_slice(&rendered_again.body).unwrap();
         assert_eq!(problem["reason"], "DOCUMENT_REF_REUSED");
+        assert!(problem["detail"].as_str().unwrap().contains("Idempotency-Key"), "{problem}");
         // The order has two stamps, so this fails if a retry has used one.
         assert_ne!(stamp("third", "ef").await.ok()["code"], first["code"]);
         node.stop().await;

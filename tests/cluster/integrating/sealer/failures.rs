@@ -120,23 +120,3 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     assert_eq!([sealer.probe("/livez").status, sealer.probe("/startupz").status], [200, 200]);
     assert_eq!(sealer.metric("ready"), 0);
 }
-
-#[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
-fn cluster_below_level_2_uses_no_stamp() {
-    let mut cluster = crate::harness::Cluster::new(1);
-    cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
-    let sealer = Sealer::spawn(&cluster, cluster.client(), &[]);
-    cluster.until_started(1);
-    cluster.form();
-    cluster.buy_for(ACCOUNT, 1);
-    sealer.until_not_ready("upgrade finalize");
-    sealer.post("", &document("early")).assert_problem(409, "LEVEL_TOO_LOW", "upgrade finalize");
-    assert_eq!(unused(&cluster), 1);
-
-    cluster.kill(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.json(None, &["upgrade", "finalize", "--timeout", "60s"]);
-    assert_eq!(sealer.post("", &document("early")).pdf().header("stampede-replayed"), "false");
-}

@@ -3,7 +3,6 @@
 mod failures;
 mod gate;
 mod keys;
-mod legacy_stamping;
 #[cfg(target_os = "linux")]
 mod limits;
 mod requests;

@@ -11,6 +11,7 @@ use super::{
     PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, seals,
     sha256, stream, unused,
 };
+use crate::harness::until;
 
 const FORM: &str = "Content-Type: application/x-www-form-urlencoded";
 
@@ -262,4 +263,21 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
         );
     }
     assert_eq!(unused(&cluster), 0);
+}
+
+#[test]
+fn removed_variable_is_logged_and_does_not_move_the_label() {
+    let (cluster, _) = cluster_with_stamps(1);
+    let mut program = cluster.client();
+    program.env("STAMPEDE_SEALER_LEGACY_STAMPING", "true");
+    let sealer = Sealer::spawn(&cluster, program, &[]);
+    sealer.until_ready();
+    until("the sealer has warned", || sealer.log().contains("STAMPEDE_SEALER_LEGACY_STAMPING"));
+
+    let stamped = sealer.post("y=100mm", &document("letter")).pdf();
+    let text = String::from_utf8_lossy(&stamped.body);
+    let (_, edges) = text.split_once("/Rect[").unwrap();
+    let (left, _) = edges.split_once(' ').unwrap();
+    let left_mm = left.parse::<f64>().unwrap() * 25.4 / 72.0;
+    assert_eq!(format!("{left_mm:.0}"), "90");
 }

@@ -57,43 +57,40 @@ fn a_released_refund_in_flight_is_not_paid_again() {
 }
 
 #[test]
-fn a_repeated_request_gives_the_released_pdf() {
-    for (mut client, answers) in fixture::all() {
+fn a_repeated_request_gives_the_released_pdf_in_either_layout() {
+    let mut in_first_layout = 0;
+    for (mut client, _) in fixture::all() {
         start(&mut client);
-        let sealer = Sealer::with_tls(&client.cluster);
-        check_released_pdfs(&mut client, &sealer, "before");
-        // A sealer of the release could take the retry of this one.
-        let unfinalized = move_label(&mut client, &sealer, "10mm", "unfinalized.pdf");
-        let has_new_layout = String::from_utf8_lossy(&unfinalized).contains("/ContactInfo");
-        assert_eq!(has_new_layout, answers.has_level_three);
-
         // Committing the new addresses is a membership change, during which finalizing is refused.
         until("the node has committed its new addresses", || {
             client.cluster.log(1).contains(r#""event":"addresses_recorded""#)
         });
         client.run("upgrade finalize");
-        check_released_pdfs(&mut client, &sealer, "after");
-        assert!(move_label(&mut client, &sealer, "10mm", "repeated.pdf") == unfinalized);
-        let finalized = move_label(&mut client, &sealer, "20mm", "finalized.pdf");
-        assert!(String::from_utf8_lossy(&finalized).contains("/ContactInfo"));
+        let sealer = Sealer::with_tls(&client.cluster);
+
+        for (name, arguments) in STAMPED {
+            client.run(&format!("stamp verify documents/{name}"));
+            let response =
+                sealer.stamp(&mut client, &format!("--account {ACCOUNT} {arguments}"), name);
+            assert_same_values(name, &json!({"replayed": true}), &response);
+
+            let released = fs::read(client.file(&format!("documents/{name}"))).unwrap();
+            let today = fs::read(client.file(name)).unwrap();
+            assert!(today == released, "{name} has other bytes than the release gave it\n{ADVICE}");
+            in_first_layout += usize::from(has_first_layout(&released));
+        }
+
+        // A new file gets the latest layout, even if its stamp has files in the first.
+        let (_, arguments) = STAMPED[0];
+        sealer.stamp(&mut client, &format!("--account {ACCOUNT} {arguments} --x 10mm"), "new.pdf");
+        assert!(!has_first_layout(&fs::read(client.file("new.pdf")).unwrap()));
     }
+    assert!(in_first_layout > 0, "no fixture has a file in the first layout");
 }
 
-fn check_released_pdfs(client: &mut Client, sealer: &Sealer, prefix: &str) {
-    for (name, arguments) in STAMPED {
-        let out = format!("{prefix}-{name}");
-        let response = sealer.stamp(client, &format!("--account {ACCOUNT} {arguments}"), &out);
-        assert_same_values(name, &json!({"replayed": true}), &response);
-        let released = fs::read(client.file(&format!("documents/{name}"))).unwrap();
-        let today = fs::read(client.file(&out)).unwrap();
-        assert!(today == released, "{out} has other bytes than the release gave it\n{ADVICE}");
-    }
-}
-
-fn move_label(client: &mut Client, sealer: &Sealer, x: &str, out: &str) -> Vec<u8> {
-    let (_, arguments) = STAMPED[0];
-    sealer.stamp(client, &format!("--account {ACCOUNT} {arguments} --x {x}"), out);
-    fs::read(client.file(out)).unwrap()
+/// Only in later layouts does the signature name the verification page.
+fn has_first_layout(file: &[u8]) -> bool {
+    !String::from_utf8_lossy(file).contains("/ContactInfo")
 }
 
 #[test]
