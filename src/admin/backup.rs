@@ -47,8 +47,7 @@ pub fn encrypts_backups(response: &MetadataMap) -> bool {
     response.contains_key(ENCRYPTS)
 }
 
-/// Adds a request for the audit hashes at `indexes` to a backup call. Older nodes ignore the
-/// request.
+/// Adds a request for the audit hashes at `indexes` to a backup call.
 pub fn ask_for_hashes(request: &mut MetadataMap, indexes: impl Iterator<Item = u64>) {
     set_list(
         request,

@@ -104,7 +104,7 @@ pub const SNAPSHOT_RATE_MIN: u64 = 64 << 10;
 /// How long a transfer, or the replication after it, may make no progress. A slow disk must be
 /// able to sync one table file in this time.
 pub const SNAPSHOT_STALL_TIMEOUT: Duration = Duration::from_secs(30);
-/// The stall timeout for a peer of release 0.1.0, which is silent while it scans the whole ledger.
+/// Longest wait to send one chunk of a snapshot to a peer that keeps reporting progress.
 pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 /// Longest backoff after a refused snapshot, which is how long freed disk space may go unnoticed.
 pub const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(10);

@@ -99,8 +99,6 @@ pub struct MemberPlan {
     pub after: Quorum,
     /// The change has already been made.
     pub is_done: bool,
-    /// Always false: a leader finishes any change that has begun before it plans one.
-    pub is_begun: bool,
 }
 
 /// Why a change was not made, in order of precedence.
@@ -243,7 +241,6 @@ impl MembershipView {
             before: self.quorum(&before),
             after: self.quorum(&after),
             is_done: after == before && change.removes().is_none_or(|node_id| !known(node_id)),
-            is_begun: false,
         };
         if !plan.is_done {
             self.check(&plan)?;

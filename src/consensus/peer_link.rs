@@ -114,27 +114,19 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
 
     /// Whether the peer's machine responds that nothing listens at its address. A timeout or any
     /// other failure gives false.
-    fn refuses_connections(&self, _within: Duration) -> impl Future<Output = bool> + Send {
-        std::future::ready(false)
-    }
+    fn refuses_connections(&self, within: Duration) -> impl Future<Output = bool> + Send;
 
-    /// Asks the peer for its state. Repairs need this call, and the default implementation refuses
-    /// it.
+    /// Asks the peer for its state, and passes on what a repair needs.
     fn inspect(
         &self,
-        _request: InspectRequest,
-        _within: Duration,
-    ) -> impl Future<Output = Result<InspectResponse, LinkError>> + Send {
-        std::future::ready(Err(LinkError::Refused("this link has no inspections".to_owned())))
-    }
+        request: InspectRequest,
+        within: Duration,
+    ) -> impl Future<Output = Result<InspectResponse, LinkError>> + Send;
 
-    /// Asks the peer for its feature levels. A peer whose program lacks this call counts as level 0
-    /// in every field. The default implementation gives the same response.
+    /// Asks the peer for its feature levels.
     fn level(
         &self,
-        _request: LevelRequest,
-        _within: Duration,
-    ) -> impl Future<Output = Result<LevelResponse, LinkError>> + Send {
-        std::future::ready(Ok(LevelResponse::default()))
-    }
+        request: LevelRequest,
+        within: Duration,
+    ) -> impl Future<Output = Result<LevelResponse, LinkError>> + Send;
 }

@@ -28,9 +28,6 @@ pub const PEERS_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of a probe. It is far longer than any timing profile expects, so that even a very slow
 /// round trip is measured.
 pub const PEER_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Pause before the next probe of a peer that declined one. It is long because the peer logs each
-/// refusal.
-pub const PEER_PROBE_DECLINED_PAUSE: Duration = Duration::from_secs(60);
 /// Minimum age of a connection to the wrong node before it is replaced, which limits DNS queries.
 pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
 

@@ -43,7 +43,7 @@ pub const CODE_NAMES: [&str; 17] = [
 pub struct MethodCalls {
     pub service: &'static str,
     pub method: &'static str,
-    /// `unary`, `server_stream`, `client_stream` or `bidi_stream`.
+    /// `unary`, `server_stream` or `bidi_stream`.
     pub kind: &'static str,
     started: Counter,
     handled: [Counter; CODE_NAMES.len()],

@@ -318,8 +318,7 @@ impl Endpoints {
                 // `check_room` does a linearizable read, so the API keys read below are current.
                 self.check_room(portal, deadline).await?;
                 let mut target = target(portal, set, &self.handler.node().ledger().access().0)?;
-                // A client of release 0.3.0 does not know `event_types` and leaves the field empty.
-                // Its request must not reset the types that were chosen earlier.
+                // A request without `event_types` keeps the types that were chosen earlier.
                 if set.event_types.is_empty()
                     && let Some(known) = self.known(portal, deadline).await?
                 {

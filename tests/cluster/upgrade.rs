@@ -185,8 +185,6 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
             "{log}"
         );
     }
-    // A program of level 0 does not know this reason, so it gets the name in the message.
-    assert!(cluster.log(by_log).contains("LEVEL_UNSUPPORTED"), "{}", cluster.log(by_log));
     assert_eq!(cluster.members().len(), 3);
 
     // The token is still unused.

@@ -2,7 +2,7 @@
 //! log.
 
 use stampede_consensus::proto::{AdmitRequest, VoteRequest, admit_response};
-use stampede_domain::FeatureLevel;
+use stampede_domain::{FeatureLevel, KeyCheck};
 use stampede_proto::admin::member_service_client::MemberServiceClient;
 use stampede_proto::admin::{
     CreateJoinTokenRequest, CreateJoinTokenResponse, ListMembersRequest, PromoteMemberRequest,
@@ -102,6 +102,15 @@ async fn token_admits_one_node_idempotently() {
         listed.members.iter().map(|member| (member.node_id, member.voter)).collect();
     assert_eq!(roles, [(1, true), (2, false)]);
     assert_eq!(listed.tokens.iter().map(|token| token.node_id).collect::<Vec<_>>(), [2]);
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn peer_that_reports_no_serial_key_lacks_the_nodes_key() {
+    let node = start().await;
+    let identity = node.identity.clone().with_serial_keys(&[KeyCheck::default()]);
+    assert!(identity.peer_lacks_a_serial_key(&[]));
+    assert!(!identity.peer_lacks_a_serial_key(&[KeyCheck::default().to_vec().into()]));
     node.stop().await;
 }
 

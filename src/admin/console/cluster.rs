@@ -68,8 +68,7 @@ impl Survey {
         for (node_id, response, at) in join_all(probes.into_iter().map(ask)).await {
             let member = members.entry(node_id).or_default();
             match response {
-                Ok(Some(summary)) => drop(sample.insert(node_id, (at, summary))),
-                Ok(None) => member.set_contact(MemberContact::OlderVersion),
+                Ok(summary) => drop(sample.insert(node_id, (at, summary))),
                 Err(fault) => {
                     member.set_contact(MemberContact::Unreachable);
                     member.problem = format!("{fault}; {}", fault.cause.next_step());

@@ -237,7 +237,6 @@ fn plan(plan: MemberPlan) -> admin::MemberPlan {
         before: Some(quorum(&plan.before)),
         after: Some(quorum(&plan.after)),
         was_done: plan.is_done,
-        was_begun: plan.is_begun,
         ..admin::MemberPlan::default()
     }
 }

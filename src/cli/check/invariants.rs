@@ -38,7 +38,7 @@ async fn check(global: &Global, verifier: &mut Verifier) -> Result<ScanHeader, F
     let scan = Scan::start(global.admins()).await?;
     let mut replayed_digest = None;
     let streamed = stream_records(global, verifier.first_needed(), |record| {
-        if verifier.feed(record).map_err(replay_failed)?.position.index == scan.applied_index() {
+        if verifier.feed(record).map_err(replay_failed)?.position.index == scan.applied_index {
             replayed_digest = Some(verifier.flush().map_err(replay_failed)?.digest.to_string());
         }
         Ok(())
@@ -127,26 +127,34 @@ fn check_result(
 
 fn check_indexes(scan: &ScanHeader) -> Result<(), Failure> {
     let node = scan.node_id;
-    match &scan.index_check {
-        None => output::note_lines(&format!(
-            "warning: node {node} did not check its indexes: that needs release 0.3.0 or later"
-        )),
-        Some(check) if check.faults.is_empty() => {}
-        Some(check) => {
-            let message = format!(
-                "on node {node}, at log index {}, {}",
-                scan.applied_index,
-                check.faults.join("; ")
-            );
-            return Err(Failure::new(Code::VerificationFailed, message, REPAIR_INDEXES));
-        }
+    let Some(check) = &scan.index_check else {
+        return Err(failed(format!("node {node} did not check its indexes")));
+    };
+    if check.faults.is_empty() {
+        return Ok(());
     }
-    Ok(())
+
+    let message =
+        format!("on node {node}, at log index {}, {}", scan.applied_index, check.faults.join("; "));
+    Err(Failure::new(Code::VerificationFailed, message, REPAIR_INDEXES))
 }
 
 #[cfg(test)]
 mod tests {
+    use stampede_proto::admin::IndexCheck;
+
     use super::*;
+
+    #[test]
+    fn indexes_pass_only_if_they_were_checked_and_have_no_fault() {
+        let passes = |faults: Option<Vec<String>>| {
+            let index_check = faults.map(|faults| IndexCheck { faults });
+            check_indexes(&ScanHeader { index_check, ..ScanHeader::default() }).is_ok()
+        };
+        assert!(passes(Some(Vec::new())));
+        assert!(!passes(Some(vec!["a row is missing".to_owned()])));
+        assert!(!passes(None));
+    }
 
     #[test]
     fn node_behind_the_state_folder_neither_passes_nor_counts_as_corrupt() {

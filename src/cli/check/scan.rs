@@ -21,38 +21,31 @@ pub(super) const ISOLATE_NODE: &str =
 
 type PendingHeader = oneshot::Receiver<Result<ScanHeader, Failure>>;
 
-pub(super) enum Scan {
-    Running { applied_index: u64, header: PendingHeader },
-    Finished(Box<ScanHeader>),
+pub(super) struct Scan {
+    pub(super) applied_index: u64,
+    header: PendingHeader,
 }
 
 impl Scan {
-    /// Starts the scan, and returns once its log index is known. Releases up to 0.3.0 give the
-    /// index only in the header, so for such a node this waits until the header arrives.
+    /// Starts the scan, and returns once its log index is known.
     pub(super) async fn start(admins: Servers) -> Result<Self, Failure> {
         let (index_sender, index) = oneshot::channel();
         let (header_sender, header) = oneshot::channel();
         let read = move || drop(header_sender.send(block_on(read_header(&admins, index_sender))));
         std::thread::Builder::new().spawn(read).map_err(thread_failed)?;
-        if let Ok(applied_index) = index.await {
-            return Ok(Self::Running { applied_index, header });
-        }
-        let header = header.await.map_err(thread_failed)??;
-        Ok(Self::Finished(Box::new(header)))
-    }
 
-    pub(super) fn applied_index(&self) -> u64 {
-        match self {
-            Self::Running { applied_index, .. } => *applied_index,
-            Self::Finished(header) => header.applied_index,
+        match index.await {
+            Ok(applied_index) => Ok(Self { applied_index, header }),
+            // The scan did not start, and the header's channel has the cause.
+            Err(closed) => {
+                header.await.map_err(thread_failed)??;
+                Err(thread_failed(closed))
+            }
         }
     }
 
     pub(super) async fn header(self) -> Result<ScanHeader, Failure> {
-        match self {
-            Self::Running { header, .. } => header.await.map_err(thread_failed)?,
-            Self::Finished(header) => Ok(*header),
-        }
+        self.header.await.map_err(thread_failed)?
     }
 }
 
@@ -67,9 +60,12 @@ fn thread_failed(error: impl std::fmt::Display) -> Failure {
 async fn read_header(admins: &Servers, index: oneshot::Sender<u64>) -> Result<ScanHeader, Failure> {
     let call = Call::read("scanning the ledger");
     let (applied_index, mut items) = admins.send(&call, open_scan, &ScanLedgerRequest {}).await?;
-    if let Some(applied_index) = applied_index {
-        let _ = index.send(applied_index);
-    }
+    let Some(applied_index) = applied_index else {
+        let message = "the node did not announce the log index of its ledger scan";
+        return Err(Failure::new(Code::Failed, message, "upgrade the node, then retry"));
+    };
+    let _ = index.send(applied_index);
+
     match items.message().await.map(|item| item.and_then(|item| item.item)) {
         Ok(Some(Item::Header(header))) => Ok(header),
         Ok(_) => Err(Failure::new(

@@ -162,12 +162,11 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
             is_any_taken |= payment::status::is_not_for_a_clerk(refund);
             is_any_taken |= payment::status::is_in_doubt(refund);
         }
-        // Filter by order here too, because a node of an earlier release ignores `order_id`.
-        let wanted = page
+        let records = page
             .payments
             .into_iter()
-            .filter(|payment| request.order_id.is_empty() || payment.order_id == request.order_id);
-        let records = wanted.map(|payment| payment::describe(global.output, payment)).collect();
+            .map(|payment| payment::describe(global.output, payment))
+            .collect();
         Ok(ListPage { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;

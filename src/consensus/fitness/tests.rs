@@ -89,7 +89,7 @@ fn death_of_the_only_reporting_peer_does_not_make_a_node_slow() {
     let mut node = node();
     run(&mut node, 1, 0, &[peer(3, 1)]);
 
-    // Node 2 runs an older release, which responds without a report.
+    // Node 2 responds, but no report of it is known.
     node.finish_call(2);
     node.begin_call(3);
     assert_eq!(run(&mut node, 2, 0, &[]).slow, None);

@@ -4,7 +4,7 @@
 //! majority of the disks is full. The remaining space is for the payments, stamps and refunds of
 //! existing orders. Each node checks its own disk and reports the result in each append and vote
 //! response. The leader decides for the cluster and sends its decision with each append. A node
-//! that reports nothing runs a version without this feature and counts as not low.
+//! that has not reported yet counts as not low.
 //!
 //! See also `operations::disk_floor` (computes the minimum), `node::tasks::hand_over` (the
 //! periodic check) and [`FirstFailure`](crate::raft::first_failure::FirstFailure) (a disk that

@@ -212,8 +212,8 @@ where
         }
     }
 
-    /// Says why `candidate` would not get a majority, if it would not. A member of an older release
-    /// sends no reports, and is given the benefit of the doubt.
+    /// Says why `candidate` would not get a majority, if it would not. A member that has not
+    /// reported yet is given the benefit of the doubt.
     fn missing_votes(&self, status: &NodeStatus, candidate: u64) -> Option<String> {
         if !self.fitness().has_reported(candidate) {
             return None;

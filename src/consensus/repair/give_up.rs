@@ -37,8 +37,6 @@ pub enum GiveUpError {
         format_ids(.0)
     )]
     AlsoAbsent(BTreeSet<u64>),
-    #[error("node {0} runs a release that cannot give up a member: upgrade it first")]
-    Outdated(u64),
     #[error(
         "the remaining members are known to lack writes that may have been acknowledged: start \
          the absent ones, unless they are given up already, or pass every member's data to \

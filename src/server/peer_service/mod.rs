@@ -18,9 +18,9 @@ use stampede_consensus::proto::{
     AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest,
     DigestResponse, IdentifyRequest, IdentifyResponse, InspectRequest, InspectResponse,
     JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
-    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse,
-    SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-    VoteResponse, admit_response,
+    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SummaryRequest,
+    SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    admit_response,
 };
 use stampede_domain::FeatureLevel;
 use stampede_storage::LedgerStore as _;
@@ -86,15 +86,6 @@ impl Peers {
         self.identity.admit(metadata, &self.node.ledger().meta())
     }
 
-    /// A node whose level is capped at 0 stands in for release 0.1.0, which lacks the newer calls.
-    #[cfg(feature = "drill-controls")]
-    fn refuse_if_capped(&self) -> Result<(), Status> {
-        if self.node.ledger().supported_level() == FeatureLevel::BASE {
-            return Err(Status::unimplemented("this node's feature level is capped at 0"));
-        }
-        Ok(())
-    }
-
     async fn admit_joiner(
         &self,
         request: AdmitRequest,
@@ -128,14 +119,6 @@ impl Peers {
                 let leader = members.into_iter().find(|member| Some(member.node_id) == leader);
                 let peer_address = leader.map(|leader| leader.peer_address).unwrap_or_default();
                 admit_response::Result::AskLeader(AskLeader { peer_address })
-            }
-            // A joining program of level 0 does not know this reason, and would retry forever. So
-            // it gets a reason that it knows.
-            Err(MemberError::LevelUnsupported(message)) if supported == FeatureLevel::BASE => {
-                return Err(Failure::new(
-                    Reason::TokenRefused,
-                    format!("{message} ({})", Reason::LevelUnsupported.name()),
-                ));
             }
             Err(error) => return Err(error.into()),
         };
@@ -265,25 +248,10 @@ impl PeerService for Peers {
             .await
     }
 
-    async fn install_snapshot(
-        &self,
-        request: Request<Streaming<SnapshotRequest>>,
-    ) -> Result<Response<SnapshotResponse>, Status> {
-        self.calls
-            .install_snapshot
-            .count(async {
-                self.check_member(request.metadata())?;
-                self.snapshots.receive_whole(request.into_inner()).await.map(Response::new)
-            })
-            .await
-    }
-
     async fn transfer_snapshot(
         &self,
         request: Request<Streaming<SnapshotRequest>>,
     ) -> Result<Response<Self::TransferSnapshotStream>, Status> {
-        #[cfg(feature = "drill-controls")]
-        self.refuse_if_capped()?;
         let call = self.calls.transfer_snapshot.start();
         self.check_member(request.metadata())?;
         let (reports, progress) = mpsc::channel(1);
@@ -373,8 +341,6 @@ impl PeerService for Peers {
         &self,
         request: Request<InspectRequest>,
     ) -> Result<Response<InspectResponse>, Status> {
-        #[cfg(feature = "drill-controls")]
-        self.refuse_if_capped()?;
         self.calls
             .inspect
             .count(async {
@@ -390,8 +356,6 @@ impl PeerService for Peers {
         &self,
         request: Request<SummaryRequest>,
     ) -> Result<Response<SummaryResponse>, Status> {
-        #[cfg(feature = "drill-controls")]
-        self.refuse_if_capped()?;
         self.calls
             .summary
             .count(async {

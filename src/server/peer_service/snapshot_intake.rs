@@ -7,8 +7,8 @@
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
 
+use stampede_consensus::limits::SNAPSHOT_STALL_TIMEOUT;
 use stampede_consensus::proto::snapshot_progress::Step;
 use stampede_consensus::proto::snapshot_request::Part;
 use stampede_consensus::proto::{
@@ -77,33 +77,10 @@ impl SnapshotIntake {
                 .send(Ok(SnapshotProgress { step: Some(Step::Missing(MissingFiles { names })) }))
                 .await
                 .map_err(refused)?;
-            let snapshot = receive(
-                &mut parts,
-                receiver,
-                stampede_consensus::limits::SNAPSHOT_STALL_TIMEOUT,
-                || report(reports),
-            )
-            .await?;
+            let snapshot = receive(&mut parts, receiver, reports).await?;
             Ok(reporting(reports, self.install(vote, snapshot))
                 .await?
                 .map_or_else(Step::Invalid, Step::Installed))
-        })
-        .await
-    }
-
-    /// Serves `InstallSnapshot`, which release 0.1.0 calls.
-    pub(super) async fn receive_whole(&self, mut parts: Parts) -> Result<SnapshotResponse, Status> {
-        self.until_stopped(async {
-            let (vote, manifest) = header(&mut parts).await?;
-            let receiver = self.node.ledger().receive_snapshot(manifest).map_err(refused)?;
-            let snapshot = receive(
-                &mut parts,
-                receiver,
-                stampede_consensus::limits::SNAPSHOT_INSTALL_TIMEOUT,
-                || (),
-            )
-            .await?;
-            self.install(vote, snapshot).await?.map_err(refused)
         })
         .await
     }
@@ -141,17 +118,14 @@ impl SnapshotIntake {
     }
 }
 
-async fn next_part(parts: &mut Parts, within: Duration) -> Result<Option<SnapshotRequest>, Status> {
-    timeout(within, parts.message())
-        .await
-        .map_err(|_| refused(format!("nothing of the snapshot arrived for {within:?}")))?
+async fn next_part(parts: &mut Parts) -> Result<Option<SnapshotRequest>, Status> {
+    timeout(SNAPSHOT_STALL_TIMEOUT, parts.message()).await.map_err(|_| {
+        refused(format!("nothing of the snapshot arrived for {SNAPSHOT_STALL_TIMEOUT:?}"))
+    })?
 }
 
 async fn header(parts: &mut Parts) -> Result<(Option<Vote>, SnapshotManifest), Status> {
-    match next_part(parts, stampede_consensus::limits::SNAPSHOT_STALL_TIMEOUT)
-        .await?
-        .and_then(|first| first.part)
-    {
+    match next_part(parts).await?.and_then(|first| first.part) {
         Some(Part::Header(SnapshotHeader { vote, manifest })) => {
             Ok((vote, manifest.ok_or_else(|| refused("the snapshot has no manifest"))?))
         }
@@ -162,15 +136,14 @@ async fn header(parts: &mut Parts) -> Result<(Option<Vote>, SnapshotManifest), S
 async fn receive(
     parts: &mut Parts,
     mut receiver: SnapshotReceiver,
-    chunk_within: Duration,
-    on_chunk: impl Fn(),
+    reports: &Reports,
 ) -> Result<RocksSnapshot, Status> {
-    while let Some(request) = next_part(parts, chunk_within).await? {
+    while let Some(request) = next_part(parts).await? {
         let Some(Part::Chunk(chunk)) = request.part else {
             return Err(refused("only chunks may follow the snapshot header"));
         };
         receiver.write(chunk).await.map_err(refused)?;
-        on_chunk();
+        report(reports);
     }
     receiver.finish().await.map_err(refused)
 }

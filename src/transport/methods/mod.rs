@@ -106,7 +106,6 @@ pub enum CallKind {
 pub(crate) enum Streams {
     Neither,
     Server,
-    Client,
     Both,
 }
 
@@ -175,7 +174,6 @@ impl Streams {
         match self {
             Self::Neither => "unary",
             Self::Server => "server_stream",
-            Self::Client => "client_stream",
             Self::Both => "bidi_stream",
         }
     }

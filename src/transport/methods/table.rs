@@ -257,7 +257,6 @@ methods! {
         pub append: peer("Append").streams(Streams::Both);
         pub vote: peer("Vote");
         pub pre_vote: peer("PreVote");
-        pub install_snapshot: peer("InstallSnapshot").streams(Streams::Client);
         pub transfer_snapshot: peer("TransferSnapshot").streams(Streams::Both);
         pub peer_transfer_leader: peer("TransferLeader");
         pub propose: peer("Propose");

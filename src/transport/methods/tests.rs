@@ -35,7 +35,7 @@ fn table_has_exactly_the_methods_of_the_proto_files() {
             let streams = match (method.is_client_streaming(), method.is_server_streaming()) {
                 (false, false) => Streams::Neither,
                 (false, true) => Streams::Server,
-                (true, false) => Streams::Client,
+                (true, false) => panic!("`Streams` needs a variant for {}", method.full_name()),
                 (true, true) => Streams::Both,
             };
             declared.push(format!("{} {streams:?}", method.full_name()));

@@ -210,8 +210,7 @@ impl GrpcPeerLink {
         }
     }
 
-    /// Returns `None` if the peer's version lacks the call.
-    pub(super) async fn summary(&self, within: Duration) -> Result<Option<SummaryResponse>, Fault> {
+    pub(super) async fn summary(&self, within: Duration) -> Result<SummaryResponse, Fault> {
         let mut client =
             self.urgent.client().map_err(|invalid| Fault::new(Cause::Network, invalid))?;
         match tokio::time::timeout(
@@ -220,8 +219,7 @@ impl GrpcPeerLink {
         )
         .await
         {
-            Ok(Ok(response)) => Ok(Some(response.into_inner())),
-            Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(None),
+            Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => Err(self.reconnect_if_misdirected(&status)),
             Err(_) => Err(Fault::new(Cause::Timeout, format!("no response within {within:?}"))),
         }
@@ -320,8 +318,8 @@ fn link_error(status: &Status) -> LinkError {
         info.domain == ERROR_DOMAIN
             && info.metadata.get("effect").is_some_and(|effect| effect == "none")
     });
-    // `Unimplemented` counts as a refusal too: the peer's release lacks the method, so the call was
-    // not executed.
+    // `Unimplemented` counts as a refusal too: the server lacks the method, so the call was not
+    // executed.
     if refused || status.code() == Code::Unimplemented {
         return LinkError::Refused(status.message().to_owned());
     }
@@ -513,17 +511,12 @@ impl PeerLink for GrpcPeerLink {
         request: InspectRequest,
         within: Duration,
     ) -> Result<InspectResponse, LinkError> {
-        let send = |mut client: Client, request| async move {
-            match client.inspect(request).await {
-                // An older release lacks this call, which is no failure. Return an empty response,
-                // which reports no state.
-                Err(status) if status.code() == Code::Unimplemented => {
-                    Ok(Response::new(InspectResponse::default()))
-                }
-                response => response,
-            }
-        };
-        self.call(request, within, send).await
+        self.call(
+            request,
+            within,
+            |mut client, request| async move { client.inspect(request).await },
+        )
+        .await
     }
 
     async fn level(
@@ -531,15 +524,8 @@ impl PeerLink for GrpcPeerLink {
         request: LevelRequest,
         within: Duration,
     ) -> Result<LevelResponse, LinkError> {
-        let send = |mut client: Client, request| async move {
-            match client.level(request).await {
-                Err(status) if status.code() == Code::Unimplemented => {
-                    Ok(Response::new(LevelResponse::default()))
-                }
-                response => response,
-            }
-        };
-        self.call(request, within, send).await
+        self.call(request, within, |mut client, request| async move { client.level(request).await })
+            .await
     }
 }
 
@@ -583,7 +569,7 @@ mod tests {
             let is_refused = error == LinkError::Refused("why".to_owned());
             assert_eq!(is_refused, reason.effect() == Effect::None, "{reason:?}: {error:?}");
         }
-        assert!(matches!(link_error(&Status::unimplemented("older")), LinkError::Refused(_)));
+        assert!(matches!(link_error(&Status::unimplemented("")), LinkError::Refused(_)));
         for code in [
             Code::Unavailable,
             Code::Cancelled,

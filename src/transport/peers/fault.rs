@@ -184,10 +184,8 @@ mod tests {
         let cause = |reason, message: &str| {
             Fault::from_status(&Failure::new(reason, message).status()).cause
         };
-        assert_eq!(
-            cause(Reason::PeerRefused, "node 1 called node 2 at the address of node 3"),
-            Cause::WrongPeer
-        );
+        let misdirected = Rejection::WrongRecipient.failure("any".to_owned());
+        assert_eq!(Fault::from_status(&misdirected.status()).cause, Cause::WrongPeer);
         assert_eq!(cause(Reason::OtherCluster, "any"), Cause::WrongPeer);
         assert_eq!(cause(Reason::PeerRefused, "no quorum"), Cause::Network);
     }

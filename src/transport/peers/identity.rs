@@ -147,10 +147,9 @@ impl ClusterIdentity {
         }
     }
 
-    /// Whether a peer with these check values lacks one of this node's serial keys. Release 0.1.0
-    /// sends no check values, so an empty list passes.
+    /// Whether a peer with these check values lacks one of this node's serial keys.
     pub fn peer_lacks_a_serial_key(&self, checks: &[bytes::Bytes]) -> bool {
-        !checks.is_empty() && self.serial_key_checks.iter().any(|ours| !checks.contains(ours))
+        self.serial_key_checks.iter().any(|ours| !checks.contains(ours))
     }
 
     /// Whether a peer has none of this node's serial keys. Having only some is normal while a new
@@ -244,7 +243,7 @@ impl ClusterIdentity {
         }
         let message =
             format!("node {} is not a member in this node's configuration", caller.node_id);
-        Err(Rejection::NotConfigured.failure(message))
+        Err(Failure::new(Reason::OtherCluster, message))
     }
 
     /// Admits a call from a member of this cluster to this node.

@@ -11,7 +11,6 @@ use stampede_storage::access::PublicKeyHash;
 use tokio::time::Instant;
 
 use super::fault::{Cause, Fault};
-use super::rejection::Rejection;
 use super::{ClusterIdentity, GrpcPeerLink};
 use crate::limits;
 
@@ -20,11 +19,10 @@ pub struct PeerProbe {
     identity: ClusterIdentity,
     /// The address that is called.
     pub address: String,
-    paused_until: Option<Instant>,
 }
 
-/// Result of one probe. Both fields are `None` if the peer declines probes.
-#[derive(Debug, Default)]
+/// Result of one probe. There is a round trip only if the peer responded.
+#[derive(Debug)]
 pub struct Probed {
     pub round_trip: Option<Duration>,
     pub fault: Option<Fault>,
@@ -32,21 +30,13 @@ pub struct Probed {
 
 impl PeerProbe {
     pub(super) fn new(link: GrpcPeerLink, identity: ClusterIdentity, address: &str) -> Self {
-        Self { link, identity, address: address.to_owned(), paused_until: None }
+        Self { link, identity, address: address.to_owned() }
     }
 
-    pub async fn run(&mut self) -> Probed {
+    pub async fn run(&self) -> Probed {
         let begun = Instant::now();
-        if self.paused_until.is_some_and(|until| begun < until) {
-            return Probed::default();
-        }
         match self.link.identify_or_fault(limits::PEER_PROBE_TIMEOUT).await {
             Ok(peer) => Probed { round_trip: Some(begun.elapsed()), fault: self.fault_in(&peer) },
-            // Release 0.1.0 identifies itself only to configured members, and logs each refusal.
-            Err(fault) if fault.rejection == Some(Rejection::NotConfigured) => {
-                self.paused_until = Some(begun + limits::PEER_PROBE_DECLINED_PAUSE);
-                Probed::default()
-            }
             Err(fault) => Probed { round_trip: None, fault: Some(fault) },
         }
     }
@@ -60,13 +50,7 @@ impl PeerProbe {
         if let Some(fault) = self.fault_in(&peer).filter(|fault| fault.cause != Cause::SerialKey) {
             return Err(fault.to_string());
         }
-        let checks: Vec<_> =
-            peer.serial_key_checks.iter().filter_map(|check| check[..].try_into().ok()).collect();
-        if checks.is_empty() {
-            Err("its version does not report them".to_owned())
-        } else {
-            Ok(checks)
-        }
+        Ok(peer.serial_key_checks.iter().filter_map(|check| check[..].try_into().ok()).collect())
     }
 
     /// Asks the peer for the key of its certificate, and the certificate's expiry.
@@ -77,8 +61,8 @@ impl PeerProbe {
             .then_some((public_key, LedgerTime(peer.certificate_expires_at_ms)))
     }
 
-    /// Asks the peer for its summary. Returns `None` if its version has none.
-    pub async fn summary(&self, within: Duration) -> Result<Option<SummaryResponse>, Fault> {
+    /// Asks the peer for its summary.
+    pub async fn summary(&self, within: Duration) -> Result<SummaryResponse, Fault> {
         self.link.summary(within).await
     }
 

@@ -18,9 +18,9 @@ use stampede_consensus::proto::{
 use stampede_consensus::{LinkError, SnapshotSendError};
 use stampede_storage::{RocksSnapshot, StorageError, Vote};
 use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Code, Request, Streaming};
+use tonic::{Request, Streaming};
 
 use super::GrpcPeerLink;
 use super::connection::Client;
@@ -44,8 +44,7 @@ fn out_of_order() -> SnapshotSendError {
 }
 
 impl SnapshotSender<'_> {
-    /// Sends the files that the peer lacks. `within` limits the wait to send each chunk. For a peer
-    /// of release 0.1.0, which reports no progress, it also limits the wait for the response.
+    /// Sends the files that the peer lacks. `within` limits the wait to send each chunk.
     pub(super) async fn send(
         &self,
         within: Duration,
@@ -53,14 +52,10 @@ impl SnapshotSender<'_> {
         let (outgoing, request) = self.request();
         let opened =
             timeout(SNAPSHOT_STALL_TIMEOUT, self.client.clone().transfer_snapshot(request)).await;
-        let mut progress = match opened.map_err(|_| stalled(SNAPSHOT_STALL_TIMEOUT))? {
-            Ok(response) => response.into_inner(),
-            Err(status) if status.code() == Code::Unimplemented => {
-                drop(outgoing);
-                return self.send_whole(within).await;
-            }
-            Err(status) => return Err(self.link.on_failure(&status).into()),
-        };
+        let mut progress = opened
+            .map_err(|_| stalled(SNAPSHOT_STALL_TIMEOUT))?
+            .map_err(|status| self.link.on_failure(&status))?
+            .into_inner();
         let Step::Missing(missing) = self.next_step(&mut progress).await? else {
             return Err(out_of_order());
         };
@@ -80,21 +75,6 @@ impl SnapshotSender<'_> {
                 .into())
             }
             Step::Missing(_) => Err(out_of_order()),
-        }
-    }
-
-    /// Sends every file, to a peer of release 0.1.0.
-    async fn send_whole(&self, within: Duration) -> Result<SnapshotResponse, SnapshotSendError> {
-        let (outgoing, request) = self.request();
-        let mut client = self.client.clone();
-        let feeding = async {
-            self.feed(self.snapshot.chunks(), outgoing, within).await?;
-            sleep(within).await;
-            Err(stalled(within).into())
-        };
-        tokio::select! {
-            failed = feeding => failed,
-            response = client.install_snapshot(request) => Ok(response.map_err(|status| self.link.on_failure(&status))?.into_inner()),
         }
     }
 

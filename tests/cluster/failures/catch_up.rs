@@ -78,21 +78,3 @@ fn sender_of_a_wrong_record_exits_and_the_receiver_carries_on() {
     );
     assert_eq!(cluster.metric(node, "stampede_raft_applied_index").unwrap_or(0), 0);
 }
-
-#[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
-fn receiver_that_cannot_resume_gets_the_whole_snapshot() {
-    let mut cluster = Cluster::with_settings(1, &SHORT_LOG);
-    let old = ("STAMPEDE_LEVEL_CAP", "0".as_ref());
-    cluster.start_in(1, &[old]);
-    cluster.until_started(1);
-    cluster.form();
-    write_and_purge(&cluster, 1, 150);
-    let token = cluster.token();
-    let node = cluster.add();
-    cluster.start_in(node, &[old, ("STAMPEDE_JOIN", token.as_ref())]);
-    until("both hold the same", || cluster.same_digest());
-    assert!(
-        cluster.log(1).contains("snapshot_sending") && requested_bytes(&cluster, node).is_empty()
-    );
-}

@@ -116,7 +116,6 @@ fn record(node_id: u64, plan: Option<&MemberPlan>, dry_run: bool) -> Record {
     let outcome = match plan {
         Some(plan) if plan.was_done => "was done before",
         _ if dry_run => "nothing was changed",
-        Some(plan) if plan.was_begun => "done, what was left half done",
         _ => "done",
     };
     let ids = |quorum: Option<&Quorum>| json!(quorum.map(|quorum| quorum.voter_ids.clone()));

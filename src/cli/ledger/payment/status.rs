@@ -1,5 +1,4 @@
-//! The output fields that show the progress of a payment's refund. A node of an earlier release
-//! leaves them empty.
+//! The output fields that show the progress of a payment's refund.
 
 use serde_json::{Value, json};
 use stampede_domain::refund::obstacle::Obstacle;

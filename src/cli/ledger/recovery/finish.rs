@@ -215,8 +215,7 @@ fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<RowSource<'_>>), Failure>
 }
 
 /// Refuses if the recovery is not ready for this command. `FinishRecovery` makes the same checks,
-/// but it is called only after the payouts are recorded, and a node of release 0.3.0 omits some of
-/// them.
+/// but it is called only after the payouts are recorded.
 fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), Failure> {
     let refuse = |message: &str, next| Err(Failure::new(Code::RefusedForSafety, message, next));
     match recovery.state {

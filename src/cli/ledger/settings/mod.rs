@@ -89,15 +89,15 @@ async fn get(global: &Global) -> Result<Policy, Failure> {
     Ok(fetch(global).await?.policy.unwrap_or_default())
 }
 
-/// Returns the refund policy as output fields, or no fields if the policy is unavailable: a portal
-/// is not allowed to read it, and a node of an earlier release has none.
+/// Returns the refund policy as output fields, or no fields if the caller, such as a portal, is not
+/// allowed to read it.
 async fn get_refund_policy(global: &Global) -> Result<output::Record, Failure> {
     match refunds::fetch(global).await {
         Ok(found) => {
             let spent = ("refunded_today_idr", json!(found.spent_today_idr));
             Ok([refunds::describe(&found.policy.unwrap_or_default()), vec![spent]].concat())
         }
-        Err(failure) if matches!(failure.code, Code::Denied | Code::Failed) => {
+        Err(failure) if failure.code == Code::Denied => {
             note!("the refund policy is left out: {}", failure.message);
             Ok(Vec::new())
         }

@@ -71,7 +71,6 @@ where
         let me = self.inner.settings.node_id;
         let mut states = BTreeMap::new();
         let mut silent = BTreeSet::new();
-        let mut outdated = None;
         let mut fenced = self.given_up_members();
         for (node_id, response) in self.call_others(InspectRequest::default()).await {
             // A member that responds cannot be given up, even if it reports no state. Such a member
@@ -79,15 +78,13 @@ where
             if response.is_some() && members.contains(&node_id) {
                 return Err(GiveUpError::Responds(node_id));
             }
-            let Some(InspectResponse { state: Some(state), given_up, .. }) = response else {
+            let Some(InspectResponse { state: Some(state), given_up: Some(theirs), .. }) = response
+            else {
                 silent.insert(node_id);
                 continue;
             };
             states.insert(node_id, state);
-            match given_up {
-                Some(theirs) => fenced.extend(theirs.node_ids),
-                None => outdated = Some(node_id),
-            }
+            fenced.extend(theirs.node_ids);
         }
         // An earlier request may have reached only some nodes. Fences are permanent, so both
         // requests together must leave a majority.
@@ -104,8 +101,7 @@ where
         }
         let has_branches = self.has_branches(&survey).await;
         let has_branches = has_branches.map_err(|error| GiveUpError::Storage(error.to_string()))?;
-        check(&survey, &silent, has_branches)?;
-        outdated.map_or(Ok(()), |node_id| Err(GiveUpError::Outdated(node_id)))
+        check(&survey, &silent, has_branches)
     }
 
     async fn call_others(&self, request: InspectRequest) -> Vec<(u64, Option<InspectResponse>)> {

@@ -69,7 +69,7 @@ where
         let node_id = *node_id;
         let link = node.inner.links.get(node_id, member);
         async move {
-            // A member that lags, is down or runs an older version is skipped in this round.
+            // A member that lags or is down is skipped in this round.
             let response = link
                 .digest(
                     DigestRequest { log_index, fitness: None },

@@ -143,7 +143,7 @@ where
 
         let fitness = self.fitness();
         let Some(report) = fitness.report_of(member.node_id) else {
-            // A member of an older release sends no reports, so only a plain case justifies it.
+            // Without a recent report of the member, only a plain case justifies a transfer.
             return match handicap {
                 Handicap::Route | Handicap::BackupTarget => false,
                 Handicap::Slow => fitness.slow_step().is_some_and(Step::is_local),

@@ -18,8 +18,7 @@ use crate::files::{create_dir, io, list_dir};
 use crate::proto::SnapshotFile;
 use crate::{StorageError, limits};
 
-/// The cache's directory. Its name starts with `incoming-` so that a rollback works: release 0.1.0
-/// removes such directories at start-up, but refuses a directory with an unknown name.
+/// The cache's directory.
 pub(super) const RECEIVED_TABLES: &str = "incoming-tables";
 
 pub(super) struct ReceivedTables {

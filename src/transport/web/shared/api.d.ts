@@ -36,7 +36,7 @@ export interface Member {
   node_id: number;
   client_address: string;
   voter: boolean;
-  contact: "responded" | "older_version" | "unreachable";
+  contact: "responded" | "unreachable";
   problem: string;
   report?: NodeReport;
   lag_entries?: number;

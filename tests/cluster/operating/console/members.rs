@@ -171,17 +171,3 @@ fn node_reports_itself_before_init() {
     run(&cluster, "init --name late");
     survey_when(&cluster, 1, "it leads", |seen| seen.leader_id == 1 && seen.cluster_name == "late");
 }
-
-#[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
-fn member_without_the_call_is_older_and_not_unreachable() {
-    let mut cluster = Cluster::new(2);
-    cluster.start(1);
-    cluster.start_in(2, &[("STAMPEDE_LEVEL_CAP", std::ffi::OsStr::new("0"))]);
-    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
-    cluster.form();
-    survey_when(&cluster, 1, "node 2 is older", |seen| {
-        contacts(seen) == [Responded, MemberContact::OlderVersion]
-    });
-    assert_eq!(ids_with_details(&cluster), [1]);
-}

@@ -87,7 +87,7 @@ export function latency(ms) {
 /** @param {Node} node */
 export function status({ contact, problem, report, details }) {
   if (contact === "unreachable") return [badge("bad", t("Unreachable")), note(diagnostic(problem))];
-  if (!report) return [unknown(), note(t("It is up, but its older version reports nothing"))];
+  if (!report) return [unknown(), note(t("It is up, but reports nothing"))];
   if (report.fork) return [badge("bad", t("Forked")), note(t("It serves only stale reads"))];
   if (report.repair) return repairStatus(report.repair);
   if (report.not_ready.length === 0) return [badge("good", t("Ready"))];

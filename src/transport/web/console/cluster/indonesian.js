@@ -60,8 +60,7 @@ export const CLUSTER = {
   "{count} seconds": "{count} detik",
   "{count} times": "{count} kali",
   default: "bawaan",
-  "Details are missing for {nodes}: an older version does not report them.":
-    "Rincian {nodes} tidak tersedia: versi lama tidak melaporkannya.",
+  "Details are missing for {nodes}.": "Rincian {nodes} tidak tersedia.",
   Disabled: "Dinonaktifkan",
   "Disabled after a 410": "Dinonaktifkan setelah 410",
   Disk: "Disk",
@@ -89,8 +88,7 @@ export const CLUSTER = {
   "It is drained or stopping": "Sedang di-drain atau dihentikan",
   "It is not a voter yet": "Belum menjadi voter",
   "It is starting": "Sedang dimulai",
-  "It is up, but its older version reports nothing":
-    "Node aktif, tetapi versi lamanya tidak mengirim laporan",
+  "It is up, but reports nothing": "Node aktif, tetapi tidak mengirim laporan",
   "It is much slower than the other nodes": "Jauh lebih lambat daripada node lain",
   "It lacks a serial key": "Ada kunci seri yang tidak dimilikinya",
   "It serves only stale reads": "Hanya melayani pembacaan data lama",

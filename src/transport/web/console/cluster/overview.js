@@ -56,7 +56,7 @@ function summary({ cluster_name, leader_id }, nodes) {
   }
   if (nodes.every((node) => node.details)) return heading(title, badge("good", t("All nodes up")), "");
   const cause = t(
-    "Details are missing for {nodes}: an older version does not report them.",
+    "Details are missing for {nodes}.",
     howMany((node) => !node.details),
   );
   return heading(title, badge("plain", t("Partly unknown")), cause);
