@@ -127,7 +127,7 @@ where
     /// Refuses a damaged request, before any of its fields can count as evidence of a fork or of a
     /// loss. The leader then reads the entries again, and stops if its own copy is the damaged one.
     fn verify_append(&self, request: &AppendRequest) -> Result<(), PeerError> {
-        if append_checksum::is_intact(request, || self.inner.ledger.meta().cluster.level) {
+        if append_checksum::is_intact(request) {
             return Ok(());
         }
         self.inner.metrics.appends_damaged.add(1);

@@ -3,7 +3,6 @@
 //! A flipped bit would look like a fork, whether it is in an entry, in the vote or in a log
 //! position. So the checksum covers the vote, the positions, and the checksum of each entry.
 
-use stampede_domain::FeatureLevel;
 use stampede_storage::LogPosition;
 use stampede_storage::codec::matches_checksum;
 
@@ -15,19 +14,12 @@ pub(crate) fn add(mut request: AppendRequest) -> AppendRequest {
     request
 }
 
-/// Whether the request is as its leader made it. `level` returns this node's feature level.
-pub(crate) fn is_intact(request: &AppendRequest, level: impl FnOnce() -> FeatureLevel) -> bool {
-    match request.checksum {
-        Some(checksum) => {
-            checksum == compute(request) && request.entries.iter().all(matches_checksum)
-        }
-        // Accept a missing checksum only if the leader may run an older release. If the feature
-        // level or the entries show a newer leader, the checksum was lost to a flipped bit.
-        None => {
-            level() < FeatureLevel::THREE
-                && request.entries.iter().all(|entry| entry.checksum.is_none())
-        }
-    }
+/// Whether the request is as its leader made it.
+///
+/// Every entry must have a checksum too. A log may hold entries without one, but the leader
+/// computes it when it reads them.
+pub(crate) fn is_intact(request: &AppendRequest) -> bool {
+    request.checksum == Some(compute(request)) && request.entries.iter().all(matches_checksum)
 }
 
 /// Computes the checksum over a list of fields that must never change. A checksum of the encoded
@@ -120,7 +112,7 @@ mod tests {
     #[test]
     fn every_flipped_bit_of_an_append_is_refused() {
         for request in [heartbeat(), with_entries()].map(add) {
-            assert!(is_intact(&request, || FeatureLevel::THREE));
+            assert!(is_intact(&request));
             let sent = request.encode_to_vec();
             for bit in 0..8 * sent.len() {
                 let mut damaged = sent.clone();
@@ -128,20 +120,33 @@ mod tests {
                 let Ok(received) = AppendRequest::decode(damaged.as_slice()) else { continue };
                 // Protobuf reads every number but 0 as true, so a flip may change nothing.
                 let is_unchanged = received == request;
-                assert_eq!(is_intact(&received, || FeatureLevel::THREE), is_unchanged, "bit {bit}");
+                assert_eq!(is_intact(&received), is_unchanged, "bit {bit}");
             }
         }
     }
 
     #[test]
-    fn only_an_older_leader_may_send_no_checksum() {
+    fn append_without_checksums_is_refused() {
+        assert!(!is_intact(&heartbeat()));
+
         let mut request = with_entries();
-        assert!(!is_intact(&request, || FeatureLevel::TWO));
+        assert!(!is_intact(&request));
         for entry in &mut request.entries {
             entry.checksum = None;
         }
-        assert!(is_intact(&request, || FeatureLevel::TWO));
-        assert!(!is_intact(&request, || FeatureLevel::THREE));
+        assert!(!is_intact(&request));
+        assert!(!is_intact(&add(request)));
+    }
+
+    #[test]
+    fn entry_that_was_stored_without_a_checksum_is_sent_with_one() {
+        let mut request = with_entries();
+        for entry in &mut request.entries {
+            entry.checksum = None;
+            let stored = wire::entry_from_record(&entry.encode_to_vec().into()).unwrap();
+            *entry = wire::entry_to_wire(&stored);
+        }
+        assert!(is_intact(&add(request)));
     }
 
     #[test]
