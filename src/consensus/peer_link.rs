@@ -10,10 +10,10 @@ use futures_util::stream::BoxStream;
 use stampede_storage::{StorageError, Vote};
 
 use crate::proto::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse,
-    LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
-    ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, FitnessReport, InspectRequest,
+    InspectResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
+    ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -111,6 +111,13 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
         request: DigestRequest,
         within: Duration,
     ) -> impl Future<Output = Result<DigestResponse, LinkError>> + Send;
+
+    /// Sends this node's report, and returns the peer's. Needs feature level 6.
+    fn fitness(
+        &self,
+        report: FitnessReport,
+        within: Duration,
+    ) -> impl Future<Output = Result<FitnessReport, LinkError>> + Send;
 
     /// Whether the peer's machine responds that nothing listens at its address. A timeout or any
     /// other failure gives false.

@@ -88,6 +88,28 @@ fn assert_old_program_refuses(cluster: &mut Cluster, node: u64) {
 
 #[test]
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
+fn fitness_reports_use_the_digest_call_until_finalize() {
+    let mut cluster = cluster_with_old(&[2], &[]);
+    let served = |cluster: &Cluster, node: u64, method: &str| {
+        let labels = format!(
+            r#"grpc_type="unary",grpc_service="stampede.raft.v1.PeerService",grpc_method="{method}""#
+        );
+        cluster.metric(node, &format!("grpc_server_started_total{{{labels}}}")).unwrap()
+    };
+    for node in cluster.nodes() {
+        until("reports arrive", || served(&cluster, node, "Digest") > 50);
+        assert_eq!(served(&cluster, node, "Fitness"), 0, "node {node}");
+    }
+
+    restart(&mut cluster, 2, Cluster::start);
+    finalize(&cluster);
+    for node in cluster.nodes() {
+        until("reports arrive in their own call", || served(&cluster, node, "Fitness") > 0);
+    }
+}
+
+#[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
     let mut cluster = cluster_with_old(&[1, 2, 3], &[]);
     for node in cluster.nodes() {

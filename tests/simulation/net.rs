@@ -16,10 +16,10 @@ use openraft_rt_sim::{SimInstant, SimRuntime};
 use prost::Message;
 use stampede_consensus::node::repair::testing::Repairs as _;
 use stampede_consensus::proto::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse,
-    LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
-    ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, FitnessReport, InspectRequest,
+    InspectResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
+    ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use stampede_consensus::{LinkError, PeerError, PeerLink, Peers, SnapshotSendError};
 use stampede_storage::Vote;
@@ -542,6 +542,17 @@ impl PeerLink for SimLink {
     ) -> Result<DigestResponse, LinkError> {
         self.call("digest", request, within, move |node, request| async move {
             node.on_digest(request, within).await
+        })
+        .await
+    }
+
+    async fn fitness(
+        &self,
+        report: FitnessReport,
+        within: Duration,
+    ) -> Result<FitnessReport, LinkError> {
+        self.call("fitness", report, within, move |node, report| async move {
+            Ok(node.on_fitness(report))
         })
         .await
     }

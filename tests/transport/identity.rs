@@ -2,7 +2,9 @@
 //! without a cluster accepts only `init`.
 
 use stampede_consensus::proto::peer_service_client::PeerServiceClient;
-use stampede_consensus::proto::{IdentifyRequest, IdentifyResponse, JoinRequest, VoteRequest};
+use stampede_consensus::proto::{
+    DigestRequest, FitnessReport, IdentifyRequest, IdentifyResponse, JoinRequest, VoteRequest,
+};
 use stampede_proto::admin::{InitRequest, NodeRole};
 use stampede_storage::StorageError;
 use tonic::transport::Channel;
@@ -198,5 +200,24 @@ async fn exactly_one_concurrent_init_succeeds() {
             (Code::FailedPrecondition, "ALREADY_INITIALIZED")
         );
     }
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn fitness_report_is_answered_in_either_call_but_only_within_the_cluster() {
+    let node = start_with_series().await;
+    let cluster = node.identity.data().identity().cluster_id;
+    let report = FitnessReport { node_id: 2, ..FitnessReport::default() };
+    let mut peer = peer(&node).await;
+
+    let direct = peer.fitness(call(report.clone(), &cluster, "2", "1")).await.unwrap();
+    assert_eq!(direct.into_inner().node_id, 1);
+
+    let request = DigestRequest { log_index: 0, fitness: Some(report.clone()) };
+    let carried = peer.digest(call(request, &cluster, "2", "1")).await.unwrap();
+    assert_eq!(carried.into_inner().fitness.unwrap().node_id, 1);
+
+    let foreign = peer.fitness(call(report, "another", "2", "1")).await.unwrap_err();
+    assert_eq!(info(&foreign).reason, "OTHER_CLUSTER");
     node.stop().await;
 }

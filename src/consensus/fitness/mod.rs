@@ -266,11 +266,6 @@ impl Fitness {
         }
     }
 
-    /// Records that the peer runs a version without reports.
-    pub(crate) fn forget_report(&mut self, peer: u64) {
-        self.reports.remove(&peer);
-    }
-
     pub(crate) fn has_reported(&self, peer: u64) -> bool {
         self.reports.contains_key(&peer)
     }
@@ -280,7 +275,7 @@ impl Fitness {
         self.reports.get(&peer).map_or(Duration::MAX, |(_, at)| self.now - *at)
     }
 
-    /// Returns the peer's report, unless the peer is silent or runs a version without reports.
+    /// Returns the peer's report, unless the peer is silent.
     pub(crate) fn report_of(&self, peer: u64) -> Option<&FitnessReport> {
         let (report, _) = self.reports.get(&peer)?;
         (self.silence_of(peer) <= limits::FITNESS_REPORT_AGE_MAX).then_some(report)

@@ -23,10 +23,10 @@ use crate::health::log_reversion::reversion_error;
 use crate::peer_link::{PeerLink, Peers};
 use crate::proposer::request::RequestSource;
 use crate::proto::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, NotInTime, NotLeader, Overloaded,
-    ProposeRequest, ProposeResponse, Proposed, ReadIndexRequest, ReadIndexResponse,
-    SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
-    propose_response, read_index_response,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, FitnessReport, NotInTime,
+    NotLeader, Overloaded, ProposeRequest, ProposeResponse, Proposed, ReadIndexRequest,
+    ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse, propose_response, read_index_response,
 };
 use crate::read_index::RoundError;
 use crate::repair::gate::Phase;
@@ -343,10 +343,18 @@ where
         Ok(ReadIndexResponse { result: Some(result) })
     }
 
+    /// Records a peer's fitness report, and returns this node's.
+    pub fn on_fitness(&self, report: FitnessReport) -> FitnessReport {
+        let peer = report.node_id;
+        self.learn_of_divergence(&report);
+        self.fitness().record_pushed_report(report);
+        self.report_for(peer)
+    }
+
     /// Returns the state digest at the requested index as soon as that entry is applied here. The
     /// digest is empty if the entry is not applied in time, or is too old to be remembered.
     ///
-    /// A request with a fitness report gets this node's report instead.
+    /// Below feature level 6, a request may stand in for [`Self::on_fitness`].
     ///
     /// # Errors
     /// Never fails.
@@ -356,13 +364,8 @@ where
         within: Duration,
     ) -> Result<DigestResponse, PeerError> {
         if let Some(report) = request.fitness {
-            let peer = report.node_id;
-            self.learn_of_divergence(&report);
-            self.fitness().record_pushed_report(report);
-            return Ok(DigestResponse {
-                digest: Bytes::new(),
-                fitness: Some(self.report_for(peer)),
-            });
+            let fitness = Some(self.on_fitness(report));
+            return Ok(DigestResponse { digest: Bytes::new(), fitness });
         }
 
         let is_applied = TypeConfig::<RT>::timeout(within, self.applied(request.log_index))

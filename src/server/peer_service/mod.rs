@@ -16,11 +16,11 @@ use stampede_consensus::MemberError;
 use stampede_consensus::proto::peer_service_server::{PeerService, PeerServiceServer};
 use stampede_consensus::proto::{
     AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest,
-    DigestResponse, IdentifyRequest, IdentifyResponse, InspectRequest, InspectResponse,
-    JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
-    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SummaryRequest,
-    SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
-    admit_response,
+    DigestResponse, FitnessReport, IdentifyRequest, IdentifyResponse, InspectRequest,
+    InspectResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest,
+    ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest,
+    SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse, admit_response,
 };
 use stampede_domain::FeatureLevel;
 use stampede_storage::LedgerStore as _;
@@ -365,6 +365,19 @@ impl PeerService for Peers {
                     &self.calls,
                     self.diagnostics.as_deref(),
                 )))
+            })
+            .await
+    }
+
+    async fn fitness(
+        &self,
+        request: Request<FitnessReport>,
+    ) -> Result<Response<FitnessReport>, Status> {
+        self.calls
+            .fitness
+            .count(async {
+                self.check_member(request.metadata())?;
+                Ok(Response::new(self.node.on_fitness(request.into_inner())))
             })
             .await
     }

@@ -262,6 +262,7 @@ methods! {
         pub propose: peer("Propose");
         pub read_index: peer("ReadIndex");
         pub digest: peer("Digest");
+        pub fitness: peer("Fitness");
         pub level: peer("Level");
         pub inspect: peer("Inspect");
         pub summary: peer("Summary");

@@ -20,7 +20,7 @@ use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
 use parking_lot::Mutex;
 use stampede_consensus::proto::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, FitnessReport, IdentifyRequest,
     IdentifyResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse, LevelRequest,
     LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse,
     SnapshotResponse, SummaryRequest, SummaryResponse, TransferLeaderRequest,
@@ -491,6 +491,19 @@ impl PeerLink for GrpcPeerLink {
             request,
             within,
             |mut client, request| async move { client.digest(request).await },
+        )
+        .await
+    }
+
+    async fn fitness(
+        &self,
+        report: FitnessReport,
+        within: Duration,
+    ) -> Result<FitnessReport, LinkError> {
+        self.call(
+            report,
+            within,
+            |mut client, request| async move { client.fitness(request).await },
         )
         .await
     }

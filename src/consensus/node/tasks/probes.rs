@@ -10,6 +10,7 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
 use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::MutexGuard;
+use stampede_domain::FeatureLevel;
 use stampede_storage::{LedgerStore, LogStore};
 
 use crate::admission::PriorityClass;
@@ -176,18 +177,25 @@ where
             }
 
             let link = self.inner.links.get(peer, &member);
-            let request = DigestRequest { log_index: 0, fitness: Some(self.report_for(peer)) };
+            let ours = self.report_for(peer);
             self.fitness().begin_call(peer);
-            let Ok(response) = link.digest(request, limits::FITNESS_CALL_TIMEOUT).await else {
-                continue;
-            };
+            let Some(theirs) = self.send_report(&link, ours).await else { continue };
             self.fitness().finish_call(peer);
-
-            match response.fitness {
-                Some(report) => self.record_report(report),
-                None => self.fitness().forget_report(peer),
-            }
+            self.record_report(theirs);
         }
+    }
+
+    /// Returns the peer's report, or `None` if the call failed.
+    async fn send_report(&self, link: &P::Link, report: FitnessReport) -> Option<FitnessReport> {
+        let level = self.inner.ledger.meta().cluster.level;
+        if level >= FeatureLevel::SIX {
+            return link.fitness(report, limits::FITNESS_CALL_TIMEOUT).await.ok();
+        }
+
+        // The peer may run release 0.6.0, which takes reports only in the digest call. Trying both
+        // calls would double the delay that this exchange measures.
+        let request = DigestRequest { log_index: 0, fitness: Some(report) };
+        link.digest(request, limits::FITNESS_CALL_TIMEOUT).await.ok()?.fitness
     }
 
     pub(in crate::node) fn report_for(&self, peer: u64) -> FitnessReport {
