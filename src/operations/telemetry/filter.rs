@@ -13,7 +13,6 @@ use stampede_input as input;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 
-use super::released_targets;
 use crate::config::LogLevel;
 use crate::limits;
 
@@ -57,33 +56,13 @@ impl LogFilter {
         let quiet =
             NOISY_LIBRARIES.map(|target| (target.to_owned(), self.ours.min(LevelFilter::ERROR)));
         let others = self.others.iter().map(|(target, level)| (target.clone(), *level));
-        // The map is sorted, so a module's level comes after its parent's level and overrides it.
-        let translated = self.others.iter().flat_map(|(target, level)| {
-            released_targets::translate(target).into_iter().map(|target| (target, *level))
-        });
         // If a target appears twice, the later level wins.
-        let named = Targets::new()
+        Targets::new()
             .with_default(libraries)
             .with_target(OWN_TARGET, self.ours)
             .with_targets(quiet)
-            .with_targets(translated)
-            .with_targets(others);
-
-        let moved = released_targets::MOVED_LINES
-            .into_iter()
-            .filter(|(current, _)| !self.others.contains_key(*current))
-            .map(|(current, earlier)| {
-                let levels = earlier.iter().map(|module| level_of(&named, module));
-                (current, levels.fold(level_of(&named, current), Ord::max))
-            });
-        named.clone().with_targets(moved)
+            .with_targets(others)
     }
-}
-
-/// Returns the most verbose level at which `targets` lets a module log.
-fn level_of(targets: &Targets, module: &str) -> LevelFilter {
-    let mut levels = LEVELS.into_iter().filter_map(|(_, level)| level.into_level());
-    levels.rfind(|level| targets.would_enable(module, level)).into()
 }
 
 impl FromStr for LogFilter {
@@ -164,6 +143,8 @@ mod tests {
             ("debug", "openraft::core", Level::WARN, false),
             ("debug", "openraft::core", Level::ERROR, true),
             ("off", "openraft::core", Level::ERROR, false),
+            ("stampede_refunds=debug", "stampede_refunds::leader", Level::DEBUG, true),
+            ("stampede_refunds=debug", "stampede_consensus", Level::DEBUG, false),
             ("openraft=warn", "openraft::core", Level::WARN, true),
             ("openraft=debug", "openraft::core", Level::DEBUG, true),
             ("openraft=debug", "stampede", Level::INFO, true),
@@ -175,54 +156,6 @@ mod tests {
                 is_enabled(filter, target, level),
                 expected,
                 "{filter}: {target} at {level}"
-            );
-        }
-    }
-
-    #[test]
-    fn released_targets_select_the_same_modules() {
-        let all_but_refunds =
-            "stampede::transport=debug,stampede::transport::gateways::refunds=info";
-        let table = [
-            ("stampede::consensus=debug", "stampede_consensus::node", true),
-            ("stampede::consensus=debug", "stampede_storage::log", false),
-            ("stampede::consensus::raft=debug", "stampede_consensus::raft::network", true),
-            ("stampede::consensus::raft=debug", "stampede_consensus::node", false),
-            ("stampede::operations=debug", "stampede_backup::schedule", true),
-            ("stampede::operations::backup::leases=debug", "stampede_backup::leases::task", true),
-            ("stampede::operations::telemetry=debug", module_path!(), true),
-            ("stampede_refunds=debug", "stampede_refunds::leader", true),
-            (all_but_refunds, "stampede_gateways::http", true),
-            (all_but_refunds, "stampede_refunds::leader", false),
-        ];
-        for (filter, target, expected) in table {
-            assert_eq!(
-                is_enabled(filter, target, tracing::Level::DEBUG),
-                expected,
-                "{filter}: {target}"
-            );
-        }
-    }
-
-    #[test]
-    fn released_filter_still_selects_lines_that_moved() {
-        let disk_space = "stampede_consensus::health::disk_space";
-        let hand_over = "stampede_consensus::node::tasks::hand_over";
-        let table = [
-            ("off,stampede::consensus::node=info", disk_space, true),
-            ("off,stampede::consensus::node=warn", disk_space, false),
-            ("off,stampede::consensus::node::drain=info", hand_over, true),
-            ("off,stampede::consensus::node::drain=info", disk_space, false),
-            ("off,stampede_consensus::node::tasks::disk_stall=info", hand_over, true),
-            ("stampede::consensus::node::drain=off", hand_over, true),
-            ("stampede::consensus=off", hand_over, false),
-            ("stampede_consensus::node::tasks::hand_over=off", hand_over, false),
-        ];
-        for (filter, target, expected) in table {
-            assert_eq!(
-                is_enabled(filter, target, tracing::Level::INFO),
-                expected,
-                "{filter}: {target}"
             );
         }
     }

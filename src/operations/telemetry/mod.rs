@@ -21,7 +21,6 @@ mod notable;
 mod panics;
 mod queue;
 mod recent;
-mod released_targets;
 
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
