@@ -295,7 +295,7 @@ fn instructions(folder: &Path, base: u16) -> String {
         "Three nodes and a sealer are running. Their data and logs are in {} until the demo exits.\n\n\
          \x20 Console         http://127.0.0.1:{admin}/console/\n\
          \x20 Verify a stamp  http://127.0.0.1:{client}/verify/\n\
-         \x20 REST API        http://127.0.0.1:{client}/v1/openapi.json\n\n\
+         \x20 REST API        http://127.0.0.1:{client}/openapi.json\n\n\
          In another terminal:\n\n\
          \x20 export PATH={}:\"$PATH\"\n\
          \x20 export STAMPEDE_CONTEXT=none\n\

@@ -44,9 +44,6 @@ use crate::web::{self, response};
 
 pub const JSON: &str = "application/json";
 const OPENAPI_PATH: &str = "/openapi.json";
-/// The path of the OpenAPI document in its older form, from which the clients of earlier releases
-/// were generated.
-pub const RELEASED_OPENAPI_PATH: &str = "/v1/openapi.json";
 
 /// Returns the page or static file at a path, if there is one.
 type Pages = Box<dyn Fn(&str) -> Option<Response<Body>> + Send + Sync>;

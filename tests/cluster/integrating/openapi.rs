@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::{Command, Output};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::harness::Cluster;
 use crate::security::secure;
@@ -45,6 +45,18 @@ fn download(cluster: &Cluster, path: &str, name: &str) {
     stdout_of(&Command::new("curl").args(options).current_dir(cluster.path("")).output().unwrap());
 }
 
+/// Makes each open enum accept only its listed values, because this release must send no others.
+fn close_enums(schema: &mut Value) {
+    if let Some(choices) = schema.get_mut("anyOf").and_then(Value::as_array_mut) {
+        choices.retain(|choice| *choice != json!({ "type": "string" }));
+    }
+    match schema {
+        Value::Object(members) => members.values_mut().for_each(close_enums),
+        Value::Array(items) => items.iter_mut().for_each(close_enums),
+        _ => {}
+    }
+}
+
 #[test]
 fn node_conforms_to_its_openapi_document() {
     if !succeeds("schemathesis", &["--version"]) || !succeeds("curl", &["--version"]) {
@@ -69,9 +81,12 @@ fn node_conforms_to_its_openapi_document() {
         ],
     );
     cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--payment-id", "p-1"]);
-    download(&cluster, "/v1/openapi.json", "openapi.json");
+    download(&cluster, "/openapi.json", "openapi.json");
     let mut document: Value =
         serde_json::from_slice(&fs::read(cluster.path("openapi.json")).unwrap()).unwrap();
+    // A route that names its own server is a sealer's.
+    document["paths"].as_object_mut().unwrap().retain(|_, path| path["post"]["servers"].is_null());
+    close_enums(&mut document);
     let routes = document["paths"]
         .as_object()
         .unwrap()

@@ -88,7 +88,6 @@ impl Document {
 #[test]
 fn released_operations_and_schemas_are_still_described() {
     let cluster = one_node();
-    check("openapi", &cluster.client_address(1), "/v1/openapi.json");
     check("root-openapi", &cluster.client_address(1), "/openapi.json");
     let sealer = Sealer::plain(&cluster);
     // A sealer takes no JSON, so its requests have no required fields.

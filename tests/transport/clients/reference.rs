@@ -61,6 +61,18 @@ async fn every_operation_is_described_in_http_terms_and_is_on_the_page() {
 }
 
 #[tokio::test]
+async fn both_paths_serve_one_document_whose_responses_have_open_enums() {
+    let node = start().await;
+    let document = get(&node, "/v1/openapi.json").await.ok();
+    assert_eq!(document, get(&node, "/openapi.json").await.ok());
+    assert_eq!(
+        document["components"]["schemas"]["Order"]["properties"]["state"]["anyOf"],
+        json!([{ "$ref": "#/components/schemas/OrderState" }, { "type": "string" }])
+    );
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn field_is_required_only_if_a_request_without_it_is_refused() {
     let node = start_with_series().await;
     let code = buy(&node, 1).await;

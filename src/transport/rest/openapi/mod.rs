@@ -1,8 +1,5 @@
 //! The OpenAPI 3.1 document, generated from the table of methods and the protobuf descriptors. Its
 //! descriptions are the comments of the proto files.
-//!
-//! The document has two forms. The current form has tags and open enums. These change the names and
-//! types in a generated client, so the form that earlier releases served remains available.
 
 mod hints;
 mod page;
@@ -15,14 +12,14 @@ use bytes::Bytes;
 use hyper::Response;
 use prose::comment;
 use prost_reflect::{DescriptorPool, FieldDescriptor};
-use schemas::{Form, Schemas};
+use schemas::Schemas;
 use serde_json::{Map, Value, json};
 use stampede_consensus::limits;
 use tonic::body::Body;
 
 use super::request::TIMEOUT_HEADER;
 use super::routes::{Operation, Router};
-use super::{JSON, OPENAPI_PATH, RELEASED_OPENAPI_PATH, problem};
+use super::{JSON, OPENAPI_PATH, problem};
 use crate::errors::Effect;
 use crate::methods::{Allowed, Output};
 use crate::web;
@@ -65,33 +62,24 @@ const ERRORS: [(u16, &str, &str); 11] = [
     (504, "OutcomeUnknown", "The request may have taken effect. Send it again."),
 ];
 
-/// The documents and the page that describe a port.
+/// The document and the page that describe a port.
 pub(super) struct Reference {
     document: Bytes,
-    released: Bytes,
     page: Bytes,
 }
 
 impl Reference {
     pub(super) fn for_router(router: &Router) -> Self {
-        Self::new(|form| document(router, form))
+        Self::new(&document(router))
     }
 
-    fn new(in_form: impl Fn(Form) -> Value) -> Self {
-        let document = in_form(Form::Open);
-        let released = in_form(Form::Released);
-        let text = |document: &Value| Bytes::from(format!("{document:#}\n"));
-        Self {
-            document: text(&document),
-            released: text(&released),
-            page: page::render(&document).into(),
-        }
+    fn new(document: &Value) -> Self {
+        Self { document: format!("{document:#}\n").into(), page: page::render(document).into() }
     }
 
     pub(super) fn at(&self, path: &str) -> Option<Response<Body>> {
         Some(match path {
-            OPENAPI_PATH => web::response(JSON, self.document.clone()),
-            RELEASED_OPENAPI_PATH => web::response(JSON, self.released.clone()),
+            OPENAPI_PATH | "/v1/openapi.json" => web::response(JSON, self.document.clone()),
             "/" | "/docs/" => web::redirect(page::PATH),
             page::PATH => web::protected(web::HTML, self.page.clone()),
             page::STYLE_PATH => web::protected("text/css; charset=utf-8", page::STYLE),
@@ -101,45 +89,27 @@ impl Reference {
     }
 }
 
-fn document(router: &Router, form: Form) -> Value {
+fn document(router: &Router) -> Value {
     let mut paths = Map::new();
-    let mut schemas = Schemas::new(form);
+    let mut schemas = Schemas::default();
     for operation in router.operations() {
         let mut described = describe(operation, &mut schemas);
         let method = operation.route.method.to_ascii_lowercase();
         if let Some((tag, summary)) = topics::tag_and_summary(&operation.id) {
             described["summary"] = summary.into();
-            if form == Form::Open {
-                described["tags"] = json!([tag]);
-            }
+            described["tags"] = json!([tag]);
         }
         paths.entry(&operation.path).or_insert_with(|| json!({}))[method] = described;
     }
-    if form == Form::Open {
-        paths.extend(sealer::paths_for_node());
-    }
+    paths.extend(sealer::paths_for_node());
     let webhooks =
         router.operations().next().and_then(|any| webhooks(any.rpc.parent_pool(), &mut schemas));
     let mut schemas = schemas.into_components();
     schemas.insert("Problem".to_owned(), problem_schema());
-    let (introduction, tags) = match form {
-        Form::Open => (
-            INTRODUCTION.to_owned(),
-            topics::TOPICS
-                .map(|(name, text, _)| json!({ "name": name, "description": text }))
-                .into(),
-        ),
-        Form::Released => (
-            format!(
-                "{INTRODUCTION}\n\nGenerate a new client from `{OPENAPI_PATH}`, whose enums are \
-                 open."
-            ),
-            Vec::new(),
-        ),
-    };
+    let tags = topics::TOPICS.map(|(name, text, _)| json!({ "name": name, "description": text }));
     json!({
         "openapi": "3.1.0",
-        "info": { "title": "stampede", "version": env!("CARGO_PKG_VERSION"), "description": introduction },
+        "info": { "title": "stampede", "version": env!("CARGO_PKG_VERSION"), "description": INTRODUCTION },
         "servers": [
             { "url": "/", "description": "The node that served this document." },
             { "url": "https://{node}", "description": "Any node.", "variables": { "node": { "default": "localhost:7700" } } },

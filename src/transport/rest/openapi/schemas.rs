@@ -13,26 +13,14 @@ enum Direction {
     Response,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Form {
-    /// Enums have names, and in a response they allow values that a later release may add.
-    Open,
-    /// Each field lists the values of its enum.
-    Released,
-}
-
 /// The named schemas that operations have referred to. No message is part of both a request and a
 /// response, so each has one schema.
+#[derive(Default)]
 pub(super) struct Schemas {
     named: Map<String, Value>,
-    form: Form,
 }
 
 impl Schemas {
-    pub(super) fn new(form: Form) -> Self {
-        Self { named: Map::new(), form }
-    }
-
     /// Adds a schema, and returns a reference to it.
     pub(super) fn named(&mut self, name: &str, schema: Value) -> Value {
         self.named.insert(name.to_owned(), schema);
@@ -126,13 +114,14 @@ impl Schemas {
     fn field(&mut self, field: &FieldDescriptor, direction: Direction) -> Value {
         let item = match field.kind() {
             Kind::Message(message) => self.reference(&message, direction),
-            Kind::Enum(named) => match (self.form, direction) {
-                (Form::Released, _) => enumeration(&named),
-                (Form::Open, Direction::Request) => self.named(named.name(), enumeration(&named)),
-                (Form::Open, Direction::Response) => {
-                    json!({ "anyOf": [self.named(named.name(), enumeration(&named)), { "type": "string" }] })
+            Kind::Enum(named) => {
+                let known = self.named(named.name(), enumeration(&named));
+                match direction {
+                    Direction::Request => known,
+                    // A response may have a value that a later release adds.
+                    Direction::Response => json!({ "anyOf": [known, { "type": "string" }] }),
                 }
-            },
+            }
             Kind::String => json!({ "type": "string" }),
             Kind::Bytes => json!({ "type": "string", "pattern": "^([0-9a-fA-F]{2})*$" }),
             Kind::Bool => json!({ "type": "boolean" }),

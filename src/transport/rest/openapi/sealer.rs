@@ -8,7 +8,6 @@ use hyper::Response;
 use serde_json::{Map, Value, json};
 use tonic::body::Body;
 
-use super::schemas::Form;
 use super::{Reference, error, hints, id_header, problem_schema, topics};
 
 pub const PDF: &str = "application/pdf";
@@ -124,13 +123,13 @@ const ERRORS: [(u16, &str); 11] = [
 
 /// Returns the page or document that a sealer serves at a path, if there is one.
 pub fn page(path: &str) -> Option<Response<Body>> {
-    static REFERENCE: LazyLock<Reference> = LazyLock::new(|| Reference::new(document));
+    static REFERENCE: LazyLock<Reference> = LazyLock::new(|| Reference::new(&document()));
     REFERENCE.at(path)
 }
 
 /// Returns the sealer's routes for a node's document. Each gets a note that a sealer serves it.
 pub(super) fn paths_for_node() -> Map<String, Value> {
-    let mut paths = paths(Form::Open);
+    let mut paths = paths();
     for methods in paths.values_mut() {
         let post = &mut methods["post"];
         post["description"] =
@@ -145,7 +144,7 @@ pub(super) fn paths_for_node() -> Map<String, Value> {
     paths
 }
 
-fn paths(form: Form) -> Map<String, Value> {
+fn paths() -> Map<String, Value> {
     let mut paths = Map::new();
     for (route, id, field, example) in [
         (ACCOUNT_ROUTE, "StampPdfFromAccount", "account_id", hints::ACCOUNT),
@@ -153,17 +152,17 @@ fn paths(form: Form) -> Map<String, Value> {
     ] {
         let schema = json!({ "type": "string", "examples": [example] });
         let in_path = json!({ "name": field, "in": "path", "required": true, "schema": schema });
-        paths.insert(route.to_owned(), json!({ "post": operation(id, in_path, form) }));
+        paths.insert(route.to_owned(), json!({ "post": operation(id, in_path) }));
     }
     paths
 }
 
-fn document(form: Form) -> Value {
+fn document() -> Value {
     json!({
         "openapi": "3.1.0",
         "info": { "title": "stampede sealer", "version": env!("CARGO_PKG_VERSION"), "description": INTRODUCTION },
         "servers": [{ "url": "/", "description": "The sealer that served this document." }],
-        "paths": paths(form),
+        "paths": paths(),
         "security": [{ "ApiKey": [] }, {}],
         "components": {
             "schemas": { "Problem": problem_schema() },
@@ -174,7 +173,7 @@ fn document(form: Form) -> Value {
     })
 }
 
-fn operation(id: &str, in_path: Value, form: Form) -> Value {
+fn operation(id: &str, in_path: Value) -> Value {
     let (tag, summary) = topics::tag_and_summary(id).expect("both routes have a topic");
     let file = json!({ "schema": { "type": "string", "format": "binary" } });
     let in_query =
@@ -189,12 +188,9 @@ fn operation(id: &str, in_path: Value, form: Form) -> Value {
     let mut all_headers = id_header();
     headers.into_iter().for_each(|(name, header)| all_headers[name] = header);
     let content = json!({ PDF: file, BYTES: file });
-    let body = match form {
-        // Leave out the PDF media type, because client generators warn of a request type that they
-        // do not know.
-        Form::Open => json!({ BYTES: file }),
-        Form::Released => content.clone(),
-    };
+    // Leave out the PDF media type, because client generators warn of a request type that they do
+    // not know.
+    let body = json!({ BYTES: file });
     let stamped =
         json!({ "description": "The stamped file.", "headers": all_headers, "content": content });
     responses.insert("200".to_owned(), stamped);
@@ -215,7 +211,7 @@ mod tests {
 
     #[test]
     fn page_has_both_routes_and_links_only_to_what_a_sealer_serves() {
-        let reference = Reference::new(document);
+        let reference = Reference::new(&document());
         let html = String::from_utf8_lossy(&reference.page);
         assert_eq!(html.matches("curl &quot;$SEALER/v1/").count(), 2);
         assert!(html.contains("Stampede-Recovery-Receipt") && !html.contains("Webhooks"));
