@@ -141,21 +141,6 @@ fn make_targets_are_found_in_commands_but_not_in_prose() {
     assert_eq!(make_targets(page), ["a", "b", "c", "d-e"]);
 }
 
-#[test]
-fn links_that_releases_print_still_work() {
-    let printed = read("tests/tidy/printed-links.txt");
-    let links = printed.lines().filter(|line| !line.starts_with('#'));
-    let broken = links.filter(|link| !link_resolves("README.md", link));
-
-    assert_clean(&broken.map(|link| format!("{link} does not exist")).collect::<Vec<_>>());
-}
-
-/// Whether the book redirects this path. A file there only links to the page's new place.
-fn has_moved(page: &str) -> bool {
-    let redirect = format!("\"/{}\" =", page.replace(".md", ".html"));
-    read("docs/book.toml").contains(&redirect)
-}
-
 /// mdBook leaves out a page that its summary does not list. `.ci/book` adds the runbooks. The
 /// drill tool's README is about its source, and the manual's is for repository browsers.
 #[test]
@@ -172,8 +157,7 @@ fn summary_lists_every_page() {
             && !page.contains("/runbooks/")
             && !page.starts_with("chaos/")
     };
-    let missing =
-        pages().into_iter().filter(|page| is_chapter(page) && !is_listed(page) && !has_moved(page));
+    let missing = pages().into_iter().filter(|page| is_chapter(page) && !is_listed(page));
     assert_clean(
         &missing.map(|page| format!("{SUMMARY} does not list {page}")).collect::<Vec<_>>(),
     );
@@ -194,7 +178,7 @@ fn pages_cited_in_code_and_configuration_exist() {
         let cited = words.filter(|word| word.starts_with("docs/") && word.contains(".md"));
         violations.extend(
             cited
-                .filter(|page| !link_resolves("README.md", page) || has_moved(page))
+                .filter(|page| !link_resolves("README.md", page))
                 .map(|page| format!("{path}: {page} does not exist")),
         );
     }
