@@ -75,9 +75,6 @@ struct Ratio {
     per_second: f64,
     against_per_second: f64,
     ratio: f64,
-    /// Released keys of the JSON, which are always null.
-    target: (),
-    met: (),
 }
 
 impl Ratio {
@@ -85,15 +82,7 @@ impl Ratio {
         let per_second = ours.median.per_second;
         let against_per_second = other.median.per_second;
         let ratio = per_second / against_per_second;
-        Self {
-            name: name.into(),
-            against: against.into(),
-            per_second,
-            against_per_second,
-            ratio,
-            target: (),
-            met: (),
-        }
+        Self { name: name.into(), against: against.into(), per_second, against_per_second, ratio }
     }
 }
 
