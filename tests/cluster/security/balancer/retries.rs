@@ -9,6 +9,7 @@ use axum::http::{HeaderMap, Method, StatusCode};
 use axum::routing::get;
 use parking_lot::Mutex;
 use stampede_base::descriptors::Share;
+use stampede_test_support::http::Request;
 use stampede_transport::balancer::may_be_repeat;
 use stampede_transport::connection::protocols;
 use tokio::net::TcpListener;
@@ -16,6 +17,7 @@ use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
 use super::{Balancer, Ca, PROGRAMS, has_programs, status};
+use crate::harness::until;
 
 /// In a script, a node that never responds.
 const SILENCE: u16 = 0;
@@ -112,4 +114,20 @@ fn calls_still_reach_the_nodes_when_none_is_ready() {
     if has_programs() {
         assert_retry_rules("haproxy", StatusCode::SERVICE_UNAVAILABLE);
     }
+}
+
+#[test]
+fn server_without_a_readiness_route_fails_its_check() {
+    if !has_programs() {
+        return;
+    }
+    let runtime = Runtime::new().unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let ca = Ca::new(folder.path().to_owned(), "test");
+    let servers = stand_ins(&runtime, &Shared::default(), StatusCode::NOT_FOUND);
+    let balancer = Balancer::start("haproxy", &ca, &servers);
+
+    let metrics = || Request::get(&balancer.status, "/metrics").send().unwrap().text();
+    until("a check fails on its status", || metrics().contains(r#"state="L7STS"} 1"#));
+    assert!(!metrics().contains(r#"state="L7OK"} 1"#));
 }
