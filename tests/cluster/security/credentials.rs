@@ -329,14 +329,25 @@ fn revocation_of_a_folder_takes_all_its_certificates_and_none_of_another_cluster
         5,
         "--yes",
     );
-    assert_refused(
-        &run_as(&cluster, &own, &["key", "revoke", "--certificate", &own]),
-        0,
-        "that you are using",
-    );
+    let revoke_own = ["key", "revoke", "--certificate", &own];
+    assert_refused(&run_as(&cluster, &own, &revoke_own), 5, "--yes");
+    assert_ok(&run_as(&cluster, &own, &["key", "list"]));
+    assert_ok(&run_as(&cluster, &own, &[&revoke_own[..], &["--yes"]].concat()));
     for folder in [&own, &earlier] {
         assert_refused(&run_as(&cluster, folder, &["key", "list"]), 4, "is revoked");
     }
+}
+
+#[test]
+fn script_revokes_its_own_key_only_with_yes() {
+    let (cluster, _ca) = secure(1);
+    let key = create(&cluster, "own.key", &["admin", "self"]);
+
+    assert_refused(&run_with(&cluster, &key, &["key", "revoke", &key.id]), 5, "--yes");
+    assert_ok(&run_with(&cluster, &key, &["key", "list"]));
+
+    assert_ok(&run_with(&cluster, &key, &["key", "revoke", &key.id, "--yes"]));
+    assert_refused(&run_with(&cluster, &key, &["key", "list"]), 4, "revoked");
 }
 
 #[test]

@@ -111,7 +111,7 @@ fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
 #[test]
 fn local_socket_gives_access_when_all_credentials_are_lost() {
     let (mut cluster, ca) = secure(1);
-    cluster.json(None, &["key", "revoke", "--certificate", &ca.folder("admin-ops")]);
+    cluster.json(None, &["key", "revoke", "--certificate", &ca.folder("admin-ops"), "--yes"]);
     assert_refused(&cluster.stampede(&["key", "list"]), 4, "revoked");
     let socket = cluster.data_dir(1).join("admin.sock");
     let file = cluster.path("rescue.key").display().to_string();

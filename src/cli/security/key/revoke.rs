@@ -40,7 +40,7 @@ pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Resu
     })?;
     let is_own = global.credentials.key_id() == Some(id);
     if !is_confirmed && is_own {
-        confirm_own(global, false)?;
+        confirm_own(global)?;
     }
     let call = Call::write(
         "revoking the key",
@@ -73,26 +73,20 @@ async fn warn_of_endpoint(global: &Global, id: KeyId) {
     }
 }
 
-/// Asks before callers revoke their own credentials. Without a terminal, this refuses if
-/// `needs_answer` is set. Otherwise it only warns, because existing scripts may revoke their own
-/// key or certificate.
-fn confirm_own(global: &Global, needs_answer: bool) -> Result<(), Failure> {
+/// Asks before callers revoke their own credentials, and refuses if there is no terminal. The local
+/// socket needs no credentials, so its callers lose nothing.
+fn confirm_own(global: &Global) -> Result<(), Failure> {
     const OWN: &str = "this revokes the credentials that you are using";
-    if global.admin.iter().all(|address| address.starts_with("unix:")) {
+    if global.admin.iter().all(|address| address.starts_with("unix:"))
+        || output::prompt(&format!("Warning: {OWN}. Type yes to go on:")).as_deref() == Some("yes")
+    {
         return Ok(());
     }
-    match output::prompt(&format!("Warning: {OWN}. Type yes to go on:")).as_deref() {
-        Some("yes") => {}
-        None if !needs_answer => note!("warning: {OWN}"),
-        _ => {
-            return Err(Failure::new(
-                Code::RefusedForSafety,
-                format!("{OWN}: nothing was revoked"),
-                "add --yes if you mean it",
-            ));
-        }
-    }
-    Ok(())
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        format!("{OWN}: nothing was revoked"),
+        "add --yes if you mean it",
+    ))
 }
 
 struct Found {
@@ -192,7 +186,7 @@ pub(super) async fn certificates(
     let own = global.credentials.certificate().map(|own| own.public_key);
     let is_own = |it: &Found| Some(it.certificate.public_key) == own;
     if !is_confirmed && found.iter().any(is_own) {
-        confirm_own(global, false)?;
+        confirm_own(global)?;
     }
     // Every call fails once the caller's own public key is revoked, so that key comes last. If
     // several certificates have that key, only the one with the latest expiry is sent.
@@ -277,7 +271,7 @@ pub(super) async fn name(
     let is_own = own_key.is_some_and(|key| is_holder(key.holder.as_ref(), role, name))
         || matches!(own_identity, Some(Identity { holder: Holder::Client(own), .. }) if own.role_and_name() == (role.name(), name));
     if is_own && !is_confirmed {
-        confirm_own(global, true)?;
+        confirm_own(global)?;
     }
     let call = Call::write("revoking the name", "stampede key list", "repeat the command");
     let message = RevokeNameRequest { role: role.name().to_owned(), name: name.to_owned() };
