@@ -170,10 +170,12 @@ fn irreversible_step_on_doubtful_input_needs_confirmation() {
         let (code, screen) = at_terminal(&cluster, &without_out, "\n");
         assert!(code == 5 && screen.contains(cause), "a person is asked: {screen}");
 
-        let (code, _, stderr) =
-            run(&cluster, &["stamp", "apply", &order, "--file", letter.to_str().unwrap()]);
-        assert_eq!(code, 0, "a script is only warned: {stderr}");
-        assert!(stderr.contains("warning: a sealer") && stderr.contains(cause), "{stderr}");
+        let before = stamped();
+        let script = ["stamp", "apply", &order, "--file", letter.to_str().unwrap()];
+        let (code, _, stderr) = run(&cluster, &script);
+        assert!(code == 5 && stderr.contains(cause) && stderr.contains("--yes"), "{stderr}");
+        assert_eq!(stamped(), before);
+        cluster.json(None, &[&script[..], &["--yes"]].concat());
     }
     assert_eq!(stamped(), 4);
 

@@ -55,9 +55,9 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
     if let Some((cause, next)) = doubt.filter(|_| !args.yes) {
         confirm(cause, next)?;
     }
-    let is_plain_pdf = doubt.is_none() && matches!(document.contents, Contents::Pdf(_));
+    let is_plain_pdf = doubt.is_none() && !matches!(document.contents, Contents::Other);
     if is_plain_pdf && !args.yes {
-        confirm_without_label(document.pdf())?;
+        confirm_without_label(&document)?;
     }
     if args.reference.is_some() {
         check_references_work(global).await?;
@@ -108,25 +108,25 @@ fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
 }
 
 /// Asks before stamping a PDF without a label, because a person has probably forgotten `--out`. A
-/// script omits `--out` on purpose, and a certified or protected PDF can be stamped in no other
-/// way. So a script is only warned, and only if a sealer could not add the label later.
-fn confirm_without_label(file: &[u8]) -> Result<(), Failure> {
-    // Ignore an invalid placement, because another page or position may have room for the label.
-    let rejection = pdf::plan(file, &pdf::Request::default())
-        .err()
-        .filter(|rejection| rejection.kind != pdf::RejectionKind::PlacementInvalid);
-
-    let next = if let Some(rejection) = rejection {
-        note!("warning: a sealer would refuse to add a label later: {}", rejection.message);
-        "pass the corrected file with --out stamped.pdf"
+/// script omits `--out` on purpose, so it needs `--yes` only if no sealer could add the label later.
+fn confirm_without_label(document: &Document) -> Result<(), Failure> {
+    if let Some(cause) = why_sealers_refuse(document) {
+        note!("a sealer would refuse this file: {cause}");
+        confirm("PDF can never get a label", "pass the corrected file with --out stamped.pdf")
+    } else if output::is_interactive() {
+        confirm("PDF gets no label without --out", "add --out stamped.pdf")
     } else {
-        "add --out stamped.pdf"
-    };
-
-    if output::is_interactive() {
-        confirm("PDF gets no label without --out", next)?;
+        Ok(())
     }
-    Ok(())
+}
+
+fn why_sealers_refuse(document: &Document) -> Option<String> {
+    if matches!(document.contents, Contents::HugePdf) {
+        return Some("it is too large".to_owned());
+    }
+    let rejection = pdf::plan(document.pdf(), &pdf::Request::default()).err()?;
+    // Ignore an invalid placement, because another page or position may have room for the label.
+    (rejection.kind != pdf::RejectionKind::PlacementInvalid).then_some(rejection.message)
 }
 
 fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
@@ -208,4 +208,15 @@ async fn stamp_digest(
         face_value_idr: stamped.face_value_idr,
         present: stamped.present,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pdf_that_is_too_large_to_read_can_never_get_a_label() {
+        let huge = Document { sha256: [1; 32], contents: Contents::HugePdf };
+        assert_eq!(why_sealers_refuse(&huge).unwrap(), "it is too large");
+    }
 }
