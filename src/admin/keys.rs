@@ -7,7 +7,7 @@ use rustls::pki_types::CertificateDer;
 use stampede_base::clock;
 use stampede_consensus::{Consistency, MemberError};
 use stampede_domain::limits::REVOKED_NAME_MARGIN_MS;
-use stampede_domain::{Caller, Credential, FeatureLevel, LedgerTime, Role};
+use stampede_domain::{Caller, Credential, LedgerTime, Role};
 use stampede_proto::admin;
 use stampede_proto::admin::credential_service_server::CredentialService;
 use stampede_proto::admin::key_service_server::KeyService;
@@ -51,13 +51,6 @@ impl Keys {
     ) -> Result<Response<A>, Status> {
         let node = self.handler.node();
         let within = deadline::budget(request.metadata());
-        // Check the feature level first, because a leader of an earlier release may not know this
-        // change or its role.
-        if change.level() > FeatureLevel::ONE {
-            node.require_level(change.level(), within)
-                .await
-                .map_err(|error| Failure::from(&error))?;
-        }
         node.change_access(change, Rights::from_request(request).audited_caller(), within)
             .await
             .map_err(|error| {

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{LeaseChange, RecoveryCommand, RecoveryOutcome};
 use stampede_domain::series::SeriesTerms;
-use stampede_domain::{Command, FeatureLevel, LedgerView as _, Outcome, SeriesCode};
+use stampede_domain::{Command, LedgerView as _, Outcome, SeriesCode};
 use stampede_proto::admin::lease_service_server::LeaseService;
 use stampede_proto::admin::{AbandonLeasesRequest, AbandonLeasesResponse};
 use stampede_storage::RocksView;
@@ -101,8 +101,7 @@ impl Admin {
     /// Waits briefly until a serial lease allows the new series to sell. A timeout is no error,
     /// because the series is already open.
     pub(super) async fn wait_for_first_lease(&self, code: SeriesCode, within: Duration) {
-        let is_due = self.leases.is_enabled.load(Ordering::Relaxed)
-            && self.node().status().level >= FeatureLevel::TWO;
+        let is_due = self.leases.is_enabled.load(Ordering::Relaxed);
         let is_covered = move |view: &RocksView| {
             let recovery = view.totals()?.recovery;
             let is_pending =

@@ -176,7 +176,7 @@ impl Admin {
     }
 
     /// Raises the new cluster's feature level, and waits for that until `deadline`. A failure does
-    /// not fail `Init`: the cluster exists and works at level 0.
+    /// not fail `Init`: the cluster exists, and sells once it is finalized.
     async fn raise_initial_level(&self, deadline: tokio::time::Instant) {
         let node = self.node().clone();
         // Use a separate task, so that the level is raised even if the caller stops waiting.

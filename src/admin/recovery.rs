@@ -13,8 +13,8 @@ use stampede_base::planted::RestoreBug;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryOutcome};
 use stampede_domain::{
-    Command, FeatureLevel, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason,
-    Refusal, Rupiah, Series, Totals,
+    Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Refusal, Rupiah,
+    Series, Totals,
 };
 use stampede_proto::admin::PayoutEffect;
 use stampede_proto::admin::recovery_service_server::RecoveryService;
@@ -277,11 +277,7 @@ impl RecoveryService for Admin {
         let finished = async {
             let started = Instant::now();
             let recovery = self.read_recovery(within).await?;
-            // Below feature level 3, the caller may be an older program that cannot set
-            // `refund_waiting`, so the check is skipped.
-            if self.handler.node().level() >= FeatureLevel::THREE {
-                check_finish(&recovery, request.get_ref().refund_waiting)?;
-            }
+            check_finish(&recovery, request.get_ref().refund_waiting)?;
             let left = within.saturating_sub(started.elapsed());
             let receipt = self.take_step(&request, RecoveryCommand::Finish, left).await?;
             if !receipt.replayed {

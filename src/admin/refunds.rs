@@ -10,7 +10,7 @@ use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::command::{RefundCommand, RefundOutcome};
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{RefundContext, RefundStatus};
-use stampede_domain::{Command, FeatureLevel, LedgerView, Outcome, Place, Refund};
+use stampede_domain::{Command, LedgerView, Outcome, Place, Refund};
 use stampede_proto::admin::refund_service_server::RefundService;
 use stampede_proto::admin::{ListRefundsDueResponse, RefundStepResponse};
 use stampede_proto::{admin, v1};
@@ -144,15 +144,7 @@ impl Admin {
         request: &Request<Q>,
         validate: Validate<Q>,
     ) -> Result<(v1::Receipt, RefundOutcome, Option<v1::PresentState>), Failure> {
-        let mut command = validate(request.get_ref())?;
-        // Below feature level 5, the log cannot hold the index that the clerk has read.
-        if self.node().level() < FeatureLevel::FIVE
-            && let Command::Refund(refund_command) = &command
-            && let RefundCommand::AsOf(_, payment, step) = &**refund_command
-        {
-            command = step.clone().into_command(payment.clone());
-        }
-
+        let command = validate(request.get_ref())?;
         let within = deadline::budget(request.metadata());
         let (receipt, outcome, present) = self
             .handler

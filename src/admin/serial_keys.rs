@@ -9,9 +9,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use stampede_consensus::{Consistency, MemberStatus, Peers as _};
-use stampede_domain::{
-    Command, FeatureLevel, KeyCheck, LedgerView as _, Outcome, SeriesCode, serial_keys,
-};
+use stampede_domain::{Command, KeyCheck, LedgerView as _, Outcome, SeriesCode, serial_keys};
 use stampede_proto::{admin, v1};
 use stampede_storage::RocksView;
 use stampede_transport::errors::{Failure, Reason};
@@ -176,10 +174,6 @@ impl Admin {
     ) -> Result<admin::RotateSerialKeyResponse, Failure> {
         let deadline = Instant::now() + within;
         let to = validate::key_check(&request.key_check)?;
-        self.node()
-            .require_level(FeatureLevel::ONE, within)
-            .await
-            .map_err(|error| Failure::from(&error))?;
         let (_, keys) = self
             .handler
             .read(Consistency::Linearizable, time_left(deadline), serial_keys::of_ledger)

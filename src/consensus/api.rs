@@ -141,6 +141,15 @@ pub enum RetryReason {
     /// This node's ledger has diverged from the majority's. Retry on another node.
     #[error("this node's ledger differs from the majority's")]
     LedgerDiffers,
+    /// The cluster is below [`FeatureLevel::SELLING`]. The refusal is not final, because the same
+    /// request may report a payment, or repeat one that took effect before the upgrade.
+    #[error(
+        "the cluster's feature level is too low for this program to accept writes: run `stampede \
+         upgrade finalize`"
+    )]
+    NotFinalized,
+    #[error("this node had not yet applied the cluster's feature level")]
+    CatchingUp,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

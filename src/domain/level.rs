@@ -32,6 +32,16 @@ impl FeatureLevel {
     pub const SIX: Self = Self(6);
     /// The highest level that this program implements.
     pub const LATEST: Self = Self::SIX;
+    /// The lowest level at which this program proposes a command of the ledger. Code that builds
+    /// commands may therefore assume every feature up to this level.
+    pub const SELLING: Self = Self::FIVE;
+
+    /// Whether a cluster at this level accepts writes to the ledger. If not, it still replays its
+    /// log, and serves reads, backups, changes of members and `upgrade finalize`.
+    #[must_use]
+    pub const fn sells(self) -> bool {
+        self.0 >= Self::SELLING.0
+    }
 
     /// Returns the higher of two levels. `Ord::max` cannot be called in a `const fn`.
     pub(crate) const fn at_least(self, other: Self) -> Self {

@@ -66,9 +66,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         mut confirmed: Confirmed,
         deadline: &mut Deadline,
     ) -> Handled {
-        let subject = Subject::from_notification(notification)
-            .filter(|_| confirmed.returned.is_none() || self.has_level_one());
-        let Some(subject) = subject else { return Ok(reversed(words)) };
+        let Some(subject) = Subject::from_notification(notification) else {
+            return Ok(reversed(words));
+        };
         let mut has_raced = false;
         let mut seen = None;
         for _ in 0..MIDTRANS_DECISIONS_MAX {
@@ -205,11 +205,6 @@ impl<N: LedgerNode> WebhookServer<N> {
                 return Err(unproven(why));
             }
         }
-        // Refuse a second transaction below feature level 2, because a node would record its refund
-        // against the first transaction.
-        if !self.has_level_two() {
-            return Err(unproven("a second transaction of one order_id needs feature level 2"));
-        }
         Ok(Target::New(own.clone(), own))
     }
 
@@ -253,8 +248,8 @@ impl<N: LedgerNode> WebhookServer<N> {
 
     /// Returns the commands that record a SNAP notification's failed refunds, and the sum that
     /// they undo.
-    fn failures(&self, charge: &Charge, books: &Books<'_>) -> (Vec<Command>, Rupiah) {
-        let keys = charge.failed_refunds.iter().filter(|_| self.has_level_two());
+    fn failures(charge: &Charge, books: &Books<'_>) -> (Vec<Command>, Rupiah) {
+        let keys = charge.failed_refunds.iter();
         let failed: Vec<_> = keys.filter_map(|key| refund_reference(books.name, key)).collect();
         let undone = books
             .payment
@@ -294,10 +289,10 @@ impl<N: LedgerNode> WebhookServer<N> {
         let mut commands = vec![
             self.payment_command(subject, name.clone(), gross, Some(confirmed), deadline).await?,
         ];
-        let (failures, _) = self.failures(subject.charge, &books);
+        let (failures, _) = Self::failures(subject.charge, &books);
         commands.extend(failures);
         if let Some(returned) = &confirmed.returned {
-            commands.extend(self.reversals(returned, &books, false)?);
+            commands.extend(Self::reversals(returned, &books, false)?);
         }
         let response = self.submit_for(subject, commands, deadline).await.naming(name);
         let is_taken = matches!(response.outcome, Outcome::Replayed | Outcome::Conflict);
@@ -322,7 +317,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         // date.
         let is_behind = sum(subject.charge.returned.as_ref(), gross) > sum(returned, gross);
         let is_current = !subject.charge.is_snap() && !is_behind;
-        if !is_current || !self.has_level_two() || payment.order != subject.order {
+        if !is_current || payment.order != subject.order {
             let response =
                 self.record_stated(words, subject, confirmed, &recorded, deadline).await?;
             return Ok(Decided::Done(response));
@@ -343,7 +338,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             gone.steps.into_iter().map(|step| step.into_command(name.clone())).collect();
         if let Some(returned) = returned {
             self.check_same_charge(words, subject, gross, Some(confirmed), payment)?;
-            commands.extend(self.reversals(returned, &books, true)?);
+            commands.extend(Self::reversals(returned, &books, true)?);
         } else if commands.is_empty() {
             let repeat = self
                 .payment_command(subject, name.clone(), gross, Some(confirmed), deadline)
@@ -376,7 +371,7 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> Handled {
         let payment = &recorded.payment;
         let gross = confirmed.amount;
-        let (failures, undone) = self.failures(subject.charge, &recorded.books(gross));
+        let (failures, undone) = Self::failures(subject.charge, &recorded.books(gross));
         let failures = if payment.order == subject.order { failures } else { Vec::new() };
         let response = self.repeat(words, subject, confirmed, recorded, failures, deadline).await?;
         if subject.is_notified_as_paid()
@@ -411,7 +406,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         let gross = confirmed.amount;
         if let Some(returned) = &confirmed.returned {
             self.check_same_charge(words, subject, gross, Some(confirmed), payment)?;
-            commands.extend(self.reversals(returned, &recorded.books(gross), false)?);
+            commands.extend(Self::reversals(returned, &recorded.books(gross), false)?);
         } else {
             commands.push(
                 self.payment_command(
@@ -445,23 +440,16 @@ impl<N: LedgerNode> WebhookServer<N> {
         Err(WebhookResponse::new(Outcome::Conflict, Some(why)))
     }
 
-    /// Returns the commands that record returned money. Below feature level 2, that is a single
-    /// reversal of the running total, because the ledger can neither hold nor undo a refund at
-    /// those levels.
+    /// Returns the commands that record returned money.
     pub(super) fn reversals(
-        &self,
         returned: &Returned,
         books: &Books<'_>,
         is_current: bool,
     ) -> Result<Vec<Command>, WebhookResponse> {
-        if self.has_level_two() {
-            let commands =
-                returned.commands(books, returned.renewed_reference(books).filter(|_| is_current));
-            return commands.ok_or_else(|| {
-                reversed("a refund awaits its bank, and has no key by which to hold what is due")
-            });
-        }
-        Ok(vec![returned.as_reversal(None).command(books.address.clone())])
+        let renewed = returned.renewed_reference(books).filter(|_| is_current);
+        returned.commands(books, renewed).ok_or_else(|| {
+            reversed("a refund awaits its bank, and has no key by which to hold what is due")
+        })
     }
 
     /// Returns the details that may be recorded with a charge's payment.

@@ -6,8 +6,8 @@ use stampede_consensus::admission::PriorityClass;
 use stampede_domain as domain;
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerView as _, PaymentName, Refund, Refusal,
-    Reply, ReversedPayment, Role, Rupiah, doubt,
+    Caller, Command, Credential, LedgerView as _, PaymentName, Refund, Refusal, Reply,
+    ReversedPayment, Role, Rupiah, doubt,
 };
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::ledger_node::LedgerNode;
@@ -31,17 +31,6 @@ fn payment_of(command: &Command) -> Option<&PaymentName> {
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
-    /// Whether the feature level lets the ledger store callers, fees, aliases and reversals.
-    pub(super) fn has_level_one(&self) -> bool {
-        self.handler.node().level() >= FeatureLevel::ONE
-    }
-
-    /// Whether the feature level lets the ledger store payment methods, disputes and failed
-    /// transfers.
-    pub(super) fn has_level_two(&self) -> bool {
-        self.handler.node().level() >= FeatureLevel::TWO
-    }
-
     /// Commits the commands of one notification in one log entry.
     pub async fn record(&self, commands: Vec<Command>, deadline: &Deadline) -> WebhookResponse {
         self.admit(commands.into_iter().map(|command| self.signed(command)).collect(), deadline)
@@ -86,14 +75,13 @@ impl<N: LedgerNode> WebhookServer<N> {
         ))
     }
 
-    /// Attributes a command to the gateway that signed the notification. The log stores callers
-    /// only from feature level 1 on.
+    /// Attributes a command to the gateway that signed the notification.
     fn signed(&self, command: Command) -> Command {
         let role = if self.handler.drill().is_some() { Role::Drill } else { Role::Gateway };
         match payment_of(&command)
             .map(|payment| Caller::new(role, payment.gateway.as_str(), Credential::SignedNotice))
         {
-            Some(Ok(gateway)) if self.has_level_one() => command.given_by(gateway),
+            Some(Ok(gateway)) => command.given_by(gateway),
             _ => command,
         }
     }
@@ -142,10 +130,6 @@ impl<N: LedgerNode> WebhookServer<N> {
         if reversal.refund_part == Rupiah::ZERO {
             return false;
         }
-        let level = self.handler.node().level();
-        if reversal.settles_refund && level < FeatureLevel::FIVE {
-            return false;
-        }
 
         let name = reversed.payment.clone();
         let place = reversal.place;
@@ -158,7 +142,8 @@ impl<N: LedgerNode> WebhookServer<N> {
             }
 
             let unpaid = Refund { settled: None, ..refund };
-            Ok(doubt::from_other_payments(view, level, &unpaid, &payment)?.is_some())
+            Ok(doubt::from_other_payments(view, view.feature_level()?, &unpaid, &payment)?
+                .is_some())
         };
         let read = self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await;
         read.ok().is_none_or(|(_, needs_review)| needs_review)

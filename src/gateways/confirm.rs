@@ -91,16 +91,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         if let ChargeSource::Snap(status) = &charge.origin {
             return Ok(Some((**status).clone()));
         }
-        let status = self.get_status(charge, deadline).await?;
-        let is_sole_link =
-            matches!(status, Some(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. })));
-        // Only the transaction's id links this status to the charge. Below feature level 1, the
-        // ledger cannot store that id as an alias, so one transaction could confirm two payments.
-        // Treat the charge as not found.
-        if is_sole_link && !self.has_level_one() {
-            return Ok(Some(ChargeStatus::NotFound));
-        }
-        Ok(status)
+        self.get_status(charge, deadline).await
     }
 
     /// Calls GET Status. Returns `None` if it is not configured.
@@ -160,16 +151,14 @@ impl<N: LedgerNode> WebhookServer<N> {
         Ok(None)
     }
 
-    /// Adds `details` to a `RecordPayment` command, as far as the feature level supports them.
+    /// Adds `details` to a `RecordPayment` command.
     pub(super) async fn with_details(
         &self,
         command: Command,
         mut details: PaymentDetails,
         deadline: &Deadline,
     ) -> Result<Command, WebhookResponse> {
-        let (Command::RecordPayment { payment, order, amount }, true) =
-            (command.clone(), self.has_level_one())
-        else {
+        let Command::RecordPayment { payment, order, amount } = command else {
             return Ok(command);
         };
         // A seller may list a fee without charging it. So if the buyer paid exactly the price,
@@ -177,7 +166,6 @@ impl<N: LedgerNode> WebhookServer<N> {
         if details.fee > Rupiah::ZERO && self.price_of(order, deadline).await? == Some(amount) {
             details.fee = Rupiah::ZERO;
         }
-        details.method = details.method.filter(|_| self.has_level_two());
         Ok(Command::record_payment(payment, order, amount, details))
     }
 
@@ -194,10 +182,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         else {
             return Ok(());
         };
-        let Some(price) = self
-            .price_of(*order, deadline)
-            .await?
-            .filter(|price| price < amount && self.has_level_one())
+        let Some(price) = self.price_of(*order, deadline).await?.filter(|price| price < amount)
         else {
             return Ok(());
         };

@@ -44,9 +44,8 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use bytes::Bytes;
-use stampede_consensus::Consistency;
 use stampede_domain::serial_code::SerialKey;
-use stampede_domain::{DrillId, FeatureLevel, Rupiah};
+use stampede_domain::{DrillId, Rupiah};
 use stampede_input::gateway::SnapService;
 use stampede_transport::connection::listener::Listener;
 use stampede_transport::connection::readiness::Readiness;
@@ -293,13 +292,8 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> Handled {
         let Received { notification, transfer, may_hide_fee, shared_request } = received;
 
-        // Catch up first if this node may have missed a rise of the feature level. At an outdated
-        // level, it would drop a payment's fee and aliases, or a reversal.
-        if self.handler.node().may_have_missed(FeatureLevel::TWO) {
-            let caught_up =
-                self.handler.read(Consistency::Linearizable, deadline.left(), |_| Ok(()));
-            caught_up.await.map_err(unavailable)?;
-        }
+        // A cluster that does not sell acknowledges nothing, so the gateway sends it all again.
+        self.handler.require_sales(deadline.left()).await.map_err(unavailable)?;
 
         if let Some(transfer) = transfer {
             return self.handle_transfer(transfer, deadline).await;
@@ -386,9 +380,11 @@ fn is_timeout(error: &axum::Error) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use stampede_consensus::{Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted};
-    use stampede_domain::Command;
+    use stampede_consensus::{
+        Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
+    };
     use stampede_domain::serial_keys::KeyRing;
+    use stampede_domain::{Command, FeatureLevel};
     use stampede_proto::v1;
     use stampede_transport::errors::Reason;
     use stampede_transport::ledger_node::ClusterNode;
@@ -426,8 +422,8 @@ mod tests {
             Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader })
         }
 
-        fn may_have_missed(&self, _: FeatureLevel) -> bool {
-            self.is_catching_up
+        fn level(&self) -> FeatureLevel {
+            if self.is_catching_up { FeatureLevel::BASE } else { FeatureLevel::LATEST }
         }
 
         fn client_address(&self, _: u64) -> Option<String> {

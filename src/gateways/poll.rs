@@ -49,7 +49,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             rounds.tick().await;
-            if !(polling.is_leader)() {
+            if !(polling.is_leader)() || !self.handler.node().level().sells() {
                 continue;
             }
             let now = LedgerTime(stampede_base::clock::unix_ms());

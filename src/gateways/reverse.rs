@@ -38,9 +38,6 @@ impl<N: LedgerNode> WebhookServer<N> {
         notification: &Notification,
         deadline: &mut Deadline,
     ) -> Handled {
-        if !self.has_level_one() {
-            return Ok(reversed(words));
-        }
         let Some(charge) = &notification.charge else {
             let Some(refund) = &notification.reversal else { return Ok(reversed(words)) };
             return self.handle_refund(words, refund, deadline).await;
@@ -125,9 +122,6 @@ impl<N: LedgerNode> WebhookServer<N> {
         let [by_transaction, by_name] =
             self.find_charge(subject, transaction.as_ref(), deadline).await?;
         if let Some(recorded) = by_transaction.filter(|it| it.payment.order == subject.order) {
-            if !self.has_level_one() {
-                return Ok(reversed(words));
-            }
             let command = Returned::WHOLE.as_reversal(None).command(recorded.payment.name);
             return Ok(self.record(vec![command], deadline).await);
         }
@@ -153,7 +147,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         let Some((subject, gross, returned)) = stated else { return Ok(reversed(words)) };
         let commands = if let Some(recorded) = self.find_notified(subject, deadline).await? {
             self.check_same_charge(words, subject, gross, None, &recorded.payment)?;
-            self.reversals(returned, &recorded.books(gross), false)?
+            Self::reversals(returned, &recorded.books(gross), false)?
         } else {
             let books = Books {
                 name: subject.name,
@@ -164,7 +158,7 @@ impl<N: LedgerNode> WebhookServer<N> {
             };
             let payment =
                 self.payment_command(subject, subject.name.clone(), gross, None, deadline).await?;
-            [vec![payment], self.reversals(returned, &books, false)?].concat()
+            [vec![payment], Self::reversals(returned, &books, false)?].concat()
         };
         Ok(self.submit_for(subject, commands, deadline).await)
     }

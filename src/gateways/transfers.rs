@@ -153,10 +153,6 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> Handled {
         let words = transfer.words.as_str();
         let (is_known, is_settled) = self.find_transfer(payment, transfer, deadline).await?;
-        if !self.has_level_two() {
-            let needs_review = transfer.is_dispute() || is_known;
-            return Ok(if needs_review { reversed(words) } else { ignored(words) });
-        }
         let name = payment.name.clone();
         let reference = transfer.reference.clone();
         let command = match transfer.kind {
@@ -217,9 +213,9 @@ impl<N: LedgerNode> WebhookServer<N> {
     /// Looks the notified link up at Xendit. The notification itself is not trusted, because its
     /// token does not authenticate the body.
     async fn handle_link(&self, link: &NotifiedLink, deadline: &mut Deadline) -> Handled {
-        let Some(links) = self.links.as_ref().filter(|_| self.has_level_two()) else {
-            let why = "a payout link is checked at Xendit, which needs \
-                       gateways.xendit_api_key_file and feature level 2";
+        let Some(links) = &self.links else {
+            let why =
+                "a payout link is checked at Xendit, which needs gateways.xendit_api_key_file";
             return Err(not_now(why.to_owned()));
         };
         let check = |until: Instant| links.check(link, until.duration_since(Instant::now()));

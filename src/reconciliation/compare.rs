@@ -6,8 +6,8 @@
 
 use std::ops::Range;
 
+use stampede_domain::OrderId;
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_domain::{FeatureLevel, OrderId};
 use stampede_input::gateway::{Source, parse_own_order};
 
 use super::movement::{Movement, Way};
@@ -72,9 +72,6 @@ pub(super) struct Scope {
     /// The amount of the smallest refund that names no payment. That refund may belong to any
     /// payment of at least this amount.
     pub(super) unplaced_refund_idr: Option<i64>,
-    /// The cluster's feature level. From level 1, a payment can have aliases. From level 2, a
-    /// second transaction with the same order id can be recorded under its own name.
-    pub(super) level: FeatureLevel,
 }
 
 /// The payments of one order that have no counterpart yet.
@@ -450,8 +447,7 @@ impl Scope {
         entry: &'a Entry,
         unpaired: &[&'a Recorded],
     ) -> Finding<'a> {
-        let is_second = self.level >= FeatureLevel::TWO
-            && order.ledger.iter().any(|it| self.is_second_transaction(order, entry, it));
+        let is_second = order.ledger.iter().any(|it| self.is_second_transaction(order, entry, it));
         let is_name_taken =
             !is_second && order.ledger.iter().any(|it| self.has_same_name(entry, it));
         // Look for an unpaired payment that may be this row's money under another name. Two kinds
@@ -479,21 +475,15 @@ impl Scope {
         }
     }
 
-    fn allows_aliases(&self) -> bool {
-        self.level >= FeatureLevel::ONE
-    }
-
     /// Returns the ids under which to record the row, starting with its name. `is_second` says that
     /// the ledger has another transaction under the row's order id.
     fn ids_to_record(&self, entry: &Entry, is_second: bool) -> Vec<String> {
-        let transaction = entry.transaction_id().filter(|_| self.allows_aliases());
-        let transaction = transaction.map(|id| id.to_ascii_lowercase());
+        let transaction = entry.transaction_id().map(|id| id.to_ascii_lowercase());
         match (&entry.notified_as, transaction) {
             (Some(_), Some(transaction)) if is_second => vec![transaction],
             (Some(id), Some(transaction)) => vec![id.clone(), transaction],
             (Some(id), None) => vec![id.clone()],
-            (None, _) if self.allows_aliases() => entry.linked_ids.clone(),
-            (None, _) => Vec::new(),
+            (None, _) => entry.linked_ids.clone(),
         }
     }
 

@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
-use stampede_domain::{FeatureLevel, OrderId};
+use stampede_domain::OrderId;
 use stampede_input::gateway::{Source, is_reserved_order_id};
 use stampede_input::table::Location;
 use stampede_proto::admin::{CorrectedEntry, manual_entry};
@@ -153,8 +153,7 @@ impl Intake {
         self.corrected.entry((paid.order_id, paid.amount_idr)).or_default().push(recorded);
     }
 
-    /// `level` is the cluster's feature level.
-    pub fn finish(mut self, level: FeatureLevel) -> io::Result<Reconciliation> {
+    pub fn finish(mut self) -> io::Result<Reconciliation> {
         self.unplaced
             .rest()
             .try_for_each(|(order, entry)| self.spool.add(&order, &Item::Statement(entry)))?;
@@ -162,7 +161,7 @@ impl Intake {
         let unplaced_refunds =
             if self.source == Source::Xendit { UnplacedRefunds::find(&sorted)? } else { None };
         let unplaced_refund_idr = unplaced_refunds.map(|refunds| refunds.smallest_idr);
-        let scope = Scope { source: self.source, period: self.period, unplaced_refund_idr, level };
+        let scope = Scope { source: self.source, period: self.period, unplaced_refund_idr };
         Ok(Reconciliation { scope, sorted, not_compared: self.not_compared, unplaced_refunds })
     }
 }
@@ -248,11 +247,7 @@ impl Reconciliation {
             order_id: order.to_owned(),
             amount_idr: entry.amount_idr,
             other_ids: ids.collect(),
-            method: entry
-                .method
-                .clone()
-                .filter(|_| self.scope.level >= FeatureLevel::TWO)
-                .unwrap_or_default(),
+            method: entry.method.clone().unwrap_or_default(),
             ..RecordPaymentRequest::default()
         })
     }

@@ -81,8 +81,7 @@ pub(crate) struct Entry {
     /// The payment's id in its notification, if the statement shows it for certain.
     pub(super) notified_as: Option<String>,
     /// The ids by which the ledger can recognise a later notification of this payment. They are
-    /// used from feature level 1 on, if `notified_as` is `None`. The payment is recorded under the
-    /// first id.
+    /// used if `notified_as` is `None`. The payment is recorded under the first id.
     pub(super) linked_ids: Vec<String>,
     /// A digest of the statement's own id of the payment, which is the same in a repeated row.
     pub(super) key: Option<String>,

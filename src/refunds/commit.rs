@@ -42,9 +42,9 @@ impl<N: LedgerNode> Refunder<N> {
         consistency: Consistency,
     ) -> Result<Option<Records>, Failure> {
         let name = name.clone();
-        let rules = self.rules();
+        let settings = self.settings;
         let read = move |view: &N::View| match payment_ids::find(view, &name)? {
-            Some(payment) => Records::read(view, payment, rules),
+            Some(payment) => Records::read(view, payment, settings),
             None => Ok(None),
         };
         let (_, records) = self.handler.read(consistency, CALL_DEADLINE_DEFAULT, read).await?;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
-use stampede_domain::{FeatureLevel, LedgerView, PaymentName, Place, Refund, Totals};
+use stampede_domain::{LedgerView, PaymentName, Place, Refund, Totals};
 use stampede_input::gateway::Source;
 use stampede_transport::ledger_node::LedgerNode;
 use tokio::task::JoinSet;
@@ -18,9 +18,9 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use crate::examine::Examined;
 use crate::progress::Progress;
-use crate::records::{Records, Rules};
+use crate::records::Records;
 use crate::schedule::{Pace, RefundFingerprint, Schedule};
-use crate::{Refunder, limits};
+use crate::{Refunder, Settings, limits};
 
 /// The conditions under which the leader works. If one changes, every refund is read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,7 +107,7 @@ impl<N: LedgerNode> Refunder<N> {
         (view, term): (N::View, Option<u64>),
         work: &mut Option<Work>,
     ) {
-        if self.handler.node().level() < FeatureLevel::TWO {
+        if !self.handler.node().level().sells() {
             return;
         }
         let Ok(totals) = view.totals().map_err(|error| self.handler.stop_for(error)) else {
@@ -173,11 +173,11 @@ impl<N: LedgerNode> Refunder<N> {
         from: Cursor,
         schedule: &mut Schedule,
     ) -> Cursor {
-        let rules = self.rules();
+        let settings = self.settings;
         let read = move || {
             let mut page = Vec::new();
             for refund in view.refunds_due(from.last_read, limits::REFUND_SCAN_PAGE)? {
-                let fingerprint = fingerprint_if_handled_by(source, &*view, &refund, rules)?;
+                let fingerprint = fingerprint_if_handled_by(source, &*view, &refund, settings)?;
                 page.push((refund.due, refund.payment, fingerprint));
             }
             Ok(page)
@@ -217,14 +217,14 @@ fn fingerprint_if_handled_by<V: LedgerView>(
     source: Source,
     view: &V,
     refund: &Refund,
-    rules: Rules,
+    settings: Settings,
 ) -> Result<Option<RefundFingerprint>, V::Error> {
     let has_link = refund.payout.open_attempt().is_some_and(|it| it.channel != Channel::Refund);
     if !has_link && refund.payment.gateway.as_str() != source.name() {
         return Ok(None);
     }
     let Some(payment) = view.payment(&refund.payment)? else { return Ok(None) };
-    let Some(records) = Records::read(view, payment, rules)? else { return Ok(None) };
+    let Some(records) = Records::read(view, payment, settings)? else { return Ok(None) };
     Ok((records.gateway_to_ask() == Some(source))
         .then(|| RefundFingerprint::from_records(&records)))
 }

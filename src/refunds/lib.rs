@@ -52,7 +52,6 @@ use tokio::time::Instant;
 
 pub use self::metrics::RefundMetrics;
 use self::midtrans::Midtrans;
-use self::records::Rules;
 use self::xendit::Xendit;
 
 /// The section `refunds` of the configuration.
@@ -131,10 +130,6 @@ impl<N: LedgerNode> Refunder<N> {
 
     fn deadline(&self) -> Instant {
         Instant::now() + self.settings.request_timeout
-    }
-
-    fn rules(&self) -> Rules {
-        Rules { level: self.handler.node().level(), settings: self.settings }
     }
 }
 

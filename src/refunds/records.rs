@@ -6,7 +6,7 @@ use stampede_domain::doubt;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{Attempt, Channel};
 use stampede_domain::refund::status::{Payer, RefundContext, RefundStatus};
-use stampede_domain::{FeatureLevel, LedgerTime, LedgerView, Payment, Refund};
+use stampede_domain::{LedgerTime, LedgerView, Payment, Refund};
 use stampede_input::gateway::Source;
 use stampede_transport::wire;
 
@@ -26,13 +26,6 @@ pub(crate) enum Phase<'a> {
     Paid,
 }
 
-/// What a node's decisions depend on, besides the ledger and the gateway.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Rules {
-    pub(crate) level: FeatureLevel,
-    pub(crate) settings: Settings,
-}
-
 /// The records of one refund, all read from one state of the ledger.
 #[derive(Debug, Clone)]
 pub(crate) struct Records {
@@ -46,7 +39,7 @@ pub(crate) struct Records {
     pub(crate) has_valid_stamps: bool,
     /// The doubt that the ledger derives from the order's other payments.
     pub(crate) doubt: Option<Obstacle>,
-    pub(crate) rules: Rules,
+    pub(crate) settings: Settings,
 }
 
 impl Records {
@@ -54,7 +47,7 @@ impl Records {
     pub(crate) fn read<V: LedgerView>(
         view: &V,
         payment: Payment,
-        rules: Rules,
+        settings: Settings,
     ) -> Result<Option<Self>, V::Error> {
         let Some(refund) = view.refund(&payment.name)? else { return Ok(None) };
         let totals = view.totals()?;
@@ -65,7 +58,7 @@ impl Records {
         let issuing = order.as_ref().map_or(Ok(None), |it| doubt::issuing_payment(view, it))?;
         let first_payment = issuing.filter(|first| first.name != payment.name);
         let has_valid_stamps = order.is_some_and(|order| order.valid_stamps() > 0);
-        let doubt = doubt::from_other_payments(view, rules.level, &refund, &payment)?;
+        let doubt = doubt::from_other_payments(view, view.feature_level()?, &refund, &payment)?;
         Ok(Some(Self {
             payment,
             refund,
@@ -74,7 +67,7 @@ impl Records {
             first_payment,
             has_valid_stamps,
             doubt,
-            rules,
+            settings,
         }))
     }
 
@@ -114,7 +107,7 @@ impl Records {
 
     /// Whether `event` is so recent that a gateway's status may not show it yet.
     pub(crate) fn is_within_lag(&self, event: LedgerTime) -> bool {
-        self.time_since(event) < self.rules.settings.status_lag
+        self.time_since(event) < self.settings.status_lag
     }
 
     /// Returns the gateway that the leader has to ask about this refund, if any.

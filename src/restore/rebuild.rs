@@ -68,10 +68,6 @@ impl<'a> Rebuild<'a> {
         inquiry: &mut Inquiry<'_>,
     ) -> Result<Self, Failure> {
         let options = inquiry.options;
-        if (options.holds_traffic || options.is_rehearsal) && !has_recovery_rules() {
-            let message = "--hold and --rehearsal need feature level 2, which this program lacks";
-            return Err(Failure::new(Code::Usage, message, "use a newer version of stampede"));
-        }
         let dir = RestoredDir::create(&node.data_dir, node.node_id).map_err(failure)?;
         let file = options
             .discarded_file
@@ -191,10 +187,7 @@ impl<'a> Rebuild<'a> {
         let restored_at_index = self.record_restore(term, &loss, &inquiry.evidence).await?;
         let mut writes = inquiry.evidence.writes.take().expect("`start` has set it");
         writes.write(&self.dir.ledger().view(), &self.node.keys)?;
-        if !loss.terms.is_rehearsal
-            && has_recovery_rules()
-            && !RestoreBug::RestoreLeavesNoMark.is_active()
-        {
+        if !loss.terms.is_rehearsal && !RestoreBug::RestoreLeavesNoMark.is_active() {
             self.dir.note_attempt(&cluster_id).map_err(failure)?;
             let successor = self.successor(&cluster_id, &loss)?;
             let Takeover { lease, recorded_in, notes } = chain.take(&successor).await?;
@@ -226,15 +219,10 @@ impl<'a> Rebuild<'a> {
             inquiry.follow_leases(own_target, &self.trail(), &self.dir.scratch()).await?;
         if !is_rehearsal {
             inquiry.check_stopped(self.node, &chain).await?;
-            if has_recovery_rules() {
-                chain.probe().await;
-            }
+            chain.probe().await;
             inquiry.warn_of_configuration(self.node, &chain);
         }
-        let mut leases = inquiry.lease_findings(&chain);
-        if !has_recovery_rules() {
-            leases.doubt = Some("this program lacks feature level 2".to_owned());
-        }
+        let leases = inquiry.lease_findings(&chain);
         let loss =
             Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, inquiry.options)?;
         self.node.check_keys(loss.keys.iter().map(hex::encode), "the old cluster")?;
@@ -255,7 +243,7 @@ impl<'a> Rebuild<'a> {
         let cluster_entry = |command| {
             EntryBody::Commands(CommandBatch::of_cluster(loss.kept.totals.ledger_time, command))
         };
-        let level = supported_level().max(FeatureLevel::ONE);
+        let level = supported_level();
         if loss.kept.meta.cluster.level < level {
             self.append(term, cluster_entry(ClusterCommand::RaiseLevel { level })).await?;
         }
@@ -272,17 +260,15 @@ impl<'a> Rebuild<'a> {
         // The order matters. Failed transfers and reversals go before `Begin`, because `Begin` may
         // put traffic on hold, and the ledger then refuses them. Lost payouts go after `Begin`,
         // because the ledger accepts them only during a recovery.
-        for failed in evidence.failures.iter().filter(|_| has_recovery_rules()) {
+        for failed in &evidence.failures {
             self.repeat_if_kept(term, failed).await?;
         }
         for reversal in &evidence.reversals {
             self.repeat_if_due(term, reversal).await?;
         }
-        if has_recovery_rules() {
-            self.append_commands(term, &[RecoveryCommand::Begin(loss.terms).into()]).await?;
-            for payout in evidence.payouts.iter().filter(|_| !loss.terms.is_rehearsal) {
-                self.repeat_if_due(term, payout).await?;
-            }
+        self.append_commands(term, &[RecoveryCommand::Begin(loss.terms).into()]).await?;
+        for payout in evidence.payouts.iter().filter(|_| !loss.terms.is_rehearsal) {
+            self.repeat_if_due(term, payout).await?;
         }
         for revocation in &loss.revocations {
             self.append(term, cluster_entry(*revocation)).await?;
@@ -403,12 +389,6 @@ impl<'a> Rebuild<'a> {
             lease_stamps: self.node.lease_stamps,
         })
     }
-}
-
-/// Whether this program has feature level 2. It lacks the level only when it simulates an older
-/// one.
-fn has_recovery_rules() -> bool {
-    supported_level() >= FeatureLevel::TWO
 }
 
 /// Converts an error of the new directory.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use stampede_domain::caller::ShortText;
-use stampede_domain::{Caller, FeatureLevel, LedgerTime, limits};
+use stampede_domain::{Caller, FeatureLevel, LedgerTime, LevelTooLow, limits};
 
 use crate::access::life_cycle::LifeCycleChange;
 use crate::access::{AccessChange, AccessRefusal, AccessState};
@@ -53,6 +53,33 @@ pub enum ClusterCommand {
 }
 
 impl ClusterCommand {
+    /// The lowest level at which any node may submit a [record](Self::is_record).
+    pub const RECORDS_LEVEL: FeatureLevel = FeatureLevel::TWO;
+
+    /// Returns the command in the form that a log of `level` can hold, which may lack the id of the
+    /// caller's credential. Unlike the ledger's commands, these are proposed at every level.
+    ///
+    /// # Errors
+    /// Such a log cannot hold the command in any form.
+    pub fn storable_at(self, level: FeatureLevel) -> Result<Self, LevelTooLow> {
+        let storable = |caller: Caller| {
+            let caller =
+                if caller.level() <= level { caller } else { caller.with_credential_id(None) };
+            level.require(caller.level()).map(|()| caller)
+        };
+
+        Ok(match self {
+            Self::ChangeAccess { change, caller } => {
+                level.require(change.level())?;
+                Self::ChangeAccess { change, caller: caller.map(storable).transpose()? }
+            }
+            Self::RecordRequest { request, caller } => {
+                Self::RecordRequest { request, caller: storable(caller)? }
+            }
+            Self::IssueToken { .. } | Self::AdmitNode { .. } | Self::RaiseLevel { .. } => self,
+        })
+    }
+
     #[must_use]
     pub const fn caller(&self) -> Option<&Caller> {
         match self {
@@ -384,6 +411,30 @@ mod tests {
             admitted(4),
             "the node may have missed the response"
         );
+    }
+
+    #[test]
+    fn command_has_only_what_its_level_can_store() {
+        use stampede_domain::{Credential, Role};
+
+        let named = Caller::new(Role::Admin, "ops", Credential::ApiKey).unwrap();
+        let identified = named.with_credential_id(Some([1; 8]));
+        let request = ShortText::new("remove member 3").unwrap();
+        let record = |caller| ClusterCommand::RecordRequest { request, caller };
+        let change = |change, caller| ClusterCommand::ChangeAccess { change, caller: Some(caller) };
+        let create = AccessChange::CreateKey { id: [1; 8], secret: [2; 32], holder: named };
+        let key_use = LifeCycleChange::RecordKeyUse { id: [1; 8], at: NOW }.into();
+
+        for (command, at_level_one) in [
+            (record(identified), Some(record(named))),
+            (change(create, identified), Some(change(create, named))),
+            (change(key_use, identified), None),
+        ] {
+            assert_eq!(command.storable_at(FeatureLevel::BASE).ok(), None);
+            assert_eq!(command.storable_at(FeatureLevel::ONE).ok(), at_level_one);
+            assert_eq!(command.storable_at(FeatureLevel::TWO), Ok(command));
+        }
+        assert_eq!(issue(1).storable_at(FeatureLevel::BASE), Ok(issue(1)));
     }
 
     #[test]

@@ -78,13 +78,6 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
         FeatureLevel::BASE
     }
 
-    /// Whether this node is below `level` and still catching up, so that the cluster may already be
-    /// at that level. The compatibility promise does not cover this method.
-    #[doc(hidden)]
-    fn may_have_missed(&self, _level: FeatureLevel) -> bool {
-        false
-    }
-
     /// Notes that a call to this gateway has failed. The compatibility promise does not cover this
     /// method.
     #[doc(hidden)]
@@ -158,10 +151,6 @@ where
 
     fn level(&self) -> FeatureLevel {
         Self::level(self)
-    }
-
-    fn may_have_missed(&self, level: FeatureLevel) -> bool {
-        !self.has_caught_up() && Self::level(self) < level
     }
 
     fn suspect_gateway(&self, name: &str) {

@@ -19,8 +19,8 @@ mod worker;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use stampede_domain::LedgerView as _;
 use stampede_domain::portal::{Endpoint, EndpointState, PortalName};
-use stampede_domain::{FeatureLevel, LedgerView as _};
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use stampede_transport::events::Feed;
 use stampede_transport::handler::Handler;
@@ -108,7 +108,7 @@ impl Deliveries {
     async fn survey(&self) -> Option<(u64, Vec<(bool, Endpoint)>)> {
         let node = self.handler.node();
         let status = node.status();
-        if !status.leads() || node.level() < FeatureLevel::TWO || node.ledger_differs() {
+        if !status.leads() || !status.level.sells() || node.ledger_differs() {
             return Some((status.term, Vec::new()));
         }
 

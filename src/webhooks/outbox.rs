@@ -77,14 +77,6 @@ fn backoff_ms(earlier: u32) -> u64 {
         .min(DELIVERY_BACKOFF_MS_MAX)
 }
 
-/// Returns the progress in a form for feature level 2, which cannot record an overflow. The cursor
-/// moves back to the overflow's first event, so that a new leader skips nothing.
-pub(super) fn without_overflow(progress: DeliveryProgress) -> DeliveryProgress {
-    let starts = progress.overflow.iter().map(|range| range.first.position);
-    let cursor = starts.fold(progress.cursor, FeedPosition::min);
-    DeliveryProgress { cursor, overflow: Vec::new(), ..progress }
-}
-
 impl<E: Deliverable> Outbox<E> {
     pub(super) fn new(progress: &DeliveryProgress) -> Self {
         Self {
@@ -579,18 +571,6 @@ mod tests {
         assert!(!run.received.contains(&300));
         run.run(HOUR_MS, 60_000, respond);
         assert!(run.received.contains(&300));
-    }
-
-    #[test]
-    fn level_two_keeps_the_cursor_at_the_overflow_and_still_sends_later_events() {
-        let mut run = Run::of(1_999);
-        run.run(2_000, 10, refuse_expired);
-        let recorded = without_overflow(run.outbox.progress());
-        assert_eq!(recorded.cursor.log_index, DELIVERY_FAILURES_MAX as u64);
-        run.outbox = Outbox::new(&recorded);
-        run.events = 2_000;
-        run.run(2_000, 10, refuse_expired);
-        assert_eq!(run.received, BTreeSet::from([999, 1_999]));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use stampede_domain::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointState, EndpointTarget,
     FeedPosition, PortalCommand, PortalName,
 };
-use stampede_domain::{FeatureLevel, LedgerView as _, Outcome};
+use stampede_domain::{LedgerView as _, Outcome};
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use stampede_transport::errors::Failure;
 use stampede_transport::events::{Event, EventPage, Reader};
@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::Deliveries;
-use super::outbox::{Deliverable, Outbox, without_overflow};
+use super::outbox::{Deliverable, Outbox};
 use super::sender::{Failed, Sender};
 use crate::limits;
 
@@ -285,11 +285,8 @@ impl Worker {
 
     /// Records the progress, if there is any. Returns whether this worker goes on.
     async fn record(&mut self) -> bool {
-        let mut progress = self.outbox.progress();
+        let progress = self.outbox.progress();
         let failed_events = progress.failed_events();
-        if self.node.handler.node().level() < FeatureLevel::THREE {
-            progress = without_overflow(progress);
-        }
         let Endpoint { portal, version, revision, .. } = self.endpoint;
         let lag_ms = self.outbox.oldest().map_or(0, |event| {
             clock::unix_ms().saturating_sub(event.message.time_ms.unsigned_abs())

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use stampede_domain::FeatureLevel;
+use stampede_consensus::MemberError;
 use stampede_domain::caller::ShortText;
 use stampede_proto::admin::repair_service_server::RepairService;
 use stampede_proto::admin::{GiveUpMembersRequest, GiveUpMembersResponse};
@@ -62,15 +62,17 @@ impl Members {
         context: CallContext,
     ) -> Result<(), Failure> {
         let node = self.handler.node();
-        let Some(caller) = context.caller.filter(|_| node.level() >= FeatureLevel::TWO) else {
+        let Some(caller) = context.caller else {
             return Ok(());
         };
         for member in members {
             let request = format!("give up member {member}");
             let request = ShortText::new(&request).expect("a request is a few words and a node id");
-            node.record(ClusterCommand::RecordRequest { request, caller }, context.left())
-                .await
-                .map_err(|error| self.failure(error))?;
+            let record = ClusterCommand::RecordRequest { request, caller };
+            match node.record(record, context.left()).await {
+                Ok(()) | Err(MemberError::LevelTooLow(_)) => {}
+                Err(error) => return Err(self.failure(error)),
+            }
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use stampede_admin::limits::LEASE_TICK;
 use stampede_base::exit::Failure;
 use stampede_domain::description::Effect;
 use stampede_domain::recovery::SerialLeases;
-use stampede_domain::{FeatureLevel, LedgerView as _, OrderId, Series, SeriesCode};
+use stampede_domain::{LedgerView as _, OrderId, Series, SeriesCode};
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use tokio::time::{Instant, sleep};
 
@@ -50,7 +50,6 @@ impl<'a> Keeper<'a> {
                     LEASE_TICK
                 }
                 _ => {
-                    self.task.stats.awaits_upgrade.store(false, Ordering::Relaxed);
                     *self.task.stats.lease_failure.lock() = None;
                     LEASE_IDLE_TICK
                 }
@@ -115,12 +114,10 @@ impl<'a> Keeper<'a> {
     async fn lead(&mut self, term: u64, leases: &SerialLeases, series: &[Series]) {
         let stats = &self.task.stats;
         let interval = self.task.settings.poll_interval;
-        let awaits_upgrade = self.task.node.ledger().meta().cluster.level < FeatureLevel::TWO;
-        stats.awaits_upgrade.store(awaits_upgrade, Ordering::Relaxed);
         let is_settled = self.settled.is_some_and(|(settled_term, revision, at)| {
             settled_term == term && revision == leases.revision && at.elapsed() < interval
         });
-        let must_wait = awaits_upgrade || Instant::now() < self.retry_at;
+        let must_wait = !self.task.node.level().sells() || Instant::now() < self.retry_at;
         if must_wait || (is_settled && !self.is_short(series)) {
             return;
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use metrics::{Counter, counter};
 use parking_lot::Mutex;
@@ -24,8 +24,6 @@ pub struct LeaseStats {
     pub(super) failures: Counter,
     /// The recent sales rate of each series, in stamps per second.
     pub(super) rates: Mutex<BTreeMap<SeriesCode, f64>>,
-    /// Whether this node leads, and the cluster's feature level is too low for leases.
-    pub(super) awaits_upgrade: AtomicBool,
     /// On the leader: why the last attempt to keep the lease failed.
     pub(super) lease_failure: Mutex<Option<Failure>>,
     /// Why the last attempt to read the target's evidence failed.
@@ -45,7 +43,6 @@ impl LeaseStats {
             hints: Arc::default(),
             failures,
             rates: Mutex::default(),
-            awaits_upgrade: AtomicBool::default(),
             lease_failure: Mutex::default(),
             check_failure: Mutex::default(),
             write_failure: Mutex::default(),
@@ -87,14 +84,10 @@ impl LeaseStats {
                 &it.next,
             )
         });
-        let upgrade = self.awaits_upgrade.load(Ordering::Relaxed).then(|| {
-            let next = "upgrade every node, then run `stampede upgrade finalize`";
-            problem("lease_level", "serial leases wait for feature level 2".to_owned(), next)
-        });
         let pending = (hears_leader && self.is_held()).then(|| {
             let description = "a node is comparing its history with the backup target".to_owned();
             problem(HISTORY_PENDING, description, "wait for it with `stampede health --wait`")
         });
-        [lease, check, upgrade, pending].into_iter().flatten().collect()
+        [lease, check, pending].into_iter().flatten().collect()
     }
 }

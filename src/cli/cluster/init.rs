@@ -7,6 +7,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_domain::FeatureLevel;
 use stampede_operations::health::assessment::{
     backup_warning, is_restored_and_waiting, is_uninitialized,
 };
@@ -24,7 +25,7 @@ use crate::connection::{Call, Servers};
 use crate::limits::{CLI_ATTEMPT_TIMEOUT, HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
 use crate::output::{self, note};
 
-const FINALIZE: &str = "stampede upgrade finalize";
+pub(super) const FINALIZE: &str = "stampede upgrade finalize";
 
 #[derive(Debug, Args)]
 pub(crate) struct InitArgs {
@@ -168,9 +169,10 @@ async fn raise_level(
         let levels = at_founder
             .send(&read, MemberServiceClient::get_upgrade_status, &GetUpgradeStatusRequest {})
             .await?;
-        let has_old_member = levels.members.iter().any(|it| it.supported_level == Some(0));
-        if levels.level > 0 || has_old_member {
-            if levels.level < levels.target_level {
+        if levels.level > 0 {
+            if !FeatureLevel(levels.level).sells() {
+                note!("warning: the cluster sells nothing until you run `{FINALIZE}`");
+            } else if levels.level < levels.target_level {
                 note!(
                     "the cluster is at feature level {}, below this node's: see `stampede upgrade \
                      status`",

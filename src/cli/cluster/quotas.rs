@@ -4,7 +4,6 @@
 //! that an operator has set.
 
 use clap::Args;
-use stampede_admin::limits::INITIAL_LEVEL_TIMEOUT;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::portal::Limit;
 use stampede_input::typed;
@@ -12,10 +11,9 @@ use stampede_proto::admin::quota_service_client::QuotaServiceClient as Client;
 use stampede_proto::admin::{ListQuotasRequest, QuotaTerms, SetQuotaRequest};
 use stampede_transport::limits::{SAMPLE_ACCOUNT_STAMPS_MAX, SAMPLE_PORTAL_STAMPS_MAX};
 use stampede_transport::wire::portals::quota_limit;
-use tokio::time::{Instant, sleep};
 
+use super::init::FINALIZE;
 use crate::connection::{Call, Servers};
-use crate::limits::HEALTH_POLL_INTERVAL;
 use crate::output::note;
 
 /// The limits of the demo, and of the samples in `cluster-config/`.
@@ -72,30 +70,15 @@ impl FirstQuotas {
         let request = SetQuotaRequest { portal: String::new(), terms: Some(terms) };
         let again = format!("stampede portal quota set {}", self.flags());
         let call = Call::write("setting its limits", "stampede portal quota list", &again);
-        // Retry while the feature level is too low. On a busy machine, `Init` responds before the
-        // cluster has raised its level.
-        let deadline = Instant::now() + INITIAL_LEVEL_TIMEOUT;
-        loop {
-            let Err(failure) = admins.send(&call, Client::set_quota, &request).await else {
-                return Ok(());
-            };
-            let is_too_early = failure.message.ends_with("(LEVEL_TOO_LOW)");
-            if !is_too_early || Instant::now() >= deadline {
-                let first = if is_too_early {
-                    "stampede upgrade finalize"
-                } else {
-                    "stampede portal quota list"
-                };
-                let message =
-                    format!("the cluster is initialised, but it failed at {}", failure.message);
-                return Err(Failure::new(
-                    Code::Failed,
-                    message,
-                    format!("run `{first}`, and then `{again}`"),
-                ));
-            }
-            sleep(HEALTH_POLL_INTERVAL).await;
-        }
+        admins.send(&call, Client::set_quota, &request).await.map(drop).map_err(|failure| {
+            let is_unfinalized = failure.next.contains(FINALIZE);
+            let first = if is_unfinalized { FINALIZE } else { "stampede portal quota list" };
+            Failure::new(
+                Code::Failed,
+                format!("the cluster is initialised, but it failed at {}", failure.message),
+                format!("run `{first}`, and then `{again}`"),
+            )
+        })
     }
 
     /// Sets the limits in a restored cluster, unless the restored ledger already has default

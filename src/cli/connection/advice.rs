@@ -170,9 +170,13 @@ pub(super) fn about_sealing(reason: &str) -> Option<(Code, &'static str)> {
     })
 }
 
-/// Advice on the refusals of a restored cluster, and of serial leases.
+/// Advice on the refusals of a restored or unfinalized cluster, and of serial leases.
 pub(super) fn after_restore(reason: &str) -> Option<(Code, &'static str)> {
     Some(match reason {
+        "NOT_FINALIZED" => (
+            Code::TimedOut,
+            "repeat the command after an operator has run `stampede upgrade finalize`",
+        ),
         "TRAFFIC_HELD" => (
             Code::TimedOut,
             "repeat the command after an operator has run `stampede recover resume`",

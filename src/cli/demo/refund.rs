@@ -3,10 +3,8 @@
 //! The order is issued no stamps, so the user's first purchase still gets the first serial number.
 
 use stampede_base::exit::{Code, Failure};
-use stampede_domain::FeatureLevel;
-use stampede_proto::admin::member_service_client::MemberServiceClient;
 use stampede_proto::admin::refund_service_client::RefundServiceClient;
-use stampede_proto::admin::{GetUpgradeStatusRequest, RefundPolicy, SetRefundPolicyRequest};
+use stampede_proto::admin::{RefundPolicy, SetRefundPolicyRequest};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use stampede_proto::v1::{
     CancelOrderRequest, GetPaymentRequest, PlaceOrderRequest, RecordPaymentRequest,
@@ -26,7 +24,6 @@ pub(super) async fn prepare(
     admins: &Servers,
     clients: &Servers,
 ) -> Result<RecordPaymentRequest, Failure> {
-    wait_for_feature_level(admins).await?;
     let call = Call::write("preparing a refund", "stampede settings get", "stampede demo");
     let policy = RefundPolicy {
         version: 1,
@@ -63,23 +60,6 @@ pub(super) async fn prepare(
         method,
         ..Default::default()
     })
-}
-
-/// Waits for feature level 2, because on a busy machine `Init` responds before the new cluster has
-/// raised its level. A timeout is not an error here: the next call is then refused with the cause.
-async fn wait_for_feature_level(admins: &Servers) -> Result<(), Failure> {
-    let call = Call::read("reading the feature level");
-    let deadline = Instant::now() + START_TIMEOUT;
-    while Instant::now() < deadline
-        && admins
-            .send(&call, MemberServiceClient::get_upgrade_status, &GetUpgradeStatusRequest {})
-            .await?
-            .level
-            < FeatureLevel::TWO.0
-    {
-        sleep(POLL).await;
-    }
-    Ok(())
 }
 
 /// Records the payment, and reports when the ledger shows its refund as paid.

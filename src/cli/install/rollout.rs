@@ -34,6 +34,9 @@ pub(super) async fn run(global: &Global, args: &InstallArgs) -> Result<(), Failu
     }
 
     let mut rollout = Rollout::plan(&site, cluster, survey, listing)?;
+    if rollout.node_updates().any(Update::changes_program) {
+        rollout.before.check_finalized()?;
+    }
     // Expired certificates keep the installer out too, and renewing them restarts nothing.
     if !rollout.only_renews() {
         rollout.check_contact(&rollout.before).await?;

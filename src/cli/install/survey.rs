@@ -1,7 +1,9 @@
 //! The state of the nodes at one time, and the rule for when one of them may be restarted.
 
 use stampede_base::exit::Failure;
+use stampede_domain::FeatureLevel;
 use stampede_operations::health::assessment::check_quorum_without;
+use stampede_operations::health::waiting::has_stores;
 use stampede_proto::admin::{GetStatusResponse, Member, NodeRole};
 
 use super::changes::refuse;
@@ -61,7 +63,26 @@ impl Survey {
     }
 
     pub(super) fn sells(&self) -> bool {
-        self.0.iter().any(|node| node.is_ready)
+        self.0.iter().any(|node| node.is_ready && FeatureLevel(node.status.level).sells())
+    }
+
+    /// Refuses a rolling upgrade of a cluster at whose level this release does not sell. Each
+    /// upgraded node would refuse its share of the writes, and then no node would sell.
+    pub(super) fn check_finalized(&self) -> Result<(), Failure> {
+        let statuses = self.0.iter().map(|node| &node.status);
+        let members = statuses.filter(|it| has_stores(it) && it.role() != NodeRole::Uninitialized);
+        match members.map(|status| FeatureLevel(status.level)).max() {
+            Some(level) if !level.sells() => refuse(
+                format!(
+                    "the cluster is at feature level {level}, but a rolling upgrade needs level {}",
+                    FeatureLevel::SELLING
+                ),
+                "if the nodes run release 0.6.0 or later, run `stampede upgrade finalize` first, \
+                 which cannot be undone; otherwise stop every node with systemctl, run the \
+                 installer again, and then finalize",
+            ),
+            _ => Ok(()),
+        }
     }
 
     pub(super) fn leads(&self, host: &str) -> bool {
@@ -132,6 +153,7 @@ impl Survey {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use stampede_base::exit::Code;
     use stampede_proto::admin::Problem;
 
     use super::*;
@@ -161,6 +183,7 @@ pub(super) mod tests {
                 role: NodeRole::Follower.into(),
                 members: members.clone(),
                 hears_leader: state != 'c',
+                level: FeatureLevel::SELLING.0,
                 draining: state == 'd',
                 other_serial_key: state == 'k',
                 ..GetStatusResponse::default()
@@ -168,6 +191,34 @@ pub(super) mod tests {
             Node { host: format!("n{node_id}"), status, is_ready: matches!(state, 'r' | 'b') }
         });
         Survey(nodes.collect())
+    }
+
+    fn at_levels(levels: [u32; 3]) -> Survey {
+        let mut survey = survey("rrr");
+        survey.0.iter_mut().zip(levels).for_each(|(node, level)| node.status.level = level);
+        survey
+    }
+
+    #[test]
+    fn rolling_upgrade_needs_a_level_that_sells() {
+        let unfinalized = at_levels([4, 4, 4]);
+        let refusal = unfinalized.check_finalized().unwrap_err();
+        assert_eq!(refusal.code, Code::RefusedForSafety);
+        assert!(refusal.message.contains("level 4, but a rolling upgrade needs level 5"));
+        assert!(refusal.next.contains("`stampede upgrade finalize`"));
+        assert!(!unfinalized.sells(), "so the installer does not wait for a sealer to be ready");
+
+        let with_lagging_node = at_levels([0, 5, 5]);
+        assert!(with_lagging_node.check_finalized().is_ok() && with_lagging_node.sells());
+    }
+
+    #[test]
+    fn stopped_or_unformed_cluster_may_get_another_program() {
+        assert!(survey("---").check_finalized().is_ok());
+
+        let mut unformed = at_levels([0, 0, 0]);
+        unformed.0.iter_mut().for_each(|node| node.status.set_role(NodeRole::Uninitialized));
+        assert!(unformed.check_finalized().is_ok());
     }
 
     #[test]

@@ -21,10 +21,8 @@ pub(super) mod webhook;
 
 use serde_json::{Value, json};
 use stampede_base::exit::{Failure, has_reason};
-use stampede_domain::FeatureLevel;
-use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_proto::admin::GetRefundPolicyRequest;
 use stampede_proto::admin::refund_service_client::RefundServiceClient;
-use stampede_proto::admin::{GetRefundPolicyRequest, GetStatusRequest};
 use stampede_proto::v1::{PresentState, Receipt};
 
 use super::Global;
@@ -70,17 +68,6 @@ fn describe_present(present: Option<PresentState>) -> Record {
 /// Returns the output field with the recovery receipt of a sale or a stamping.
 fn describe_recovery_receipt(text: String) -> (&'static str, Value) {
     ("recovery_receipt", json!(Some(text).filter(|text| !text.is_empty())))
-}
-
-async fn feature_level(global: &Global) -> Result<FeatureLevel, Failure> {
-    let call = Call::read("reading the feature level");
-    Ok(FeatureLevel(
-        global
-            .admins()
-            .send(&call, AdminServiceClient::get_status, &GetStatusRequest {})
-            .await?
-            .level,
-    ))
 }
 
 /// Returns the log index of the ledger's present state. A claim, a retry or an approval states it,

@@ -5,14 +5,10 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
-use stampede_domain::FeatureLevel;
 use stampede_input as input;
 use stampede_input::typed;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
-use stampede_proto::admin::member_service_client::MemberServiceClient;
-use stampede_proto::admin::{
-    GetUpgradeStatusRequest, ListSeriesRequest, OpenSeriesRequest, Series,
-};
+use stampede_proto::admin::{ListSeriesRequest, OpenSeriesRequest, Series};
 
 use super::describe_commit_info;
 use crate::connection::Call;
@@ -114,11 +110,6 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
         payment_window_ms: i64::try_from(args.payment_window.as_millis()).unwrap_or(i64::MAX),
         floor: args.floor,
     };
-    if args.floor.is_some() {
-        // Check that the cluster supports floors. An older node would ignore the floor, and issue
-        // the numbers below it.
-        require_floors(global).await?;
-    }
     let opened = global.admins().send(&call, Client::open_series, &message).await?;
     let mut record = vec![("series", json!(args.code)), ("capacity", json!(args.capacity))];
     record.extend(describe_commit_info(opened.receipt));
@@ -135,17 +126,6 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
         );
     }
     Ok(())
-}
-
-async fn require_floors(global: &Global) -> Result<(), Failure> {
-    let call = Call::read("reading the feature level");
-    let admins = global.admins();
-    let request = GetUpgradeStatusRequest {};
-    let status = admins.send(&call, MemberServiceClient::get_upgrade_status, &request);
-    let level = FeatureLevel(status.await?.level);
-    level
-        .require(FeatureLevel::ONE)
-        .map_err(|error| Failure::new(Code::Failed, error.to_string(), "or leave --floor out"))
 }
 
 pub(super) async fn fetch(global: &Global) -> Result<Vec<Series>, Failure> {

@@ -4,7 +4,6 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
-use stampede_domain::FeatureLevel;
 use stampede_input::table::Mapping;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::recovery_service_client::RecoveryServiceClient;
@@ -16,10 +15,8 @@ use stampede_proto::admin::{
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{GetPaymentRequest, Payment};
 use stampede_reconciliation::payouts::{Ledger, Payout};
-use tokio::sync::OnceCell;
 
 use super::approve::{self, Entry};
-use super::feature_level;
 use crate::connection::Call;
 use crate::output::Record;
 use crate::{Global, limits};
@@ -45,21 +42,16 @@ pub(super) fn describe(payout: &Payout) -> Record {
 /// The ledger behind `--admin` and `--server`.
 pub(super) struct RemoteLedger<'a> {
     global: &'a Global,
-    level: OnceCell<FeatureLevel>,
 }
 
 impl<'a> RemoteLedger<'a> {
     pub(super) fn new(global: &'a Global) -> Self {
-        Self { global, level: OnceCell::new() }
+        Self { global }
     }
 }
 
 impl Ledger for RemoteLedger<'_> {
     const ROWS_IN_FLIGHT: usize = limits::ROWS_IN_FLIGHT;
-
-    async fn feature_level(&self) -> Result<FeatureLevel, Failure> {
-        self.level.get_or_try_init(|| feature_level(self.global)).await.copied()
-    }
 
     async fn get_payment(&self, request: &GetPaymentRequest) -> Result<Payment, Failure> {
         let call = Call::read("reading the payment");

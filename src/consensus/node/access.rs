@@ -1,12 +1,14 @@
-//! API keys, revocations, and the audit record of requests. All need at least feature level 1.
+//! API keys, revocations, and the audit record of requests.
+//!
+//! They do not wait for a level that sells: each is proposed as far as the log can hold it.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
+use stampede_domain::Caller;
 use stampede_domain::caller::ShortText;
-use stampede_domain::{Caller, FeatureLevel};
 use stampede_storage::access::AccessChange;
 use stampede_storage::cluster::ClusterRefusal;
 use stampede_storage::codec::{cluster_command_from_proto, cluster_command_to_proto};
@@ -50,22 +52,21 @@ where
             .catch_up(deadline)
             .await
             .map_err(|error| self.member_error_from_read(&error))?;
-        self.level().require(change.level())?;
-        self.propose_cluster_command(ClusterCommand::ChangeAccess { change, caller }, deadline)
-            .await?;
+        let command = ClusterCommand::ChangeAccess { change, caller }.storable_at(self.level())?;
+        self.propose_cluster_command(command, deadline).await?;
         let applied = self.inner.ledger.meta().cluster.access;
         applied.check_applied(change).map_err(|refusal| ClusterRefusal::Access(refusal).into())
     }
 
     /// On any node: commits a command that only [records a fact](ClusterCommand::is_record). A
-    /// follower forwards it. Needs feature level 2. [`MemberError::InProgress`] means that the
-    /// leader holds its proposals.
+    /// follower forwards it. [`MemberError::InProgress`] means that the leader holds its proposals,
+    /// and [`MemberError::LevelTooLow`] that the log keeps no such records yet.
     pub async fn record(
         &self,
         command: ClusterCommand,
         within: Duration,
     ) -> Result<(), MemberError> {
-        self.level().require(FeatureLevel::TWO)?;
+        self.level().require(ClusterCommand::RECORDS_LEVEL)?;
         if self.inner.stopped.load(Ordering::Acquire) {
             return Err(MemberError::Stopped("consensus has stopped".to_owned()));
         }
@@ -124,7 +125,7 @@ where
     }
 
     /// On the leader: records who asks for a change of the cluster. It does nothing for an
-    /// anonymous caller, or at feature level 0.
+    /// anonymous caller, or if the log cannot hold the record.
     ///
     /// # Errors
     /// See [`MemberError`].
@@ -137,14 +138,10 @@ where
         caller: Option<Caller>,
         within: Duration,
     ) -> Result<(), MemberError> {
-        let Some(caller) = caller.filter(|_| self.level() >= FeatureLevel::ONE) else {
-            return Ok(());
-        };
+        let Some(caller) = caller else { return Ok(()) };
         let request = ShortText::new(request).expect("a request is a few words and node ids");
-        self.propose_cluster_command(
-            ClusterCommand::RecordRequest { request, caller },
-            TypeConfig::<RT>::now() + within,
-        )
-        .await
+        let record = ClusterCommand::RecordRequest { request, caller };
+        let Ok(record) = record.storable_at(self.level()) else { return Ok(()) };
+        self.propose_cluster_command(record, TypeConfig::<RT>::now() + within).await
     }
 }

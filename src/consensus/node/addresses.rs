@@ -14,7 +14,6 @@ use std::time::Duration;
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, ChangeMembers};
-use stampede_domain::FeatureLevel;
 use stampede_input::endpoint;
 use stampede_storage::proto::MemberNode;
 use stampede_storage::{LedgerStore, LogStore};
@@ -57,12 +56,6 @@ where
             to.peer_address.clear();
         }
         let plan = self.plan_addresses(&[to], deadline).await?;
-        // A move needs feature level 1, because a node of level 0 that lags behind the change would
-        // ban the moved node. `self.level()` is current here: `plan_addresses` has waited until all
-        // earlier entries were applied.
-        if !plan.moved.is_empty() {
-            self.level().require(FeatureLevel::ONE)?;
-        }
         let old = self.leadership().member(node_id).ok_or(MemberError::Unknown(node_id))?;
         let new = plan.moved.get(&node_id).unwrap_or(&old).clone();
         if new.peer_address != old.peer_address {

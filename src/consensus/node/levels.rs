@@ -25,13 +25,18 @@ use tokio::sync::oneshot;
 
 use super::Node;
 use super::membership::ChangeGuard;
-use crate::api::{PeerError, ReadError, SubmitError};
+use crate::api::{PeerError, ReadError, RetryReason, SubmitError};
 use crate::levels::{LevelSurvey, MemberLevels, NodeLevels};
 use crate::limits;
 use crate::members::MemberError;
 use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{LevelRequest, LevelResponse};
 use crate::types::{Member, TypeConfig};
+
+/// Returns the lowest level at which these commands may be proposed.
+pub(super) fn level_of(commands: &[Command]) -> FeatureLevel {
+    commands.iter().map(Command::level).fold(FeatureLevel::SELLING, Ord::max)
+}
 
 impl<RT, L, S, P> Node<RT, L, S, P>
 where
@@ -51,13 +56,14 @@ where
     /// everything that is proposed afterwards.
     ///
     /// # Errors
-    /// [`SubmitError::LevelTooLow`], or a retry if this node cannot learn the current level.
+    /// [`SubmitError::LevelTooLow`]. The error is a retry instead if the cluster does not sell, or
+    /// if this node cannot learn the current level.
     pub async fn require_level(
         &self,
         needed: FeatureLevel,
         within: Duration,
     ) -> Result<(), SubmitError> {
-        if needed == FeatureLevel::BASE || self.level() >= needed {
+        if self.level() >= needed {
             return Ok(());
         }
         // The level may have risen in an entry that this node has not applied yet. Catch up, and
@@ -68,7 +74,12 @@ where
                 ReadError::Stopped(reason) => SubmitError::Stopped(reason),
             }
         })?;
-        Ok(self.level().require(needed)?)
+
+        let level = self.level();
+        if !level.sells() {
+            return Err(SubmitError::Retry { leader: None, reason: RetryReason::NotFinalized });
+        }
+        Ok(level.require(needed)?)
     }
 
     pub(super) async fn require_level_of(
@@ -76,8 +87,7 @@ where
         commands: &[Command],
         within: Duration,
     ) -> Result<(), SubmitError> {
-        let needed = commands.iter().map(Command::level).max().unwrap_or_default();
-        self.require_level(needed, within).await
+        self.require_level(level_of(commands), within).await
     }
 
     /// Asks every member for its levels. There are no members before the first entry is applied.
@@ -111,9 +121,7 @@ where
     /// The error of the last attempt, once `within` has passed, another node has become the leader,
     /// or this node has stopped.
     pub async fn raise_initial_level(&self, within: Duration) -> Result<(), MemberError> {
-        if self.level() > FeatureLevel::BASE
-            || self.inner.ledger.supported_level() == FeatureLevel::BASE
-        {
+        if self.level() > FeatureLevel::BASE {
             // A restored cluster keeps the level of its history until an operator finalizes.
             return Ok(());
         }

@@ -304,7 +304,7 @@ where
         &self,
         sender: RequestSource<'_>,
         commands: Vec<Command>,
-        within: Duration,
+        mut within: Duration,
     ) -> Result<Submitted, SubmitError> {
         if self.ledger_differs() {
             self.inner.metrics.submits_retry.add(1);
@@ -323,8 +323,18 @@ where
             let leader = self.leadership().leader_hint(RetryReason::DiskLow);
             return Err(SubmitError::Retry { leader, reason: RetryReason::DiskLow });
         }
-        self.require_level_of(&commands, within).await?;
+
         let called_at = TypeConfig::<RT>::now();
+        let needed = levels::level_of(&commands);
+        if self.level() < needed {
+            self.require_level(needed, within).await?;
+            // Later batches of a stream may have overtaken this one while it waited.
+            if matches!(sender, RequestSource::Stream(_)) {
+                return Err(SubmitError::Retry { leader: None, reason: RetryReason::CatchingUp });
+            }
+            within = within.saturating_sub(called_at.elapsed());
+        }
+
         let is_real = commands.iter().all(|command| command.in_ledger().0.is_none());
         let refunds = planted::local_refunds(&self.inner.ledger, &commands);
         let submitted = self.inner.proposer.submit(commands, within, sender).await?;

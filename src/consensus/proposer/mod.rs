@@ -123,7 +123,9 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                 | RetryReason::LeaderUnreachable
                 | RetryReason::Draining
                 | RetryReason::DiskLow
-                | RetryReason::LedgerDiffers => {}
+                | RetryReason::LedgerDiffers
+                | RetryReason::NotFinalized
+                | RetryReason::CatchingUp => {}
             }
         }
         answer

@@ -8,7 +8,7 @@ use stampede_proto::admin::{GetStatusResponse, NodeRole, Problem};
 use stampede_transport::peers::Cause;
 
 use super::waiting::has_stores;
-use super::{backups, diagnosis, fitness, repairs};
+use super::{backups, diagnosis, fitness, level, repairs};
 use crate::limits::READY_APPLY_LAG_ENTRIES_MAX;
 
 /// Determines the exit code of `status` from the worst condition that the responses show. `answers`
@@ -19,7 +19,8 @@ pub fn assess(
     asked: usize,
     unasked: &BTreeSet<u64>,
 ) -> Result<(), Failure> {
-    backups::add_to(assess_members(answers, asked, unasked), answers)
+    let health = backups::add_to(assess_members(answers, asked, unasked), answers);
+    level::add_to(health, answers)
 }
 
 fn assess_members(

@@ -62,7 +62,7 @@ pub(super) fn fork_failure(code: Code, fork: &Fork) -> Failure {
 /// Returns the advice for a diverged node. `by_hand` is what to do if it does not repair itself.
 pub(super) fn rebuild_or(by_hand: &str) -> String {
     format!(
-        "from feature level 2 it rebuilds itself, unless `repair.automatic` is off; otherwise \
+        "in a cluster that sells it rebuilds itself, unless `repair.automatic` is off; otherwise \
          {by_hand}"
     )
 }
@@ -476,7 +476,7 @@ mod tests {
             3,
         );
         for part in
-            ["level 2 it rebuilds itself", "`repair.automatic`", "`stampede member replace 3`"]
+            ["sells it rebuilds itself", "`repair.automatic`", "`stampede member replace 3`"]
         {
             assert!(failure.next.contains(part), "{failure}");
         }

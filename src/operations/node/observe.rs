@@ -18,7 +18,7 @@ use tokio::runtime::Handle;
 
 use super::RunningNode;
 use crate::config::{Config, MemberAddresses};
-use crate::health::{backups, fitness};
+use crate::health::{backups, fitness, level};
 use crate::limits::REFUND_SURVEY_PAUSE;
 use crate::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
 use crate::peer_watch::SharedFindings;
@@ -167,6 +167,10 @@ pub(super) fn complete_status(
             backup_problems.first().map(|failure| backups::problem(status.node_id, failure)),
         );
         findings.problems.extend(leases.problems(status.hears_leader));
+        // Before its first catch-up, a node may be at any earlier level than its cluster.
+        if node.has_caught_up() {
+            findings.problems.extend(level::problem(node.level()));
+        }
 
         let measured = node.fitness_status();
         let slowness = fitness::slowness(status.node_id, &measured);

@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use futures_util::{StreamExt as _, stream};
 use stampede_base::exit::{Code, Failure, has_reason, rupiah};
-use stampede_domain::FeatureLevel;
 use stampede_proto::admin::manual_entry::{Entry, Settlement};
 use stampede_proto::admin::{
     FailTransferResponse, PayoutEffect, RecordLostPayoutRequest, RecordLostPayoutResponse,
@@ -25,8 +24,6 @@ use super::{Payout, Status, Step};
 pub trait Ledger {
     /// Rows that are sent at once.
     const ROWS_IN_FLIGHT: usize;
-
-    async fn feature_level(&self) -> Result<FeatureLevel, Failure>;
 
     async fn get_payment(&self, request: &GetPaymentRequest) -> Result<Payment, Failure>;
 
@@ -253,7 +250,7 @@ impl<L: Ledger> Recorder<L> {
             if payout.reference.is_empty() {
                 return Ok(RowOutcome::NotPaidOut);
             }
-            if self.mode == Mode::Record && self.can_record_failures().await? {
+            if self.mode == Mode::Record && !self.is_held {
                 // The ledger refuses this if the reference is the key of an open automatic attempt.
                 // The code below handles that case.
                 match self.fail(payout, payout.reference.clone()).await {
@@ -277,7 +274,7 @@ impl<L: Ledger> Recorder<L> {
             }
             (Step::Undo(_), _) if self.is_held => RowOutcome::Deferred,
             (Step::Undo(reference), _) => self.undo(payout, &payment, reference).await?,
-            (Step::Remember(reference), Mode::Record) if self.can_record_failures().await? => {
+            (Step::Remember(reference), Mode::Record) if !self.is_held => {
                 self.fail(payout, reference).await?
             }
             (Step::Remember(_) | Step::Nothing, _) => RowOutcome::NotPaidOut,
@@ -308,11 +305,6 @@ impl<L: Ledger> Recorder<L> {
             format!("this row must be compared with its payment, so check --server: {why}"),
             "",
         ))
-    }
-
-    /// Whether the ledger can record that a transfer failed.
-    async fn can_record_failures(&self) -> Result<bool, Failure> {
-        Ok(!self.is_held && self.ledger.feature_level().await? >= FeatureLevel::TWO)
     }
 
     async fn pay(&self, message: &SettleRefundRequest) -> Result<RowOutcome, Failure> {
@@ -388,14 +380,6 @@ impl<L: Ledger> Recorder<L> {
         payment: &Payment,
         reference: String,
     ) -> Result<RowOutcome, Failure> {
-        if !self.can_record_failures().await? {
-            return Ok(RowOutcome::Refused(
-                "it came back, but the ledger has it as paid, and needs feature level 2 to record \
-                 that: finish the upgrade, or undo a settlement with `stampede payment correct \
-                 --settlement`"
-                    .to_owned(),
-            ));
-        }
         if self.mode == Mode::Record {
             return self.fail(payout, reference).await;
         }

@@ -1,7 +1,7 @@
 //! Statements against payments. In a row, `@` is the order's id, and `T1` or `P1` a UUID.
 
 use stampede_domain::refund::key::refund_key;
-use stampede_domain::{FeatureLevel, Gateway, PaymentId, PaymentName};
+use stampede_domain::{Gateway, PaymentId, PaymentName};
 use stampede_input::gateway::Source;
 use stampede_input::typed::time::Zone;
 use stampede_proto::v1::{Payment, ReversalKind};
@@ -29,7 +29,7 @@ fn short(text: &str) -> String {
 }
 
 /// A row without a time is at [`PAID_AT_MS`]. The period is that day.
-fn comparisons(header: &str, rows: &[&str], ledger: &[Payment], level: u32) -> Vec<Comparison> {
+fn comparisons(header: &str, rows: &[&str], ledger: &[Payment]) -> Vec<Comparison> {
     let dated = |row: &&str| {
         format!(
             "\n{}{}",
@@ -46,7 +46,7 @@ fn comparisons(header: &str, rows: &[&str], ledger: &[Payment], level: u32) -> V
         Intake::read(statement, [PAID_AT_MS - DAY_MS / 3, PAID_AT_MS + DAY_MS / 2], |_| {})
             .unwrap();
     ledger.iter().for_each(|payment| intake.add(payment).unwrap());
-    let reconciliation = intake.finish(FeatureLevel(level)).unwrap();
+    let reconciliation = intake.finish().unwrap();
     reconciliation.comparisons().unwrap().map(Result::unwrap).collect()
 }
 
@@ -64,13 +64,13 @@ fn result(it: &Comparison) -> String {
 
 #[track_caller]
 fn check(header: &str, rows: &[&str], ledger: &[Payment], wanted: &[&str]) {
-    assert_eq!(comparisons(header, rows, ledger, 2).iter().map(result).collect::<Vec<_>>(), wanted);
+    assert_eq!(comparisons(header, rows, ledger).iter().map(result).collect::<Vec<_>>(), wanted);
 }
 
 /// Checks the only problem, and its next step.
 #[track_caller]
 fn check_next(header: &str, rows: &[&str], payment: Payment, problem: &str, next: &str) {
-    let found: Vec<_> = comparisons(header, rows, &[payment], 2)
+    let found: Vec<_> = comparisons(header, rows, &[payment])
         .into_iter()
         .filter(|it| it.problem.is_some())
         .collect();
@@ -153,12 +153,6 @@ fn second_transaction_of_an_order_id_is_new_money() {
     let unconfirmed = ours().reversed(ReversalKind::Refund, "bank-1", 20_000, PAID_AT_MS + DAY_MS);
     let next = format!("{IF_CONFIRMED} refund bounce midtrans/@ --reference bank-1");
     check_next(MIDTRANS, &[denied, second], unconfirmed, "ReversedOnlyInLedger", &next);
-
-    let at_level = |level, rows: &[&str], ledger: &[Payment]| {
-        result(&comparisons(MIDTRANS, rows, ledger, level)[0])
-    };
-    assert_eq!(at_level(1, &[second], &[by_first().at(5)]), "PossibleDuplicate");
-    assert_eq!(at_level(0, &[first], &[]), "record @");
 }
 
 #[test]
@@ -184,24 +178,18 @@ fn refund_under_a_shared_order_id_is_that_of_the_duplicate() {
             &[first(), second().refunded("r", 20_000)],
             &["matches", "matches"],
         );
-        let lost = comparisons(MIDTRANS, &with(refund), &[first(), second().due(20_000)], 2)
-            .pop()
-            .unwrap();
+        let lost =
+            comparisons(MIDTRANS, &with(refund), &[first(), second().due(20_000)]).pop().unwrap();
         assert!(short(&lost.next.unwrap()).contains("payment reverse midtrans/T2 "));
     }
 }
 
 #[test]
-fn method_is_recorded_from_level_two_on() {
-    let method = |header, row, level| {
-        comparisons(header, &[row], &[], level).remove(0).request.unwrap().method
-    };
-    assert_eq!(
-        [1, 2].map(|level| method(MIDTRANS, "@,Payment,20000,Settlement,t,Bank Transfer", level)),
-        ["", "virtual_account"]
-    );
-    assert_eq!(method(MIDTRANS, "@,Payment,20000,Settlement,t,Kiosk", 2), "");
-    assert_eq!(method(BALANCE, "@,QR_CODE_PAYMENT,20000,TRANSACTION,CREDIT,P1,", 2), "qris");
+fn method_is_recorded_if_it_is_known() {
+    let method = |header, row| comparisons(header, &[row], &[]).remove(0).request.unwrap().method;
+    assert_eq!(method(MIDTRANS, "@,Payment,20000,Settlement,t,Bank Transfer"), "virtual_account");
+    assert_eq!(method(MIDTRANS, "@,Payment,20000,Settlement,t,Kiosk"), "");
+    assert_eq!(method(BALANCE, "@,QR_CODE_PAYMENT,20000,TRANSACTION,CREDIT,P1,"), "qris");
 }
 
 #[test]

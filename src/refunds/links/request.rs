@@ -33,6 +33,8 @@ impl<N: LedgerNode> Refunder<N> {
         email: &str,
         rights: &Rights,
     ) -> Result<v1::RequestPayoutLinkResponse, Failure> {
+        self.handler.require_sales(CALL_DEADLINE_DEFAULT).await?;
+
         let mut records = self.refund_due(name, rights).await?;
         if let Phase::Link(Attempt { reference: Some(id), .. }) = records.phase() {
             let missing = || unavailable(Source::Xendit, "the open payout link was not found");
@@ -70,12 +72,12 @@ impl<N: LedgerNode> Refunder<N> {
     /// Reads a refund that is due. To a portal, the payments of other portals' orders do not exist.
     async fn refund_due(&self, name: &PaymentName, rights: &Rights) -> Result<Records, Failure> {
         let name = name.clone();
-        let rules = self.rules();
+        let settings = self.settings;
         let read = move |view: &N::View| {
             let Some(payment) = payment_ids::find(view, &name)? else { return Ok(None) };
             let account = view.order(payment.order)?.map(|order| order.account);
             let is_rehearsal = view.totals()?.recovery.terms.is_rehearsal;
-            Ok(Some((account, is_rehearsal, Records::read(view, payment, rules)?)))
+            Ok(Some((account, is_rehearsal, Records::read(view, payment, settings)?)))
         };
         let (_, found) =
             self.handler.read(Consistency::Linearizable, CALL_DEADLINE_DEFAULT, read).await?;
@@ -208,9 +210,7 @@ impl<N: LedgerNode> Refunder<N> {
             Sent::Duplicate(_) => {
                 tracing::warn!(event = "payout_link_unknown", %payment, "the link's id was lost");
                 let note = AttemptNote::Obstacle(Some(Obstacle::DuplicateRequest));
-                if let Some(step) = request.note(records, note) {
-                    self.commit(records, step).await?;
-                }
+                self.commit(records, request.note(note)).await?;
                 Err(link_stays(
                     "Xendit has already sent this link to the address of an earlier request, and \
                      cannot show it again: if that was wrong, have a clerk void the link",
@@ -240,8 +240,7 @@ impl<N: LedgerNode> Refunder<N> {
         // Record the recipient first. If a repeated call found the link without a recipient, that
         // call would void the link.
         let recipient = AttemptNote::Recipient(self.recipient_digest(&link.payment, email));
-        let mut steps = Vec::from_iter(request.note(records, recipient));
-        steps.push(request.accept(link.reference.clone()));
+        let steps = [request.note(recipient), request.accept(link.reference.clone())];
 
         let mut why = String::new();
         for _ in 0..limits::LINK_RECORD_TRIES_MAX {

@@ -118,9 +118,6 @@ fn may_have_unseen_cause(records: &Records) -> bool {
     let Some(attempt) = rejected_attempt(records) else { return false };
     let is_unexplained = match records.refund.payout.obstacle {
         Some(Obstacle::StatusLagging) => true,
-        // Until the feature level has `StatusLagging`, even a first rejection is stored as
-        // `GatewayRejected`.
-        Some(Obstacle::GatewayRejected) => records.rules.level < Obstacle::StatusLagging.level(),
         // A leader of release 0.3.0 gives up a repeated request without waiting for the status lag,
         // so the gateway may have an earlier request after all.
         Some(Obstacle::NotReceived) => attempt.sends > 1,
@@ -189,7 +186,7 @@ pub(super) fn is_backing_off(records: &Records, statement: &Statement) -> bool {
 
     let doublings = count_failures(statement, is_temporary).saturating_sub(1);
     let factor = 2u32.saturating_pow(doublings).min(limits::FAILED_TRANSFER_BACKOFF_FACTOR_MAX);
-    records.time_since(latest.sent_at) < records.rules.settings.retry_interval * factor
+    records.time_since(latest.sent_at) < records.settings.retry_interval * factor
 }
 
 /// Returns `WindowClosed` in place of a refusal that came after the payment method's refund window.

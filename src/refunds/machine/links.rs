@@ -51,7 +51,7 @@ pub(crate) fn after_refusal(
     };
 
     if !request.is_repeat() {
-        return Some(request.fail(records, cause, None));
+        return Some(request.fail(cause, None));
     }
 
     // The attempt stays open, because an earlier request may have made the link. If Xendit has said
@@ -67,7 +67,7 @@ pub(crate) fn after_refusal(
 pub(crate) fn when_not_shown(records: &Records, attempt: &Attempt) -> Action {
     debug_assert!(attempt.channel != Channel::Refund, "the attempt pays by link");
 
-    let settings = records.rules.settings;
+    let settings = records.settings;
     let shows_within = match attempt.reference {
         Some(_) => settings.request_timeout + settings.status_lag,
         None => settings.request_timeout,
@@ -108,7 +108,7 @@ fn follow_attempt(records: &Records, attempt: &Attempt, link: &Link) -> Action {
     );
 
     let reference = &link.reference;
-    let end = |cause| Action::Record(steps::fail(records, attempt, cause, Some(reference.clone())));
+    let end = |cause| Action::Record(steps::fail(attempt, cause, Some(reference.clone())));
     if link.state == TransferState::Failed {
         return end(Obstacle::TransferFailed);
     }

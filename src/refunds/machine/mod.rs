@@ -108,7 +108,7 @@ fn when_sent(records: &Records, attempt: &Attempt, shown: Shown<'_>, is_overdue:
     if !is_overdue || transfers::started_by_open_attempt(records, statement).is_some() {
         return stay_in_doubt(records);
     }
-    let end = |obstacle| Action::Record(steps::fail(records, attempt, obstacle, None));
+    let end = |obstacle| Action::Record(steps::fail(attempt, obstacle, None));
 
     // The gateway has a later attempt, which a restore lost. End the open attempt, so that the
     // later attempt can be recorded.

@@ -8,7 +8,7 @@ use stampede_domain::refund::payout::{AttemptNote, Channel};
 
 use super::checks;
 use super::steps::Request;
-use crate::records::{Records, Rules};
+use crate::records::Records;
 use crate::statement::{Sent, Statement, Transfer, TransferState};
 
 /// Returns the steps to commit, in order. `records` and `statement` are from before the request.
@@ -20,36 +20,36 @@ pub(crate) fn after_response(
 ) -> Vec<RefundStep> {
     debug_assert_eq!(request.channel, Channel::Refund, "the request went to a refund API");
 
-    let keep_open = |cause| request.note(records, AttemptNote::Obstacle(Some(cause)));
+    let keep_open = |cause| request.note(AttemptNote::Obstacle(Some(cause)));
     let mut steps = Vec::new();
     match response {
         // The repeat may have failed because the first request succeeded. Only the gateway's list
         // of refunds can tell.
         Sent::Accepted(Transfer { state: TransferState::Failed, .. }) if request.is_repeat() => {
-            steps.extend(keep_open(Obstacle::OutcomeUnknown));
+            steps.push(keep_open(Obstacle::OutcomeUnknown));
         }
         Sent::Accepted(transfer) => steps.push(accepted(records, statement, request, transfer)),
-        Sent::Unknown(_) => steps.extend(keep_open(Obstacle::OutcomeUnknown)),
+        Sent::Unknown(_) => steps.push(keep_open(Obstacle::OutcomeUnknown)),
         // The gateway has an earlier request with this key, so record the attempt as accepted. The
         // ledger then permits no further request, and the attempt stays open until the earlier
         // request's transfer is found.
         Sent::Duplicate(_) => {
             steps.push(request.accept(refund_key(&records.payment.name, request.number)));
-            steps.extend(keep_open(Obstacle::DuplicateRequest));
+            steps.push(keep_open(Obstacle::DuplicateRequest));
         }
         Sent::Rejected(Obstacle::GatewayRejected, _) if needs_second_opinion(records, request) => {
-            steps.push(request.fail(records, Obstacle::StatusLagging, None));
+            steps.push(request.fail(Obstacle::StatusLagging, None));
         }
         Sent::Rejected(refusal, _) if !request.is_repeat() || refuses_every_request(*refusal) => {
             let cause = checks::cause_of_refusal(records, statement, *refusal);
-            steps.push(request.fail(records, cause, None));
+            steps.push(request.fail(cause, None));
         }
         // A refused repeat does not show that the first request failed. The first request may even
         // have caused the refusal.
         Sent::Rejected(refusal, _) if refusal.remedy() == Remedy::Retry => {
-            steps.extend(keep_open(*refusal));
+            steps.push(keep_open(*refusal));
         }
-        Sent::Rejected(..) => steps.extend(keep_open(Obstacle::OutcomeUnknown)),
+        Sent::Rejected(..) => steps.push(keep_open(Obstacle::OutcomeUnknown)),
     }
     steps
 }
@@ -57,8 +57,7 @@ pub(crate) fn after_response(
 /// Whether a rejection is too early to be believed. Its cause may be a refund from the gateway's
 /// dashboard that the status does not show yet, so the leader tries once more after the lag.
 fn needs_second_opinion(records: &Records, request: Request) -> bool {
-    let Rules { level, settings } = records.rules;
-    let can_wait = level >= Obstacle::StatusLagging.level() && !settings.status_lag.is_zero();
+    let can_wait = !records.settings.status_lag.is_zero();
     let has_waited = checks::rejected_attempt(records).is_some()
         && records.refund.payout.obstacle == Some(Obstacle::StatusLagging);
     can_wait && !has_waited && !request.is_repeat()
@@ -85,7 +84,7 @@ fn accepted(
         TransferState::Failed => {
             debug_assert!(!request.is_repeat(), "a failed repeat leaves its attempt open");
             let cause = checks::cause_of_refusal(records, statement, transfer.cause);
-            request.fail(records, cause, Some(reference))
+            request.fail(cause, Some(reference))
         }
     }
 }

@@ -1,9 +1,9 @@
-//! The ledger's steps that the machine proposes, in the form that the feature level allows.
+//! The ledger's steps that the machine proposes.
 
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::payout::{Attempt, AttemptNote, AttemptState, Channel};
-use stampede_domain::{FeatureLevel, Rupiah, SettlementReference};
+use stampede_domain::{Rupiah, SettlementReference};
 
 use crate::records::{Phase, Records};
 use crate::statement::Statement;
@@ -60,30 +60,16 @@ impl Request {
         RefundStep::Accept { number, channel, amount, reference }
     }
 
-    pub(crate) fn fail(
+    pub(crate) const fn fail(
         self,
-        records: &Records,
         obstacle: Obstacle,
         reference: Option<SettlementReference>,
     ) -> RefundStep {
-        let level = records.rules.level;
-        let obstacle = match reference {
-            // Feature level 2 treats all failed transfers alike, so it cannot store that the cause
-            // was temporary.
-            Some(_) if obstacle.remedy() == Remedy::Retry && level < FeatureLevel::THREE => {
-                Obstacle::TransferFailed
-            }
-            _ if obstacle.level() <= level => obstacle,
-            _ if obstacle.is_doubt() => Obstacle::BooksDiffer,
-            _ => Obstacle::NotReceived,
-        };
         RefundStep::Fail { number: self.number, sends: self.sends, obstacle, reference }
     }
 
-    /// Returns `None` if the feature level has no notes.
-    pub(crate) fn note(self, records: &Records, note: AttemptNote) -> Option<RefundStep> {
-        let has_notes = records.rules.level >= FeatureLevel::THREE;
-        has_notes.then_some(RefundStep::Note { number: self.number, note })
+    pub(crate) const fn note(self, note: AttemptNote) -> RefundStep {
+        RefundStep::Note { number: self.number, note }
     }
 
     const fn latest(attempt: &Attempt) -> Self {
@@ -94,7 +80,6 @@ impl Request {
 
 /// Ends an attempt that moved no money. `transfer` is the gateway's id of its failed transfer.
 pub(super) fn fail(
-    records: &Records,
     attempt: &Attempt,
     obstacle: Obstacle,
     transfer: Option<SettlementReference>,
@@ -104,7 +89,7 @@ pub(super) fn fail(
     // The step must name the reference that the ledger stored. After the answer "duplicate", that
     // reference is our own key rather than the gateway's id.
     let reference = attempt.reference.clone().or(transfer);
-    Request::latest(attempt).fail(records, obstacle, reference)
+    Request::latest(attempt).fail(obstacle, reference)
 }
 
 /// Returns `None` if the attempt is already accepted.
@@ -145,12 +130,6 @@ pub(crate) fn explain(records: &Records, obstacle: Obstacle) -> Option<RefundSte
 fn defer(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
     debug_assert!(records.open_attempt().is_none(), "a refund in flight is not deferred");
 
-    let obstacle = match obstacle {
-        _ if obstacle.level() <= records.rules.level => obstacle,
-        Obstacle::NotTraceable => Obstacle::NotConfirmed,
-        _ => return None,
-    };
-
     let payout = &records.refund.payout;
     // Once an obstacle has handed the refund to a portal or a clerk, do not replace it by an
     // obstacle that the leader retries. That would take the refund back from them.
@@ -164,11 +143,9 @@ fn defer(records: &Records, obstacle: Obstacle) -> Option<RefundStep> {
 
 /// Sets or clears the obstacle of the open attempt, unless that would change nothing.
 pub(super) fn note_obstacle(records: &Records, obstacle: Option<Obstacle>) -> Option<RefundStep> {
-    let is_storable = |obstacle: Obstacle| obstacle.level() <= records.rules.level;
-    let obstacle = obstacle.map(|it| if is_storable(it) { it } else { Obstacle::OutcomeUnknown });
     if records.refund.payout.notes.obstacle == obstacle {
         return None;
     }
 
-    Request::latest(records.open_attempt()?).note(records, AttemptNote::Obstacle(obstacle))
+    Some(Request::latest(records.open_attempt()?).note(AttemptNote::Obstacle(obstacle)))
 }

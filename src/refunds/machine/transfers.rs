@@ -62,7 +62,7 @@ fn follow_attempt(
     debug_assert_eq!(attempt.channel, Channel::Refund, "a link's attempt starts no API transfer");
 
     let reference = &transfer.reference;
-    let end = |obstacle| steps::fail(records, attempt, obstacle, Some(reference.clone()));
+    let end = |obstacle| steps::fail(attempt, obstacle, Some(reference.clone()));
     match (transfer.state, records.payment.failure(reference)) {
         (TransferState::Failed, _) => {
             Some(end(checks::cause_of_refusal(records, statement, transfer.cause)))

@@ -1,10 +1,10 @@
 //! Payout links that Xendit refuses, cancels, or shows with an unknown status.
 
+use stampede_domain::SettlementReference;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::status::Payer;
-use stampede_domain::{FeatureLevel, SettlementReference};
 use stampede_transport::errors::Reason;
 
 use super::gateways::Answer::{Refusal, UnknownStatus};
@@ -12,33 +12,30 @@ use super::gateways::Call::{CreateLink, ReadLink, ReadPayment, VoidLink};
 use super::gateways::{Fault, Stage};
 use super::shop::{EMAIL, OTHER_EMAIL, Shop};
 
-async fn after_first_request(level: FeatureLevel, fault: Option<Fault>) -> Shop {
+async fn after_first_request(fault: Option<Fault>) -> Shop {
     let mut shop = Shop::start().await;
-    shop.owe(level, "xendit", PaymentMethod::VirtualAccount);
+    shop.owe("xendit", PaymentMethod::VirtualAccount);
     shop.gateways().fault = fault;
     shop.round().await;
     shop
 }
 
 #[tokio::test]
-async fn refused_link_shows_its_cause_from_level_four() {
+async fn refused_link_shows_its_cause() {
     for (refusal, payer, cause) in [
         (Refusal(400, "API_VALIDATION_ERROR"), Payer::Clerk, Obstacle::LinkRejected),
         (Refusal(400, "INSUFFICIENT_BALANCE"), Payer::Portal, Obstacle::LinkLowBalance),
         (Refusal(403, "UNAUTHORIZED"), Payer::Portal, Obstacle::LinkCallFailed),
     ] {
         let fault = Some((CreateLink, refusal));
-        let status = after_first_request(FeatureLevel::FOUR, fault).await.status().await;
+        let status = after_first_request(fault).await.status().await;
         assert_eq!((status.payer, status.obstacle), (payer, Some(cause)));
-
-        let status = after_first_request(FeatureLevel::THREE, fault).await.status().await;
-        assert_eq!(status.obstacle, Some(Obstacle::MethodNotRefundable));
     }
 }
 
 #[tokio::test]
 async fn active_link_can_be_corrected_and_cancelled_link_is_replaced() {
-    let mut shop = after_first_request(FeatureLevel::LATEST, None).await;
+    let mut shop = after_first_request(None).await;
     assert_eq!(shop.request_link(OTHER_EMAIL).await, None);
 
     shop.gateways().end_open_transfers(Stage::Cancelled);
@@ -50,7 +47,7 @@ async fn active_link_can_be_corrected_and_cancelled_link_is_replaced() {
 
 #[tokio::test]
 async fn failed_look_up_for_a_link_is_shown() {
-    let shop = after_first_request(FeatureLevel::LATEST, None).await;
+    let shop = after_first_request(None).await;
     shop.gateways().fault = Some((ReadPayment, Refusal(500, "SERVER_ERROR")));
 
     assert_eq!(shop.request_link(OTHER_EMAIL).await, Some(Reason::GatewayUnavailable));
@@ -59,25 +56,20 @@ async fn failed_look_up_for_a_link_is_shown() {
 
 #[tokio::test]
 async fn link_with_an_unknown_status_is_in_doubt_until_the_status_is_known() {
-    for (level, doubt) in [
-        (FeatureLevel::THREE, Obstacle::OutcomeUnknown),
-        (FeatureLevel::FOUR, Obstacle::StatusUnknown),
-    ] {
-        let mut shop = after_first_request(level, Some((ReadLink, UnknownStatus))).await;
-        shop.round().await;
-        assert_eq!(shop.status().await.obstacle, Some(doubt));
-        assert_eq!(shop.request_link(EMAIL).await, Some(Reason::AttemptOpen));
+    let mut shop = after_first_request(Some((ReadLink, UnknownStatus))).await;
+    shop.round().await;
+    assert_eq!(shop.status().await.obstacle, Some(Obstacle::StatusUnknown));
+    assert_eq!(shop.request_link(EMAIL).await, Some(Reason::AttemptOpen));
 
-        shop.gateways().fault = None;
-        shop.round().await;
-        assert_eq!(shop.status().await.obstacle, None);
-    }
+    shop.gateways().fault = None;
+    shop.round().await;
+    assert_eq!(shop.status().await.obstacle, None);
 }
 
 #[tokio::test]
 async fn refused_void_of_a_disputed_link_is_shown() {
     let fault = (VoidLink, Refusal(403, "UNAUTHORIZED"));
-    let mut shop = after_first_request(FeatureLevel::LATEST, Some(fault)).await;
+    let mut shop = after_first_request(Some(fault)).await;
     let reference = SettlementReference::new("case-1").unwrap();
     shop.apply(&RefundStep::OpenDispute { reference }.into_command(shop.payment.clone()));
     shop.round().await;

@@ -18,20 +18,20 @@ const START: LedgerTime = LedgerTime(4_102_444_800_000);
 #[derive(Clone)]
 pub(super) struct State {
     ledger: MemoryLedger,
-    level: FeatureLevel,
     index: u64,
     pub(super) now: LedgerTime,
 }
 
 impl State {
-    pub(super) fn new(level: FeatureLevel) -> Self {
-        Self { ledger: MemoryLedger::default(), level, index: 0, now: START }
+    pub(super) fn new() -> Self {
+        Self { ledger: MemoryLedger::default(), index: 0, now: START }
     }
 
     pub(super) fn apply(&mut self, command: &Command) -> Reply {
         self.index += 1;
         let place = Place { log_index: self.index, offset: 0 };
-        let Ok(decision) = apply_at_level(&self.ledger, self.level, place, self.now, command);
+        let Ok(decision) =
+            apply_at_level(&self.ledger, FeatureLevel::LATEST, place, self.now, command);
         decision.changes.into_iter().for_each(|change| self.ledger.absorb(change));
         decision.reply
     }
@@ -88,7 +88,7 @@ impl LedgerNode for MemoryNode {
     }
 
     fn level(&self) -> FeatureLevel {
-        self.0.lock().unwrap().level
+        FeatureLevel::LATEST
     }
 
     fn client_address(&self, _: u64) -> Option<String> {

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede_domain::FeatureLevel;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::status::{Payer, RefundState, RefundStatus};
@@ -35,7 +34,7 @@ async fn run(shop: &mut Shop, seed: u64) {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let gateway = *["midtrans", "xendit"].choose(&mut random).unwrap();
     let method = *[PaymentMethod::Qris, PaymentMethod::VirtualAccount].choose(&mut random).unwrap();
-    shop.owe(FeatureLevel::LATEST, gateway, method);
+    shop.owe(gateway, method);
 
     for _ in 0..FAULTS_PER_SEED {
         shop.gateways().fault = Some(draw_fault(&mut random));

@@ -3,7 +3,7 @@
 use serde_json::json;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_domain::{Command, FeatureLevel, OrderId};
+use stampede_domain::{Command, OrderId};
 
 use super::shop::{ROUND_MS, Shop};
 use crate::machine::Action;
@@ -12,7 +12,7 @@ use crate::statement::stub::{AMOUNT, ORDER, payment};
 #[tokio::test]
 async fn void_during_the_look_up_does_not_leave_the_refund_to_a_clerk() {
     let mut shop = Shop::start().await;
-    shop.sell(2, FeatureLevel::LATEST, "midtrans", PaymentMethod::Card);
+    shop.sell(2, "midtrans", PaymentMethod::Card);
     let order = OrderId::parse(ORDER).unwrap();
     shop.payment = payment("midtrans", &["py-2"]).name;
     shop.apply(&Command::RecordPayment { payment: shop.payment.clone(), order, amount: AMOUNT });

@@ -13,8 +13,8 @@ use stampede_domain::serial_code::SerialKey;
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, FeatureLevel, OrderId, Outcome, PaymentDetails, PaymentName, Quantity,
-    Rupiah, SeriesCode, StampNumber,
+    AccountId, Command, OrderId, Outcome, PaymentDetails, PaymentName, Quantity, Rupiah,
+    SeriesCode, StampNumber,
 };
 use stampede_gateways::{Secret, Secrets};
 use stampede_transport::errors::Reason;
@@ -51,7 +51,7 @@ impl Shop {
             xendit: Some((endpoint, Arc::new(ArcSwapOption::from_pointee(Secret::new("key"))))),
         };
 
-        let node = MemoryNode(Arc::new(Mutex::new(State::new(FeatureLevel::LATEST))));
+        let node = MemoryNode(Arc::new(Mutex::new(State::new())));
         let keys = KeyRing::new(SerialKey::from_bytes([7; 32]));
         let handler = Handler::start_with_keys(node, keys, Arc::new(|_| ())).unwrap();
         Self {
@@ -63,19 +63,13 @@ impl Shop {
     }
 
     /// Starts afresh with one payment, which is due in full because it is not its order's price.
-    pub(super) fn owe(&mut self, level: FeatureLevel, gateway: &str, method: PaymentMethod) {
-        self.sell(1, level, gateway, method);
+    pub(super) fn owe(&mut self, gateway: &str, method: PaymentMethod) {
+        self.sell(1, gateway, method);
     }
 
     /// Starts afresh with one order and its payment, which is the price of two stamps.
-    pub(super) fn sell(
-        &mut self,
-        stamps: u32,
-        level: FeatureLevel,
-        gateway: &str,
-        method: PaymentMethod,
-    ) {
-        *self.state() = State::new(level);
+    pub(super) fn sell(&mut self, stamps: u32, gateway: &str, method: PaymentMethod) {
+        *self.state() = State::new();
         *self.gateways() = Gateways::default();
         self.payment = payment(gateway, &[PAYMENT_ID]).name;
         self.progress = Progress::default();

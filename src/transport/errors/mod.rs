@@ -193,6 +193,7 @@ reasons! {
     Draining "DRAINING" Unavailable Retry;
     LedgerDiffers "LEDGER_DIFFERS" Unavailable Retry;
     CatchingUp "CATCHING_UP" Unavailable Retry;
+    NotFinalized "NOT_FINALIZED" Unavailable Retry;
     NotLeader "NOT_LEADER" FailedPrecondition Retry;
     // Temporary refusals by the ledger. The caller only needs to retry.
     TrafficHeld "TRAFFIC_HELD" Unavailable Retry;

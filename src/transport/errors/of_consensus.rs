@@ -20,6 +20,8 @@ impl From<RetryReason> for Reason {
             RetryReason::NotInTime => Self::NotInTime,
             RetryReason::Draining => Self::Draining,
             RetryReason::LedgerDiffers => Self::LedgerDiffers,
+            RetryReason::NotFinalized => Self::NotFinalized,
+            RetryReason::CatchingUp => Self::CatchingUp,
         }
     }
 }

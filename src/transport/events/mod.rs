@@ -85,7 +85,6 @@ impl Reader {
         size: usize,
         is_wanted: impl Fn(&Event) -> bool,
     ) -> Result<EventPage, StorageError> {
-        let level = self.view.meta().cluster.level;
         let mut events = Vec::new();
         let mut next = from;
         let mut examined = 0;
@@ -100,7 +99,7 @@ impl Reader {
             let log_index = next.log_index;
             let unread = (0..).zip(&entry.events).skip(next.event as usize);
             let mut wanted = unread
-                .filter(|(_, it)| types::is_known_at(level, &it.message.r#type) && is_wanted(it))
+                .filter(|(_, it)| is_wanted(it))
                 .map(|(event, it)| (FeedPosition { log_index, event }, Arc::clone(it)));
             let room = size - events.len();
             events.extend(wanted.by_ref().take(room));

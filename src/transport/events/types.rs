@@ -1,7 +1,5 @@
 //! Types of the portals' events.
 
-use stampede_domain::FeatureLevel;
-
 pub(super) const ORDER_PAID: &str = "order.paid";
 pub(super) const ORDER_EXPIRED: &str = "order.expired";
 pub(super) const ORDER_VOIDED: &str = "order.voided";
@@ -37,20 +35,9 @@ pub(super) fn generation(kind: &str) -> usize {
     TYPES_BY_RELEASE.iter().take_while(|count| !TYPES[..**count].contains(&kind)).count()
 }
 
-/// Whether every node of a cluster at `level` knows this type.
-pub(super) fn is_known_at(level: FeatureLevel, kind: &str) -> bool {
-    level >= FeatureLevel::THREE || generation(kind) == 0
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn newer_types_wait_for_their_level() {
-        let known = |level| TYPES.into_iter().filter(|kind| is_known_at(level, kind)).count();
-        assert_eq!([FeatureLevel::TWO, FeatureLevel::THREE].map(known), TYPES_BY_RELEASE);
-    }
 
     #[test]
     fn every_type_is_in_the_manual_and_the_proto_file() {

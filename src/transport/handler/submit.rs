@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use stampede_consensus::admission::{PriorityClass, places_order};
-use stampede_consensus::{StreamOrder, SubmitError, Submitted};
+use stampede_consensus::{Consistency, RetryReason, StreamOrder, SubmitError, Submitted};
 use stampede_domain::{Command, Outcome, Refusal};
 
 use super::Handler;
@@ -15,6 +15,24 @@ use crate::methods::CallKind;
 use crate::methods::by_portal::OrderCounts;
 
 impl<N: LedgerNode> Handler<N> {
+    /// Checks that the cluster sells. The node checks this for every command, so call it only
+    /// before work that has an effect without one, such as a call to a gateway.
+    ///
+    /// # Errors
+    /// `NOT_FINALIZED`, or the error of a read if this node cannot learn the cluster's level.
+    pub async fn require_sales(&self, within: Duration) -> Result<(), Failure> {
+        if self.node().level().sells() {
+            return Ok(());
+        }
+
+        // The level may have risen in an entry that this node has not applied yet.
+        self.read(Consistency::Linearizable, within, |_| Ok(())).await?;
+        if self.node().level().sells() {
+            return Ok(());
+        }
+        Err(Failure::new(Reason::NotFinalized, RetryReason::NotFinalized.to_string()))
+    }
+
     /// Proposes commands and waits for the ledger's replies. A new order must already hold the
     /// permit of its unary call.
     pub async fn submit(

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use stampede_consensus::Consistency;
 use stampede_domain::serial_code::{self, SerialCode};
 use stampede_domain::stamping::{DocumentCommand, SealedFile};
-use stampede_domain::{FeatureLevel, Outcome, Role, SeriesCode, StampNumber, drill};
+use stampede_domain::{Outcome, Role, SeriesCode, StampNumber, drill};
 use stampede_proto::v1;
 use stampede_proto::v1::document_service_server::DocumentService;
 use tonic::{Request, Response, Status};
@@ -58,15 +58,7 @@ impl<N: LedgerNode> Issuance<N> {
         rights: &Rights,
         within: Duration,
     ) -> Result<v1::CheckSealingResponse, Failure> {
-        let node = self.handler.node();
-        if node.level() < FeatureLevel::TWO {
-            // The cluster may have raised its feature level in an entry that this node has not
-            // applied yet, so catch up before refusing.
-            self.handler.read(Consistency::Linearizable, within, |_| Ok(())).await?;
-            node.level()
-                .require(FeatureLevel::TWO)
-                .map_err(|low| Failure::new(Reason::LevelTooLow, low.to_string()))?;
-        }
+        self.handler.require_sales(within).await?;
         let may_call = |path| {
             rights.caller().is_none_or(|caller| {
                 methods::find(path).is_some_and(|it| it.allowed.includes(caller.role))
@@ -75,7 +67,7 @@ impl<N: LedgerNode> Issuance<N> {
         Ok(v1::CheckSealingResponse {
             may_stamp: may_call("/stampede.v1.IssuanceService/StampFromAccount"),
             may_record_seals: may_call("/stampede.v1.DocumentService/RecordSeal"),
-            feature_level: node.level().0,
+            feature_level: self.handler.node().level().0,
         })
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stampede_consensus::{MemberError, MemberStatus, Peers as _};
-use stampede_domain::{Caller, FeatureLevel, LedgerTime};
+use stampede_domain::{Caller, LedgerTime};
 use stampede_storage::access::node_keys::{NodeKeyChange, Removal};
 use stampede_storage::access::{AccessChange, PublicKeyHash};
 use stampede_storage::{LedgerStore as _, RocksLedger};
@@ -85,11 +85,7 @@ pub async fn record(
     peers: &GrpcPeers,
     within: Duration,
 ) -> Result<(), MemberError> {
-    let Some(tls) = peers
-        .identity()
-        .tls()
-        .filter(|_| node.leader_term().is_some() && node.level() >= FeatureLevel::TWO)
-    else {
+    let Some(tls) = peers.identity().tls().filter(|_| node.leader_term().is_some()) else {
         return Ok(());
     };
     let deadline = Instant::now() + within;
@@ -107,12 +103,12 @@ pub async fn record(
     };
     for change in join_all(status.members.into_iter().map(ask)).await.into_iter().flatten() {
         if !node.ledger().access().0.node_keys.has(&change) {
-            node.change_access(
-                AccessChange::NodeKey(change),
-                None,
-                deadline.saturating_duration_since(Instant::now()),
-            )
-            .await?;
+            let left = deadline.saturating_duration_since(Instant::now());
+            match node.change_access(AccessChange::NodeKey(change), None, left).await {
+                // The keys are recorded once the upgrade is finalized.
+                Err(MemberError::LevelTooLow(_)) => return Ok(()),
+                recorded => recorded?,
+            }
             let member = change.presented_by;
             let key_hash = hex::encode(&change.public_key[..8]);
             tracing::info!(
@@ -143,7 +139,6 @@ pub async fn revoke(
     if node.leader_term().is_none() {
         return Err(MemberError::NotLeader { leader: node.status().leader }.into());
     }
-    node.require_level(FeatureLevel::TWO, left()).await.map_err(|error| Failure::from(&error))?;
     record(node, peers, left()).await?;
     let public_key = certificate.public_key;
     let users: Vec<u64> = node
@@ -193,12 +188,6 @@ pub fn describe_removal(
     };
     let by_hand = "revoke it with `stampede key revoke --certificate FILE`";
     Some(match meta.cluster.access.node_keys.removal(node_id, &remaining) {
-        _ if meta.cluster.level < FeatureLevel::TWO => (
-            "not_recorded",
-            open(&format!(
-                "the cluster is below feature level 2: finalize the upgrade, and {by_hand}"
-            )),
-        ),
         Removal::NotRecorded => {
             ("not_recorded", open(&format!("the cluster has no record of it: {by_hand}")))
         }

@@ -16,7 +16,7 @@ use futures_util::{FutureExt as _, TryFutureExt as _};
 use hyper::header::AUTHORIZATION;
 use hyper::{HeaderMap, Request, Response};
 use stampede_base::clock;
-use stampede_domain::{Caller, Credential, DrillId, FeatureLevel, LedgerTime, Role};
+use stampede_domain::{Caller, Credential, DrillId, LedgerTime, Role};
 use stampede_storage::RocksLedger;
 use stampede_storage::access::AccessState;
 use tonic::body::Body;
@@ -138,9 +138,9 @@ impl Access {
         // Call `is_behind` before reading the keys. If the node has caught up by now, the keys read
         // below are current.
         let is_behind = (policy.is_behind)();
-        let (state, level) = policy.ledger.access();
+        let (state, _) = policy.ledger.access();
         let now = LedgerTime(clock::unix_ms());
-        let note_use = |grant: &Grant| policy.note_use(grant, &state, level, now);
+        let note_use = |grant: &Grant| policy.note_use(grant, &state, now);
         let checked =
             policy.check(path, request.headers(), remote.proof(), (&state, now), note_use);
         let needs_current_keys = || match &checked {
@@ -177,16 +177,8 @@ impl Access {
 }
 
 impl Policy {
-    pub(super) fn note_use(
-        &self,
-        grant: &Grant,
-        state: &AccessState,
-        level: FeatureLevel,
-        now: LedgerTime,
-    ) {
-        if let (Basis::Key(id), Some(recorder), true) =
-            (grant.basis, self.recorder.get(), level >= FeatureLevel::TWO)
-        {
+    pub(super) fn note_use(&self, grant: &Grant, state: &AccessState, now: LedgerTime) {
+        if let (Basis::Key(id), Some(recorder)) = (grant.basis, self.recorder.get()) {
             recorder.note_use(id, state, now);
         }
     }

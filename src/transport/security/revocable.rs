@@ -141,7 +141,7 @@ impl HttpBody for WatchedBody {
         let Self { body: open, grant, policy, checked_from, checks } = &mut *self;
         let Some(body) = open else { return Poll::Ready(None) };
         if Instant::now() >= *checked_from {
-            let (state, level) = policy.ledger.access();
+            let (state, _) = policy.ledger.access();
             let now = LedgerTime(clock::unix_ms());
             if let Err(ended) = grant.check(&state, now) {
                 *open = None;
@@ -151,7 +151,7 @@ impl HttpBody for WatchedBody {
                     status.add_header(&mut trailers).map(|()| Frame::trailers(trailers)),
                 ));
             }
-            policy.note_use(grant, &state, level, now);
+            policy.note_use(grant, &state, now);
         }
         let frame = Pin::new(body).poll_frame(context);
         if frame.is_pending() {

@@ -7,7 +7,7 @@ use rustls::pki_types::CertificateDer;
 use stampede_base::clock;
 use stampede_consensus::MemberError;
 use stampede_domain::caller::CredentialId;
-use stampede_domain::{AccountId, Caller, Command, DrillId, FeatureLevel, Role};
+use stampede_domain::{AccountId, Caller, Command, DrillId, Role};
 
 use super::access::Policy;
 use super::certificate::{Certificate, Holder};
@@ -30,13 +30,8 @@ struct Identified {
 }
 
 impl Identified {
-    /// The cluster's level, which may rise while a stream is open.
-    fn level(&self) -> FeatureLevel {
-        self.policy.ledger.access().1
-    }
-
-    fn audited_at(&self, level: FeatureLevel) -> Caller {
-        self.caller.with_credential_id(self.credential_id.filter(|_| level >= FeatureLevel::TWO))
+    fn audited(&self) -> Caller {
+        self.caller.with_credential_id(self.credential_id)
     }
 
     fn deny(&self, what: &str) -> Failure {
@@ -82,10 +77,9 @@ impl Rights {
         self.0.as_ref().map(|identified| identified.caller)
     }
 
-    /// The caller as the audit trail records it. From feature level 2 on, this includes the id of
-    /// its credential.
+    /// The caller as the audit trail records it, with the id of its credential.
     pub fn audited_caller(&self) -> Option<Caller> {
-        self.0.as_ref().map(|identified| identified.audited_at(identified.level()))
+        self.0.as_ref().map(Identified::audited)
     }
 
     pub fn sees_account(&self, account: &AccountId) -> bool {
@@ -140,20 +134,11 @@ impl Rights {
                 _ => identified.deny("not give this command"),
             });
         }
-        // Feature level 0 cannot record a caller, so the caller is normally left out there. A
-        // portal is the exception, because only the ledger can check its rights to an order. So a
-        // portal's command keeps its caller. Level 0 then refuses the command instead of running it
-        // unchecked.
-        let level = identified.level();
-        Ok(if caller.role == Role::Portal || level >= FeatureLevel::ONE {
-            command.given_by(identified.audited_at(level))
-        } else {
-            command
-        })
+        Ok(command.given_by(identified.audited()))
     }
 
     /// Puts an export into the audit trail, before any of its data is sent. Nothing is recorded of
-    /// an anonymous caller, of a drill's ledger, or below feature level 2.
+    /// an anonymous caller, of a drill's ledger, or in a log that keeps no such records yet.
     ///
     /// # Errors
     /// `NO_LEADER`.
@@ -181,13 +166,14 @@ impl Rights {
     }
 
     async fn try_to_record(&self, export: Export) -> Result<(), MemberError> {
-        let Some(identified) =
-            self.0.as_ref().filter(|it| it.drill.is_none() && it.level() >= FeatureLevel::TWO)
-        else {
+        let Some(identified) = self.0.as_ref().filter(|it| it.drill.is_none()) else {
             return Ok(());
         };
         let Some(recorder) = identified.policy.recorder.get() else { return Ok(()) };
-        recorder.record_export(export, identified.audited_at(FeatureLevel::TWO)).await
+        match recorder.record_export(export, identified.audited()).await {
+            Err(MemberError::LevelTooLow(_)) => Ok(()),
+            recorded => recorded,
+        }
     }
 
     fn log_unrecorded(&self, export: Export) {

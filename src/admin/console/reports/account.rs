@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use stampede_domain::portal::QuotaHolder;
-use stampede_domain::{AccountId, FeatureLevel, LedgerView as _, SeriesCode};
+use stampede_domain::{AccountId, LedgerView as _, SeriesCode};
 use stampede_proto::admin::GetAccountResponse;
 use stampede_proto::v1::SeriesBalance;
 use stampede_storage::{RocksView, StorageError};
@@ -63,7 +63,7 @@ fn quota(view: &RocksView, account: AccountId) -> Result<GetAccountResponse, Sto
     let unpaid = view.quota_or_unused(QuotaHolder::Account(account))?.unpaid;
     Ok(GetAccountResponse {
         portal: portal.to_string(),
-        unpaid_stamps: (view.meta().cluster.level >= FeatureLevel::TWO).then_some(unpaid),
+        unpaid_stamps: Some(unpaid),
         unpaid_stamps_max: limit_of(QuotaHolder::Portal(portal))?
             .or(limit_of(QuotaHolder::Default)?),
         ..GetAccountResponse::default()

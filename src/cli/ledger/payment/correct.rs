@@ -11,7 +11,7 @@ use super::{PaymentArgs, confirm, entry, fetch, status};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::{describe_commit_info, describe_present, has_reason};
+use crate::ledger::{describe_commit_info, describe_present};
 use crate::output::{self, Record, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -77,21 +77,12 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
     );
     let message =
         CorrectEntryRequest { gateway, payment_id, entry: Some(wrong), reason: args.reason };
-    let sent = global.admins().send(&call, Client::correct_entry, &message).await;
-    let response = sent.map_err(explain_unknown_entry)?;
+    let response = global.admins().send(&call, Client::correct_entry, &message).await?;
     let mut record = describe(response.correction.unwrap_or_default());
     record.extend(describe_commit_info(response.receipt));
     record.extend(describe_present(response.present));
     output::print_record(global.output, record);
     Ok(())
-}
-
-/// Below feature level 4, the ledger refuses an assumed duplicate as an unknown entry.
-fn explain_unknown_entry(mut failure: Failure) -> Failure {
-    if has_reason(&failure, "ENTRY_UNKNOWN") {
-        failure.next.push_str("; booking a refund that was paid twice needs feature level 4");
-    }
-    failure
 }
 
 fn assumed_duplicate_at(payment: &Payment, entry: Position) -> Option<&PaidPart> {

@@ -36,11 +36,11 @@ pub(crate) enum PaymentCommand {
     /// Undo a wrong payment, or a wrong settlement of its refund, by a correcting entry
     ///
     /// A corrected payment leaves the ledger, so the true one can be recorded under its id. Stamps
-    /// that it issued are voided. After a corrected settlement the refund is due again. From
-    /// feature level 5, the ledger refuses every repeat of the wrong entry.
+    /// that it issued are voided. After a corrected settlement the refund is due again. The ledger
+    /// refuses every repeat of the wrong entry.
     ///
     /// If a refund was paid both by hand and at the gateway, give the --entry that `payment get`
-    /// advises. That books the second transfer, and needs feature level 4.
+    /// advises. That books the second transfer.
     #[command(after_help = examples!("stampede payment correct manual/receipt-1 --reason wrong-order"))]
     Correct(correct::CorrectArgs),
     /// Allow a corrected payment or settlement to be recorded again, if it was right after all

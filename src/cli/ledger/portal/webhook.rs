@@ -7,7 +7,6 @@ use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
-use stampede_domain::FeatureLevel;
 use stampede_domain::portal::PortalName;
 use stampede_input as input;
 use stampede_input::typed::time::{Time, Zone};
@@ -21,7 +20,7 @@ use stampede_proto::admin::{
 use super::{portal_name, unix_ms};
 use crate::connection::Call;
 use crate::help::examples;
-use crate::ledger::{describe_commit_info, feature_level};
+use crate::ledger::describe_commit_info;
 use crate::output::{self, Format, Record, note, short_name};
 use crate::security::key::compare_with_keys;
 use crate::{Global, values};
@@ -254,9 +253,6 @@ async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
     let old = known.target.clone().unwrap_or_default();
     let event_types: Vec<_> =
         args.types.iter().map(|name| input::unquote(name).to_ascii_lowercase()).collect();
-    if event_types.iter().any(|name| name != "all") {
-        check_types_are_supported(global).await?;
-    }
     let target = EndpointTarget {
         url: input::unquote(&args.url).to_owned(),
         account_prefix: args
@@ -272,18 +268,6 @@ async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
         event_types,
     };
     submit(global, &known, Change::Set(target)).await
-}
-
-/// Refuses `--types` below feature level 3, because an older node would ignore the types and send
-/// every event.
-async fn check_types_are_supported(global: &Global) -> Result<(), Failure> {
-    feature_level(global).await?.require(FeatureLevel::THREE).map_err(|too_low| {
-        Failure::new(
-            Code::RefusedForSafety,
-            format!("--types: {too_low}"),
-            "see `stampede upgrade status`",
-        )
-    })
 }
 
 /// Changes the endpoint that was read as `known`, and prints the result.

@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
-use stampede_domain::FeatureLevel;
 use stampede_input::gateway::Source;
 use stampede_input::typed;
 use stampede_input::typed::dates::DateOrder;
@@ -20,7 +19,6 @@ use stampede_reconciliation::{
 use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::approve::ApproveArgs;
-use super::feature_level;
 use super::list::{corrected_entries, each_payment};
 use super::transfers::ColumnArgs;
 use crate::Global;
@@ -103,10 +101,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         ));
     }
     let mut intake = read_statement(args)?;
-    let level = feature_level(global).await?;
-    if level >= FeatureLevel::FIVE {
-        corrected_entries(global).await?.into_iter().for_each(|entry| intake.add_corrected(entry));
-    }
+    corrected_entries(global).await?.into_iter().for_each(|entry| intake.add_corrected(entry));
     let mut added = Ok(());
     let add = |payment| {
         if added.is_ok() {
@@ -114,7 +109,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         }
     };
     let log_index = each_payment(global, ListPaymentsRequest::default(), add).await?;
-    let reconciliation = added.and_then(|()| intake.finish(level)).map_err(no_room)?;
+    let reconciliation = added.and_then(|()| intake.finish()).map_err(no_room)?;
     if let Some(refunds) = reconciliation.unplaced_refunds {
         let count = counted(refunds.count, "refund");
         let row = refunds.example;

@@ -13,7 +13,6 @@ use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::Mutex;
 use stampede_base::planted::DiskBug;
-use stampede_domain::FeatureLevel;
 use stampede_storage::proto::RepairCause;
 use stampede_storage::{LedgerStore, LogPosition, LogStore};
 
@@ -115,8 +114,7 @@ where
             .all(|voters| 2 * voters.iter().filter(is_sound).count() > voters.len());
         let is_next = diverged.first() == Some(&me)
             && others.values().all(|other| other.state.phase() == RepairPhase::None);
-        let is_allowed =
-            self.inner.log.store().repair_policy().automatic && self.level() >= FeatureLevel::TWO;
+        let is_allowed = self.inner.log.store().repair_policy().automatic && self.level().sells();
         let follows = self.hears_leader() && self.leadership().my_term().is_none();
         if is_allowed && follows && has_majority && (is_next || DiskBug::RepairTogether.is_active())
         {

@@ -27,6 +27,11 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
 ) {
     while !stopped.load(Ordering::Acquire) {
         TypeConfig::<RT>::sleep(limits::EXPIRY_POLL_INTERVAL).await;
+        // A cluster that does not sell refuses payments, so its orders must not expire for lack of
+        // one.
+        if !ledger.meta().cluster.level.sells() {
+            continue;
+        }
         while proposer.leads() && is_due(&ledger, time.now()).await && expire(&proposer, None).await
         {
         }
