@@ -15,8 +15,9 @@ const ORDER: &str = "01932f5e-7c00-7000-8000-000000000001";
 #[test]
 fn failures_have_exit_codes_and_next_steps() {
     let nobody = unused_address();
-    let table: [(&[&str], i32, &str); 10] = [
+    let table: [(&[&str], i32, &str); 11] = [
         (&["no-such-command"], 2, "--help"),
+        (&["payment", "list", "--state", "refund_due", "--admin", &nobody], 2, "refund-due"),
         (&["order", "place"], 2, "--series"),
         (&["order", "get", "no-uuid"], 2, "--help"),
         (&["order", "get", ORDER, "--server", &nobody], 3, "--server host:port"),

@@ -63,7 +63,6 @@ struct Common {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum OrderStateArg {
-    #[value(alias = "awaiting_payment")]
     AwaitingPayment,
     Issued,
     Cancelled,
@@ -76,7 +75,6 @@ enum PaymentStateArg {
     /// The payment backs issued stamps
     Applied,
     /// A refund is not paid yet. It may be in flight, so pay only what `refund claim` prints
-    #[value(alias = "refund_due")]
     RefundDue,
     /// The refund was paid out
     Refunded,

@@ -61,10 +61,8 @@ enum StateArg {
     /// Nobody has begun to pay it
     Due,
     /// The portal has to ask for a payout link
-    #[value(alias = "needs_destination")]
     NeedsDestination,
     /// A gateway or a clerk is paying it
-    #[value(alias = "in_flight")]
     InFlight,
     /// Its payout came back, so it is due again
     Bounced,

@@ -108,7 +108,7 @@ fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
 }
 
 /// Asks before stamping a PDF without a label, because a person has probably forgotten `--out`. A
-/// script omits `--out` on purpose, so it needs `--yes` only if no sealer could add the label later.
+/// script omits `--out` on purpose, so it needs `--yes` only if the PDF can never get a label.
 fn confirm_without_label(document: &Document) -> Result<(), Failure> {
     if let Some(cause) = why_sealers_refuse(document) {
         note!("a sealer would refuse this file: {cause}");
