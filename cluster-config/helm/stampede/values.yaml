@@ -22,8 +22,6 @@ quotas:
 nodes:
   # Three nodes tolerate one failure, and five tolerate two.
   count: 3
-  # Only for an image before release 0.6.0: the ordinals of the pods that have joined with a token.
-  joined: []
   # To raise the size later, see "Enlarge the volumes" in the manual. The class cannot change.
   storageSize: 20Gi
   storageClass: ""
@@ -195,10 +193,9 @@ backup:
   # A Secret with the AWS_* variables. Workload identity needs none: see jobs.serviceAccount.
   envSecret: ""
   # The leader also archives every write, keeps serial leases (unless config.backup.serial_leases
-  # is false) and reports the age of the backups. S3 only. `auto` turns this on if the nodes have
-  # the jobs' credentials, but changes nothing in a release that takes backups already. With
-  # `helm template` or Argo CD it means false, so set true there.
-  continuous: auto
+  # is false) and reports the age of the backups. S3 only. With a target in S3, you must choose
+  # true or false. Choose true, unless the nodes cannot reach the bucket.
+  continuous: null
   # Public keys, from `stampede backup keygen`, to which backups and the archive are encrypted.
   recipients: []
   # A Secret whose key `identity.txt` has a private key, for the job to verify and prune with.

@@ -39,15 +39,13 @@ fn target_with_credentials_gets_the_archive_leases_and_jobs() {
 }
 
 #[test]
-fn rendering_of_released_values_gives_the_nodes_no_target() {
+fn nodes_get_no_target_unless_backups_are_continuous() {
     if !has(&["helm"]) {
         return;
     }
-    // `--reuse-values` keeps the defaults of an older chart, and a values file gets the new ones.
-    for set in ["backup.continuous=false,backup.pruneSchedule=null", "backup.continuous=auto"] {
-        let objects = render(&format!("init=true,{set}"));
-        assert!(node_settings(&objects).is_null(), "{set}");
-    }
+    // `--reuse-values` keeps the defaults of an older chart, which had no `pruneSchedule`.
+    let objects = render("init=true,backup.continuous=false,backup.pruneSchedule=null");
+    assert!(node_settings(&objects).is_null());
 }
 
 #[test]
@@ -66,7 +64,7 @@ fn targets_are_read_and_compared_as_the_program_does() {
         ["/backups//x/.", "/backups/x"],
         ["/backups/y/", "/backups/x"],
     ] {
-        let backup = format!("backup.continuous=auto,backup.claim=backups,backup.target={new}");
+        let backup = format!("backup.continuous=false,backup.claim=backups,backup.target={new}");
         for source in [
             format!("restore.target={old}"),
             format!("restore.claims={{a}},restore.args={{--from=/claims/a,--target,{old}}}"),
@@ -85,17 +83,7 @@ fn targets_are_read_and_compared_as_the_program_does() {
 }
 
 #[test]
-fn mistake_that_a_release_accepted_stops_only_a_new_cluster() {
-    if !has(&["helm"]) {
-        return;
-    }
-    let mut command = template(CHART, "init=true,backup.recipients={age1short}");
-    assert_fails(&mut command, "no public key");
-    run(command.arg("--is-upgrade"));
-}
-
-#[test]
-fn values_with_which_a_release_ran_still_render() {
+fn unwise_values_with_which_the_nodes_run_still_render() {
     if !has(&["helm"]) {
         return;
     }

@@ -115,8 +115,6 @@ fn assert_only_new_settings_restart_pods(server: &ApiServer) {
     );
     run(&mut helm(server, "upgrade ledger", "--set nodes.count=4"));
     assert_eq!(template(), first);
-    run(&mut helm(server, "upgrade ledger", "--set nodes.count=4,nodes.joined={0,3}"));
-    assert_eq!(template(), first);
     run(&mut helm(server, "upgrade ledger", "--set sealer.enabled=false"));
     assert_eq!(template(), first);
     run(&mut helm(server, "upgrade ledger", "--set config.log.level=warn"));
@@ -142,33 +140,18 @@ fn assert_init_runs_only_on_new_volumes(server: &ApiServer) {
     assert!(!has_init() && notes.contains("no new cluster was formed"), "{notes}");
 }
 
-fn assert_new_nodes_get_the_target_if_they_reach_it_as_the_jobs_do(server: &ApiServer) {
-    for (set, has_target) in [
-        ("init=true", true),
-        ("backup.envSecret=,jobs.serviceAccount.name=s3,nodes.serviceAccount.name=s3", true),
-        ("jobs.serviceAccount.name=s3", false),
-        ("jobs.extraEnv[0].name=AWS_ENDPOINT_URL", false),
-        ("backup.target=/backups/rush,backup.claim=backups", false),
-    ] {
-        let flags = format!("--dry-run=server --set backup.continuous=auto,{set}");
-        let printed = run(&mut helm(server, "install fresh", &flags));
-        assert_eq!(printed.contains("serial_leases = true"), has_target, "{set}");
-    }
-}
-
-fn assert_upgrade_keeps_the_kind_of_backups_and_the_notes_name_it(server: &ApiServer) {
+fn assert_upgrade_needs_the_kind_of_backups_and_the_notes_name_it(server: &ApiServer) {
     let plain = "--set backup.continuous=false,backup.recipients=null,trustedCAs.configMap=";
     let notes = run(&mut helm(server, "upgrade ledger", plain));
     for lack in ["no serial leases", "not encrypted", "trusts no CA"] {
         assert!(notes.contains(lack), "{notes}");
     }
-    let notes = run(&mut helm(server, "upgrade ledger", "--set backup.continuous=auto"));
-    assert!(notes.contains("no serial leases"), "{notes}");
+    let undecided = || helm(server, "upgrade ledger", "--set backup.continuous=auto");
+    assert_fails(&mut undecided(), "the running nodes use no target");
 
-    run(&mut helm(server, "upgrade ledger", "--set backup.continuous=true"));
-    let own_account = "--set backup.continuous=auto,jobs.serviceAccount.name=default";
-    let notes = run(&mut helm(server, "upgrade ledger", own_account));
+    let notes = run(&mut helm(server, "upgrade ledger", "--set backup.continuous=true"));
     assert!(!notes.contains("Warning"), "{notes}");
+    assert_fails(&mut undecided(), "set it to true, because the running nodes");
 }
 
 /// Applies the chart as Argo CD does, and waits until the controller has acted on it.
@@ -236,7 +219,6 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
         .command("kubectl label namespace shop pod-security.kubernetes.io/enforce=restricted"));
     run(&mut server.command("kubectl create serviceaccount default --namespace shop"));
 
-    assert_new_nodes_get_the_target_if_they_reach_it_as_the_jobs_do(&server);
     run(&mut helm(&server, "install ledger", "--set init=true"));
     assert_pods_are_restricted(
         &server,
@@ -270,7 +252,7 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
     assert_eq!(names, ["ledger", "ledger-nodes"]);
 
     assert_only_new_settings_restart_pods(&server);
-    assert_upgrade_keeps_the_kind_of_backups_and_the_notes_name_it(&server);
+    assert_upgrade_needs_the_kind_of_backups_and_the_notes_name_it(&server);
     assert_init_runs_only_on_new_volumes(&server);
     server.start_stateful_set_controller();
     assert_restore_without_lookup_holds_back_only_new_pods(&server);

@@ -308,7 +308,8 @@ fn rollout_waits_for_a_pending_pod_and_then_restarts_every_pod(release: &mut Rel
 
 fn bad_value_reaches_only_one_pod(release: &mut Release) {
     const RESTARTS: &str = ".status.containerStatuses[0].restartCount";
-    release.helm("upgrade", "--reuse-values --set config.raft.profile=regional");
+    // Only a node checks that the heartbeat fits the election timeout.
+    release.helm("upgrade", "--reuse-values --set config.raft.heartbeat=5s");
     until("pod 2 crashes", || !["", "0"].contains(&release.pod(2, RESTARTS).as_str()));
 
     // A change to a pod makes its kubelet refresh the mounted files at once.

@@ -78,7 +78,7 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         ("nodes.count=9", "/nodes/count"),
         ("clusterName=Rush", "/clusterName"),
         ("nodes.joined={1},init=true", "would sell again: set init=false"),
-        ("nodes.joined={1},restore.target=s3://b/x", "founding members: set nodes.joined to []"),
+        ("config.compatibility.legacy_stamping=true", "legacy_stamping were removed: make sure"),
         ("config.log.level=verbose", "no node would start: use one of error, warn"),
         ("config.repair.automatic=maybe", "use true or false"),
         ("config.repair.max_per_day=100", "use a number, 1 to 99"),
@@ -86,14 +86,14 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         ("config.backup.archive_interval=2h", "0s to 1h"),
         ("config.node.storage_memory=1MiB", "32MiB to 64GiB"),
         ("config.serials.public_url=meterai.example", "use an https:// URL"),
-        ("config.raft.profile=regional,init=true", "use one of local, zone, region"),
+        ("config.raft.profile=regional", "use one of local, zone, region"),
         ("config.gateways.tls=false", "config.gateways.tls is false: remove one"),
         ("config.gateways.midtrans_polls_per_second=1", "has no API to poll"),
         ("config.gateways.xendit_api_url=https://xendit.example", "need each other"),
         ("tls.certManager.duration=720h", "a certificate lasts only 720h"),
         ("podSecurityContext.runAsUser=0", "no pod may run as root"),
         ("maintenance.args={repair,log,--data-dir=/claims/a}", "add it to maintenance.claims"),
-        ("drill.schedule=weekly,init=true", "drill.schedule is no cron schedule"),
+        ("drill.schedule=weekly", "drill.schedule is no cron schedule"),
         ("config.node.id=4", "config.node.id belongs to the chart: remove it"),
         ("config.security.insecure=true", "config.security.insecure belongs to the chart"),
         ("gateways.secret=", "webhook port would stay closed: name the Secret"),
@@ -110,6 +110,8 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         ("backup.envSecret=", "no credentials: set backup.envSecret"),
         ("backup.identitySecret=", "cannot verify them: set backup.identitySecret"),
         ("backup.recipients={AGE-SECRET-KEY-1}", "has a private key"),
+        ("backup.continuous=null", "must be true or false with a target in S3: set it to true"),
+        ("backup.continuous=auto", "must be true or false with a target in S3: set it to true"),
         ("backup.target=/tmp/backups", "use s3://bucket/prefix, or /backups/FOLDER"),
         ("backup.target=/backups/rush", "no volume holds it: set backup.claim"),
         (
@@ -144,9 +146,7 @@ fn default_of_every_key_is_accepted() {
     let file = fs::read_to_string(Path::new(CHART).join("keys.toml")).unwrap();
     let defaults: Value = toml::from_str(&file).unwrap();
     let mut command = template(CHART, "init=true");
-    for section in
-        ["node", "raft", "repair", "gateways", "refunds", "backup", "log", "compatibility"]
-    {
+    for section in ["node", "raft", "repair", "gateways", "refunds", "backup", "log"] {
         for (key, value) in defaults[section].as_object().unwrap() {
             // The chart sets the id, the paths and the lists.
             if key != "id" && value.as_str() != Some("") && !value.is_array() {
@@ -162,7 +162,7 @@ fn every_pod_gets_a_configuration_that_the_node_accepts() {
     if !has(&["helm"]) {
         return;
     }
-    let objects = render("nodes.count=5,nodes.joined={1}");
+    let objects = render("nodes.count=5");
     let folder = tempfile::tempdir().unwrap();
     for (name, text) in find(&objects, "ConfigMap", "ledger-config")["data"].as_object().unwrap() {
         fs::write(folder.path().join(name), text.as_str().unwrap()).unwrap();
@@ -171,7 +171,7 @@ fn every_pod_gets_a_configuration_that_the_node_accepts() {
     let shared = pod["metadata"]["annotations"]["stampede/shared.toml"].as_str().unwrap();
     fs::write(folder.path().join("shared.toml"), shared).unwrap();
 
-    for (ordinal, id) in [1, 0, 3, 4, 5].into_iter().enumerate() {
+    for (ordinal, id) in [1, 2, 3, 4, 5].into_iter().enumerate() {
         let files = vec![
             folder.path().join("shared.toml"),
             folder.path().join(format!("ledger-{ordinal}.toml")),
@@ -181,10 +181,6 @@ fn every_pod_gets_a_configuration_that_the_node_accepts() {
         assert_eq!(loaded.config.node.id, id);
         assert_eq!(loaded.config.raft.snapshot_after_entries, 2_000_000);
     }
-    let objects = render("nodes.joined={1,2}");
-    let last_founder =
-        find(&objects, "ConfigMap", "ledger-config")["data"]["ledger-0.toml"].as_str().unwrap();
-    assert!(!last_founder.contains("members"), "it could form a cluster alone: {last_founder}");
 }
 
 #[test]
@@ -267,20 +263,32 @@ fn sealers_run_only_on_request_and_share_no_key_with_the_nodes() {
 }
 
 #[test]
-fn legacy_stamping_reaches_nodes_and_sealers() {
+fn values_with_which_no_node_would_start_fail_in_an_upgrade_too() {
     if !has(&["helm"]) {
         return;
     }
-    let objects = render("config.compatibility.legacy_stamping=true");
+    for (set, message) in [
+        ("config.raft.profile=regional", "use one of local, zone, region"),
+        ("config.node.storage_memory=3GiB", "would be killed at its limit of 2Gi"),
+        ("backup.recipients={age1short}", "no public key"),
+        ("backup.schedule=daily", "backup.schedule is no cron schedule"),
+    ] {
+        assert_fails(&mut template(CHART, set), message);
+        assert_fails(template(CHART, set).arg("--is-upgrade"), message);
+    }
+}
 
-    let shared = &find(&objects, "ConfigMap", "ledger-config")["data"]["shared.toml"];
-    let shared: Value = toml::from_str(shared.as_str().unwrap()).unwrap();
-    assert_eq!(shared["compatibility"]["legacy_stamping"], true);
-
-    let pod = &find(&objects, "Deployment", "ledger-sealer")["spec"]["template"]["spec"];
-    let variables = pod["containers"][0]["env"].as_array().unwrap();
-    let setting = variables.iter().find(|it| it["name"] == "STAMPEDE_SEALER_LEGACY_STAMPING");
-    assert_eq!(setting.unwrap()["value"], "true");
+#[test]
+fn removed_values_that_an_upgrade_reuses_are_accepted() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let to_folder = "backup.target=/backups/rush,backup.claim=backups";
+    assert_eq!(
+        render(&format!("{to_folder},backup.continuous=auto,nodes.joined={{1,2}}")),
+        render(&format!("{to_folder},backup.continuous=false"))
+    );
+    run(&mut template(CHART, "config.compatibility.legacy_stamping=false"));
 }
 
 #[test]

@@ -14,34 +14,9 @@
 {{- toJson $found }}
 {{- end }}
 
-{{/* Not empty if the nodes have credentials for S3, and lack nothing by which the jobs reach it. */}}
-{{- define "stampede.nodesReachS3" -}}
-{{- $variables := include "stampede.variables" (list .Values.nodes "AWS_") }}
-{{- $hasSameVariables := eq $variables (include "stampede.variables" (list .Values.jobs "AWS_")) }}
-{{- $hasCredentials := or .Values.backup.envSecret (fromJson $variables) }}
-{{- with include "stampede.serviceAccount" (list . "jobs") }}
-{{- $isShared := eq . (include "stampede.serviceAccount" (list $ "nodes")) }}
-{{- $hasCredentials = or $isShared ($.Values.nodes.serviceAccount).annotations }}
-{{- end }}
-{{- if and $hasSameVariables $hasCredentials }}true{{ end }}
-{{- end }}
-
-{{/*
-Not empty if the nodes use the target. With `auto`, a release that takes backups already keeps what
-it has: an upgrade must neither make its sales depend on the target, nor end its leases.
-`helm template` cannot tell an upgrade from a new release. Only there does a list have no `items`.
-*/}}
+{{/* Not empty if the nodes use the target. */}}
 {{- define "stampede.isContinuous" -}}
-{{- $backup := .Values.backup }}
-{{- if kindIs "bool" $backup.continuous }}
-{{- if $backup.continuous }}true{{ end }}
-{{- else if not (hasPrefix "s3://" $backup.target) }}
-{{- else if lookup "batch/v1" "CronJob" .Release.Namespace (print .Release.Name "-backup") }}
-{{- $config := lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-config") }}
-{{- if contains "\ntarget = " (dig "data" "shared.toml" "" $config) }}true{{ end }}
-{{- else if hasKey (lookup "batch/v1" "CronJob" .Release.Namespace "") "items" }}
-{{- include "stampede.nodesReachS3" . }}
-{{- end }}
+{{- if eq (toString .Values.backup.continuous) "true" }}true{{ end }}
 {{- end }}
 
 {{/* The Secret with the private key for a restore, if there is one. */}}
@@ -56,8 +31,8 @@ it has: an upgrade must neither make its sales depend on the target, nor end its
 {{- $kubectl := print "kubectl --namespace " .Release.Namespace }}
 {{- $isInS3 := hasPrefix "s3://" $backup.target }}
 {{- if not $backup.target -}}
-Warning: no backups are taken, so the ledger would be lost with its volumes. Set backup.target and
-backup.envSecret, as "Backups" in docs/operate/kubernetes.md describes.
+Warning: no backups are taken, so the ledger would be lost with its volumes. Set backup.target,
+backup.envSecret and backup.continuous, as "Backups" in docs/operate/kubernetes.md describes.
 {{- else -}}
 Backups in {{ $backup.target }} are taken, verified and pruned on the schedule "{{ $backup.schedule }}".
 The job needs the Secret {{ include "stampede.tlsSecret" (list . "backup") }}. Try it once the cluster is formed:

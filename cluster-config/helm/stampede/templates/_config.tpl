@@ -55,19 +55,10 @@ backup:
 {{/*
 One pod's file; takes (list $ ORDINAL). The image has no shell that could add one to an ordinal, so
 each pod picks its file by its name. The member list is here, and not in the shared file, so that a
-change of membership restarts no other pod. `nodes.joined` serves images before release 0.6.0,
-whose nodes never prefer their stored id.
+change of membership restarts no other pod.
 */}}
 {{- define "stampede.podFile" -}}
-{{- $root := first . }}
-{{- $joined := toStrings $root.Values.nodes.joined }}
-{{- /* With only itself in its list, the last founder could form a second cluster on a lost volume. */}}
-{{- $isAlone := and $joined (eq (add1 (len (uniq $joined))) (int64 $root.Values.nodes.count)) }}
-{{- if or $isAlone (has (toString (last .)) $joined) -}}
-[advertise]
-client = "{{ include "stampede.host" . }}:7700"
-peer = "{{ include "stampede.host" . }}:7701"
-{{- else -}}
+{{- $root := first . -}}
 [node]
 id = {{ add1 (last .) }}
 
@@ -75,13 +66,10 @@ id = {{ add1 (last .) }}
 name = {{ include "stampede.clusterName" $root | quote }}
 members = [
 {{- range until (int $root.Values.nodes.count) }}
-{{- if not (has (toString .) $joined) }}
 {{- $host := include "stampede.host" (list $root .) }}
     { id = {{ add1 . }}, client = "{{ $host }}:7700", peer = "{{ $host }}:7701", admin = "{{ $host }}:7703" },
 {{- end }}
-{{- end }}
 ]
-{{- end }}
 {{- end }}
 
 {{/*

@@ -42,34 +42,7 @@
 {{- if not $isValid }}true{{ end }}
 {{- end }}
 
-{{/*
-Mistakes that a released chart accepted, and that must therefore still render, as a YAML list of
-messages. They are refused where the chart forms or restores a cluster, and are warnings otherwise.
-*/}}
-{{- define "stampede.mistakes" -}}
-{{- $values := .Values }}
-{{- $backup := $values.backup }}
-{{- $profiles := get (include "stampede.kinds" . | fromJson) "raft.profile" }}
-{{- if include "stampede.isInvalid" (list $profiles (dig "raft" "profile" "zone" $values.config)) }}
-- "config.raft.profile is unknown, so no node would start: use {{ $profiles }}"
-{{- end }}
-{{- range $backup.recipients }}
-{{- if not (regexMatch "age1[a-z0-9]{58}" (lower .)) }}
-- "backup.recipients has an item that is no public key: use the age1... that `stampede backup keygen` prints"
-{{- end }}
-{{- end }}
-
-{{- range $name, $isUsed := dict "backup" $backup.target "drill" $values.drill.enabled }}
-{{- if and $isUsed (not (regexMatch `^(@.+|\S+(\s+\S+){4})$` (trim (index $values $name).schedule))) }}
-- "{{ $name }}.schedule is no cron schedule: give the minute, hour, day, month and weekday"
-{{- end }}
-{{- end }}
-{{- end }}
-
-{{/*
-Unwise values with which a released chart ran, as a YAML list of messages. They are only warnings,
-because to `helm template` every upgrade with `init` looks like a new cluster.
-*/}}
+{{/* Unwise values with which the nodes still run, as a YAML list of warnings for the notes. */}}
 {{- define "stampede.risks" -}}
 {{- $values := .Values }}
 {{- $backup := $values.backup }}

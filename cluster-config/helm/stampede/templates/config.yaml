@@ -3,7 +3,7 @@ kind: ConfigMap
 metadata:
   {{- include "stampede.metadata" (list . "node" "-config") | nindent 2 }}
 data:
-  # For the restore job, and for the pods of an older chart. A new pod has its own copy.
+  # For the restore job. A node's pod has its own copy.
   shared.toml: |
     {{- include "stampede.sharedFile" . | trim | nindent 4 }}
   {{- range until (int .Values.nodes.count) }}

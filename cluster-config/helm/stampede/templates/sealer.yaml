@@ -49,9 +49,6 @@ spec:
           env:
             - {name: STAMPEDE_SERVER, value: {{ include "stampede.addresses" (list . 7700) | quote }}}
             - {name: STAMPEDE_TLS_DIR, value: /etc/stampede/tls}
-            {{- with dig "compatibility" "legacy_stamping" false .Values.config }}
-            - {name: STAMPEDE_SEALER_LEGACY_STAMPING, value: {{ quote . }}}
-            {{- end }}
             {{- include "stampede.extraEnv" $sealer | nindent 12 }}
           ports:
             - {name: https, containerPort: 7705}

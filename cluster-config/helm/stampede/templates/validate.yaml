@@ -1,7 +1,6 @@
 {{- /* The rules that span several values. values.schema.json checks each value by itself. */}}
 {{- $values := .Values }}
 {{- $count := int $values.nodes.count }}
-{{- $joined := toStrings $values.nodes.joined }}
 {{- $isRestoring := include "stampede.isRestoring" . }}
 {{- $isForming := and $values.init .Release.IsInstall (not $isRestoring) (not (include "stampede.hasVolumes" .)) }}
 {{- $isContinuous := include "stampede.isContinuous" . }}
@@ -16,10 +15,8 @@
 
 {{- if and $isForming (include "stampede.wasInitialised" .) }}
 {{- fail (printf "this release has formed a cluster before, whose codes a new one would sell again: set init=false, and follow \"Restore a backup\" in docs/operate/kubernetes.md; to start over, use a new serial key and an empty target, and delete the ConfigMap %s-initialised" .Release.Name) }}
-{{- else if and $isForming $joined }}
+{{- else if and $isForming $values.nodes.joined }}
 {{- fail "nodes.joined shows that these values are those of an earlier cluster, whose codes a new one would sell again: set init=false, and follow \"Restore a backup\" in docs/operate/kubernetes.md" }}
-{{- else if and .Release.IsInstall $isRestoring $joined }}
-{{- fail "nodes.joined is not empty, but a new cluster has only founding members: set nodes.joined to []" }}
 {{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $size := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
@@ -45,8 +42,12 @@
 
 {{- $setBy := dict "node.id" "nodes.count" "node.data_dir" "nodes.storageSize" "listen" "service" "advertise" "nodes.count" "cluster" "clusterName and nodes.count" "security" "tls" "serials.key_file" "serialKey" "serials.more_key_files" "serialKey" "backup.target" "backup.target and backup.continuous" "backup.recipients" "backup.recipients" "gateways.midtrans_keys_file" "gateways.midtransKey" "gateways.xendit_tokens_file" "gateways.xenditKey" "gateways.tls_dir" "gateways.tlsSecret" }}
 {{- $known := include "stampede.defaults" . | fromYaml }}
-{{- $kinds := omit (include "stampede.kinds" . | fromJson) "raft.profile" }}
-{{- range $section, $keys := $values.config }}
+{{- $kinds := include "stampede.kinds" . | fromJson }}
+{{- /* A node only warns of a removed key. Here a change of behaviour can be refused before any restart. */}}
+{{- if not (has (toJson $values.config.compatibility) (list "null" "{}" `{"legacy_stamping":false}`)) }}
+{{- fail "config.compatibility and its key legacy_stamping were removed: make sure that no portal sends one Idempotency-Key with several documents or needs the label at the bottom right, and then remove the key or set it to false" }}
+{{- end }}
+{{- range $section, $keys := omit $values.config "compatibility" }}
 {{- if and $known (not (hasKey $known $section)) }}
 {{- fail (printf "config.%s is not a section of the configuration: use one of %s" $section (keys $known | sortAlpha | join ", ")) }}
 {{- end }}
@@ -63,10 +64,9 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- /* A conflict with a default is only a warning in the notes: small trial clusters run with one. So is
-       any conflict in an upgrade, because an earlier chart accepted it. */}}
+{{- /* A conflict with a default is only a warning in the notes: small trial clusters run with one. */}}
 {{- range include "stampede.conflicts" . | fromYamlArray }}
-{{- if and (not $.Release.IsUpgrade) (hasKey (dig "node" dict $values.config) .key) }}
+{{- if hasKey (dig "node" dict $values.config) .key }}
 {{- fail .message }}
 {{- end }}
 {{- end }}
@@ -184,7 +184,23 @@
 {{- else if contains "AGE-SECRET-KEY" (join "," $values.backup.recipients | upper) }}
 {{- fail "backup.recipients has a private key: list the public keys, age1..." }}
 {{- end }}
-{{- if and $isContinuous (not (hasPrefix "s3://" $values.backup.target)) }}
+{{- range $values.backup.recipients }}
+{{- if not (regexMatch "age1[a-z0-9]{58}" (lower .)) }}
+{{- fail "backup.recipients has an item that is no public key: use the age1... that `stampede backup keygen` prints" }}
+{{- end }}
+{{- end }}
+{{- $isInS3 := hasPrefix "s3://" $values.backup.target }}
+{{- if and $isInS3 (not (kindIs "bool" $values.backup.continuous)) }}
+{{- $advice := "set it to true, so that the nodes archive every write and keep serial leases, or to false if they cannot reach the bucket" }}
+{{- with lookup "v1" "ConfigMap" .Release.Namespace (print .Release.Name "-config") }}
+{{- if contains "\ntarget = " (dig "data" "shared.toml" "" .) }}
+{{- $advice = "set it to true, because the running nodes keep their archive and their serial leases in the target" }}
+{{- else }}
+{{- $advice = print "the running nodes use no target, as with false; " $advice }}
+{{- end }}
+{{- end }}
+{{- fail (print "backup.continuous must be true or false with a target in S3: " $advice) }}
+{{- else if and $isContinuous (not $isInS3) }}
 {{- fail "backup.continuous needs a target that every node reaches: set backup.target to s3://bucket/prefix" }}
 {{- else if and $isContinuous $lacksCredentials.nodes }}
 {{- fail "backup.continuous makes the nodes write to S3, but they have no credentials: set backup.envSecret, or nodes.serviceAccount for workload identity" }}
@@ -254,9 +270,9 @@
 {{- end }}
 {{- end }}
 
-{{- if or $isForming $isRestoring }}
-{{- range include "stampede.mistakes" . | fromYamlArray }}
-{{- fail . }}
+{{- range $name, $isUsed := dict "backup" $values.backup.target "drill" $values.drill.enabled }}
+{{- if and $isUsed (not (regexMatch `^(@.+|\S+(\s+\S+){4})$` (trim (index $values $name).schedule))) }}
+{{- fail (printf "%s.schedule is no cron schedule: give the minute, hour, day, month and weekday" $name) }}
 {{- end }}
 {{- end }}
 {{- with and $isRestoring $isContinuous (include "stampede.endpointConflict" .) }}
