@@ -84,7 +84,6 @@ impl From<GiveUpError> for Failure {
             | GiveUpError::NotNeeded
             | GiveUpError::NoMajority
             | GiveUpError::AlsoAbsent(_)
-            | GiveUpError::Outdated(_)
             | GiveUpError::HistoryLost
             | GiveUpError::Halted => Reason::GiveUpRefused,
             GiveUpError::Storage(_) => Reason::StorageFailed,
