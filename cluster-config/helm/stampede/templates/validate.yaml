@@ -45,7 +45,7 @@
 {{- $kinds := include "stampede.kinds" . | fromJson }}
 {{- /* A node only warns of a removed key. Here a change of behaviour can be refused before any restart. */}}
 {{- if not (has (toJson $values.config.compatibility) (list "null" "{}" `{"legacy_stamping":false}`)) }}
-{{- fail "config.compatibility and its key legacy_stamping were removed: make sure that no portal sends one Idempotency-Key with several documents or needs the label at the bottom right, and then remove the key or set it to false" }}
+{{- fail "config.compatibility and its key legacy_stamping were removed: make sure that no portal sends one Idempotency-Key with several documents or needs the label at the bottom right, and then set the key to false, or delete it from your values file" }}
 {{- end }}
 {{- range $section, $keys := omit $values.config "compatibility" }}
 {{- if and $known (not (hasKey $known $section)) }}
