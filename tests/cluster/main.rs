@@ -20,6 +20,7 @@ mod security;
 mod september_2024;
 mod start;
 mod supervised;
+mod unfinalized;
 mod upgrade;
 
 use stampede_test_support::harness;

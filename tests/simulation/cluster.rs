@@ -21,6 +21,7 @@ use crate::availability::Hold;
 use crate::checks::Checks;
 use crate::disk::SimLog;
 use crate::ledger::SimLedger;
+use crate::members::at_leader;
 use crate::net::{Cut, Direction, Network, SimPeers};
 use crate::swarm::Swarm;
 use crate::world::{World, sleep, trace, unix_ms};
@@ -221,12 +222,17 @@ impl Cluster {
         if let Err(error) = node.initialize(members.collect()).await {
             self.world.violate("StartFailed", format!("initialize: {error}"));
         }
-        // Raises the level as `init` does. This races with the faults, which may leave the cluster
-        // at level 0.
-        let world = self.world.clone();
+        // Raises the level as `init` does: at the founder, or else at the node that has become the
+        // leader.
+        let cluster = self.clone();
         SimRuntime::spawn(async move {
-            let raised = node.raise_initial_level(limits::INITIAL_LEVEL_TIMEOUT).await;
-            trace!(world, "initial level: {raised:?}");
+            let within = limits::INITIAL_LEVEL_TIMEOUT;
+            let raised = node.raise_initial_level(within).await;
+            trace!(cluster.world, "initial level: {raised:?}");
+            if raised.is_err() {
+                at_leader(&cluster, |node| async move { node.finalize_upgrade(within).await })
+                    .await;
+            }
         });
     }
 

@@ -33,7 +33,8 @@ pub const A_WHILE: Duration = Duration::from_secs(1);
 /// real time.
 const CALL_PAUSE: Duration = Duration::from_millis(10);
 
-/// Runs `script` on a fault-free cluster once it serves requests.
+/// Runs `script` on a fault-free cluster once it serves requests, or at once if its programs are
+/// too old to sell.
 pub fn run_scenario<T, F>(
     seed: u64,
     change: impl FnOnce(&mut Swarm),
@@ -50,7 +51,8 @@ where
     let workload = Workload::new(cluster.clone());
     let result = SimRuntime::with_seed(seed).block_on(async move {
         cluster.initialize().await;
-        while !is_served(&workload, NODES[0], A_WHILE).await {}
+        let sells = cluster.swarm.supported_level.sells();
+        while sells && !is_served(&workload, NODES[0], A_WHILE).await {}
         script(cluster, workload).await
     });
     assert!(!world.is_violated(), "seed {seed}: {:?}", world.violations());

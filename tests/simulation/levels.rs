@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join;
-use stampede_consensus::{MemberChange, MemberError, SubmitError};
-use stampede_domain::{FeatureLevel, LevelTooLow};
+use stampede_consensus::{MemberChange, MemberError, RetryReason, StreamOrder, SubmitError};
+use stampede_domain::{Command, FeatureLevel, LevelTooLow, OrderId};
 use stampede_storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, NODES, SPARE, SimNode};
@@ -15,7 +15,7 @@ use crate::members::{admit, at_leader, issue_token};
 use crate::swarm::Swarm;
 use crate::world::sleep;
 
-const OLD: FeatureLevel = FeatureLevel::BASE;
+const OLD: FeatureLevel = FeatureLevel::SELLING;
 const NEW: FeatureLevel = FeatureLevel::LATEST;
 
 /// Seeds with delays that span a whole finalize, which takes about 5 ms without network faults.
@@ -212,5 +212,37 @@ fn feature_is_refused_below_its_level_and_available_everywhere_after_finalize() 
         assert_eq!(follower.level(), OLD, "it has not heard of the commit yet");
         assert_eq!(follower.require_level(NEW, A_WHILE).await, Ok(()));
         assert_eq!(leader.finalize_upgrade(A_WHILE).await, Ok((NEW, NEW)));
+    });
+}
+
+#[test]
+fn writes_are_refused_below_the_selling_level_but_not_by_a_follower_that_only_lags() {
+    let too_old = |swarm: &mut Swarm| swarm.supported_level = FeatureLevel::FOUR;
+    run_scenario(1, too_old, |cluster, _workload| async move {
+        sleep(2 * NEW_LEADER_WITHIN).await;
+        for node_id in NODES {
+            assert!(restart_on(&cluster, node_id, NEW).await);
+        }
+        sleep(2 * NEW_LEADER_WITHIN).await;
+        let (leader, _) = cluster.node(leader_and_term(&cluster).0).expect("it runs");
+        let (follower, _) = cluster.node(others(leader.status().node_id)[0]).expect("it runs");
+        let write = || vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }];
+        let retry = |reason| Some(SubmitError::Retry { leader: None, reason });
+
+        let last_index = leader.status().last_log_index;
+        for node in [&leader, &follower] {
+            let refusal = node.submit(write(), A_WHILE).await.err();
+            assert_eq!(refusal, retry(RetryReason::NotFinalized));
+        }
+        assert_eq!(leader.status().last_log_index, last_index);
+
+        assert_eq!(leader.finalize_upgrade(A_WHILE).await, Ok((FeatureLevel::FOUR, NEW)));
+        assert_eq!(follower.level(), FeatureLevel::FOUR, "it has not heard of the commit yet");
+        let stream = StreamOrder::default();
+        let (unary, streamed) =
+            join(follower.submit(write(), A_WHILE), follower.submit_on(&stream, write(), A_WHILE))
+                .await;
+        assert!(unary.is_ok(), "{unary:?}");
+        assert_eq!(streamed.err(), retry(RetryReason::CatchingUp), "it lost its place in line");
     });
 }

@@ -1,7 +1,5 @@
 //! `refund settle --file` against a running cluster: transfers that bounce, and other layouts.
 
-use std::ffi::OsStr;
-
 use serde_json::{Value, json};
 
 use crate::harness::{Cluster, free_port};
@@ -9,10 +7,10 @@ use crate::harness::{Cluster, free_port};
 const UNKNOWN_ORDER: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
 const HEADER: &str = "payment,amount,reference,status";
 
-/// One node of at most this feature level, with Rp20,000 due for each of `payments`.
-fn start(level: &str, payments: &[&str]) -> Cluster {
+/// One node, with Rp20,000 due for each of `payments`.
+fn start(payments: &[&str]) -> Cluster {
     let mut cluster = Cluster::new(1);
-    cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", OsStr::new(level))]);
+    cluster.start(1);
     cluster.until_started(1);
     cluster.form();
     for (gateway, id) in payments.iter().map(|name| name.split_once('/').unwrap()) {
@@ -70,9 +68,8 @@ fn settle(
 }
 
 #[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
-    let cluster = start("2", &["bank/a", "bank/b", "bank/c"]);
+    let cluster = start(&["bank/a", "bank/b", "bank/c"]);
     let monday = [HEADER, "bank/a,20000,2912/FTSCY/WS95031,Berhasil", "bank/b,20000,,"];
     settle(&cluster, &monday, &[], 0, &["settled", "not_paid_out"]);
     let by_hand =
@@ -126,22 +123,8 @@ fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
 }
 
 #[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
-fn bounce_is_reported_while_the_cluster_cannot_record_it() {
-    let cluster = start("1", &["bank/a", "bank/b"]);
-    settle(&cluster, &[HEADER, "bank/a,20000,t-1,success"], &[], 0, &["settled"]);
-    let failed = [HEADER, "bank/a,20000,t-1,reversed", "bank/b,20000,t-2,failed"];
-    assert!(
-        settle(&cluster, &failed, &[], 12, &["refused", "not_paid_out"])
-            .contains("payment correct --settlement")
-    );
-    assert_eq!(due(&cluster), ["bank/b"]);
-}
-
-#[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn only_rows_that_need_the_client_port_are_refused_without_it() {
-    let cluster = start("2", &["bank/a", "bank/b", "bank/c"]);
+    let cluster = start(&["bank/a", "bank/b", "bank/c"]);
     settle(&cluster, &[HEADER, "bank/typo,20000,t-0,returned"], &[], 12, &["refused"]);
     let closed = format!("127.0.0.1:{}", free_port());
     let flags = ["--server", &closed, "--timeout", "3s"];
@@ -156,10 +139,9 @@ fn only_rows_that_need_the_client_port_are_refused_without_it() {
 }
 
 #[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn payment_is_found_by_any_id_and_in_any_layout() {
     const UUID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c000";
-    let cluster = start("2", &[&format!("xendit/ewc_{UUID}"), "midtrans/p-1", "bank/a", "bank/b"]);
+    let cluster = start(&[&format!("xendit/ewc_{UUID}"), "midtrans/p-1", "bank/a", "bank/b"]);
     let by_product = format!("xendit/{UUID},20000,t-1,success");
     settle(
         &cluster,
@@ -201,9 +183,8 @@ fn payment_is_found_by_any_id_and_in_any_layout() {
 }
 
 #[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn credit_with_the_reference_of_a_settlement_is_not_a_repeat() {
-    let cluster = start("2", &["bank/a"]);
+    let cluster = start(&["bank/a"]);
     let header = "payment,amount,reference,Db/Cr";
     settle(&cluster, &[header, "bank/a,20000,j-1,D"], &[], 0, &["settled"]);
     let refusal = settle(&cluster, &[header, "bank/a,20000,j-1,C"], &[], 2, &[]);
@@ -215,12 +196,11 @@ fn credit_with_the_reference_of_a_settlement_is_not_a_repeat() {
 }
 
 #[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn description_may_have_the_words_and_capitals_of_a_bank() {
     let by_order = format!("midtrans/{UNKNOWN_ORDER}");
     let by_wallet = format!("xendit/DANA-{UNKNOWN_ORDER}");
     let names = [&by_order, &by_wallet, "xendit/inv-1", "xendit/INV-2"];
-    let cluster = start("2", &names);
+    let cluster = start(&names);
     let row = |number: usize, status: &str| {
         let name = names[number].to_uppercase();
         format!("TRSF 2912/FTSCY/WS95031 {name} SITI,20000,t-{number},{status}")
@@ -238,9 +218,8 @@ fn description_may_have_the_words_and_capitals_of_a_bank() {
 }
 
 #[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn file_that_is_recorded_again_does_not_undo_a_correction() {
-    let cluster = start("5", &["bank/a", "bank/b"]);
+    let cluster = start(&["bank/a", "bank/b"]);
     let file = [HEADER, "bank/a,20000,t-1,berhasil", "bank/b,20000,t-2,berhasil"];
     settle(&cluster, &file, &[], 0, &["settled", "settled"]);
     let payment = ok(&cluster, "payment get bank/a");

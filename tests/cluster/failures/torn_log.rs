@@ -41,11 +41,12 @@ fn node_below_level_2_exits_on_a_lost_tail() {
         cluster.start_in(node, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
         cluster.until_started(node);
     }
-    cluster.form();
+    cluster.json(None, &["init", "--name", "test"]);
+    cluster.until_leader();
     let [_, node, _] = by_role(&cluster);
     until("all hold the same", || cluster.same_digest());
     let intact = wal_bytes(&cluster, node);
-    sell(&cluster);
+    cluster.token();
     until("all hold the same", || cluster.same_digest());
     cluster.kill(node);
     change_wal(&cluster, node, |wal| wal[intact..].fill(0));

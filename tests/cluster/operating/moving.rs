@@ -320,22 +320,12 @@ fn offline_command_on_one_node_does_not_move_it_in_a_live_cluster() {
 
 #[test]
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
-fn cluster_of_level_0_moves_only_offline() {
+fn member_moves_at_level_0() {
     let mut cluster = Cluster::new(1);
     cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", OsStr::new("0"))]);
     cluster.until_started(1);
-    cluster.form();
-    let (_, first) = sell(&cluster);
-    assert_refused(
-        &cluster.stampede(&["member", "set-address", "1", "--peer", "127.0.0.1:1"]),
-        5,
-        "LEVEL_TOO_LOW",
-    );
-    cluster.kill(1);
-    cluster.move_node(1);
-    set_offline(&cluster, 1);
-    cluster.start(1);
-    until_logged(&cluster, 1, "addresses_recorded");
-    assert_eq!(cluster.json(None, &["member", "list"])[0]["peer"], cluster.peer_address(1));
-    assert_eq!(sell(&cluster).1, first + 2);
+    cluster.json(None, &["init", "--name", "test"]);
+    let client = format!("127.0.0.1:{}", free_port());
+    cluster.json(None, &["member", "set-address", "1", "--client", &client]);
+    assert_eq!(cluster.json(None, &["member", "list"])[0]["client"], client);
 }

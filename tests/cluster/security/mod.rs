@@ -20,6 +20,7 @@ mod roles;
 mod rotation;
 mod seals;
 mod shares;
+mod unfinalized;
 mod waiting;
 
 use std::fs;

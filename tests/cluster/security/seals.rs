@@ -1,22 +1,18 @@
-//! What each role may do with stamped documents, and what needs feature level 2.
+//! What each role may do with stamped documents.
 
 use serde_json::{Value, json};
 use stampede_domain::FeatureLevel;
 use stampede_test_support::has_program;
 
 use super::rest::{ORDER, bearer, curl};
-use super::{assert_refused, configured};
+use super::secure;
 
 #[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
-fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
+fn each_role_sees_only_its_part_of_a_stamp() {
     if !has_program("curl") {
         return;
     }
-    let (mut cluster, ca) = configured(1);
-    cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
-    cluster.until_started(1);
-    cluster.form();
+    let (cluster, ca) = secure(1);
     let [shop, rival, clerk, auditor] =
         [("portal", "shop"), ("portal", "rival"), ("clerk", "desk"), ("auditor", "books")]
             .map(|(role, name)| bearer(&cluster, role, name));
@@ -58,37 +54,7 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
         ["--cert", &format!("{certificate}/tls.crt"), "--key", &format!("{certificate}/tls.key")];
 
     assert_eq!(get(&shop, stamps)["stamps"][0]["code"], code);
-    for refusal in
-        [post(&shop, stamps, &named), get(&shop, "sealing"), call(&as_pem, &seals, Some(&seal))]
-    {
-        assert_eq!(refusal, "LEVEL_TOO_LOW");
-    }
-    for command in [
-        &["key", "create", "sealer", "early"][..],
-        &["key", "revoke", "--certificate", &certificate],
-    ] {
-        assert_refused(&cluster.stampede(command), 5, "LEVEL_TOO_LOW");
-    }
-    for command in [
-        &["key", "create", "clerk", "a", "--valid-for", "1h"][..],
-        &["key", "revoke", "--role", "clerk", "--name", "a"],
-    ] {
-        assert_refused(&cluster.stampede(command), 5, "LEVEL_TOO_LOW");
-    }
-    let history =
-        serde_json::to_string(&super::roles::audit(&cluster, &ca.folder("admin-ops"))).unwrap();
-    assert!(
-        ["credential_id", "RECORD_KEY_USE", "RECORD_REQUEST"]
-            .iter()
-            .all(|of_level_two| !history.contains(of_level_two))
-    );
-    assert_eq!(cluster.json(None, &["key", "list"]).as_array().unwrap().len(), 4);
 
-    cluster.kill(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.until_leader();
-    cluster.json(None, &["upgrade", "finalize"]);
     let sealer = bearer(&cluster, "sealer", "east");
     assert_eq!(
         get(&shop, "sealing"),

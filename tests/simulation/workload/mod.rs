@@ -19,9 +19,9 @@ use rand::RngExt;
 use stampede_consensus::{Consistency, RetryReason, SubmitError};
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, FeatureLevel, Gateway, LedgerView, OrderId, Outcome,
-    PaymentId, PaymentName, PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah,
-    SeriesCode, SettlementReference, StampNumber,
+    AccountId, Command, DocumentDigest, Gateway, LedgerView, OrderId, Outcome, PaymentId,
+    PaymentName, PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah, SeriesCode,
+    SettlementReference, StampNumber,
 };
 
 use crate::cluster::Cluster;
@@ -217,8 +217,6 @@ impl Workload {
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Forget => {}
-            Intent::PayAndReverse | Intent::PayAfterCorrection
-                if !self.has_level(FeatureLevel::ONE) => {}
             Intent::PayAndReverse if self.one_in(4) => self.refund_twice(order, due_idr).await,
             Intent::PayAndReverse => self.pay_and_reverse(order, due_idr).await,
             Intent::PayAfterCorrection => self.pay_after_correction(order, due_idr).await,
@@ -289,16 +287,15 @@ impl Workload {
 
     /// Stamps one or two documents, and repeats one of the requests.
     async fn stamp(&self, order: OrderId) {
-        if self.has_level(FeatureLevel(2)) && self.one_in(3) {
+        if self.one_in(3) {
             return self.stamp_with_references(order).await;
         }
         let document = |number| DocumentDigest::from_bytes([number; 32]);
-        let reseller = || reseller_of(order).filter(|_| self.has_level(FeatureLevel::ONE));
         let documents = self.world.draw(RngStream::Workload, |rng| rng.random_range(1..=6));
         for number in 0..documents {
             // A reseller's other orders race for the same stamps, and sometimes for the same
             // document.
-            let command = match reseller().filter(|_| number % 2 == 1) {
+            let command = match reseller_of(order).filter(|_| number % 2 == 1) {
                 Some(account) => Command::StampFromAccount {
                     account,
                     document: document(number + order.as_bytes()[1] % 32),
@@ -438,7 +435,7 @@ impl Workload {
                 all(Answer::NotDone)
             }
             Err(SubmitError::LevelTooLow(error)) => {
-                panic!("a member had already applied the level: {error}")
+                panic!("a cluster that sells has every command of the workload: {error}")
             }
             Err(SubmitError::Unknown { .. } | SubmitError::Stopped(_)) => all(Answer::Unknown),
         }

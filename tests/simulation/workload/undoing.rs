@@ -1,12 +1,12 @@
-//! The part of the workload that needs feature level 1: fees, reversals and corrections.
+//! The part of the workload with fees, reversals and corrections.
 
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede_domain::{
-    Command, CorrectionReason, FeatureLevel, OrderId, Outcome, PaymentDetails, ReversalKind,
-    ReversedAmount, Rupiah, SettlementReference,
+    Command, CorrectionReason, OrderId, Outcome, PaymentDetails, ReversalKind, ReversedAmount,
+    Rupiah, SettlementReference,
 };
 
 use super::{FACE_VALUE_IDR, Workload, payment_of};
@@ -15,13 +15,6 @@ use crate::oracle::Answer;
 const FEE_IDR: u64 = 141;
 
 impl Workload {
-    /// Faults can keep `init` from raising the level, and then the whole run is at level 0.
-    pub(super) fn has_level(&self, level: FeatureLevel) -> bool {
-        let mut running =
-            self.cluster.members().into_iter().filter_map(|node_id| self.cluster.node(node_id));
-        running.any(|(node, _)| node.status().level >= level)
-    }
-
     /// A partial refund and a chargeback of the rest race with the use or the void of the stamps.
     pub(super) async fn pay_and_reverse(&self, order: OrderId, price_idr: u64) {
         let payment = payment_of(order, "p");
@@ -82,11 +75,9 @@ impl Workload {
             amount: ReversedAmount::Whole,
         };
         let Some(reversed) = self.call_with_retries(reverse).await else { return };
-        if self.has_level(FeatureLevel::FOUR) {
-            let entry = reversed.place;
-            let reason = CorrectionReason::new("paid twice").expect("plain");
-            self.call_with_retries(Command::CorrectEntry { payment, entry, reason }).await;
-        }
+        let entry = reversed.place;
+        let reason = CorrectionReason::new("paid twice").expect("plain");
+        self.call_with_retries(Command::CorrectEntry { payment, entry, reason }).await;
     }
 
     pub(super) async fn pay_after_correction(&self, order: OrderId, price_idr: u64) {
@@ -96,9 +87,6 @@ impl Workload {
             order,
             amount: Rupiah::from_idr(price_idr / 10),
         };
-        // Only one attempt, because below feature level 5 an earlier one that is still in flight
-        // would record the payment again.
-        let is_lasting = self.has_level(FeatureLevel::FIVE);
         let member = self.random_member();
         let answers = self.call(member, vec![mistyped.clone()], Duration::from_secs(1)).await;
         let [Answer::Replied(wrong)] = answers.as_slice() else { return };
@@ -112,9 +100,7 @@ impl Workload {
             .await
             .is_some_and(|reply| matches!(reply.outcome, Outcome::EntryCorrected(_)))
         {
-            if is_lasting {
-                self.call_with_retries(mistyped).await;
-            }
+            self.call_with_retries(mistyped).await;
             self.notify(order, "p", price_idr).await;
             self.call_with_retries(correct).await;
         }

@@ -1,11 +1,9 @@
 //! Midtrans refunds and chargebacks that are not confirmed yet, or that its status no longer shows.
 
-use std::sync::atomic::Ordering;
-
 use serde_json::{Value, json};
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::key::refund_key;
-use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount};
+use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount, Rupiah};
 
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};
@@ -221,10 +219,14 @@ async fn bounced_refund_that_is_still_listed_counts_in_no_total() {
 #[tokio::test]
 async fn refund_recorded_at_level_one_is_not_counted_again() {
     let mut shop = due(true).await;
-    shop.port.level.store(1, Ordering::SeqCst);
-    assert_eq!(shop.change(&refunded(&[("k1", 5_000, false)])).await, "200 reversal");
-    assert_eq!(shop.change(&status("settlement")).await, "200 replayed");
-    shop.port.level.store(2, Ordering::SeqCst);
+    // That level recorded a running total, under a reference that names no refund.
+    shop.enter(Command::ReversePayment {
+        payment: name("midtrans", ORDER),
+        reference: reference("refund-5000"),
+        kind: ReversalKind::Refund,
+        amount: ReversedAmount::Total(Rupiah::from_idr(5_000)),
+    })
+    .await;
     assert_eq!(
         shop.change(&refunded(&[("k1", 5_000, true), ("k2", 8_000, true)])).await,
         "200 reversal"

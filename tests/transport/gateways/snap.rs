@@ -1,7 +1,5 @@
 //! Midtrans notifications in the format of Bank Indonesia's SNAP standard.
 
-use std::sync::atomic::Ordering;
-
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
@@ -294,12 +292,6 @@ async fn refund_that_fails_is_undone_or_no_longer_held() {
         assert_eq!((shop.books().await, shop.alerts()), ([0, 20_000, 0, 0], 0));
         shop.stop().await;
     }
-    let mut shop = Shop::start(false).await;
-    shop.port.level.store(1, Ordering::SeqCst);
-    assert_eq!(notify(&shop, &pending).await, "200 reversal");
-    assert_eq!(notify(&shop, &failed).await, "200 reversed", "level 1 undoes nothing");
-    assert_eq!((shop.books().await, shop.alerts()), ([0, 0, 0, 20_000], 1));
-    shop.stop().await;
 }
 
 #[tokio::test]

@@ -221,17 +221,15 @@ async fn possible_second_transaction_needs_review_without_the_status_check() {
 }
 
 #[tokio::test]
-async fn method_and_second_transaction_wait_for_level_two() {
+async fn nothing_is_acknowledged_or_recorded_until_the_cluster_sells() {
     let mut shop = Shop::start(true).await;
-    shop.port.level.store(1, Ordering::SeqCst);
-    assert_eq!(shop.change(&settled("T1")).await, "200 recorded");
-    assert_eq!(shop.change(&settled("T2")).await, "422 unknown");
-    shop.port.level.store(2, Ordering::SeqCst);
-    assert_eq!(shop.notify(&settled("T2")).await, "200 refund_due");
-    assert_eq!(
-        [shop.payment("midtrans", ORDER).await.method, shop.payment("midtrans", "T2").await.method],
-        ["", "gopay"]
-    );
+    shop.port.level.store(4, Ordering::SeqCst);
+    assert_eq!(shop.change(&denied("T0")).await, "503 unavailable");
+    assert_eq!(shop.change(&settled("T1")).await, "503 unavailable");
+
+    shop.port.level.store(5, Ordering::SeqCst);
+    assert_eq!(shop.notify(&settled("T1")).await, "200 recorded");
+    assert_eq!(shop.payment("midtrans", ORDER).await.method, "gopay");
     shop.stop().await;
 }
 

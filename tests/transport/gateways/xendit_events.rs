@@ -1,7 +1,5 @@
 //! Xendit's methods, session fees, disputes, failed refunds and payouts.
 
-use std::sync::atomic::Ordering;
-
 use serde_json::{Value, json};
 use stampede_domain::refund::key::link_key;
 use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount, Rupiah};
@@ -208,25 +206,6 @@ async fn open_dispute_is_recorded_and_its_final_amount_counts() {
     let part = json!({"amount": {"initial": "20000.00", "terminal": "10000.00"}});
     assert_eq!(shop.xendit(&merged(dispute("lost"), part)).await, "200 reversal");
     assert_eq!(shop.books().await, [10_000, 0, 0, 10_000]);
-    shop.stop().await;
-}
-
-#[tokio::test]
-async fn disputes_are_left_to_an_operator_below_level_two() {
-    let mut shop = paid().await;
-    shop.port.level.store(1, Ordering::SeqCst);
-    for stage in ["action_required", "lost", "won"] {
-        assert_eq!(shop.xendit(&dispute(stage)).await, "200 reversed");
-    }
-    assert_eq!(
-        shop.xendit(&event(
-            "refund.failed",
-            json!({"id": "r", "payment_id": "py-1", "status": "FAILED"})
-        ))
-        .await,
-        "200 ignored"
-    );
-    assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
     shop.stop().await;
 }
 

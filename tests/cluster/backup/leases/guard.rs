@@ -78,13 +78,9 @@ fn cluster_on_old_disks_halts_before_it_sells_and_stays_halted() {
 }
 
 #[test]
-#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn old_disks_that_sold_without_their_target_halt_when_it_is_back() {
     let volume = Volume::new();
-    let mut cluster = Cluster::with_settings(1, &[&volume.setting(), ARCHIVE[0]]);
-    cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
-    cluster.until_started(1);
-    cluster.form();
+    let mut cluster = formed(1, &volume, &ARCHIVE);
     revert_all_disks(&mut cluster, |cluster| {
         pay(cluster, &placed(cluster, "CPN", 2));
         until_archived(cluster, &volume);

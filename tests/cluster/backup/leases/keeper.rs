@@ -166,19 +166,19 @@ fn lost_records_are_written_again_and_an_unknown_damaged_one_stops_renewals() {
 fn leases_wait_for_the_feature_level() {
     let volume = Volume::new();
     let mut cluster = Cluster::with_settings(1, &[&volume.setting(), LEASES[0]]);
-    cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
+    cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "4".as_ref())]);
     cluster.until_started(1);
-    cluster.form();
-    until_status_says(&cluster, &["serial leases wait", "upgrade finalize"]);
-    pay(&cluster, &placed(&cluster, "CPN", 500));
+    cluster.json(None, &["init", "--name", "test"]);
+    until_status_says(&cluster, &["sells nothing", "upgrade finalize"]);
     assert!(volume.records().is_empty());
 
     kill_all(&mut cluster);
     start_all(&mut cluster, &[]);
     cluster.until_leader();
     cluster.json(None, &["upgrade", "finalize"]);
+    cluster.json(None, &["series", "open", "CPN", "--capacity", "1000000"]);
     volume.until_bounded();
-    assert_eq!(ceiling(&volume, 0), 100_500);
+    assert_eq!(ceiling(&volume, 0), 100_000);
 }
 
 /// Returns the leader and its successor, for each term that ended because of the target.

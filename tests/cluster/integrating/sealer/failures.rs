@@ -120,3 +120,16 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     assert_eq!([sealer.probe("/livez").status, sealer.probe("/startupz").status], [200, 200]);
     assert_eq!(sealer.metric("ready"), 0);
 }
+
+#[test]
+#[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
+fn sealer_of_an_unfinalized_cluster_is_not_ready_and_names_the_command() {
+    let mut cluster = crate::harness::Cluster::new(1);
+    cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "4".as_ref())]);
+    let sealer = Sealer::spawn(&cluster, cluster.client(), &[]);
+    cluster.until_started(1);
+    cluster.json(None, &["init", "--name", "test"]);
+
+    sealer.until_not_ready("upgrade finalize");
+    sealer.post("", &document("early")).assert_problem(503, "NOT_FINALIZED", "upgrade finalize");
+}

@@ -1,0 +1,143 @@
+//! A cluster whose data is of a feature level that is too low to sell.
+
+use std::time::Duration;
+
+use serde_json::json;
+use stampede_domain::{
+    AccountId, Command, FeatureLevel, LedgerTime, OrderId, Quantity, SerialKey, SeriesCode,
+    SeriesTerms, StampNumber,
+};
+use stampede_storage::offline::RestoredDir;
+use stampede_storage::proto::{MemberNode, VoterSet};
+use stampede_storage::{
+    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore as _, LogPosition,
+    Membership,
+};
+use stampede_test_support::http::{Reply, Request};
+
+use crate::harness::{CLUSTER_NAME, Cluster, XENDIT_TOKEN, until};
+
+const LEVEL: FeatureLevel = FeatureLevel::FOUR;
+const OVERDUE: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
+const FINALIZE: &str = "stampede upgrade finalize";
+
+/// Returns the history of an earlier release: a series, and an order that is long overdue.
+fn old_history(member: MemberNode) -> Vec<EntryBody> {
+    let at = LedgerTime(1_700_000_000_000);
+    let series = SeriesCode::new("CPN").unwrap();
+    let first = StampNumber::new(1).unwrap();
+    let key_check = SerialKey::from_bytes([7; 32]).key_check();
+    let terms = SeriesTerms::new(series, first, 100, 10_000, 600_000, key_check).unwrap();
+    let order = Command::PlaceOrder {
+        order: OrderId::parse(OVERDUE).unwrap(),
+        account: AccountId::new("shop.ani").unwrap(),
+        series,
+        quantity: Quantity::new(1).unwrap(),
+    };
+
+    let raise = ClusterCommand::RaiseLevel { level: LEVEL };
+    let voter_sets = vec![VoterSet { node_ids: vec![member.node_id] }];
+    vec![
+        EntryBody::Commands(CommandBatch::of_cluster(at, raise)),
+        EntryBody::Commands(CommandBatch::new(at, vec![Command::OpenSeries(terms), order])),
+        EntryBody::Membership(Membership { voter_sets, nodes: vec![member] }),
+    ]
+}
+
+fn start_on_old_data() -> Cluster {
+    let mut cluster = Cluster::new(1);
+    let member = MemberNode {
+        node_id: 1,
+        peer_address: cluster.peer_address(1),
+        client_address: cluster.client_address(1),
+    };
+    let entries = (0..).zip(old_history(member));
+    let entries = entries
+        .map(|(index, body)| CommittedEntry { position: LogPosition { term: 1, index }, body });
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let dir = RestoredDir::create(&cluster.data_dir(1), 1).unwrap();
+        dir.ledger().apply(entries.collect()).await.unwrap();
+        dir.finish(&uuid::Uuid::now_v7().to_string(), CLUSTER_NAME).await.unwrap();
+    });
+
+    cluster.start(1);
+    cluster.until_started(1);
+    cluster.json(None, &["init", "--name", CLUSTER_NAME]);
+    cluster.until_leader();
+    cluster
+}
+
+fn notify(cluster: &Cluster, status: &str) -> Reply {
+    let invoice =
+        json!({"id": "inv-1", "external_id": OVERDUE, "status": status, "amount": 10_000});
+    let request = Request::post(&cluster.webhook_address(1), "/v1/webhooks/xendit");
+    request.header("x-callback-token", XENDIT_TOKEN).json(invoice).send().unwrap()
+}
+
+#[track_caller]
+fn assert_advises_finalizing(cluster: &Cluster, args: &[&str], code: i32) {
+    let output = cluster.stampede(args);
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(code) && said.contains(FINALIZE), "{output:?}");
+}
+
+#[test]
+fn writes_are_refused_until_the_upgrade_is_finalized() {
+    let cluster = start_on_old_data();
+    let state = || cluster.json(None, &["order", "get", OVERDUE])["state"].clone();
+    let last_index = || cluster.statuses()[0]["last"].as_u64().unwrap();
+    assert_eq!(state(), "awaiting_payment");
+    let before = last_index();
+
+    let cancel = Request::post(&cluster.client_address(1), &format!("/v1/orders/{OVERDUE}/cancel"));
+    let refusal = cancel.json(json!({})).send().unwrap().problem(503, "NOT_FINALIZED", "retry");
+    assert!(refusal["detail"].as_str().unwrap().contains(FINALIZE), "{refusal}");
+    let place = ["order", "place", "--series", "CPN", "--timeout", "1s"];
+    assert_advises_finalizing(&cluster, &place, 8);
+
+    // Even a notification that needs no write is not acknowledged.
+    for status in ["PAID", "PENDING"] {
+        let refusal = notify(&cluster, status);
+        assert_eq!(refusal.status, 503, "{refusal:?}");
+        assert_eq!(refusal.json()["error"]["reason"], "NOT_FINALIZED");
+    }
+
+    assert_advises_finalizing(&cluster, &["health", "--allow-degraded"], 10);
+    assert_eq!(cluster.http(1, "/readyz").unwrap().0, 200);
+
+    // The leader has looked for overdue orders several times by now.
+    std::thread::sleep(Duration::from_secs(2));
+    assert_eq!(state(), "awaiting_payment");
+    assert_eq!(last_index(), before);
+
+    let finalized = cluster.json(None, &["upgrade", "finalize"]);
+    assert_eq!(finalized, json!({"previous_level": LEVEL.0, "level": FeatureLevel::LATEST.0}));
+    until("the order has expired", || state() == "expired");
+    assert_eq!(notify(&cluster, "PAID").status, 200);
+    cluster.buy(2);
+    cluster.json(None, &["health", "--allow-degraded"]);
+    cluster.json(None, &["check", "invariants"]);
+}
+
+#[test]
+fn backups_exports_and_changes_of_members_are_served() {
+    let mut cluster = start_on_old_data();
+
+    let token = cluster.token();
+    let learner = cluster.add();
+    cluster.start_joining(learner, &token);
+    cluster.until_caught_up(learner);
+    cluster.json(None, &["member", "promote", "2"]);
+    assert_eq!(cluster.voters(), [1, 2]);
+
+    let target = cluster.path("backups").display().to_string();
+    cluster.json(None, &["backup", "create", &target]);
+    assert_eq!(cluster.json(None, &["backup", "verify", &target])["orders"], 1);
+    let export = cluster.path("audit.jsonl").display().to_string();
+    cluster.json(None, &["audit", "export", &export]);
+    cluster.json(None, &["audit", "verify", &export]);
+
+    assert_eq!(cluster.json(None, &["upgrade", "finalize"])["previous_level"], LEVEL.0);
+    cluster.buy(1);
+    until("both nodes hold the same", || cluster.same_digest());
+}
