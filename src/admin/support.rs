@@ -42,14 +42,10 @@ pub trait Diagnostics: Send + Sync + 'static {
 
     /// Completes the node's report for the console with facts that only the process knows. Must not
     /// block.
-    fn complete_report(&self, _report: &mut admin::NodeReport) {}
+    fn complete_report(&self, report: &mut admin::NodeReport);
 
-    /// Returns the node's details that only the process knows. Must not block. The compatibility
-    /// promise does not cover this method.
-    #[doc(hidden)]
-    fn details(&self) -> admin::NodeDetails {
-        admin::NodeDetails::default()
-    }
+    /// Returns the node's details that only the process knows. Must not block.
+    fn details(&self) -> admin::NodeDetails;
 }
 
 pub struct Support {

@@ -169,33 +169,24 @@ pub trait LogStore: Clone + Send + Sync + 'static {
         range: Range<u64>,
     ) -> impl Future<Output = Result<Vec<LogRecord>, StorageError>> + Send;
 
-    /// The rules for automatic repairs. The defaults of this method and the next four describe a
-    /// store that keeps no evidence of disk faults, and whose node is never repaired.
-    fn repair_policy(&self) -> RepairPolicy {
-        RepairPolicy::default()
-    }
+    /// The rules for automatic repairs.
+    fn repair_policy(&self) -> RepairPolicy;
 
     /// The durable record of this node's starts, repairs and forks.
-    fn integrity(&self) -> Integrity {
-        Integrity::default()
-    }
+    fn integrity(&self) -> Integrity;
 
     /// Durably changes the record that [`Self::integrity`] returns.
     fn update_integrity(
         &self,
-        _change: impl FnOnce(&mut Integrity) + Send + 'static,
-    ) -> impl Future<Output = Result<(), StorageError>> + Send {
-        std::future::ready(Ok(()))
-    }
+        change: impl FnOnce(&mut Integrity) + Send + 'static,
+    ) -> impl Future<Output = Result<(), StorageError>> + Send;
 
     /// Returns the progress records that were saved last. A crash may lose the latest save, in
     /// which case this returns older records.
-    fn member_marks(&self) -> Vec<MemberMark> {
-        Vec::new()
-    }
+    fn member_marks(&self) -> Vec<MemberMark>;
 
     /// Saves the progress records in the background, and returns at once.
-    fn save_member_marks(&self, _members: Vec<MemberMark>) {}
+    fn save_member_marks(&self, members: Vec<MemberMark>);
 }
 
 /// A committed entry, to be applied.
@@ -304,28 +295,18 @@ pub trait LedgerState: LedgerView<Error = StorageError> {
     fn meta(&self) -> &LedgerMeta;
 
     /// The same state, showing the records of a drill, or `None` if the store has no drills.
-    fn of_drill(&self, _drill: DrillId) -> Option<Self>
+    fn of_drill(&self, drill: DrillId) -> Option<Self>
     where
-        Self: Sized,
-    {
-        None
-    }
+        Self: Sized;
 
     /// The same state with its secondary indexes, or `None` if the store has none.
-    fn indexed(&self) -> Option<&RocksView> {
-        None
-    }
+    fn indexed(&self) -> Option<&RocksView>;
 
     /// Returns a view of the same state whose look-ups fail instead of waiting for the disk.
-    /// Returns `None` if the store does not support that. Do not use the view for range reads. The
-    /// compatibility promise does not cover this method.
-    #[doc(hidden)]
+    /// Returns `None` if the store does not support that. Do not use the view for range reads.
     fn memory_only(&self) -> Option<Self>
     where
-        Self: Sized,
-    {
-        None
-    }
+        Self: Sized;
 }
 
 /// The durable state machine. It is a trait so that the simulation can substitute its own.
@@ -339,16 +320,11 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
     /// The metadata as of the last apply or install.
     fn meta(&self) -> LedgerMeta;
 
-    /// The highest feature level that this program can store and apply. The defaults of this
-    /// method and the next two describe a store that knows no levels.
-    fn supported_level(&self) -> FeatureLevel {
-        FeatureLevel::BASE
-    }
+    /// The highest feature level that this program can store and apply.
+    fn supported_level(&self) -> FeatureLevel;
 
     /// The level that a program must support to open this node's data.
-    fn pledged_level(&self) -> FeatureLevel {
-        FeatureLevel::BASE
-    }
+    fn pledged_level(&self) -> FeatureLevel;
 
     /// Durably raises [`Self::pledged_level`] to `level`. Call it before the log or the ledger
     /// receives anything of that level. Fails with [`StorageError::Unusable`] above
@@ -356,13 +332,7 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
     fn pledge_level(
         &self,
         level: FeatureLevel,
-    ) -> impl Future<Output = Result<(), StorageError>> + Send {
-        let unsupported = StorageError::Unusable(format!(
-            "this store does not support feature level {}",
-            level.0
-        ));
-        std::future::ready(if level == FeatureLevel::BASE { Ok(()) } else { Err(unsupported) })
-    }
+    ) -> impl Future<Output = Result<(), StorageError>> + Send;
 
     /// Applies consecutive entries in one atomic write. Returns one vector of replies per entry.
     fn apply(
@@ -383,24 +353,19 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
     /// the same effect as in [`Self::has_expired`].
     fn drills_with_expired(
         &self,
-        _now: LedgerTime,
-    ) -> impl Future<Output = Result<Vec<DrillId>, StorageError>> + Send {
-        std::future::ready(Ok(Vec::new()))
-    }
+        now: LedgerTime,
+    ) -> impl Future<Output = Result<Vec<DrillId>, StorageError>> + Send;
 
     /// The digest after each of the most recently applied entries, oldest first.
     fn recent_digests(&self) -> Vec<(u64, StateDigest)>;
 
     /// Returns the stored audit record at log index `index`. It reads `snapshot` if one is given,
-    /// and the live ledger otherwise. Returns `None` if that state does not include the entry, or
-    /// if the store cannot read single records.
+    /// and the live ledger otherwise. Returns `None` if that state does not include the entry.
     fn audit_record(
         &self,
-        _snapshot: Option<&Self::Snapshot>,
-        _index: u64,
-    ) -> impl Future<Output = Result<Option<Vec<u8>>, StorageError>> + Send {
-        std::future::ready(Ok(None))
-    }
+        snapshot: Option<&Self::Snapshot>,
+        index: u64,
+    ) -> impl Future<Output = Result<Option<Vec<u8>>, StorageError>> + Send;
 
     /// Builds a snapshot of the state at the time of the call. It is durable when the future
     /// resolves.

@@ -7,22 +7,17 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use rand::RngExt;
-use stampede_domain::payment::clerk_record::ClerkRecord;
-use stampede_domain::portal::endpoint::Endpoint;
-use stampede_domain::portal::name::PortalName;
-use stampede_domain::portal::quota::{Quota, QuotaHolder};
-use stampede_domain::stamping::seal::Seals;
+use stampede_domain::ledger::DrillView;
 use stampede_domain::{
-    AccountId, Change, Correction, DocumentDigest, FeatureLevel, LedgerTime, LedgerView,
-    MemoryLedger, Order, OrderId, Overlay, Payment, PaymentId, PaymentName, Place, Policy,
-    PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
+    Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Overlay, Payment, Place,
+    Policy, PolicyTerms, Reply, Series, Totals, forward_look_ups,
 };
 use stampede_storage::audit::{Chain, Replay};
 use stampede_storage::codec::corrupt;
 use stampede_storage::digest::EncodedRecord;
 use stampede_storage::{
-    AuditHash, CommittedEntry, LedgerMeta, LedgerState, LedgerStore, StateDigest, StorageError,
-    apply_entry,
+    AuditHash, CommittedEntry, LedgerMeta, LedgerState, LedgerStore, RocksView, StateDigest,
+    StorageError, apply_entry,
 };
 
 use crate::checks::Checks;
@@ -412,6 +407,11 @@ impl LedgerStore for SimLedger {
             .is_empty())
     }
 
+    /// The simulation has no drills.
+    async fn drills_with_expired(&self, _: LedgerTime) -> Result<Vec<DrillId>, StorageError> {
+        Ok(Vec::new())
+    }
+
     fn view(&self) -> SimView {
         SimView(self.lock().now.clone())
     }
@@ -491,133 +491,36 @@ impl LedgerState for SimView {
     fn meta(&self) -> &LedgerMeta {
         &self.0.meta
     }
+
+    fn of_drill(&self, _: DrillId) -> Option<Self> {
+        None
+    }
+
+    fn indexed(&self) -> Option<&RocksView> {
+        None
+    }
+
+    fn memory_only(&self) -> Option<Self> {
+        None
+    }
 }
 
 impl LedgerView for SimView {
     type Error = StorageError;
 
-    fn series(&self, code: SeriesCode) -> Result<Option<Series>, StorageError> {
-        let Ok(found) = self.0.records.series(code);
-        Ok(found)
-    }
-
-    fn first_series(&self) -> Result<Option<Series>, StorageError> {
-        let Ok(found) = self.0.records.first_series();
-        Ok(found)
-    }
-
-    fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
-        let Ok(found) = self.0.records.order(id);
-        Ok(found)
-    }
-
-    fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        let Ok(found) = self.0.records.payment(name);
-        Ok(found)
-    }
-
-    fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        let Ok(found) = self.0.records.refund(payment);
-        Ok(found)
-    }
-
-    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
-        let Ok(found) = self.0.records.alias(alias);
-        Ok(found)
-    }
-
-    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, StorageError> {
-        let Ok(found) = self.0.records.clerk_record(payment);
-        Ok(found)
-    }
-
-    fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
-        let Ok(found) = self.0.records.correction(entry);
-        Ok(found)
-    }
-
-    fn next_unused(
-        &self,
-        account: &AccountId,
-        after: Option<Place>,
-    ) -> Result<Option<Order>, StorageError> {
-        let Ok(found) = self.0.records.next_unused(account, after);
-        Ok(found)
-    }
-
-    fn account_stamping(
-        &self,
-        account: &AccountId,
-        document: DocumentDigest,
-    ) -> Result<Option<Stamping>, StorageError> {
-        let Ok(found) = self.0.records.account_stamping(account, document);
-        Ok(found)
-    }
-
-    fn stamping(
-        &self,
-        order: OrderId,
-        document: DocumentDigest,
-    ) -> Result<Option<Stamping>, StorageError> {
-        let Ok(found) = self.0.records.stamping(order, document);
-        Ok(found)
-    }
-
-    fn policy(&self, version: u32) -> Result<Option<Policy>, StorageError> {
-        let Ok(found) = self.0.records.policy(version);
-        Ok(found)
-    }
-
-    fn document(
-        &self,
-        series: SeriesCode,
-        number: StampNumber,
-    ) -> Result<Option<DocumentDigest>, StorageError> {
-        let Ok(found) = self.0.records.document(series, number);
-        Ok(found)
-    }
-
-    fn seals(
-        &self,
-        series: SeriesCode,
-        number: StampNumber,
-    ) -> Result<Option<Seals>, StorageError> {
-        let Ok(found) = self.0.records.seals(series, number);
-        Ok(found)
-    }
-
-    fn endpoint(&self, portal: PortalName) -> Result<Option<Endpoint>, StorageError> {
-        let Ok(found) = self.0.records.endpoint(portal);
-        Ok(found)
-    }
-
-    fn quota(&self, holder: &QuotaHolder) -> Result<Option<Quota>, StorageError> {
-        let Ok(found) = self.0.records.quota(holder);
-        Ok(found)
-    }
-
-    fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, StorageError> {
-        let Ok(found) = self.0.records.refunds_due(after, limit);
-        Ok(found)
-    }
+    forward_look_ups!(records, this => this.0.records, |never| match never {});
 
     fn totals(&self) -> Result<Totals, StorageError> {
-        let Ok(found) = self.0.records.totals();
-        Ok(found)
+        let Ok(totals) = self.0.records.totals();
+        Ok(totals)
     }
 
-    fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
-        let Ok(found) = self.0.records.expiring(until, limit);
-        Ok(found)
+    fn feature_level(&self) -> Result<FeatureLevel, StorageError> {
+        Ok(self.0.meta.cluster.level)
     }
 
-    fn holder(
-        &self,
-        series: SeriesCode,
-        number: StampNumber,
-    ) -> Result<Option<OrderId>, StorageError> {
-        let Ok(found) = self.0.records.holder(series, number);
-        Ok(found)
+    fn drill(&self, _: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {
+        unreachable!("the simulation has no drills")
     }
 }
 

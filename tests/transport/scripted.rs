@@ -5,22 +5,24 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
+use stampede_consensus::admission::PriorityClass;
 use stampede_consensus::{
-    Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason,
+    Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted, UnknownReason,
 };
+use stampede_domain::ledger::DrillView;
 use stampede_domain::serial_code::{self, SerialKey};
 use stampede_domain::serial_keys::{KeyRing, KeyRotation};
 use stampede_domain::{
-    Change, Command, DocumentDigest, KeyCheck, LedgerTime, LedgerView, MemoryLedger, Order,
-    OrderId, Outcome, Payment, PaymentName, PaymentOutcome, Place, Policy, Quantity, Refund, Reply,
-    Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping, Totals, limits,
+    Change, Command, DrillId, FeatureLevel, KeyCheck, LedgerView, MemoryLedger, Outcome,
+    PaymentOutcome, Place, Quantity, Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber,
+    Totals, forward_look_ups, limits,
 };
 use stampede_gateways::Gateways;
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_server::client::serve_client;
-use stampede_storage::StorageError;
+use stampede_storage::{RocksView, StorageError};
 use stampede_test_support::sales::payment_request;
 use stampede_transport::{CallMetrics, Handler, LedgerNode, Signals};
 use tokio::net::TcpListener;
@@ -50,78 +52,33 @@ struct ScriptedNode {
 #[derive(Clone, Default)]
 struct ScriptedView {
     ledger: MemoryLedger,
-    /// How long each look at an order takes.
+    /// How long each look-up of a record takes. The totals are in memory.
     stall: Duration,
+}
+
+impl ScriptedView {
+    fn after_stall(&self) -> &MemoryLedger {
+        std::thread::sleep(self.stall);
+        &self.ledger
+    }
 }
 
 impl LedgerView for ScriptedView {
     type Error = StorageError;
 
-    fn series(&self, code: SeriesCode) -> Result<Option<Series>, StorageError> {
-        Ok(self.ledger.peek_series(code).cloned())
-    }
-
-    fn first_series(&self) -> Result<Option<Series>, StorageError> {
-        let Ok(first) = self.ledger.first_series();
-        Ok(first)
-    }
-
-    fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
-        std::thread::sleep(self.stall);
-        Ok(self.ledger.peek_order(id).cloned())
-    }
-
-    fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        Ok(self.ledger.peek_payment(name).cloned())
-    }
-
-    fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        Ok(self.ledger.peek_refund(payment).cloned())
-    }
-
-    fn stamping(
-        &self,
-        _order: OrderId,
-        _document: DocumentDigest,
-    ) -> Result<Option<Stamping>, StorageError> {
-        Ok(None)
-    }
-
-    fn policy(&self, _version: u32) -> Result<Option<Policy>, StorageError> {
-        Ok(None)
-    }
-
-    fn document(
-        &self,
-        _series: SeriesCode,
-        _number: StampNumber,
-    ) -> Result<Option<DocumentDigest>, StorageError> {
-        Ok(None)
-    }
-
-    fn refunds_due(
-        &self,
-        _after: Option<Place>,
-        _limit: usize,
-    ) -> Result<Vec<Refund>, StorageError> {
-        Ok(Vec::new())
-    }
+    forward_look_ups!(records, this => this.after_stall(), |never| match never {});
 
     fn totals(&self) -> Result<Totals, StorageError> {
         let Ok(totals) = self.ledger.totals();
         Ok(totals)
     }
 
-    fn expiring(&self, _until: LedgerTime, _limit: usize) -> Result<Vec<Order>, StorageError> {
-        Ok(Vec::new())
+    fn feature_level(&self) -> Result<FeatureLevel, StorageError> {
+        Ok(FeatureLevel::LATEST)
     }
 
-    fn holder(
-        &self,
-        _series: SeriesCode,
-        _number: StampNumber,
-    ) -> Result<Option<OrderId>, StorageError> {
-        Ok(None)
+    fn drill(&self, _: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {
+        unreachable!("a scripted node has no drills")
     }
 }
 
@@ -148,6 +105,49 @@ impl LedgerNode for ScriptedNode {
         self.reads.fetch_add(1, SeqCst);
         Ok(Read { view: self.view.clone(), index: 7, term: 3 })
     }
+
+    async fn submit_on(
+        &self,
+        _: &StreamOrder,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> Result<Submitted, SubmitError> {
+        self.submit(commands, within).await
+    }
+
+    fn view_of_drill(_: &ScriptedView, _: DrillId) -> Option<ScriptedView> {
+        None
+    }
+
+    fn indexed(_: &ScriptedView) -> Option<&RocksView> {
+        None
+    }
+
+    fn memory_only(_: &ScriptedView) -> Option<ScriptedView> {
+        None
+    }
+
+    fn applied_index(&self) -> Option<u64> {
+        None
+    }
+
+    fn level(&self) -> FeatureLevel {
+        FeatureLevel::LATEST
+    }
+
+    fn may_have_missed(&self, _: FeatureLevel) -> bool {
+        false
+    }
+
+    fn suspect_gateway(&self, _: &str) {}
+
+    fn shed(&self, _: PriorityClass) {}
+
+    fn refuses_new_orders(&self) -> bool {
+        false
+    }
+
+    fn disk_low(&self) {}
 
     fn client_address(&self, node_id: u64) -> Option<String> {
         Some(format!("10.0.0.{node_id}:7700"))

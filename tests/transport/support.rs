@@ -17,7 +17,8 @@ use stampede_gateways::{
 };
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{
-    GetStatusRequest, GetStatusResponse, InitRequest, LogLevel, NodeRole, OpenSeriesRequest,
+    GetStatusRequest, GetStatusResponse, InitRequest, LogLevel, NodeDetails, NodeReport, NodeRole,
+    OpenSeriesRequest,
 };
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_server::client::serve_client;
@@ -235,6 +236,12 @@ impl Diagnostics for FakeDiagnostics {
             ("large.bin".to_owned(), vec![7; LARGE_FILE_BYTES]),
             ("empty".to_owned(), Vec::new()),
         ]
+    }
+
+    fn complete_report(&self, _: &mut NodeReport) {}
+
+    fn details(&self) -> NodeDetails {
+        NodeDetails::default()
     }
 }
 

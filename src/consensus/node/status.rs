@@ -131,7 +131,6 @@ where
     }
 
     /// Whether this node has caught up with a leader at any time since it started.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_caught_up(&self) -> bool {
         let catch_up = &self.inner.first_catch_up;

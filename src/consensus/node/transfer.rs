@@ -174,7 +174,6 @@ where
     }
 
     /// On the leader: says why `to` cannot take over, or why no voter can.
-    #[doc(hidden)]
     pub fn why_no_successor(&self, to: Option<u64>) -> Option<String> {
         let status = Some(self.status()).filter(NodeStatus::leads)?;
         if to.is_none() && self.pick_transfer_target(&status, |_| true).is_some() {

@@ -537,7 +537,8 @@ mod tests {
     use futures_util::{StreamExt, TryStreamExt};
     use openraft::entry::RaftEntry as _;
     use openraft_rt_tokio::TokioRuntime;
-    use stampede_storage::WriteCallback;
+    use stampede_storage::proto::{Integrity, MemberMark};
+    use stampede_storage::{RepairPolicy, WriteCallback};
 
     use super::*;
     use crate::types::log_id;
@@ -576,6 +577,27 @@ mod tests {
                 .cloned()
                 .collect())
         }
+
+        fn repair_policy(&self) -> RepairPolicy {
+            RepairPolicy::default()
+        }
+
+        fn integrity(&self) -> Integrity {
+            Integrity::default()
+        }
+
+        async fn update_integrity(
+            &self,
+            _: impl FnOnce(&mut Integrity) + Send + 'static,
+        ) -> Result<(), StorageError> {
+            unreachable!("these tests repair nothing")
+        }
+
+        fn member_marks(&self) -> Vec<MemberMark> {
+            Vec::new()
+        }
+
+        fn save_member_marks(&self, _: Vec<MemberMark>) {}
     }
 
     const ENTRIES: u64 = limits::LOG_TAIL_ENTRIES_MAX as u64 + 500;

@@ -36,33 +36,13 @@ pub trait Tables {
     fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), Self::Error>;
     /// Each alias, and then the name of its payment. Equal aliases are adjacent.
     fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), Self::Error>;
-
     /// The stampings that have a reference and an order, each with its account. Those of one
-    /// account and reference are adjacent, oldest first. The default is for a ledger without
-    /// references.
-    #[doc(hidden)]
-    fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), Self::Error> {
-        Box::new(std::iter::from_fn(|| None))
-    }
-
-    /// The default implementation is for a ledger without seals.
-    #[doc(hidden)]
-    fn seals_by_stamp(&self) -> Rows<'_, Seals, Self::Error> {
-        Box::new(std::iter::from_fn(|| None))
-    }
-
-    /// The default implementation is for a ledger without quotas.
-    #[doc(hidden)]
-    fn quotas_by_holder(&self) -> Rows<'_, Quota, Self::Error> {
-        Box::new(std::iter::from_fn(|| None))
-    }
-
-    /// The stamps of each unpaid order, once with each quota that it counts against. The default is
-    /// for a ledger without quotas.
-    #[doc(hidden)]
-    fn unpaid_by_holder(&self) -> Rows<'_, (QuotaHolder, u64), Self::Error> {
-        Box::new(std::iter::from_fn(|| None))
-    }
+    /// account and reference are adjacent, oldest first.
+    fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), Self::Error>;
+    fn seals_by_stamp(&self) -> Rows<'_, Seals, Self::Error>;
+    fn quotas_by_holder(&self) -> Rows<'_, Quota, Self::Error>;
+    /// The stamps of each unpaid order, once with each quota that it counts against.
+    fn unpaid_by_holder(&self) -> Rows<'_, (QuotaHolder, u64), Self::Error>;
 }
 
 fn sorted<T, K: Ord>(

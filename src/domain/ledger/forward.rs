@@ -1,54 +1,52 @@
 //! Views that pass every look-up on to another view.
 
-use std::marker::PhantomData;
-
-use super::{DrillView, LedgerView, MemoryLedger};
+use super::{DrillView, LedgerView};
 use crate::drill::DrillId;
-use crate::level::FeatureLevel;
-use crate::names::{
-    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
-    StampNumber,
-};
-use crate::order::Order;
-use crate::payment::clerk_record::ClerkRecord;
-use crate::payment::{Correction, Payment};
-use crate::policy::Policy;
-use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use crate::recovery::RecoveryTerms;
-use crate::refund::Refund;
-use crate::series::Series;
-use crate::stamping::{Seals, Stamping};
-use crate::totals::Totals;
 
-/// Implements every look-up of [`LedgerView`] except `drill` by calling the same method on
-/// `$target`. `$convert` converts the errors.
+/// Implements the look-ups of [`LedgerView`] by calling the same method on `$target`. `$convert`
+/// converts the errors.
+///
+/// It leaves out `drill`. With `records`, it also leaves out the totals and the feature level.
+#[macro_export]
 macro_rules! forward_look_ups {
+    (records, $this:ident => $target:expr, $convert:expr) => {
+        $crate::forward_look_ups! { @each $this => $target, $convert;
+            series(code: $crate::SeriesCode) -> Option<$crate::Series>;
+            first_series() -> Option<$crate::Series>;
+            series_list() -> Vec<$crate::Series>;
+            order(id: $crate::OrderId) -> Option<$crate::Order>;
+            payment(name: &$crate::PaymentName) -> Option<$crate::Payment>;
+            refund(payment: &$crate::PaymentName) -> Option<$crate::Refund>;
+            stamping(order: $crate::OrderId, document: $crate::DocumentDigest)
+                -> Option<$crate::Stamping>;
+            policy(version: u32) -> Option<$crate::Policy>;
+            expiring(until: $crate::LedgerTime, limit: usize) -> Vec<$crate::Order>;
+            holder(series: $crate::SeriesCode, number: $crate::StampNumber)
+                -> Option<$crate::OrderId>;
+            document(series: $crate::SeriesCode, number: $crate::StampNumber)
+                -> Option<$crate::DocumentDigest>;
+            refunds_due(after: Option<$crate::Place>, limit: usize) -> Vec<$crate::Refund>;
+            alias(alias: &$crate::PaymentName) -> Option<$crate::PaymentId>;
+            correction(entry: $crate::Place) -> Option<$crate::Correction>;
+            clerk_record(payment: &$crate::PaymentName)
+                -> Option<$crate::payment::clerk_record::ClerkRecord>;
+            unapplied_payments(order: $crate::OrderId, limit: usize) -> Vec<$crate::Payment>;
+            seals(series: $crate::SeriesCode, number: $crate::StampNumber)
+                -> Option<$crate::stamping::Seals>;
+            quota(holder: &$crate::portal::QuotaHolder) -> Option<$crate::portal::Quota>;
+            endpoint(portal: $crate::portal::PortalName) -> Option<$crate::portal::Endpoint>;
+            next_unused(account: &$crate::AccountId, after: Option<$crate::Place>)
+                -> Option<$crate::Order>;
+            account_stamping(account: &$crate::AccountId, document: $crate::DocumentDigest)
+                -> Option<$crate::Stamping>;
+        }
+    };
     ($this:ident => $target:expr, $convert:expr) => {
-        forward_look_ups! { @each $this => $target, $convert;
-            series(code: SeriesCode) -> Option<Series>;
-            first_series() -> Option<Series>;
-            series_list() -> Vec<Series>;
-            order(id: OrderId) -> Option<Order>;
-            payment(name: &PaymentName) -> Option<Payment>;
-            refund(payment: &PaymentName) -> Option<Refund>;
-            stamping(order: OrderId, document: DocumentDigest) -> Option<Stamping>;
-            policy(version: u32) -> Option<Policy>;
-            totals() -> Totals;
-            recovery_terms() -> RecoveryTerms;
-            expiring(until: LedgerTime, limit: usize) -> Vec<Order>;
-            holder(series: SeriesCode, number: StampNumber) -> Option<OrderId>;
-            document(series: SeriesCode, number: StampNumber) -> Option<DocumentDigest>;
-            refunds_due(after: Option<Place>, limit: usize) -> Vec<Refund>;
-            alias(alias: &PaymentName) -> Option<PaymentId>;
-            correction(entry: Place) -> Option<Correction>;
-            clerk_record(payment: &PaymentName) -> Option<ClerkRecord>;
-            unapplied_payments(order: OrderId, limit: usize) -> Vec<Payment>;
-            feature_level() -> FeatureLevel;
-            seals(series: SeriesCode, number: StampNumber) -> Option<Seals>;
-            quota(holder: &QuotaHolder) -> Option<Quota>;
-            endpoint(portal: PortalName) -> Option<Endpoint>;
-            next_unused(account: &AccountId, after: Option<Place>) -> Option<Order>;
-            account_stamping(account: &AccountId, document: DocumentDigest) -> Option<Stamping>;
+        $crate::forward_look_ups!(records, $this => $target, $convert);
+        $crate::forward_look_ups! { @each $this => $target, $convert;
+            totals() -> $crate::Totals;
+            recovery_terms() -> $crate::recovery::RecoveryTerms;
+            feature_level() -> $crate::FeatureLevel;
         }
     };
     (@each $this:ident => $target:expr, $convert:expr; $($name:ident($($argument:ident: $type:ty),*) -> $found:ty;)*) => {
@@ -77,19 +75,4 @@ impl<V: LedgerView + ?Sized> LedgerView for Box<V> {
     fn drill(&self, drill: DrillId) -> Result<DrillView<'_, V::Error>, V::Error> {
         V::drill(self, drill)
     }
-}
-
-/// A ledger without records, whose look-ups never fail with `E`.
-pub(super) struct Empty<E>(MemoryLedger, PhantomData<fn() -> E>);
-
-impl<E> Empty<E> {
-    pub(super) fn new() -> Self {
-        Self(MemoryLedger::default(), PhantomData)
-    }
-}
-
-impl<E> LedgerView for Empty<E> {
-    type Error = E;
-
-    forward_look_ups!(this => this.0, |never| match never {});
 }

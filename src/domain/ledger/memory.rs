@@ -7,6 +7,7 @@ use std::ops::Bound;
 use super::{DrillView, LedgerView};
 use crate::decision::Change;
 use crate::drill::DrillId;
+use crate::level::FeatureLevel;
 use crate::names::{
     AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
     StampNumber,
@@ -389,6 +390,11 @@ impl LedgerView for MemoryLedger {
         let from_first = self.unapplied.range((order, Place { log_index: 0, offset: 0 })..);
         let of_order = from_first.take_while(|((id, _), _)| *id == order);
         Ok(of_order.take(limit).map(|(_, name)| self.payments[name].clone()).collect())
+    }
+
+    /// These records belong to no cluster, so they are read by the newest rules.
+    fn feature_level(&self) -> Result<FeatureLevel, Infallible> {
+        Ok(FeatureLevel::LATEST)
     }
 
     fn next_unused(

@@ -74,110 +74,64 @@ pub trait LedgerView {
     /// Refunds that are not settled and fell due after `after`, oldest first, at most `limit`.
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, Self::Error>;
 
-    /// The id of the payment that has this alias. The default is for a ledger at feature level 0,
-    /// which has none.
-    fn alias(&self, _alias: &PaymentName) -> Result<Option<PaymentId>, Self::Error> {
-        Ok(None)
-    }
+    /// The id of the payment that has this alias.
+    fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, Self::Error>;
 
-    /// The correction of the entry at this position. The default suits only feature level 0.
-    fn correction(&self, _entry: Place) -> Result<Option<Correction>, Self::Error> {
-        Ok(None)
-    }
+    /// The correction of the entry at this position.
+    fn correction(&self, entry: Place) -> Result<Option<Correction>, Self::Error>;
 
-    /// The account's first order that has unused stamps and was issued after `after`. The default
-    /// is for a ledger at feature level 0, where no command calls this method.
+    /// The account's first order that has unused stamps and was issued after `after`.
     fn next_unused(
         &self,
-        _account: &AccountId,
-        _after: Option<Place>,
-    ) -> Result<Option<Order>, Self::Error> {
-        Ok(None)
-    }
+        account: &AccountId,
+        after: Option<Place>,
+    ) -> Result<Option<Order>, Self::Error>;
 
-    /// The earliest stamping of a document by any order of the account. The default suits only
-    /// feature level 0.
+    /// The earliest stamping of a document by any order of the account.
     fn account_stamping(
         &self,
-        _account: &AccountId,
-        _document: DocumentDigest,
-    ) -> Result<Option<Stamping>, Self::Error> {
-        Ok(None)
-    }
+        account: &AccountId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, Self::Error>;
 
-    /// Every series, by code. The default is for a ledger below feature level 2, where no command
-    /// calls this method.
-    #[doc(hidden)]
-    fn series_list(&self) -> Result<Vec<Series>, Self::Error> {
-        Ok(self.first_series()?.into_iter().collect())
-    }
+    /// Every series, by code.
+    fn series_list(&self) -> Result<Vec<Series>, Self::Error>;
 
-    /// The clerk record under this payment name. The default suits only feature levels below 2.
-    #[doc(hidden)]
-    fn clerk_record(&self, _payment: &PaymentName) -> Result<Option<ClerkRecord>, Self::Error> {
-        Ok(None)
-    }
+    /// The clerk record under this payment name.
+    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, Self::Error>;
 
     /// The latest approval for this payment name.
-    #[doc(hidden)]
     fn approval(&self, payment: &PaymentName) -> Result<Option<Approval>, Self::Error> {
         Ok(self.clerk_record(payment)?.and_then(|record| record.approval))
     }
 
-    /// The first `limit` payments that name the order and issued no stamps, oldest first. The
-    /// default suits only feature levels below 5.
-    #[doc(hidden)]
-    fn unapplied_payments(
-        &self,
-        _order: OrderId,
-        _limit: usize,
-    ) -> Result<Vec<Payment>, Self::Error> {
-        Ok(Vec::new())
-    }
+    /// The first `limit` payments that name the order and issued no stamps, oldest first.
+    fn unapplied_payments(&self, order: OrderId, limit: usize)
+    -> Result<Vec<Payment>, Self::Error>;
 
     /// The feature level by whose rules this state is read. A command is given its level instead.
-    #[doc(hidden)]
-    fn feature_level(&self) -> Result<FeatureLevel, Self::Error> {
-        Ok(FeatureLevel::LATEST)
-    }
+    fn feature_level(&self) -> Result<FeatureLevel, Self::Error>;
 
-    /// The files that were sealed with a stamp. The default suits only feature levels below 2.
-    #[doc(hidden)]
-    fn seals(
-        &self,
-        _series: SeriesCode,
-        _number: StampNumber,
-    ) -> Result<Option<Seals>, Self::Error> {
-        Ok(None)
-    }
+    /// The files that were sealed with a stamp.
+    fn seals(&self, series: SeriesCode, number: StampNumber) -> Result<Option<Seals>, Self::Error>;
 
-    /// The holder's quota, if it has a record. The default suits only feature levels below 2.
-    #[doc(hidden)]
-    fn quota(&self, _holder: &QuotaHolder) -> Result<Option<Quota>, Self::Error> {
-        Ok(None)
-    }
+    /// The holder's quota, if it has a record.
+    fn quota(&self, holder: &QuotaHolder) -> Result<Option<Quota>, Self::Error>;
 
-    #[doc(hidden)]
     fn quota_or_unused(&self, holder: QuotaHolder) -> Result<Quota, Self::Error> {
         Ok(self.quota(&holder)?.unwrap_or(Quota::unused(holder)))
     }
 
-    /// The portal's webhook endpoint, even if it was removed. The default suits only feature levels
-    /// below 2.
-    #[doc(hidden)]
-    fn endpoint(&self, _portal: PortalName) -> Result<Option<Endpoint>, Self::Error> {
-        Ok(None)
-    }
+    /// The portal's webhook endpoint, even if it was removed.
+    fn endpoint(&self, portal: PortalName) -> Result<Option<Endpoint>, Self::Error>;
 
     /// The recovery terms from the totals. Nearly every command reads them, so an overlay overrides
     /// this method to avoid copying the totals.
-    #[doc(hidden)]
     fn recovery_terms(&self) -> Result<RecoveryTerms, Self::Error> {
         Ok(self.totals()?.recovery.terms)
     }
 
     /// The stamping that has this serial.
-    #[doc(hidden)]
     fn stamping_with(
         &self,
         series: SeriesCode,
@@ -187,10 +141,8 @@ pub trait LedgerView {
         found.map_or(Ok(None), |(order, key)| self.stamping(order, key))
     }
 
-    /// The ledger of a drill, at the same log position. The default suits only feature level 0.
-    fn drill(&self, _drill: DrillId) -> Result<DrillView<'_, Self::Error>, Self::Error> {
-        Ok(Box::new(forward::Empty::new()))
-    }
+    /// The ledger of a drill, at the same log position.
+    fn drill(&self, drill: DrillId) -> Result<DrillView<'_, Self::Error>, Self::Error>;
 }
 
 pub type DrillView<'a, E> = Box<dyn LedgerView<Error = E> + 'a>;

@@ -499,4 +499,9 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         let here = || self.tables.first_stampings.get(&(account.clone(), document)).copied();
         Ok(self.base.account_stamping(account, document)?.or_else(here))
     }
+
+    /// No command calls this: [`Overlay`] answers for the real ledger, and drills do not nest.
+    fn drill(&self, drill: DrillId) -> Result<DrillView<'_, V::Error>, V::Error> {
+        self.base.drill(drill)
+    }
 }

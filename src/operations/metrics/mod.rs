@@ -54,27 +54,15 @@ pub trait Observed: Send + Sync + 'static {
     /// # Errors
     /// The ledger could not be read.
     fn ledger(&self) -> Result<LedgerStats, StorageError>;
-    /// The compatibility promise does not cover this method.
-    #[doc(hidden)]
-    fn repairs(&self) -> RepairReport {
-        RepairReport::default()
-    }
-    /// The compatibility promise does not cover this method.
-    #[doc(hidden)]
-    fn fitness_status(&self) -> FitnessStatus {
-        FitnessStatus::default()
-    }
-    /// The compatibility promise does not cover this method.
-    #[doc(hidden)]
-    fn access(&self) -> Arc<AccessState> {
-        Arc::default()
-    }
+    fn repairs(&self) -> RepairReport;
+    fn fitness_status(&self) -> FitnessStatus;
+    fn access(&self) -> Arc<AccessState>;
     /// Reads the default quota, the quotas of `portals`, and a limited number of other portals'
-    /// quotas. This blocks the thread. The compatibility promise does not cover this method.
-    #[doc(hidden)]
-    fn quotas(&self, _portals: &[PortalName]) -> Result<Vec<Quota>, StorageError> {
-        Ok(Vec::new())
-    }
+    /// quotas. This blocks the thread.
+    ///
+    /// # Errors
+    /// The ledger could not be read.
+    fn quotas(&self, portals: &[PortalName]) -> Result<Vec<Quota>, StorageError>;
 }
 
 #[derive(Debug, Clone, Default)]

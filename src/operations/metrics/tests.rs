@@ -29,6 +29,10 @@ impl Observed for Fresh {
         &self.counters
     }
 
+    fn fitness_status(&self) -> FitnessStatus {
+        FitnessStatus::default()
+    }
+
     fn unheard_voters(&self) -> usize {
         0
     }

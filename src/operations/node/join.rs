@@ -43,7 +43,6 @@ const USE_NEW_DIRECTORY: &str =
 ///
 /// # Errors
 /// The directory was created for a founding member, so the token cannot be used with it.
-#[doc(hidden)]
 pub fn prefer_stored_id(config: &mut Config, has_token: bool) -> Result<(), Failure> {
     let path = &config.node.data_dir;
     // The start reports a directory that cannot be read.

@@ -7,7 +7,6 @@
 
 use std::time::Duration;
 
-use stampede_consensus::limits::TRANSFER_ATTEMPT_TIMEOUT;
 use stampede_consensus::{NodeStatus, TransferError};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
@@ -94,9 +93,7 @@ pub trait LeadershipTransfer: Sync {
     /// Whether this leader is in contact with a majority. Without one, no node can take over.
     fn hears_a_majority(&self) -> bool;
     /// Returns the time for one attempt.
-    fn attempt_timeout(&self) -> Duration {
-        TRANSFER_ATTEMPT_TIMEOUT
-    }
+    fn attempt_timeout(&self) -> Duration;
     fn transfer_leader(
         &self,
         within: Duration,
@@ -146,6 +143,7 @@ mod tests {
 
     use parking_lot::Mutex;
     use stampede_consensus::Role;
+    use stampede_consensus::limits::TRANSFER_ATTEMPT_TIMEOUT;
 
     use super::*;
     use crate::health::tests::{healthy, member};
@@ -183,6 +181,10 @@ mod tests {
 
         fn hears_a_majority(&self) -> bool {
             self.hears_a_majority
+        }
+
+        fn attempt_timeout(&self) -> Duration {
+            TRANSFER_ATTEMPT_TIMEOUT
         }
 
         async fn transfer_leader(&self, _within: Duration) -> Result<u64, TransferError> {

@@ -243,7 +243,6 @@ impl RocksLedger {
     ///
     /// # Errors
     /// The ledger cannot be read, or has failed before.
-    #[doc(hidden)]
     pub async fn warm_up(&self) -> Result<(), StorageError> {
         job_result(self.enqueue(Job::WarmUp)).await
     }

@@ -20,9 +20,7 @@ pub(super) fn would_block() -> StorageError {
 
 pub(super) trait ReadSource {
     /// The writes that the database lacks, newest first.
-    fn buffers(&self) -> &[BufferView] {
-        &[]
-    }
+    fn buffers(&self) -> &[BufferView];
 
     /// Looks up a key in the database, ignoring the write buffers.
     fn find_flushed<T>(
@@ -54,6 +52,10 @@ pub(super) trait ReadSource {
 }
 
 impl ReadSource for DB {
+    fn buffers(&self) -> &[BufferView] {
+        &[]
+    }
+
     fn find_flushed<T>(
         &self,
         key: &[u8],

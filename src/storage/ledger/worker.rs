@@ -281,8 +281,11 @@ impl Worker {
         prefetch(&self.store, entries)?;
         for entry in entries {
             check_contiguous(&self.meta, entry)?;
-            let base =
-                WriterView { records: Records::real(&self.store), watermarks: Some(&watermarks) };
+            let base = WriterView {
+                records: Records::real(&self.store),
+                watermarks: Some(&watermarks),
+                level: self.meta.cluster.level,
+            };
             let mut overlay = Overlay::new(&base);
             let decided = decide_entry(&mut overlay, &mut self.meta, entry)?;
             write_entry(
@@ -328,7 +331,11 @@ impl Worker {
         }
         let mut meta = self.meta.clone();
         self.store.tier.set(tier);
-        let base = WriterView { records: Records::real(&self.store), watermarks: None };
+        let base = WriterView {
+            records: Records::real(&self.store),
+            watermarks: None,
+            level: meta.cluster.level,
+        };
         let mut overlay = Overlay::new(&base);
         let decided = decide_entry(&mut overlay, &mut meta, entry);
         let indexes = overlay.for_each_changed_order(|drill, order| {

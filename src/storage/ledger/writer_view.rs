@@ -6,9 +6,9 @@ use stampede_domain::payment::clerk_record::ClerkRecord;
 use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
 use stampede_domain::stamping::Seals;
 use stampede_domain::{
-    AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId,
-    Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode, StampNumber,
-    Stamping, Totals,
+    AccountId, Correction, DocumentDigest, DrillId, FeatureLevel, LedgerTime, LedgerView, Order,
+    OrderId, Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode,
+    StampNumber, Stamping, Totals,
 };
 
 use super::indexes::{self, cross_check};
@@ -23,6 +23,8 @@ pub(super) struct WriterView<'a> {
     /// The real ledger's watermarks. Without them, a range read starts at the beginning of its
     /// index, which is cheap in a drill's small ledger.
     pub(super) watermarks: Option<&'a Watermarks>,
+    /// The level in force before the entry that is being applied.
+    pub(super) level: FeatureLevel,
 }
 
 impl LedgerView for WriterView<'_> {
@@ -158,6 +160,10 @@ impl LedgerView for WriterView<'_> {
         indexes::unapplied_payments(&self.records, order, limit)
     }
 
+    fn feature_level(&self) -> Result<FeatureLevel, StorageError> {
+        Ok(self.level)
+    }
+
     fn next_unused(
         &self,
         account: &AccountId,
@@ -186,6 +192,7 @@ impl LedgerView for WriterView<'_> {
         Ok(Box::new(Self {
             records: Records { drill: Some(drill), ..self.records },
             watermarks: None,
+            level: self.level,
         }))
     }
 }

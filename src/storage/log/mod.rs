@@ -143,7 +143,6 @@ impl RocksLog {
     }
 
     /// Opens the log with a sync counter. Only for tests, because RocksDB's statistics have a cost.
-    #[doc(hidden)]
     #[allow(clippy::missing_errors_doc)]
     pub fn open_counting_syncs(dir: &Path) -> Result<(Self, SyncCount), StorageError> {
         let mut options = options(MemoryBudget::default());
@@ -199,7 +198,6 @@ impl RocksLog {
 }
 
 /// RocksDB's own count of write-ahead log syncs.
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct SyncCount(Options);
 

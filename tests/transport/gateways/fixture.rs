@@ -5,16 +5,20 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use stampede_consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted};
+use stampede_consensus::admission::PriorityClass;
+use stampede_consensus::{
+    Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
+};
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::{
-    Command, FeatureLevel, Gateway, PaymentId, PaymentName, Rupiah, SettlementReference,
+    Command, DrillId, FeatureLevel, Gateway, PaymentId, PaymentName, Rupiah, SettlementReference,
 };
 use stampede_gateways::http::{WebhookServer, serve};
 use stampede_gateways::{
     MidtransSettings, Outcome, SharedSecrets, SharedSnapKeys, SnapKey, Source, StatusClient,
 };
 use stampede_proto::v1;
+use stampede_storage::RocksView;
 use stampede_test_support::gateways::Gateways;
 use stampede_test_support::gateways::script::Script;
 use stampede_transport::{ClusterNode, Handler, LedgerNode};
@@ -44,7 +48,7 @@ pub(super) struct Observed {
 }
 
 impl LedgerNode for Observed {
-    type View = <ClusterNode as LedgerNode>::View;
+    type View = RocksView;
 
     async fn submit(
         &self,
@@ -76,6 +80,45 @@ impl LedgerNode for Observed {
         }
         LedgerNode::read(&self.node, consistency, within).await
     }
+
+    async fn submit_on(
+        &self,
+        _: &StreamOrder,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> Result<Submitted, SubmitError> {
+        self.submit(commands, within).await
+    }
+
+    fn view_of_drill(_: &RocksView, _: DrillId) -> Option<RocksView> {
+        None
+    }
+
+    fn indexed(_: &RocksView) -> Option<&RocksView> {
+        None
+    }
+
+    fn memory_only(_: &RocksView) -> Option<RocksView> {
+        None
+    }
+
+    fn applied_index(&self) -> Option<u64> {
+        None
+    }
+
+    fn may_have_missed(&self, _: FeatureLevel) -> bool {
+        false
+    }
+
+    fn suspect_gateway(&self, _: &str) {}
+
+    fn shed(&self, _: PriorityClass) {}
+
+    fn refuses_new_orders(&self) -> bool {
+        false
+    }
+
+    fn disk_low(&self) {}
 
     fn client_address(&self, _: u64) -> Option<String> {
         None
