@@ -31,8 +31,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// The roles of feature level 1. The length is part of the released type.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Portal,
         Self::Gateway,
         Self::Verifier,
@@ -41,12 +40,8 @@ impl Role {
         Self::Operator,
         Self::Admin,
         Self::Drill,
+        Self::Sealer,
     ];
-
-    /// The roles of all feature levels.
-    pub fn every() -> impl Iterator<Item = Self> {
-        Self::ALL.into_iter().chain([Self::Sealer])
-    }
 
     /// The lowest feature level whose log can name the role.
     pub const fn level(self) -> FeatureLevel {
@@ -71,13 +66,8 @@ impl Role {
     /// # Errors
     /// No role has this name.
     pub fn named(name: &str) -> Result<Self, String> {
-        let unknown = || {
-            format!(
-                "must be one of {}",
-                Self::every().map(Self::name).collect::<Vec<_>>().join(", ")
-            )
-        };
-        Self::every().find(|role| role.name() == name).ok_or_else(unknown)
+        let unknown = || format!("must be one of {}", Self::ALL.map(Self::name).join(", "));
+        Self::ALL.into_iter().find(|role| role.name() == name).ok_or_else(unknown)
     }
 }
 

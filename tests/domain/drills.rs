@@ -89,7 +89,7 @@ fn only_a_drill_or_an_admin_writes_to_a_drill_ledger_and_a_drill_to_no_other() {
     for role in Role::ALL {
         let caller = Caller::new(role, "any", Credential::Certificate).unwrap();
         let may = |drill| {
-            !is_refused(FeatureLevel::ONE, &open("A24", 0, 9).in_drill(drill).given_by(caller))
+            !is_refused(FeatureLevel::LATEST, &open("A24", 0, 9).in_drill(drill).given_by(caller))
         };
         assert_eq!(may(DrillId::new(1)), matches!(role, Role::Drill | Role::Admin), "{role:?}");
         assert_eq!(may(None), matches!(role, Role::Operator | Role::Admin), "{role:?}");

@@ -67,7 +67,9 @@ impl Observed for Fresh {
         use stampede_storage::access::life_cycle::LifeCycleChange::CreateExpiringKey;
         let mut access = AccessState::default();
         for (number, role) in (0..).zip(
-            Role::every().filter(|_| self.ledger.as_ref().is_ok_and(|it| !it.series.is_empty())),
+            Role::ALL
+                .into_iter()
+                .filter(|_| self.ledger.as_ref().is_ok_and(|it| !it.series.is_empty())),
         ) {
             let holder = Caller::new(role, "any", Credential::ApiKey).unwrap();
             let key = CreateExpiringKey {

@@ -50,7 +50,7 @@ pub(super) fn caller_to_proto(caller: &Caller) -> proto::Caller {
 }
 
 pub(super) fn caller_from_proto(caller: &proto::Caller) -> Result<Caller, StorageError> {
-    let role = Role::every().find(|role| role_to_proto(*role) == caller.role());
+    let role = Role::ALL.into_iter().find(|role| role_to_proto(*role) == caller.role());
     let credential = Credential::ALL
         .into_iter()
         .find(|credential| credential_to_proto(*credential) == caller.credential());

@@ -127,8 +127,9 @@ fn generated_recording_rules_count_every_write() {
 #[test]
 fn generated_table_lists_the_methods_of_each_role() {
     assert_current("docs/operate/security.md", |line| {
-        let role =
-            Role::every().find(|role| line.starts_with(&format!("| `{}` |", role.name())))?;
+        let role = Role::ALL
+            .into_iter()
+            .find(|role| line.starts_with(&format!("| `{}` |", role.name())))?;
         let needs_role = |method: &&Method| matches!(method.allowed, Allowed::Roles(roles) if roles.contains(&role));
         let [client, admin] = [Port::Client, Port::Admin].map(|port| {
             let methods = all()

@@ -96,7 +96,7 @@ fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
                 .unwrap()
                 .contains(&format!("`{}`", path.rsplit('/').next().unwrap()))
     };
-    for role in Role::ALL.into_iter().chain([Role::Sealer]) {
+    for role in Role::ALL {
         let folder = ca.client(role.name(), "any");
         for (address, paths) in &ports {
             for (path, code) in paths.iter().zip(codes(&folder, address, paths)) {

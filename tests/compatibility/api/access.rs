@@ -9,11 +9,7 @@ use crate::support::contract::{self, Facts};
 
 /// A method may be opened to more callers, so each caller is a fact of its own.
 fn callers(allowed: Allowed) -> Vec<&'static str> {
-    let roles = Role::ALL
-        .into_iter()
-        .chain([Role::Sealer])
-        .filter(|role| allowed.includes(*role))
-        .map(Role::name);
+    let roles = Role::ALL.into_iter().filter(|role| allowed.includes(*role)).map(Role::name);
     let others: &[_] = match allowed {
         Allowed::Anyone => &["without credentials", "without TLS"],
         Allowed::Public => &["without credentials"],

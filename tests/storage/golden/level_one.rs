@@ -242,7 +242,8 @@ fn portal() -> Caller {
 }
 
 fn attributed() -> AuditBody {
-    let callers = Role::ALL.into_iter().zip(Credential::ALL.into_iter().cycle());
+    let roles = Role::ALL.into_iter().filter(|role| role.level() == FeatureLevel::ONE);
+    let callers = roles.zip(Credential::ALL.into_iter().cycle());
     let callers = callers
         .map(|(role, credential)| Caller::new(role, "any", credential).unwrap())
         .chain([portal()]);
