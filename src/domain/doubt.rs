@@ -6,6 +6,7 @@
 //! arrived does not matter. It ends with its cause, or with a clerk's `Retry`.
 
 use crate::ledger::LedgerView;
+use crate::legacy::Rules;
 use crate::level::FeatureLevel;
 use crate::limits;
 use crate::names::{PaymentName, Place, Rupiah};
@@ -48,7 +49,7 @@ pub fn from_other_payments<V: LedgerView>(
     refund: &Refund,
     payment: &Payment,
 ) -> Result<Option<Obstacle>, V::Error> {
-    if level < FeatureLevel::FIVE || refund.settled.is_some() {
+    if !Rules::at(level).doubts_other_payments() || refund.settled.is_some() {
         return Ok(None);
     }
     // A clerk's check covers only what the ledger had at that time.

@@ -69,6 +69,7 @@ pub mod doubt;
 pub mod drill;
 pub mod invariants;
 pub mod ledger;
+mod legacy;
 pub mod level;
 pub mod limits;
 pub mod names;

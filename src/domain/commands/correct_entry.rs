@@ -4,16 +4,15 @@
 //! payment can be recorded under the same id. Stamps that the wrong payment issued are voided, or
 //! are a loss if they are used. After a corrected settlement the refund is due again. The request
 //! names the entry by its position, so a late retry cannot undo a later entry for the same payment.
-//! From feature level 5, [`corrected_entries`] refuses every repeat of the wrong entry.
+//! [`corrected_entries`] refuses every repeat of the wrong entry.
 //!
-//! From feature level 4, the entry may be a reversal that was wrongly assumed to report a settled
-//! payout. Both transfers then stay in the ledger, and the seller bears the second one.
+//! The entry may also be a reversal that was wrongly assumed to report a settled payout. Both
+//! transfers then stay in the ledger, and the seller bears the second one.
 
 use super::paid_records::PaidRecords;
 use super::{Step, corrected_entries, first_unequal};
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
-use crate::level::FeatureLevel;
 use crate::names::{PaymentName, Place, Rupiah};
 use crate::order::Revoked;
 use crate::payment::clerk_record::{CorrectedEntry, EntryContent};
@@ -29,7 +28,7 @@ pub(super) fn decide<V: LedgerView>(
     reason: &CorrectionReason,
 ) -> Result<Decision, V::Error> {
     let mut decision = undo(view, step, name, entry, reason)?;
-    if step.level >= FeatureLevel::FIVE
+    if step.rules.keeps_corrected_entries()
         && !decision.changes.is_empty()
         && let Some(corrected) = identify(view, name, entry)?
     {
@@ -80,7 +79,7 @@ pub(super) fn undo<V: LedgerView>(
             return refused(Refusal::PaymentReversed);
         }
         undo_settlement(step, &mut records, refund, entry, reason)
-    } else if step.level >= FeatureLevel::FOUR
+    } else if step.rules.corrects_assumed_duplicates()
         && let Some(amount) = assumed_duplicate_at(&records, entry)
     {
         count_second_transfer(step, &mut records, amount, entry, reason)
@@ -189,7 +188,7 @@ fn undo_settlement(
     let is_link = settled.is_some_and(|settled| payment.paid_links.contains(&settled.reference));
     let is_automatic = records.totals.payouts.policy.covers(&payment.name.gateway);
     if is_link || is_automatic {
-        refund.payout.leave_to_clerk(step.level);
+        refund.payout.leave_to_clerk(step.rules);
     }
 
     records.totals.refunds += 1;

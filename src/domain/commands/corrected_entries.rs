@@ -1,5 +1,5 @@
 //! Corrected entries: the rule that refuses a repeat of an entry that was corrected, and
-//! `AllowEntry`, by which a clerk ends that refusal. Both need feature level 5.
+//! `AllowEntry`, by which a clerk ends that refusal.
 //!
 //! A repeat may come from any source and at any time: a node that was paused, a bank's file, or a
 //! gateway's notification. So the rule is checked for every command that would take effect.

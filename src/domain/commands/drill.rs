@@ -15,7 +15,7 @@ pub(super) fn decide<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let ledger = view.drill(drill)?;
     let Decision { reply, mut changes } =
-        apply_at_level(&ledger, step.level, step.place, step.now, command)?;
+        apply_at_level(&ledger, step.rules.level, step.place, step.now, command)?;
     // Advance the drill ledger's clock, which must not be behind any of that ledger's records.
     if let Some(Change::Totals(totals)) =
         changes.iter_mut().find(|change| matches!(change, Change::Totals(_)))

@@ -35,6 +35,7 @@ use super::caller::Caller;
 use super::command::Command;
 use super::decision::{Change, Decision, Refusal};
 use super::ledger::{LedgerView, payment_ids};
+use super::legacy::Rules;
 use super::level::FeatureLevel;
 use super::names::{LedgerTime, PaymentName, Place, SeriesCode, SettlementReference};
 use super::payment::{Payment, PaymentDetails};
@@ -69,7 +70,7 @@ pub fn apply_at_level<V: LedgerView>(
     now: LedgerTime,
     command: &Command,
 ) -> Result<Decision, V::Error> {
-    decide(view, Step { place, now, level }, None, command)
+    decide(view, Step { place, now, rules: Rules::at(level) }, None, command)
 }
 
 /// Decides a command. If there is a `caller`, its rights are already checked.
@@ -82,17 +83,17 @@ fn decide<V: LedgerView>(
     let place = step.place;
     // Consensus never proposes a command above the level in force. If a history claims to have
     // executed such a command, this refusal makes its replay fail.
-    if step.level < command.level() {
+    if step.rules.level < command.level() {
         return Ok(Decision::refused(place, Refusal::LevelTooLow));
     }
-    if step.level >= FeatureLevel::TWO
+    if step.rules.holds_commands_after_restore()
         && let Some(refusal) = recovery::refusal(view, command)?
     {
         return Ok(Decision::refused(place, refusal));
     }
 
     let decision = dispatch(view, step, caller, command)?;
-    if step.level >= FeatureLevel::FIVE
+    if step.rules.refuses_corrected_entries()
         && !decision.changes.is_empty()
         && let Some(refusal) = corrected_entries::refusal(view, step, command)?
     {
@@ -193,13 +194,12 @@ pub fn clamp_time<V: LedgerView>(
     Ok((proposed_at, Some(Change::Totals(Totals { ledger_time: proposed_at, ..totals }))))
 }
 
-/// Where and when a command is executed.
+/// Where, when and by which rules a command is executed.
 #[derive(Clone, Copy)]
 struct Step {
     place: Place,
     now: LedgerTime,
-    /// A rule that differs between levels branches on this.
-    level: FeatureLevel,
+    rules: Rules,
 }
 
 impl Step {
@@ -225,7 +225,11 @@ fn find_payment<V: LedgerView>(
     step: Step,
     name: &PaymentName,
 ) -> Result<Option<Payment>, V::Error> {
-    if step.level >= FeatureLevel::ONE { payment_ids::find(view, name) } else { view.payment(name) }
+    if step.rules.finds_payments_by_any_id() {
+        payment_ids::find(view, name)
+    } else {
+        view.payment(name)
+    }
 }
 
 fn series_of_order<V: LedgerView>(view: &V, code: SeriesCode) -> Result<Series, V::Error> {

@@ -6,7 +6,6 @@ use super::{Step, first_unequal};
 use crate::caller::Caller;
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
-use crate::level::FeatureLevel;
 use crate::names::{AccountId, OrderId, Quantity, SeriesCode};
 use crate::order::{Order, OrderState};
 use crate::portal::PortalName;
@@ -45,7 +44,7 @@ pub(super) fn decide<V: LedgerView>(
         expires_at: series.expiry(step.now),
         state: OrderState::AwaitingPayment,
         revoked: None,
-        portal: (step.level >= FeatureLevel::TWO).then(|| PortalName::for_order(caller, account)),
+        portal: step.rules.charges_quotas().then(|| PortalName::for_order(caller, account)),
     };
     debug_assert!(order.expires_at >= order.placed_at, "no order expires before it is placed");
 

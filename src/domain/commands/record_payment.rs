@@ -10,7 +10,6 @@ use super::portal::quota;
 use super::{Step, find_payment, first_unequal, series_of_order};
 use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::{LedgerView, payment_ids};
-use crate::level::FeatureLevel;
 use crate::names::{OrderId, PaymentId, PaymentName, Quantity, Rupiah};
 use crate::order::{Issue, Order, OrderState};
 use crate::payment::{Payment, PaymentDetails, PaymentOutcome};
@@ -174,10 +173,9 @@ fn unused_ids<V: LedgerView>(
 ) -> Result<Vec<PaymentId>, V::Error> {
     let mut unused = Vec::new();
     let given = || details.exclusive_id.iter().chain(&details.other_ids);
-    let is_level_one = step.level >= FeatureLevel::ONE;
     let implied = once(&name.payment_id)
         .chain(given())
-        .filter(|_| is_level_one)
+        .filter(|_| step.rules.adds_implied_aliases())
         .filter_map(|id| payment_ids::implied_alias(name, id));
 
     for id in given().cloned().chain(implied) {

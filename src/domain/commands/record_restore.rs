@@ -4,7 +4,6 @@
 use super::Step;
 use crate::decision::{Change, Decision, Outcome};
 use crate::ledger::LedgerView;
-use crate::level::FeatureLevel;
 use crate::names::LedgerTime;
 use crate::recovery::OpenRecovery;
 use crate::refund::policy::day_of;
@@ -20,7 +19,7 @@ pub(super) fn decide<V: LedgerView>(
     // A restore on a later day moves ledger time to that day before `Begin`, so that it books
     // nothing in a closed period. This is then the last entry with the time of the recovery point.
     let is_later_day = day_of(LedgerTime(at_ms)) > day_of(step.now);
-    if step.level >= FeatureLevel::FOUR && is_later_day {
+    if step.rules.opens_recovery_at_restore() && is_later_day {
         let open = OpenRecovery { since_index: step.place.log_index, since: step.now };
         totals.recovery.open.get_or_insert(open);
     }

@@ -194,7 +194,7 @@ fn pay_refund(
     if settles {
         refund.settle(step.settlement(reference));
         records.totals.count_settlement(refund);
-        records.totals.payouts.waits.count(step.level, refund);
+        records.totals.payouts.waits.count(step.rules, refund);
     } else {
         refund.pay_part(part);
         records.totals.refunded = records.totals.refunded.plus(part);

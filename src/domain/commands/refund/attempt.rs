@@ -6,7 +6,7 @@
 
 use super::Owed;
 use crate::decision::{Change, Decision, Refusal};
-use crate::level::FeatureLevel;
+use crate::legacy::Rules;
 use crate::limits;
 use crate::names::{Rupiah, SettlementReference};
 use crate::payment::Payment;
@@ -24,7 +24,7 @@ impl Owed {
         stale_unless(self.is_waiting())?;
         stale_unless(payout.attempts() == attempts)?;
         stale_unless(obstacle.is_stored())?;
-        stale_unless(may_replace(payout.obstacle, obstacle, self.step.level))?;
+        stale_unless(may_replace(payout.obstacle, obstacle, self.step.rules))?;
 
         self.refund.payout.obstacle = Some(obstacle);
         Ok(self.commit())
@@ -151,7 +151,7 @@ impl Owed {
         self.totals.payouts.give_back(attempt.amount, attempt.sent_at);
         attempt.reference = reference.cloned();
         self.refund.payout.attempt = Some(attempt);
-        self.refund.payout.fail_attempt(self.step.level, obstacle);
+        self.refund.payout.fail_attempt(self.step.rules, obstacle);
 
         let payment = reference.and_then(|reference| self.payment_with_failure(reference));
         let mut decision = self.commit();
@@ -251,7 +251,7 @@ const fn stale_unless(is_current: bool) -> Result<(), Refusal> {
     if is_current { Ok(()) } else { Err(Refusal::AttemptStale) }
 }
 
-fn may_replace(stored: Option<Obstacle>, new: Obstacle, level: FeatureLevel) -> bool {
+fn may_replace(stored: Option<Obstacle>, new: Obstacle, rules: Rules) -> bool {
     let Some(stored) = stored else { return true };
     // Keep an obstacle that warns of a wrong payout. A failed look-up does not resolve that doubt.
     if stored.is_doubt() && matches!(new, Obstacle::LookUpFailing | Obstacle::LinkCallFailed) {
@@ -262,7 +262,9 @@ fn may_replace(stored: Option<Obstacle>, new: Obstacle, level: FeatureLevel) -> 
     match stored.remedy() {
         // The refund stays with the clerk, who must learn that the gateway has paid it after all.
         Remedy::Clerk => {
-            level >= FeatureLevel::FOUR && new == Obstacle::BooksDiffer && !stored.is_doubt()
+            rules.tells_clerk_that_books_differ()
+                && new == Obstacle::BooksDiffer
+                && !stored.is_doubt()
         }
         Remedy::Destination => new.remedy() != Remedy::Retry,
         Remedy::Retry | Remedy::Derived => true,

@@ -71,7 +71,7 @@ pub(super) fn decide<V: LedgerView>(
     };
 
     let is_overtaken = read_index.is_some_and(|index| index < refund.payout.step_index);
-    let doubt = doubt::from_other_payments(view, step.level, &refund, &payment)?;
+    let doubt = doubt::from_other_payments(view, step.rules.level, &refund, &payment)?;
     let owed = Owed { step, payment, refund, doubt, totals: view.totals()? };
     let decided = match action {
         RefundStep::Claim { batch } => owed.claim(batch, caller),
@@ -152,7 +152,7 @@ impl Owed {
 
     /// Stores the refund and the totals.
     fn commit(mut self) -> Decision {
-        self.refund.payout.note_step(self.step.level, self.step.place);
+        self.refund.payout.note_step(self.step.rules, self.step.place);
         let changes = vec![Change::Refund(self.refund), Change::Totals(self.totals)];
         Decision::done(self.step.place, done(), changes)
     }

@@ -44,7 +44,7 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     }
 
     if refund.payout.claim.take().is_some() {
-        refund.payout.note_step(step.level, step.place);
+        refund.payout.note_step(step.rules, step.place);
     }
     Ok(pay(step, totals, refund, amount, reference))
 }
@@ -84,7 +84,7 @@ pub(super) fn pay(
     if amount == due_before {
         refund.settle(settlement);
         totals.count_settlement(&refund);
-        totals.payouts.waits.count(step.level, &refund);
+        totals.payouts.waits.count(step.rules, &refund);
     } else {
         refund.settle_part(PaidPart { settlement, amount });
         totals.refunded = totals.refunded.plus(amount);

@@ -77,9 +77,9 @@ pub(super) fn undo<V: LedgerView>(
         } else {
             refund.reopen(due, paid, by_hand, step.place);
             refund.payout.has_bounced |= was_payout;
-            refund.payout.fail_transfer(step.level, reference);
+            refund.payout.fail_transfer(step.rules, reference);
             if loses_settlement || !is_verifiable {
-                refund.payout.leave_to_clerk(step.level);
+                refund.payout.leave_to_clerk(step.rules);
             }
         }
         records.replace_refund(refund);

@@ -9,7 +9,6 @@ use super::next_stamp::use_next_stamp;
 use crate::commands::{Step, first_unequal};
 use crate::decision::{Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
-use crate::level::FeatureLevel;
 use crate::names::{DocumentDigest, OrderId};
 use crate::order::{Order, OrderState};
 use crate::planted;
@@ -65,7 +64,7 @@ fn earlier_stamping<V: LedgerView>(
         }
         // The request may be a retry that omits its reference, and must not use a second stamp. So
         // look for this order's stamping of the document under any reference.
-        (None, None) if step.level >= FeatureLevel::TWO && order.stamped() > 0 => {
+        (None, None) if step.rules.finds_stampings_under_any_reference() && order.stamped() > 0 => {
             let earliest =
                 view.account_stamping(&order.account, order_index_key(order.id, document))?;
             Ok(earliest.filter(|earliest| earliest.document == document))

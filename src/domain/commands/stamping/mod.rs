@@ -8,7 +8,6 @@ pub(super) mod record_seal;
 use super::Step;
 use crate::decision::Decision;
 use crate::ledger::LedgerView;
-use crate::level::FeatureLevel;
 use crate::limits;
 use crate::stamping::{DocumentCommand, StampSource};
 
@@ -29,7 +28,7 @@ pub(super) fn decide<V: LedgerView>(
             };
             // A client may send a new `Idempotency-Key` with each retry. So look for a stamping of
             // the same document first, or each retry would use another stamp.
-            if step.level >= FeatureLevel::THREE && reference.is_from_key() {
+            if step.rules.prefers_digest_to_idempotency_key() && reference.is_from_key() {
                 let by_digest = stamp(None)?;
                 if by_digest.reply.replayed {
                     return Ok(by_digest);

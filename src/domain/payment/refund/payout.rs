@@ -6,7 +6,7 @@
 use super::obstacle::{Obstacle, Remedy};
 use super::settlement::Settlement;
 use crate::caller::Caller;
-use crate::level::FeatureLevel;
+use crate::legacy::Rules;
 use crate::limits;
 use crate::names::{LedgerTime, Place, Rupiah, SettlementReference};
 
@@ -62,15 +62,15 @@ impl Payout {
     }
 
     /// Leaves the next payout to a clerk, after one that was undone. That resolves no doubt.
-    pub(crate) fn leave_to_clerk(&mut self, level: FeatureLevel) {
-        if self.doubt_for_clerk().is_none() || level < FeatureLevel::FOUR {
+    pub(crate) fn leave_to_clerk(&mut self, rules: Rules) {
+        if self.doubt_for_clerk().is_none() || !rules.keeps_doubt_after_bounce() {
             self.obstacle = Some(Obstacle::PayoutBounced);
         }
     }
 
     /// Notes the position of a step, so that a request which was written before it is refused.
-    pub(crate) fn note_step(&mut self, level: FeatureLevel, place: Place) {
-        if level >= FeatureLevel::FIVE {
+    pub(crate) fn note_step(&mut self, rules: Rules, place: Place) {
+        if rules.records_step_positions() {
             self.step_index = place.log_index;
         }
     }
@@ -110,7 +110,7 @@ impl Payout {
     }
 
     /// Ends the open attempt as failed. Its `reference` shows whether the gateway had accepted it.
-    pub(crate) fn fail_attempt(&mut self, level: FeatureLevel, cause: Obstacle) {
+    pub(crate) fn fail_attempt(&mut self, rules: Rules, cause: Obstacle) {
         self.end_attempt(AttemptState::Failed);
         let Some(attempt) = &self.attempt else { return };
         let was_accepted = attempt.reference.is_some();
@@ -118,7 +118,7 @@ impl Payout {
         // already limits how long it is retried.
         let is_temporary = matches!(cause, Obstacle::LowBalance | Obstacle::TemporarilyRefused);
         let is_refund_api = attempt.channel == Channel::Refund;
-        let is_exempt = level >= FeatureLevel::THREE && is_refund_api && is_temporary;
+        let is_exempt = rules.exempts_temporary_failures() && is_refund_api && is_temporary;
         if was_accepted && !is_exempt {
             self.failures += 1;
         }
@@ -151,11 +151,11 @@ impl Payout {
     }
 
     /// Fails the latest attempt if it started this transfer, even if it has ended as paid.
-    pub(crate) fn fail_transfer(&mut self, level: FeatureLevel, reference: &SettlementReference) {
+    pub(crate) fn fail_transfer(&mut self, rules: Rules, reference: &SettlementReference) {
         let Some(attempt) = &mut self.attempt else { return };
         if attempt.has_reference(reference) {
             attempt.state = AttemptState::Open;
-            self.fail_attempt(level, Obstacle::TransferFailed);
+            self.fail_attempt(rules, Obstacle::TransferFailed);
         }
     }
 }

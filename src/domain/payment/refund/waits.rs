@@ -1,7 +1,7 @@
 //! Histogram of the time from due to paid. It is part of the totals, so that each settlement counts
 //! once for the cluster, whichever command made it and however often its entry is replayed.
 
-use crate::level::FeatureLevel;
+use crate::legacy::Rules;
 use crate::limits::REFUND_WAIT_BOUNDS_MS;
 use crate::refund::Refund;
 
@@ -16,8 +16,8 @@ pub struct Waits {
 impl Waits {
     /// Counts a refund that was just settled. A refund that had bounced counts again, with the time
     /// since it first fell due.
-    pub fn count(&mut self, level: FeatureLevel, refund: &Refund) {
-        let Some(settled) = refund.settled.as_ref().filter(|_| level >= FeatureLevel::TWO) else {
+    pub(crate) fn count(&mut self, rules: Rules, refund: &Refund) {
+        let Some(settled) = refund.settled.as_ref().filter(|_| rules.counts_refund_waits()) else {
             return;
         };
         let wait_ms = settled.at.0.saturating_sub(refund.due_at.0);
@@ -31,8 +31,8 @@ impl Waits {
 mod tests {
     use super::*;
     use crate::{
-        Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, RefundReason, Rupiah,
-        Settlement,
+        FeatureLevel, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, RefundReason,
+        Rupiah, Settlement,
     };
 
     fn paid_after(wait_ms: u64) -> Refund {
@@ -57,10 +57,10 @@ mod tests {
     #[test]
     fn wait_counts_in_the_first_bucket_that_holds_it_and_only_from_level_two() {
         let mut waits = Waits::default();
-        waits.count(FeatureLevel::ONE, &paid_after(5));
+        waits.count(Rules::at(FeatureLevel::ONE), &paid_after(5));
         assert_eq!(waits, Waits::default());
         for wait_ms in [0, 10_000, 10_001, 1 << 40] {
-            waits.count(FeatureLevel::TWO, &paid_after(wait_ms));
+            waits.count(Rules::at(FeatureLevel::TWO), &paid_after(wait_ms));
         }
         assert_eq!(
             waits,
