@@ -109,7 +109,7 @@ pub struct SeriesGap {
     pub series: SeriesCode,
     pub gap: SerialGap,
     /// The gap reaches the end of the series, so the series is retired.
-    pub is_sealed: bool,
+    pub is_retired: bool,
     /// The command that makes the gap.
     pub command: Command,
 }
@@ -151,7 +151,7 @@ pub fn gaps(
         let gap = SerialGap { first, end: floor };
         gaps.insert(
             series,
-            SeriesGap { series, gap, is_sealed: floor == end, command: command(floor) },
+            SeriesGap { series, gap, is_retired: floor == end, command: command(floor) },
         );
         Ok(())
     };

@@ -89,7 +89,7 @@ fn show_stock(loss: &Loss) {
 
 fn describe_series(loss: &Loss, gap: &SeriesGap) -> Record {
     let skipped = gap.gap.end - gap.gap.first;
-    let afterwards = match (gap.is_sealed, skipped) {
+    let afterwards = match (gap.is_retired, skipped) {
         (false, _) => "sells",
         (true, 0) => "still empty",
         (true, _) => "retired",

@@ -160,7 +160,7 @@ fn describe_gap(loss: &Loss, gap: &SeriesGap) -> Vec<(&'static str, Value)> {
         ("series", json!(gap.series.as_str())),
         ("first_number", json!(gap.gap.first)),
         ("end_number", json!(gap.gap.end)),
-        ("sealed", json!(gap.is_sealed)),
+        ("sealed", json!(gap.is_retired)),
         ("basis", json!(loss.basis(gap))),
     ]
 }
