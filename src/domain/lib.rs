@@ -37,9 +37,9 @@
 //!   ([`Place`]).
 //!
 //! # Invariants
-//! [`invariants`] checks them after every row of the table tests and after every command of the
-//! property tests. The simulation checks them on every replica, at short intervals and at the end,
-//! and checks state transitions at every entry.
+//! [`invariants`] checks those of one state after every row of the table tests and after every
+//! command of the property tests. The simulation checks them on every replica, at short intervals
+//! and at the end, and checks state transitions at every entry.
 //!
 //! - A serial number only ever belongs to one order. One in a gap belongs to none, unless a receipt
 //!   has put it back.

@@ -24,3 +24,5 @@ mod restore;
 mod serial_code;
 mod support;
 mod tables;
+mod transition_faults;
+mod transitions;

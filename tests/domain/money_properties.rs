@@ -5,15 +5,14 @@ use std::collections::BTreeMap;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede_domain::invariants::{
-    order_transition_is_valid, payment_never_changed, refund_only_settled, violations,
-};
+use stampede_domain::invariants::violations;
 use stampede_domain::{
     Command, LedgerView, MemoryLedger, Outcome, PaymentOutcome, ReversedAmount, Rupiah, Undone,
 };
 
 use crate::properties::{play_in_batches, play_one_by_one};
 use crate::support::*;
+use crate::transitions::{order_transition_is_valid, payment_never_changed, refund_only_settled};
 
 const HISTORIES: u64 = 400;
 const COMMANDS: u64 = 60;

@@ -4,16 +4,16 @@
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-use stampede_domain::invariants::{
-    order_transition_is_valid, payment_never_changed, refund_only_settled, stamping_never_changed,
-    violations,
-};
+use stampede_domain::invariants::violations;
 use stampede_domain::{
     Change, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, PaymentOutcome, Place,
     Refusal, Reply, apply, clamp_time,
 };
 
 use crate::support::*;
+use crate::transitions::{
+    order_transition_is_valid, payment_never_changed, refund_only_settled, stamping_never_changed,
+};
 
 const CASES: u32 = 400;
 const COMMANDS_MAX: usize = 80;

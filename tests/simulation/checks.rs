@@ -10,12 +10,12 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use stampede_base::planted;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_consensus::{NodeStatus, Role};
-use stampede_domain::invariants::seals::seals_only_grew;
 use stampede_domain::ledger::Edit;
 use stampede_domain::{Change, MemoryLedger, invariants};
 use stampede_storage::proto::{Repair, RepairCause};
 use stampede_storage::{CommittedEntry, EntryBody, LogPosition, StateDigest};
 
+use crate::transitions;
 use crate::world::{World, unix_ms};
 
 /// Applied entries between two checks of a whole ledger. More frequent checks would cost more than
@@ -114,28 +114,28 @@ impl Checks {
                 (Some(Change::Payment(before)), _) if is_corrected(&before.name) => Ok(()),
                 (Some(Change::Refund(before)), _) if is_corrected(&before.payment) => Ok(()),
                 (Some(Change::Payment(before)), Change::PaymentRemoved(_)) => {
-                    invariants::payment_never_changed(Some(before), None)
+                    transitions::payment_never_changed(Some(before), None)
                 }
                 (Some(Change::Refund(before)), Change::RefundRemoved(_)) => {
-                    invariants::refund_only_settled(Some(before), None)
+                    transitions::refund_only_settled(Some(before), None)
                 }
                 (Some(Change::Order(before)), Change::Order(after)) => {
-                    invariants::order_transition_is_valid(Some(before), Some(after))
+                    transitions::order_transition_is_valid(Some(before), Some(after))
                 }
                 (Some(Change::Payment(before)), Change::Payment(after)) => {
-                    invariants::payment_never_changed(Some(before), Some(after))
+                    transitions::payment_never_changed(Some(before), Some(after))
                 }
                 (Some(Change::Refund(before)), Change::Refund(after)) => {
-                    invariants::refund_only_settled(Some(before), Some(after))
+                    transitions::refund_only_settled(Some(before), Some(after))
                 }
                 (Some(Change::Stamping(before)), Change::Stamping(after)) => {
-                    invariants::stamping_never_changed(Some(before), Some(after))
+                    transitions::stamping_never_changed(Some(before), Some(after))
                 }
                 (Some(Change::Seals(before)), Change::Seals(after)) => {
-                    seals_only_grew(Some(before), Some(after))
+                    transitions::seals_only_grew(Some(before), Some(after))
                 }
                 (Some(Change::Policy(before)), Change::Policy(after)) => {
-                    invariants::policy_never_changed(Some(before), Some(after))
+                    transitions::policy_never_changed(Some(before), Some(after))
                 }
                 _ => Ok(()),
             };

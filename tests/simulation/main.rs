@@ -37,5 +37,7 @@ mod run;
 mod schedule;
 mod seeds;
 mod swarm;
+#[path = "../domain/transitions.rs"]
+mod transitions;
 mod workload;
 mod world;

@@ -25,5 +25,8 @@ mod snapshot_reuse;
 mod start;
 mod strict;
 mod support;
+#[allow(dead_code, reason = "these tests use only some of the invariants")]
+#[path = "../domain/transitions.rs"]
+mod transitions;
 mod verifier;
 mod write_behind;

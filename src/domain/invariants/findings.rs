@@ -7,14 +7,24 @@ use super::Violation;
 /// The single-state predicates, in the order in which their violations are reported.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Predicate {
+    /// Reports the first stamp of each range that starts inside an earlier range.
     SerialsUnique,
+    /// Every stamp lies below its series' next number, and outside its gaps unless its sale was put
+    /// back. If no stamp is issued twice and the counts match (`Stock`), it follows that no number
+    /// outside a gap was skipped.
     SerialsInRange,
     Stock,
+    /// Checks that the money of the payments is all found in the orders, refunds and reversals.
     Money,
+    /// An order costs its quantity times the face value, and the payment that issued it was exactly
+    /// that and its fee.
     Prices,
+    /// Issued orders and applied payments match one to one, and agree on the stamps.
     PaymentsCountOnce,
+    /// Checks every payment against its refund, and every refund against its payment.
     Refunds,
     Reversals,
+    /// Versions are 1, 2, 3 and so on, each set after the one before.
     Policies,
     Stampings,
     Seals,
@@ -46,6 +56,7 @@ impl Findings {
         }
     }
 
+    #[cfg(test)]
     pub(super) fn found_by(mut self, predicate: Predicate) -> Vec<Violation> {
         self.found.remove(&predicate).unwrap_or_default()
     }

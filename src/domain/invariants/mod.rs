@@ -1,11 +1,10 @@
 //! Invariants of the ledger, one file per group.
 //!
 //! The predicates count from the records alone and share no code with the commands that they check.
-//! Only [`contradictions`] uses the stored totals instead. Six predicates compare two states
-//! ([`order_transition_is_valid`], [`payment_never_changed`], [`refund_only_settled`],
-//! [`stamping_never_changed`], `seals_only_grew`, [`policy_never_changed`]). The rest check one
-//! state, and [`violations`] runs them all. [`violations_in`] runs the predicates that need only
-//! records, on any [`Tables`], in bounded memory.
+//! Only [`contradictions`] uses the stored totals instead. Each predicate checks one state, and
+//! [`violations`] runs them all. [`violations_in`] runs the predicates that need only records, on
+//! any [`Tables`], in bounded memory. The predicates that compare two states are in
+//! `tests/domain/transitions.rs`.
 //!
 //! Properties that are visible only from outside, such as lost acknowledgements or inconsistent
 //! responses, are checked by the drills.
@@ -13,11 +12,10 @@
 mod accounts;
 mod findings;
 mod money;
-mod payments;
 mod quotas;
 mod refunds;
 mod reversals;
-pub mod seals;
+mod seals;
 mod serials;
 mod stampings;
 mod stock;
@@ -25,23 +23,10 @@ mod sums;
 mod sweep;
 mod tables;
 mod totals;
-mod transitions;
 
 pub use accounts::account_indexes_match_records;
-pub use money::{each_order_is_priced_and_paid_exactly, each_payment_counts_once, money_adds_up};
-pub use payments::payment_never_changed;
-pub use refunds::{
-    issued_or_refunded_never_both, policy_never_changed, policy_versions_are_consecutive,
-    refund_only_settled,
-};
-pub use reversals::reversals_and_corrections_add_up;
-pub use serials::{no_serial_twice, serials_within_their_series};
-pub use stampings::{stamping_never_changed, stampings_are_consistent};
-pub use stock::stock_adds_up;
 pub use sums::{Contradiction, contradictions};
 pub use tables::{Rows, Tables};
-pub use totals::totals_match_records;
-pub use transitions::order_transition_is_valid;
 
 use super::ledger::MemoryLedger;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, SeriesCode};
@@ -77,7 +62,7 @@ pub enum Violation {
     PaymentCountedTwice { order: OrderId, first: PaymentName, second: PaymentName },
     #[error("payment {payment} {conflict}")]
     RefundMisplaced { payment: PaymentName, conflict: &'static str },
-    #[error("policy {version} is out of sequence, or has changed")]
+    #[error("policy {version} is out of sequence")]
     PolicyMisplaced { version: u32 },
     #[error("the stamp of order {order} on document {document} {conflict}")]
     StampMisplaced { order: OrderId, document: DocumentDigest, conflict: &'static str },
@@ -88,14 +73,8 @@ pub enum Violation {
     AmountWrong { order: OrderId },
     #[error("the total {field} is stored as {kept}, but the records add up to {counted}")]
     TotalsWrong { field: &'static str, kept: u128, counted: u128 },
-    #[error("order {order} {strayed}")]
-    OrderStrayed { order: OrderId, strayed: &'static str },
     #[error("payment {payment} {changed}")]
     PaymentChanged { payment: PaymentName, changed: &'static str },
-    #[error("the refund of payment {payment} {changed}")]
-    RefundChanged { payment: PaymentName, changed: &'static str },
-    #[error("the stamp of order {order} on document {document} {changed}")]
-    StampingChanged { order: OrderId, document: DocumentDigest, changed: &'static str },
     #[error("the index of {index} differs from the records of account {account}")]
     IndexWrong { account: AccountId, index: &'static str },
     #[error("the seals of stamp {number} of series {series} {conflict}")]
@@ -123,15 +102,12 @@ pub fn violations_in<T: Tables>(tables: &T, kept_max: usize) -> Result<Vec<Viola
     Ok(sweep::run(tables, kept_max)?.all())
 }
 
-fn found_by(predicate: findings::Predicate, ledger: &MemoryLedger) -> Vec<Violation> {
-    let Ok(findings) = sweep::run(ledger, usize::MAX);
-    findings.found_by(predicate)
-}
-
 /// A small ledger with an order in every state, made by the commands, for the predicates' own
 /// tests.
 #[cfg(test)]
 mod fixture {
+    use super::findings::Predicate;
+    use super::{Violation, sweep};
     use crate::series::SeriesTerms;
     use crate::{
         AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, MemoryLedger, Order,
@@ -146,6 +122,12 @@ mod fixture {
     const EXPIRED: OrderId = OrderId::from_bytes([5; 16]);
     pub(super) const VOIDED: OrderId = OrderId::from_bytes([6; 16]);
     pub(super) const DOCUMENT: DocumentDigest = DocumentDigest::from_bytes([8; 32]);
+
+    /// Returns the violations of one predicate.
+    pub(super) fn found_by(predicate: Predicate, ledger: &MemoryLedger) -> Vec<Violation> {
+        let Ok(findings) = sweep::run(ledger, usize::MAX);
+        findings.found_by(predicate)
+    }
 
     pub(super) fn series() -> SeriesCode {
         SeriesCode::new("A24").expect("valid")

@@ -1,9 +1,7 @@
 //! Money invariants: received + lost = issued value + fees + held + refund due + refunded +
 //! reversed, and a payment pays for at most one order, once.
 
-use super::findings::Predicate;
-use super::{Violation, found_by};
-use crate::ledger::MemoryLedger;
+use super::Violation;
 use crate::names::{OrderId, PaymentName, Rupiah};
 use crate::order::Order;
 use crate::payment::{Correction, Payment, PaymentOutcome, Undone};
@@ -93,19 +91,6 @@ impl MoneySums {
     }
 }
 
-/// Checks that the money of the payments is all found in the orders, refunds and reversals.
-#[must_use]
-pub fn money_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::Money, ledger)
-}
-
-/// An order costs its quantity times the face value, and the payment that issued it was exactly
-/// that and its fee.
-#[must_use]
-pub fn each_order_is_priced_and_paid_exactly(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::Prices, ledger)
-}
-
 pub(super) fn check_price(
     order: &Order,
     series: Option<&Series>,
@@ -115,12 +100,6 @@ pub(super) fn check_price(
     let is_paid = |payment: &Payment| idr(payment.amount) == idr(order.amount) + idr(payment.fee);
     (price != Some(idr(order.amount)) || !issuing.is_none_or(is_paid))
         .then_some(Violation::AmountWrong { order: order.id })
-}
-
-/// Issued orders and applied payments match one to one, and agree on the stamps.
-#[must_use]
-pub fn each_payment_counts_once(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::PaymentsCountOnce, ledger)
 }
 
 pub(super) fn check_issue(
@@ -164,9 +143,23 @@ pub(super) fn check_applied(
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixture::{AWAITING, ISSUED, clean, payment};
+    use super::super::findings::Predicate;
+    use super::super::fixture::{AWAITING, ISSUED, clean, found_by, payment};
     use super::*;
     use crate::Change;
+    use crate::ledger::MemoryLedger;
+
+    fn money_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::Money, ledger)
+    }
+
+    fn each_order_is_priced_and_paid_exactly(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::Prices, ledger)
+    }
+
+    fn each_payment_counts_once(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::PaymentsCountOnce, ledger)
+    }
 
     fn damage_payment(ledger: &mut MemoryLedger, id: &str, damage: impl FnOnce(&mut Payment)) {
         let mut record = ledger.peek_payment(&payment(id)).expect("in the fixture").clone();

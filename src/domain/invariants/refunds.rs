@@ -1,23 +1,14 @@
 //! Refund and policy invariants. A payment normally has either the stamps of an issued order or a
-//! refund. It may have neither if it was reversed, and both if a reversal was undone. A refund
-//! changes only by being paid, or by a failed transfer.
+//! refund. It may have neither if it was reversed, and both if a reversal was undone.
 
-use super::findings::Predicate;
+use super::Violation;
 use super::money::idr;
-use super::{Violation, found_by};
-use crate::ledger::MemoryLedger;
 use crate::names::Place;
 use crate::order::{Order, OrderState};
 use crate::payment::Payment;
 use crate::policy::{Policy, PolicyTerms};
 use crate::refund::payout::AttemptNotes;
 use crate::refund::{Refund, RefundReason};
-
-/// Checks every payment against its refund, and every refund against its payment.
-#[must_use]
-pub fn issued_or_refunded_never_both(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::Refunds, ledger)
-}
 
 pub(super) fn check_payment(
     policies: &[Policy],
@@ -160,12 +151,6 @@ fn terms_at(policies: &[Policy], place: Place) -> PolicyTerms {
     set_before.max_by_key(|policy| policy.set).map_or(PolicyTerms::INITIAL, |policy| policy.terms)
 }
 
-/// Versions are 1, 2, 3 and so on, each set after the one before.
-#[must_use]
-pub fn policy_versions_are_consecutive(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::Policies, ledger)
-}
-
 pub(super) fn check_policies(policies: &[Policy]) -> Vec<Violation> {
     let mut before = None;
     let misplaced = (1..).zip(policies).filter(|(version, policy)| {
@@ -178,64 +163,22 @@ pub(super) fn check_policies(policies: &[Policy]) -> Vec<Violation> {
         .collect()
 }
 
-/// Checks one policy between two states of the ledger, however far apart.
-///
-/// # Errors
-/// It vanished or was rewritten.
-pub fn policy_never_changed(
-    before: Option<&Policy>,
-    after: Option<&Policy>,
-) -> Result<(), Violation> {
-    match before {
-        Some(before) if after != Some(before) => {
-            Err(Violation::PolicyMisplaced { version: before.terms.version() })
-        }
-        _ => Ok(()),
-    }
-}
-
-/// Checks one refund between two states of the ledger, however far apart, if neither its payment
-/// nor its settlement was corrected between them.
-///
-/// # Errors
-/// The refund vanished, was rewritten, or was settled twice.
-pub fn refund_only_settled(
-    before: Option<&Refund>,
-    after: Option<&Refund>,
-) -> Result<(), Violation> {
-    let Some(before) = before else { return Ok(()) };
-    let changed = match after {
-        None => "vanished",
-        Some(after) if *before == (Refund { payout: before.payout.clone(), ..after.clone() }) => {
-            return Ok(());
-        }
-        Some(after)
-            if after.payout.revisions > before.payout.revisions
-                && after.total() >= before.total() =>
-        {
-            return Ok(());
-        }
-        Some(_) if before.settled.is_some() => "changed after it was settled",
-        Some(after) if after.total() == before.total() && after.returned >= before.returned => {
-            let amount = before.amount;
-            let returned = before.returned;
-            let payout = before.payout.clone();
-            if *before == (Refund { settled: None, amount, returned, payout, ..after.clone() }) {
-                return Ok(());
-            }
-            "was rewritten"
-        }
-        Some(_) => "was rewritten",
-    };
-    Err(Violation::RefundChanged { payment: before.payment.clone(), changed })
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::fixture::{clean, payment};
+    use super::super::findings::Predicate;
+    use super::super::fixture::{clean, found_by, payment};
     use super::*;
+    use crate::ledger::MemoryLedger;
     use crate::limits::VOID_WINDOW_MS_DEFAULT;
     use crate::{Change, Rupiah};
+
+    fn issued_or_refunded_never_both(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::Refunds, ledger)
+    }
+
+    fn policy_versions_are_consecutive(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::Policies, ledger)
+    }
 
     fn damaged(id: &str, damage: impl FnOnce(&mut Refund)) -> Vec<Violation> {
         let mut ledger = clean();
@@ -281,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn skipped_reordered_or_rewritten_policy_is_detected() {
+    fn skipped_or_reordered_policy_is_detected() {
         let policy = |version, log_index| {
             let terms = PolicyTerms::new(version, 50, 1_000).expect("valid");
             Policy { terms, set: Place { log_index, offset: 0 }, set_at: crate::LedgerTime(3_000) }
@@ -296,14 +239,6 @@ mod tests {
             policy_versions_are_consecutive(&ledger(&[policy(1, 21), policy(2, 20)])),
             [misplaced(2)]
         );
-        let set = policy(1, 20);
-        let rewritten = policy(1, 21);
-        assert_eq!(
-            (policy_never_changed(None, Some(&set)), policy_never_changed(Some(&set), Some(&set))),
-            (Ok(()), Ok(()))
-        );
-        assert_eq!(policy_never_changed(Some(&set), Some(&rewritten)), Err(misplaced(1)));
-        assert_eq!(policy_never_changed(Some(&set), None), Err(misplaced(1)));
     }
 
     #[test]
@@ -333,28 +268,5 @@ mod tests {
     fn note_without_an_open_attempt_is_detected() {
         let found = damaged("p4", |refund| refund.payout.notes.recipient = Some(7));
         assert_eq!(found, named("p4", "has a refund with notes but no open attempt"));
-    }
-
-    #[test]
-    fn refund_changes_only_when_settled() {
-        let ledger = clean();
-        let settled = ledger.peek_refund(&payment("p3")).expect("in the fixture");
-        let due = &Refund { settled: None, ..settled.clone() };
-        for (before, after) in [
-            (None, Some(due)),
-            (Some(due), Some(due)),
-            (Some(due), Some(settled)),
-            (Some(settled), Some(settled)),
-        ] {
-            assert_eq!(refund_only_settled(before, after), Ok(()));
-        }
-        let changed = |changed| Err(Violation::RefundChanged { payment: payment("p3"), changed });
-        assert_eq!(refund_only_settled(Some(due), None), changed("vanished"));
-        assert_eq!(
-            refund_only_settled(Some(settled), Some(due)),
-            changed("changed after it was settled")
-        );
-        let rewritten = Refund { amount: Rupiah::from_idr(1), ..due.clone() };
-        assert_eq!(refund_only_settled(Some(due), Some(&rewritten)), changed("was rewritten"));
     }
 }

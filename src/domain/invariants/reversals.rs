@@ -3,16 +3,11 @@
 
 use super::findings::{Findings, Predicate};
 use super::money::idr;
-use super::{Tables, Violation, found_by};
-use crate::ledger::{LedgerView as _, MemoryLedger};
+use super::{Tables, Violation};
+use crate::ledger::LedgerView as _;
 use crate::order::Order;
 use crate::payment::{Correction, Payment, ReversalKind};
 use crate::refund::Refund;
-
-#[must_use]
-pub fn reversals_and_corrections_add_up(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::Reversals, ledger)
-}
 
 pub(super) fn find_shared_aliases<T: Tables>(
     tables: &T,
@@ -131,13 +126,18 @@ fn revocation_conflict(
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixture::{ALSO_ISSUED, ISSUED, clean, payment};
+    use super::super::fixture::{ALSO_ISSUED, ISSUED, clean, found_by, payment};
     use super::super::violations;
     use super::*;
+    use crate::ledger::MemoryLedger;
     use crate::{
         Change, Command, CorrectionReason, LedgerTime, Place, ReversedAmount, Rupiah,
         SettlementReference, apply,
     };
+
+    fn reversals_and_corrections_add_up(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::Reversals, ledger)
+    }
 
     /// The fixture, after a partial reversal of p1 and p4 and a correction of p2.
     fn undone() -> MemoryLedger {

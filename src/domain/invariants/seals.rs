@@ -1,5 +1,5 @@
-//! Seal invariants: seals belong to a stamp that is on a document, each seal is for a different
-//! file, and a stamp's list of seals only grows.
+//! Seal invariants: seals belong to a stamp that is on a document, and each seal is for a different
+//! file.
 
 use super::findings::{Findings, Predicate};
 use super::{Tables, Violation};
@@ -58,19 +58,6 @@ fn conflict(
         Some("are out of order, or older than the stamping")
     } else {
         None
-    }
-}
-
-/// Checks the seals of one stamp between two states of the ledger, however far apart.
-///
-/// # Errors
-/// One of them vanished or was rewritten.
-pub fn seals_only_grew(before: Option<&Seals>, after: Option<&Seals>) -> Result<(), Violation> {
-    match before {
-        Some(before) if after.is_none_or(|after| !after.files.starts_with(&before.files)) => {
-            Err(wrong(before, "lost a file, or were rewritten"))
-        }
-        _ => Ok(()),
     }
 }
 
@@ -135,24 +122,6 @@ mod tests {
             ledger.absorb(Change::Seals(first_files(count)));
             let Ok(()) = find_wrong_seals(&ledger, true, &mut found);
             assert_eq!(found.all().len(), violations, "{count} files");
-        }
-    }
-
-    #[test]
-    fn lost_or_rewritten_seal_is_detected() {
-        let one = first_files(1);
-        let two = first_files(2);
-        let other = seals(STAMPED, [(7, 20), (1, 21)]);
-        for (before, after) in
-            [(None, None), (None, Some(&one)), (Some(&one), Some(&one)), (Some(&one), Some(&two))]
-        {
-            assert_eq!(seals_only_grew(before, after), Ok(()));
-        }
-        for after in [None, Some(&one), Some(&other)] {
-            assert_eq!(
-                seals_only_grew(Some(&two), after),
-                Err(wrong(&two, "lost a file, or were rewritten"))
-            );
         }
     }
 }

@@ -2,17 +2,10 @@
 //! its series.
 
 use super::findings::{Findings, Predicate};
-use super::{Tables, Violation, found_by};
-use crate::ledger::MemoryLedger;
+use super::{Tables, Violation};
 use crate::names::{OrderId, SeriesCode};
 use crate::order::Order;
 use crate::series::Series;
-
-/// Reports the first stamp of each range that starts inside an earlier range.
-#[must_use]
-pub fn no_serial_twice(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::SerialsUnique, ledger)
-}
 
 pub(super) fn find_overlaps<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
     // Compare each range with the earlier range that ends last, which need not be its direct
@@ -37,14 +30,6 @@ pub(super) fn find_overlaps<T: Tables>(tables: &T, found: &mut Findings) -> Resu
     Ok(())
 }
 
-/// Every stamp lies below its series' next number, and outside its gaps unless its sale was put
-/// back. If no stamp is issued twice and the counts match ([`super::stock_adds_up`]), it follows
-/// that no number outside a gap was skipped.
-#[must_use]
-pub fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::SerialsInRange, ledger)
-}
-
 pub(super) fn check_range(order: &Order, series: Option<&Series>) -> Option<Violation> {
     let range = order.serials()?;
     let is_outside = series.is_none_or(|series| {
@@ -66,9 +51,18 @@ pub(super) fn check_range(order: &Order, series: Option<&Series>) -> Option<Viol
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixture::{ALSO_ISSUED, AWAITING, ISSUED, VOIDED, clean, series};
+    use super::super::fixture::{ALSO_ISSUED, AWAITING, ISSUED, VOIDED, clean, found_by, series};
     use super::*;
+    use crate::ledger::MemoryLedger;
     use crate::{Change, OrderState, Quantity, SerialGap, StampNumber};
+
+    fn no_serial_twice(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::SerialsUnique, ledger)
+    }
+
+    fn serials_within_their_series(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::SerialsInRange, ledger)
+    }
 
     fn with_first(at: u64) -> MemoryLedger {
         let mut ledger = clean();

@@ -4,17 +4,11 @@
 use std::collections::BTreeMap;
 
 use super::findings::{Findings, Predicate};
-use super::{Tables, Violation, found_by};
-use crate::ledger::MemoryLedger;
+use super::{Tables, Violation};
 use crate::names::{SeriesCode, StampNumber};
 use crate::order::{Order, OrderState};
 use crate::series::Series;
 use crate::stamping::{SerialOrigin, Stamping};
-
-#[must_use]
-pub fn stampings_are_consistent(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::Stampings, ledger)
-}
 
 const fn misplaced(stamping: &Stamping, conflict: &'static str) -> Violation {
     Violation::StampMisplaced { order: stamping.order, document: stamping.document, conflict }
@@ -139,36 +133,17 @@ pub(super) fn check_count(order: &Order, counted: u64) -> Option<Violation> {
     })
 }
 
-/// Checks one stamping between two states of the ledger, however far apart.
-///
-/// # Errors
-/// It vanished or was rewritten.
-pub fn stamping_never_changed(
-    before: Option<&Stamping>,
-    after: Option<&Stamping>,
-) -> Result<(), Violation> {
-    let Some(before) = before else { return Ok(()) };
-    let changed = match after {
-        Some(after) if only_gained_serials(before, after) => return Ok(()),
-        Some(_) => "was rewritten",
-        None => "vanished",
-    };
-    Err(Violation::StampingChanged { order: before.order, document: before.document, changed })
-}
-
-fn only_gained_serials(before: &Stamping, after: &Stamping) -> bool {
-    let mut serials = before.recovery.others.iter().zip(&after.recovery.others);
-    let keeps_serials = serials.all(|(old, new)| old.is_none() || old == new);
-    let keeps_origin = before.recovery.origin == after.recovery.origin;
-    keeps_serials && keeps_origin && *before == Stamping { recovery: before.recovery, ..*after }
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::fixture::{ALSO_ISSUED, DOCUMENT, ISSUED, clean, series};
+    use super::super::fixture::{ALSO_ISSUED, DOCUMENT, ISSUED, clean, found_by, series};
     use super::*;
+    use crate::ledger::MemoryLedger;
     use crate::stamping::{DocumentRef, StampingRecovery};
     use crate::{AccountId, Change, DocumentDigest, LedgerView, Place};
+
+    fn stampings_are_consistent(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::Stampings, ledger)
+    }
 
     fn stamping() -> Stamping {
         let Ok(found) = clean().stamping(ALSO_ISSUED, DOCUMENT);
@@ -261,19 +236,5 @@ mod tests {
         ] {
             assert_eq!(reused(account, reference, origin), [], "{account} {reference} {origin:?}");
         }
-    }
-
-    #[test]
-    fn lost_or_rewritten_stamping_is_detected() {
-        let there = stamping();
-        let other = Stamping { number: StampNumber::new(1).expect("valid"), ..stamping() };
-        for (before, after) in [(None, None), (None, Some(&there)), (Some(&there), Some(&there))] {
-            assert_eq!(stamping_never_changed(before, after), Ok(()));
-        }
-        let changed = |changed| {
-            Err(Violation::StampingChanged { order: ALSO_ISSUED, document: DOCUMENT, changed })
-        };
-        assert_eq!(stamping_never_changed(Some(&there), None), changed("vanished"));
-        assert_eq!(stamping_never_changed(Some(&there), Some(&other)), changed("was rewritten"));
     }
 }

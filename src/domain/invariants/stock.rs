@@ -3,18 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use super::findings::Predicate;
-use super::{Violation, found_by};
-use crate::ledger::MemoryLedger;
+use super::Violation;
 use crate::names::SeriesCode;
 use crate::order::{Order, OrderState};
 use crate::series::Series;
 use crate::stamping::{SerialOrigin, Stamping};
-
-#[must_use]
-pub fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::Stock, ledger)
-}
 
 #[derive(Default)]
 pub(super) struct StockCounts(BTreeMap<SeriesCode, Counts>);
@@ -97,9 +90,15 @@ impl StockCounts {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixture::{clean, series};
+    use super::super::findings::Predicate;
+    use super::super::fixture::{clean, found_by, series};
     use super::*;
     use crate::Change;
+    use crate::ledger::MemoryLedger;
+
+    fn stock_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::Stock, ledger)
+    }
 
     fn damaged(damage: impl FnOnce(&mut Series)) -> Vec<Violation> {
         let mut ledger = clean();

@@ -2,21 +2,14 @@
 //! the ledger time. Stored sums of money saturate ([`Rupiah`](crate::Rupiah)), while the
 //! sums computed here do not.
 
-use super::findings::Predicate;
+use super::Violation;
 use super::money::MoneySums;
-use super::{Violation, found_by};
-use crate::ledger::MemoryLedger;
 use crate::order::{Order, OrderState};
 use crate::payment::{Correction, Payment, PaymentOutcome, Undone};
 use crate::stamping::SerialOrigin;
 use crate::{Policy, Refund, Stamping, Totals};
 
 const IDR_MAX: u128 = u64::MAX as u128;
-
-#[must_use]
-pub fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
-    found_by(Predicate::Totals, ledger)
-}
 
 pub(super) fn check(kept: &Totals, counted: &Counted, money: &MoneySums) -> Vec<Violation> {
     let idr = |sum: u128| sum.min(IDR_MAX);
@@ -160,9 +153,15 @@ impl Counted {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixture::clean;
+    use super::super::findings::Predicate;
+    use super::super::fixture::{clean, found_by};
     use super::*;
+    use crate::ledger::MemoryLedger;
     use crate::{Change, LedgerTime, LedgerView, Rupiah};
+
+    fn totals_match_records(ledger: &MemoryLedger) -> Vec<Violation> {
+        found_by(Predicate::Totals, ledger)
+    }
 
     fn damaged(damage: impl FnOnce(&mut Totals)) -> Vec<Violation> {
         let mut ledger = clean();

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede_domain::invariants::seals::seals_only_grew;
 use stampede_domain::invariants::{Tables, account_indexes_match_records, violations};
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
@@ -18,6 +17,7 @@ use stampede_domain::{
 use super::{of_account, of_order, seal};
 use crate::properties::{play_in_batches, play_one_by_one};
 use crate::support::*;
+use crate::transitions::seals_only_grew;
 
 /// Each name is a prefix of the next, as are some references.
 const ACCOUNTS: [&str; 2] = ["ani", "ani.b"];

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use stampede_domain::invariants::{payment_never_changed, refund_only_settled, violations};
+use stampede_domain::invariants::violations;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
 use stampede_domain::refund::approval::ManualEntry;
@@ -28,6 +28,7 @@ use crate::support::{
     Dice, Twin, assert_refunds_due_counted, assert_sound, entry, open_ledger, open_series,
     order_id, payment_name, place_order, position, quantity_of, stamp_document,
 };
+use crate::transitions::{payment_never_changed, refund_only_settled};
 
 const SEEDS: u64 = 600;
 const SEEDS_ON_DISK: u64 = 6;
