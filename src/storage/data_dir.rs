@@ -37,7 +37,7 @@ use super::files::{
     sync_dir,
 };
 use super::format::check_format;
-pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN, format_of, supported_level};
+pub use super::format::{FORMAT_VERSION_READ_MIN, format_of, supported_level};
 use super::identity_file::{IdentityFile, NODE};
 use super::ledger::reject_leftover_files;
 use super::log::{OpenedLog, mark, recovery};

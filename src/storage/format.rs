@@ -15,10 +15,6 @@ use super::StorageError;
 /// program would drop the record and forget which node ids are used.
 const BASE_FORMAT_VERSION: u32 = 4;
 
-/// The newest format version that this program reads. The version that it writes depends on the
-/// feature level in force: see [`format_of`].
-pub const FORMAT_VERSION: u32 = format_of(FeatureLevel::LATEST);
-
 /// The oldest version that this program reads.
 pub const FORMAT_VERSION_READ_MIN: u32 = 3;
 

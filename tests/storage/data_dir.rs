@@ -5,7 +5,7 @@ use std::path::Path;
 
 use prost::Message;
 use stampede_domain::FeatureLevel;
-use stampede_storage::data_dir::{DataDir, FORMAT_VERSION, NodeIdentity};
+use stampede_storage::data_dir::{DataDir, NodeIdentity, format_of};
 use stampede_storage::{LedgerStore, LogStore, LogWrite, MemoryBudget, StorageError, Vote};
 
 use crate::support::{append, assert_sound, entries, files_with, position, write};
@@ -41,7 +41,10 @@ fn directory_is_bound_to_node_and_cluster() {
 fn unsupported_format_and_corrupt_identity_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     for (format_version, expected) in [
-        (FORMAT_VERSION + 1, "has format 10, but this program supports only formats 3 to 9"),
+        (
+            format_of(FeatureLevel::LATEST) + 1,
+            "has format 11, but this program supports only formats 3 to 10",
+        ),
         (2, "has format 2, but this program supports only formats 3 to 9"),
     ] {
         let other = NodeIdentity { format_version, node_id: 1, ..NodeIdentity::default() };

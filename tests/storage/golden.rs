@@ -30,8 +30,8 @@ use self::level_one::{
     raise_level, raised_meta, restore, restored_totals, rotated_totals, rotation, series_with_gap,
 };
 use crate::support::{
-    document, open_series, order_id, payment_name, place_order, position, record_payment,
-    series_code, set_policy, settle_refund, stamp_document,
+    document, encode_entry, open_series, order_id, payment_name, place_order, position,
+    record_payment, series_code, set_policy, settle_refund, stamp_document,
 };
 
 fn place(log_index: u64) -> Place {
@@ -391,9 +391,7 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.extend(orders().iter().map(|(name, order)| (*name, codec::encode_order(order))));
     all.extend(payments().iter().map(|(name, payment)| (*name, codec::encode_payment(payment))));
     all.extend(
-        bodies()
-            .iter()
-            .map(|(name, body)| (*name, codec::encode_entry(&position(12), body).to_vec())),
+        bodies().iter().map(|(name, body)| (*name, encode_entry(&position(12), body).to_vec())),
     );
     all.extend(
         audit_bodies()
@@ -475,7 +473,7 @@ fn encodings_round_trip() {
     assert_eq!(codec::decode_stamping(&codec::encode_stamping(&stamping())).unwrap(), stamping());
     assert_eq!(codec::decode_policy(&codec::encode_policy(&policy())).unwrap(), policy());
     for (name, body) in bodies() {
-        let entry = codec::decode_entry(&codec::encode_entry(&position(12), &body)).unwrap();
+        let entry = codec::decode_entry(&encode_entry(&position(12), &body)).unwrap();
         assert_eq!(entry.position, position(12));
         assert_eq!(format!("{:?}", entry.body), format!("{body:?}"), "{name}");
     }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use stampede_storage::{LogPosition, LogStore, LogWrite, RocksLog, StorageError, Vote, keys};
 
-use crate::support::{append, files_with, flip, position, record, write};
+use crate::support::{append, encode_entry, files_with, flip, position, record, write};
 
 fn open(dir: &Path) -> RocksLog {
     RocksLog::open(dir).unwrap()
@@ -119,10 +119,7 @@ async fn purge_frees_whole_files_of_large_entries_and_rewrites_none() {
     let large = |index| {
         let entry =
             crate::support::entry(index, 1, (0..50).map(crate::support::place_order).collect());
-        stampede_storage::LogRecord {
-            index,
-            bytes: stampede_storage::codec::encode_entry(&entry.position, &entry.body),
-        }
+        stampede_storage::LogRecord { index, bytes: encode_entry(&entry.position, &entry.body) }
     };
     // Each open flushes what the one before wrote.
     for indexes in [0..10, 10..20] {

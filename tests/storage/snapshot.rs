@@ -5,7 +5,7 @@ use std::path::Path;
 
 use prost::Message;
 use stampede_domain::{FeatureLevel, LedgerView};
-use stampede_storage::data_dir::FORMAT_VERSION;
+use stampede_storage::data_dir::format_of;
 use stampede_storage::proto::SnapshotManifest;
 use stampede_storage::{
     LedgerMeta, LedgerStore, RocksLedger, RocksSnapshot, StorageError, keys, limits,
@@ -288,10 +288,12 @@ async fn install_keeps_old_generation_for_readers() {
 async fn snapshot_in_unsupported_format_is_rejected() {
     let (dir, ledger) = ledger_with(30).await;
     let (_, snapshot) = ledger.build_snapshot().await.unwrap();
-    let newer =
-        SnapshotManifest { format_version: FORMAT_VERSION + 1, ..snapshot.manifest().clone() };
+    let newer = SnapshotManifest {
+        format_version: format_of(FeatureLevel::LATEST) + 1,
+        ..snapshot.manifest().clone()
+    };
     let expected = StorageError::Unusable(
-        "the snapshot has format 10, but this program supports only formats 3 to 9".to_owned(),
+        "the snapshot has format 11, but this program supports only formats 3 to 10".to_owned(),
     );
     assert_eq!(ledger.receive_snapshot(newer.clone()).err(), Some(expected.clone()), "from a peer");
     drop(ledger);

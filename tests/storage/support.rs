@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use bytes::Bytes;
+use prost::Message as _;
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
     AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger,
@@ -15,6 +17,11 @@ use stampede_storage::{
     LogPosition, LogRecord, LogStore, LogWrite, Membership, MemoryBudget, RocksLedger, RocksLog,
     StateDigest, StorageError, apply_entry, codec, keys,
 };
+
+/// Encodes a log entry without a checksum.
+pub(crate) fn encode_entry(position: &LogPosition, body: &EntryBody) -> Bytes {
+    codec::entry_to_proto(*position, body).encode_to_vec().into()
+}
 
 /// Small and seeded: the entries of a seed are the same on every machine.
 pub(crate) struct Dice(u64);
@@ -286,7 +293,7 @@ pub(crate) fn flip(path: &Path, part: usize, parts: usize) {
 
 pub(crate) fn record(index: u64, term: u64) -> LogRecord {
     let position = LogPosition { term, index };
-    LogRecord { index, bytes: codec::encode_entry(&position, &EntryBody::Blank) }
+    LogRecord { index, bytes: encode_entry(&position, &EntryBody::Blank) }
 }
 
 pub(crate) fn append(indexes: std::ops::Range<u64>) -> LogWrite {

@@ -71,11 +71,6 @@ pub fn entry_from_proto(entry: proto::LogEntry) -> Result<CommittedEntry, Storag
     Ok(CommittedEntry { position, body })
 }
 
-#[must_use]
-pub fn encode_entry(position: &LogPosition, body: &EntryBody) -> Bytes {
-    entry_to_proto(*position, body).encode_to_vec().into()
-}
-
 /// # Errors
 /// As [`entry_from_proto`].
 pub fn decode_entry(bytes: &[u8]) -> Result<CommittedEntry, StorageError> {

@@ -51,7 +51,7 @@ pub use cluster::{
 pub use command::{command_from_proto, command_to_proto};
 pub use correction::{decode_correction, encode_correction};
 pub(crate) use entry::{decode_commands, encode_commands};
-pub use entry::{decode_entry, encode_entry, entry_from_proto, entry_to_proto};
+pub use entry::{decode_entry, entry_from_proto, entry_to_proto};
 pub(crate) use payment::write_payment;
 pub use payment::{decode_payment, encode_payment};
 pub(crate) use portal::{

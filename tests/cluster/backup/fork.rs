@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Output;
 
 use prost::Message as _;
+use prost::Message as _;
 use serde_json::{Value, json};
 use stampede_domain::serial_code::SerialKey;
 use stampede_domain::series::SeriesTerms;
@@ -15,7 +16,7 @@ use stampede_domain::{
     AccountId, Command, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
     Quantity, Rupiah, SeriesCode, StampNumber,
 };
-use stampede_storage::codec::encode_entry;
+use stampede_storage::codec::entry_to_proto;
 use stampede_storage::proto::{Fork, Integrity, Repair};
 use stampede_storage::{
     CommandBatch, DataDir, EntryBody, LogPosition, LogRecord, LogStore as _, LogWrite,
@@ -71,8 +72,8 @@ pub(super) fn append(dir: &str, later_terms: u64, commands: Vec<Command>, is_com
     let (log, _ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     let last = log.read_state().unwrap().last.unwrap();
     let position = LogPosition { term: last.term + later_terms, index: last.index + 1 };
-    let bytes =
-        encode_entry(&position, &EntryBody::Commands(CommandBatch::new(LedgerTime(0), commands)));
+    let body = EntryBody::Commands(CommandBatch::new(LedgerTime(0), commands));
+    let bytes = entry_to_proto(position, &body).encode_to_vec().into();
     let append = LogWrite::Append(vec![LogRecord { index: position.index, bytes }]);
     for write in
         [append].into_iter().chain(is_committed.then_some(LogWrite::SaveCommitted(Some(position))))

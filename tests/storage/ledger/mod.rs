@@ -24,9 +24,9 @@ use stampede_storage::{
 };
 
 use crate::support::{
-    Dice, Twin, assert_refunds_due_counted, assert_sound, document, entries, entry, files_with,
-    flip, open_ledger, order_id, payment_name, place_order, position, quantity_of, series_code,
-    settle_refund, write,
+    Dice, Twin, assert_refunds_due_counted, assert_sound, document, encode_entry, entries, entry,
+    files_with, flip, open_ledger, order_id, payment_name, place_order, position, quantity_of,
+    series_code, settle_refund, write,
 };
 
 pub(crate) fn contents(ledger: &RocksLedger) -> MemoryLedger {
@@ -314,7 +314,7 @@ async fn applies_lost_in_power_cut_are_replayed_from_log() {
         .unwrap();
     let record = |(index, entry): (u64, &CommittedEntry)| LogRecord {
         index,
-        bytes: codec::encode_entry(&entry.position, &entry.body),
+        bytes: encode_entry(&entry.position, &entry.body),
     };
     write(&log, LogWrite::Append((0..).zip(&all).map(record).collect())).unwrap();
     ledger.apply(all[..50].to_vec()).await.unwrap();
