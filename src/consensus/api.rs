@@ -70,7 +70,6 @@ impl Default for LogBudget {
 
 /// A Raft setting that production requires and that a test may turn off.
 #[cfg(debug_assertions)]
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Safeguard {
     NoLeaderRestore,

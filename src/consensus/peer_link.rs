@@ -47,9 +47,7 @@ pub trait Peers: Send + Sync + 'static {
     fn link(&self, node_id: u64, peer_address: &str) -> Self::Link;
 
     /// The peer address to use for this member instead of the one in the log, if any.
-    fn moved_to(&self, _node_id: u64) -> Option<String> {
-        None
-    }
+    fn moved_to(&self, node_id: u64) -> Option<String>;
 }
 
 /// RPC client for one peer. Cheap to clone: clones share the connection.

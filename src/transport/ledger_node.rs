@@ -35,12 +35,10 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
     /// See [`Node::submit_on`].
     fn submit_on(
         &self,
-        _stream: &StreamOrder,
+        stream: &StreamOrder,
         commands: Vec<Command>,
         within: Duration,
-    ) -> impl Future<Output = Result<Submitted, SubmitError>> + Send {
-        self.submit(commands, within)
-    }
+    ) -> impl Future<Output = Result<Submitted, SubmitError>> + Send;
 
     /// See [`Node::read`].
     fn read(
@@ -50,49 +48,32 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
     ) -> impl Future<Output = Result<Read<Self::View>, ReadError>> + Send;
 
     /// Returns a drill's ledger as of the given view, or `None` if this node has no drills.
-    fn view_of_drill(_view: &Self::View, _drill: DrillId) -> Option<Self::View> {
-        None
-    }
+    fn view_of_drill(view: &Self::View, drill: DrillId) -> Option<Self::View>;
 
     /// Returns the given view with access to its secondary indexes, or `None` if this node has no
     /// such indexes.
-    fn indexed(_view: &Self::View) -> Option<&RocksView> {
-        None
-    }
+    fn indexed(view: &Self::View) -> Option<&RocksView>;
 
-    /// See [`LedgerState::memory_only`]. The compatibility promise does not cover this method.
-    #[doc(hidden)]
-    fn memory_only(_view: &Self::View) -> Option<Self::View> {
-        None
-    }
+    /// See [`LedgerState::memory_only`].
+    fn memory_only(view: &Self::View) -> Option<Self::View>;
 
-    /// Returns the last applied log index, without a read. The compatibility promise does not cover
-    /// this method.
-    #[doc(hidden)]
-    fn applied_index(&self) -> Option<u64> {
-        None
-    }
+    /// Returns the last applied log index, without a read.
+    fn applied_index(&self) -> Option<u64>;
 
     /// See [`Node::level`].
-    fn level(&self) -> FeatureLevel {
-        FeatureLevel::BASE
-    }
+    fn level(&self) -> FeatureLevel;
 
-    /// Notes that a call to this gateway has failed. The compatibility promise does not cover this
-    /// method.
-    #[doc(hidden)]
-    fn suspect_gateway(&self, _name: &str) {}
+    /// Notes that a call to this gateway has failed.
+    fn suspect_gateway(&self, name: &str);
 
     /// Counts a call that was shed before it was submitted.
-    fn shed(&self, _class: PriorityClass) {}
+    fn shed(&self, class: PriorityClass);
 
     /// See [`Node::refuses_new_orders`].
-    fn refuses_new_orders(&self) -> bool {
-        false
-    }
+    fn refuses_new_orders(&self) -> bool;
 
     /// Counts a new order that was rejected before it was submitted because disk space is low.
-    fn disk_low(&self) {}
+    fn disk_low(&self);
 
     /// Returns a member's client address.
     fn client_address(&self, node_id: u64) -> Option<String>;

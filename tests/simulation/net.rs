@@ -211,6 +211,10 @@ impl Peers for SimPeers {
             to: node_id,
         }
     }
+
+    fn moved_to(&self, _: u64) -> Option<String> {
+        None
+    }
 }
 
 #[derive(Clone)]

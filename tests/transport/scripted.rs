@@ -135,10 +135,6 @@ impl LedgerNode for ScriptedNode {
         FeatureLevel::LATEST
     }
 
-    fn may_have_missed(&self, _: FeatureLevel) -> bool {
-        false
-    }
-
     fn suspect_gateway(&self, _: &str) {}
 
     fn shed(&self, _: PriorityClass) {}

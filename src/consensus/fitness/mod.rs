@@ -60,7 +60,6 @@ pub struct Fitness {
     is_rejoining: bool,
     traffic: Traffic,
     /// Only tests set this, to compare a run with one in which no node is ever slow.
-    #[doc(hidden)]
     pub ignores_delays: bool,
     /// The size of the entries that this node has committed, but not applied.
     pub(crate) backlog_bytes: u64,

@@ -156,7 +156,6 @@ where
     /// Starts the node without a safeguard, which can lose data. Only for the tests that show why
     /// each safeguard is needed; absent from release builds.
     #[cfg(debug_assertions)]
-    #[doc(hidden)]
     #[allow(clippy::missing_errors_doc)]
     pub async fn start_without(
         safeguard: super::api::Safeguard,

@@ -3,13 +3,14 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use stampede_consensus::{Consistency, Read, ReadError, SubmitError, Submitted};
+use stampede_consensus::admission::PriorityClass;
+use stampede_consensus::{Consistency, Read, ReadError, StreamOrder, SubmitError, Submitted};
+use stampede_domain::ledger::DrillView;
 use stampede_domain::{
-    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, OrderId,
-    Payment, PaymentName, Place, Policy, Refund, Reply, Series, SeriesCode, StampNumber, Stamping,
-    Totals, apply_at_level,
+    Command, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Place, Reply, Totals,
+    apply_at_level, forward_look_ups,
 };
-use stampede_storage::StorageError;
+use stampede_storage::{RocksView, StorageError};
 use stampede_transport::ledger_node::LedgerNode;
 
 /// A time in 2100. The engine uses the later of the ledger's time and the wall clock.
@@ -37,36 +38,22 @@ impl State {
     }
 }
 
-macro_rules! forward {
-    ($($name:ident($($argument:ident: $type:ty),*) -> $found:ty;)*) => {
-        $(fn $name(&self, $($argument: $type),*) -> Result<$found, StorageError> {
-            let Ok(found) = self.ledger.$name($($argument),*);
-            Ok(found)
-        })*
-    };
-}
-
 impl LedgerView for State {
     type Error = StorageError;
 
-    forward! {
-        series(code: SeriesCode) -> Option<Series>;
-        first_series() -> Option<Series>;
-        order(id: OrderId) -> Option<Order>;
-        payment(name: &PaymentName) -> Option<Payment>;
-        refund(payment: &PaymentName) -> Option<Refund>;
-        stamping(order: OrderId, document: DocumentDigest) -> Option<Stamping>;
-        policy(version: u32) -> Option<Policy>;
-        expiring(until: LedgerTime, limit: usize) -> Vec<Order>;
-        holder(series: SeriesCode, number: StampNumber) -> Option<OrderId>;
-        document(series: SeriesCode, number: StampNumber) -> Option<DocumentDigest>;
-        refunds_due(after: Option<Place>, limit: usize) -> Vec<Refund>;
-        unapplied_payments(order: OrderId, limit: usize) -> Vec<Payment>;
-    }
+    forward_look_ups!(records, this => this.ledger, |never| match never {});
 
     fn totals(&self) -> Result<Totals, StorageError> {
         let Ok(totals) = self.ledger.totals();
         Ok(Totals { ledger_time: self.now, ..totals })
+    }
+
+    fn feature_level(&self) -> Result<FeatureLevel, StorageError> {
+        Ok(self.level)
+    }
+
+    fn drill(&self, _: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {
+        unreachable!("these tests use no drill")
     }
 }
 
@@ -90,6 +77,41 @@ impl LedgerNode for MemoryNode {
     fn level(&self) -> FeatureLevel {
         FeatureLevel::LATEST
     }
+
+    async fn submit_on(
+        &self,
+        _: &StreamOrder,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> Result<Submitted, SubmitError> {
+        self.submit(commands, within).await
+    }
+
+    fn view_of_drill(_: &State, _: DrillId) -> Option<State> {
+        None
+    }
+
+    fn indexed(_: &State) -> Option<&RocksView> {
+        None
+    }
+
+    fn memory_only(_: &State) -> Option<State> {
+        None
+    }
+
+    fn applied_index(&self) -> Option<u64> {
+        None
+    }
+
+    fn suspect_gateway(&self, _: &str) {}
+
+    fn shed(&self, _: PriorityClass) {}
+
+    fn refuses_new_orders(&self) -> bool {
+        false
+    }
+
+    fn disk_low(&self) {}
 
     fn client_address(&self, _: u64) -> Option<String> {
         None

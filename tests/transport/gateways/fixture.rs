@@ -106,10 +106,6 @@ impl LedgerNode for Observed {
         None
     }
 
-    fn may_have_missed(&self, _: FeatureLevel) -> bool {
-        false
-    }
-
     fn suspect_gateway(&self, _: &str) {}
 
     fn shed(&self, _: PriorityClass) {}

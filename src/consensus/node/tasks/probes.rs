@@ -30,7 +30,6 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     /// Locks this node's fitness measure. Call no other method of the node while the lock is held.
-    #[doc(hidden)]
     pub fn fitness(&self) -> MutexGuard<'_, Fitness> {
         let mut fitness = self.inner.fitness.lock();
         fitness.set_time(self.inner.started.elapsed());
