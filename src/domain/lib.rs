@@ -88,7 +88,7 @@ pub mod totals;
 
 pub use caller::{Caller, Credential, Role};
 pub use command::Command;
-pub use commands::{apply, apply_at_level, clamp_time};
+pub use commands::{apply, clamp_time};
 pub use decision::{Change, Decision, Outcome, Refusal, Reply};
 pub use drill::DrillId;
 pub use ledger::{LedgerView, MemoryLedger, Overlay};

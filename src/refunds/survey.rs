@@ -178,6 +178,7 @@ mod tests {
             self.index += 1;
             let Ok(decision) = domain::apply(
                 &self.ledger,
+                domain::FeatureLevel::LATEST,
                 Place { log_index: self.index, offset: 0 },
                 at,
                 command,

@@ -149,7 +149,7 @@ fn apply_batch<V: LedgerView>(
     let mut all_expired = Vec::new();
     for (offset, command) in (0..).zip(&batch.commands) {
         let place = Place { log_index, offset };
-        let decision = domain::apply_at_level(overlay, level, place, now, command)?;
+        let decision = domain::apply(overlay, level, place, now, command)?;
 
         let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired_order).collect();
         if !expired.is_empty() {

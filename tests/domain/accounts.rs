@@ -9,7 +9,6 @@ use stampede_domain::invariants::{account_indexes_match_records, violations};
 use stampede_domain::{
     AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger,
     OrderState, Outcome, Overlay, Place, Refusal, Reply, ReversedAmount, Role, Rupiah, apply,
-    apply_at_level,
 };
 
 use crate::properties::{play_in_batches, play_one_by_one};
@@ -98,13 +97,8 @@ fn only_its_own_portal_stamps_from_an_account_and_only_at_level_one() {
         (1, by(Role::Portal, "rival", stamp_from("shop.ani", 1)), refused(Refusal::NotPermitted)),
     ]);
     let place = Place { log_index: 7, offset: 0 };
-    let Ok(decision) = apply_at_level(
-        &ledger,
-        FeatureLevel::BASE,
-        place,
-        LedgerTime(1),
-        &stamp_from("shop.ani", 2),
-    );
+    let Ok(decision) =
+        apply(&ledger, FeatureLevel::BASE, place, LedgerTime(1), &stamp_from("shop.ani", 2));
     assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
 }
 
@@ -211,8 +205,13 @@ fn replies_match_the_model_alone_and_in_batches() {
         let (base, _) = play_one_by_one(earlier);
         let mut overlay = Overlay::new(&base);
         for (log_index, (_, command)) in (61..).zip(later) {
-            let Ok(decision) =
-                apply(&overlay, Place { log_index, offset: 0 }, LedgerTime(1), command);
+            let Ok(decision) = apply(
+                &overlay,
+                FeatureLevel::LATEST,
+                Place { log_index, offset: 0 },
+                LedgerTime(1),
+                command,
+            );
             let Ok(()) = decision.changes.into_iter().try_for_each(|change| overlay.absorb(change));
         }
         assert_eq!(

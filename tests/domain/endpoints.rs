@@ -12,7 +12,7 @@ use stampede_domain::portal::endpoint::{
 use stampede_domain::portal::name::PortalName;
 use stampede_domain::{
     Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome,
-    Place, Refusal, Role, apply_at_level,
+    Place, Refusal, Role, apply,
 };
 
 use crate::tables::Expect::{self, AnswerOf, Done};
@@ -188,7 +188,7 @@ fn only_an_admin_changes_an_endpoint_and_only_at_level_two() {
     let place = Place { log_index: 1, offset: 0 };
     let command = change(1, set("https://a.example/", 1));
     let Ok(decision) =
-        apply_at_level(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
+        apply(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
     assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
 }
 

@@ -6,7 +6,7 @@ use stampede_domain::invariants::violations;
 use stampede_domain::limits::{PARTIAL_REVERSALS_MAX, VOID_WINDOW_MS_DEFAULT};
 use stampede_domain::{
     Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Place,
-    Refusal, Reply, Rupiah, apply_at_level,
+    Refusal, Reply, Rupiah, apply,
 };
 
 use crate::support::*;
@@ -273,7 +273,7 @@ fn exclusive_id_confirms_one_payment_until_that_is_corrected() {
 fn level_0_keeps_its_rules() {
     let books = Books::of([pay_through("xendit", &format!("ewc_{UUID}"), 1, 20_000)]);
     let at_level_0 = |command: &Command| {
-        let Ok(decision) = apply_at_level(
+        let Ok(decision) = apply(
             &books.ledger,
             FeatureLevel::BASE,
             Place { log_index: 11, offset: 0 },

@@ -6,8 +6,8 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use stampede_domain::invariants::violations;
 use stampede_domain::{
-    Change, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, PaymentOutcome, Place,
-    Refusal, Reply, apply, clamp_time,
+    Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay,
+    PaymentOutcome, Place, Refusal, Reply, apply, clamp_time,
 };
 
 use crate::support::*;
@@ -91,7 +91,8 @@ pub(crate) fn play_in_batches(
         for (log_index, (at, command)) in rest {
             let Ok((now, clock)) = clamp_time(&batch, LedgerTime(*at));
             let Ok(()) = clock.map_or(Ok(()), |clock| batch.absorb(clock));
-            let Ok(decision) = apply(&batch, Place { log_index, offset: 0 }, now, command);
+            let Ok(decision) =
+                apply(&batch, FeatureLevel::LATEST, Place { log_index, offset: 0 }, now, command);
             let Ok(()) = decision.changes.into_iter().try_for_each(|change| batch.absorb(change));
             replies.push(decision.reply);
             edits.extend(batch.take_edits());
@@ -260,7 +261,7 @@ proptest! {
         let mut whole = base.clone();
         for (log_index, (at, command)) in (100..).zip(later) {
             let Ok((now, clock)) = clamp_time(&whole, LedgerTime(*at));
-            let Ok(decision) = apply(&overlay, Place { log_index, offset: 0 }, now, command);
+            let Ok(decision) = apply(&overlay, FeatureLevel::LATEST, Place { log_index, offset: 0 }, now, command);
             for change in clock.into_iter().chain(decision.changes) {
                 // The clock's change carries the totals from before the command, so it goes first.
                 let Ok(()) = overlay.absorb(change.clone());

@@ -7,7 +7,7 @@ use stampede_domain::portal::quota::Limit::{self, Inherited, Stamps, Unlimited};
 use stampede_domain::portal::quota::{QuotaHolder, QuotaTerms};
 use stampede_domain::{
     Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView,
-    MemoryLedger, Outcome, Place, Refusal, Role, apply_at_level,
+    MemoryLedger, Outcome, Place, Refusal, Role, apply,
 };
 
 use crate::support::*;
@@ -199,7 +199,7 @@ fn order_from_below_level_two_is_never_counted() {
     let mut ledger = play_rows([]);
     let mut run = |level, log_index, command: Command| {
         let Ok(decision) =
-            apply_at_level(&ledger, level, Place { log_index, offset: 0 }, LedgerTime(1), &command);
+            apply(&ledger, level, Place { log_index, offset: 0 }, LedgerTime(1), &command);
         let is_counted = decision
             .changes
             .iter()

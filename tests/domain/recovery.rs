@@ -9,7 +9,7 @@ use stampede_domain::series::SerialRange;
 use stampede_domain::{
     AccountId, Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger,
     Outcome, PaymentDetails, PaymentOutcome, Place, Refusal, Role, Rupiah, SettlementReference,
-    Totals, apply_at_level,
+    Totals, apply,
 };
 
 use crate::support::{
@@ -484,7 +484,7 @@ fn recovery_needs_level_two_and_the_right_role() {
         Command::from(RecoveryCommand::Finish).given_by(caller(Role::Clerk)),
     ] {
         assert_eq!(command.level(), FeatureLevel(2));
-        let Ok(decision) = apply_at_level(
+        let Ok(decision) = apply(
             &story.ledger,
             FeatureLevel::ONE,
             Place { log_index: 99, offset: 0 },

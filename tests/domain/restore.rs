@@ -7,7 +7,7 @@ use stampede_domain::invariants::violations;
 use stampede_domain::restore::{self, Discarded, FloorError};
 use stampede_domain::{
     Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, PaymentOutcome,
-    Place, Refusal, SerialGap, apply_at_level, serial_keys,
+    Place, Refusal, SerialGap, apply, serial_keys,
 };
 
 use crate::support::*;
@@ -123,13 +123,8 @@ fn new_series_needs_a_floor_once_restored() {
 fn commands_of_a_restore_need_level_one() {
     for command in [RECORD, skip(5), open_above("A24", 100)] {
         let place = Place { log_index: 1, offset: 0 };
-        let Ok(decision) = apply_at_level(
-            &MemoryLedger::default(),
-            FeatureLevel::BASE,
-            place,
-            LedgerTime(0),
-            &command,
-        );
+        let Ok(decision) =
+            apply(&MemoryLedger::default(), FeatureLevel::BASE, place, LedgerTime(0), &command);
         assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
     }
 }
@@ -248,7 +243,7 @@ fn restore_on_a_later_day_stores_the_recovery_point_from_level_four() {
         let mut ledger = MemoryLedger::default();
         let place = Place { log_index: 1, offset: 0 };
         let record = Command::RecordRestore { old_cluster: [1; 16], at_ms };
-        let Ok(decision) = apply_at_level(&ledger, level, place, now, &record);
+        let Ok(decision) = apply(&ledger, level, place, now, &record);
         decision.changes.into_iter().for_each(|change| ledger.absorb(change));
 
         let Ok(totals) = ledger.totals();

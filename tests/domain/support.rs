@@ -2,10 +2,10 @@
 
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, CorrectionReason, DocumentDigest, Gateway, LedgerTime, LedgerView,
-    MemoryLedger, OrderId, PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms, Quantity,
-    Reply, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
-    apply, clamp_time,
+    AccountId, Command, CorrectionReason, DocumentDigest, FeatureLevel, Gateway, LedgerTime,
+    LedgerView, MemoryLedger, OrderId, PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms,
+    Quantity, Reply, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference,
+    StampNumber, apply, clamp_time,
 };
 
 pub(crate) const FACE_VALUE_IDR: u64 = 10_000;
@@ -177,7 +177,8 @@ pub(crate) fn execute(
 ) -> Reply {
     let Ok((now, clock)) = clamp_time(ledger, LedgerTime(proposed_at));
     clock.into_iter().for_each(|change| ledger.absorb(change));
-    let Ok(decision) = apply(ledger, Place { log_index, offset: 0 }, now, command);
+    let Ok(decision) =
+        apply(ledger, FeatureLevel::LATEST, Place { log_index, offset: 0 }, now, command);
     decision.changes.into_iter().for_each(|change| ledger.absorb(change));
     decision.reply
 }

@@ -9,13 +9,15 @@ pub(crate) fn before_commit<S: LedgerStore>(
     at: LedgerTime,
     commands: &[Command],
 ) -> Option<Vec<Reply>> {
-    let log_index = ledger.meta().applied?.index + 1;
+    let meta = ledger.meta();
+    let log_index = meta.applied?.index + 1;
     let view = ledger.view();
     let mut overlay = Overlay::new(&view);
     let (now, _) = clamp_time(&overlay, at).ok()?;
     let mut replies = Vec::with_capacity(commands.len());
     for (offset, command) in (0..).zip(commands) {
-        let decision = apply(&overlay, Place { log_index, offset }, now, command).ok()?;
+        let decision =
+            apply(&overlay, meta.cluster.level, Place { log_index, offset }, now, command).ok()?;
         decision.changes.into_iter().try_for_each(|change| overlay.absorb(change)).ok()?;
         replies.push(decision.reply);
     }

@@ -16,9 +16,10 @@ pub(crate) fn local_refunds<S: LedgerStore>(
     }
 
     let view = ledger.view();
+    let level = ledger.meta().cluster.level;
     let place = Place { log_index: 0, offset: 0 };
     let refund = |command: &Command| {
-        let reply = apply(&view, place, LedgerTime(0), command).ok()?.reply;
+        let reply = apply(&view, level, place, LedgerTime(0), command).ok()?.reply;
         let Outcome::PaymentRecorded(outcome) = reply.outcome else { return None };
         outcome.serials().is_none().then_some(outcome)
     };

@@ -1,6 +1,6 @@
 //! `Drill`: decides a command against a drill's ledger, by the same rules as any other.
 
-use super::{Step, apply_at_level};
+use super::{Step, apply};
 use crate::command::Command;
 use crate::decision::{Change, Decision};
 use crate::drill::DrillId;
@@ -15,7 +15,7 @@ pub(super) fn decide<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let ledger = view.drill(drill)?;
     let Decision { reply, mut changes } =
-        apply_at_level(&ledger, step.rules.level, step.place, step.now, command)?;
+        apply(&ledger, step.rules.level, step.place, step.now, command)?;
     // Advance the drill ledger's clock, which must not be behind any of that ledger's records.
     if let Some(Change::Totals(totals)) =
         changes.iter_mut().find(|change| matches!(change, Change::Totals(_)))

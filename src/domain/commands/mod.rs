@@ -1,4 +1,4 @@
-//! Command handlers, one file per command. [`apply_at_level`] dispatches to them.
+//! Command handlers, one file per command. [`apply`] dispatches to them.
 //!
 //! Once its caller's rights are checked, every command checks whether its id already exists. If so,
 //! an identical request gets the original reply, and a different request is refused. All other
@@ -45,25 +45,12 @@ use super::refund::{RefundReason, Settlement};
 use super::series::Series;
 use super::totals::Totals;
 
-/// Like [`apply_at_level`], by the newest rules. Log entries must use the level in force instead.
-///
-/// # Errors
-/// The view could not be read.
-pub fn apply<V: LedgerView>(
-    view: &V,
-    place: Place,
-    now: LedgerTime,
-    command: &Command,
-) -> Result<Decision, V::Error> {
-    apply_at_level(view, FeatureLevel::LATEST, place, now, command)
-}
-
 /// Decides one command at `place` by the rules of `level`, with the ledger's clock at `now`
 /// (already clamped: never before the ledger's time).
 ///
 /// # Errors
 /// The view could not be read. A refusal is an outcome, not an error.
-pub fn apply_at_level<V: LedgerView>(
+pub fn apply<V: LedgerView>(
     view: &V,
     level: FeatureLevel,
     place: Place,

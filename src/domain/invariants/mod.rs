@@ -110,9 +110,9 @@ mod fixture {
     use super::{Violation, sweep};
     use crate::series::SeriesTerms;
     use crate::{
-        AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, MemoryLedger, Order,
-        OrderId, PaymentId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference,
-        StampNumber, apply, clamp_time,
+        AccountId, Change, Command, DocumentDigest, FeatureLevel, Gateway, LedgerTime,
+        MemoryLedger, Order, OrderId, PaymentId, PaymentName, Place, Quantity, Rupiah, SeriesCode,
+        SettlementReference, StampNumber, apply, clamp_time,
     };
 
     pub(super) const AWAITING: OrderId = OrderId::from_bytes([1; 16]);
@@ -189,7 +189,8 @@ mod fixture {
         for (log_index, (at, command)) in (1..).zip(script) {
             let Ok((now, clock)) = clamp_time(&ledger, LedgerTime(at));
             ledger.absorb_all(clock);
-            let Ok(decision) = apply(&ledger, Place { log_index, offset: 0 }, now, &command);
+            let Ok(decision) =
+                apply(&ledger, FeatureLevel::LATEST, Place { log_index, offset: 0 }, now, &command);
             ledger.absorb_all(decision.changes);
         }
         ledger

@@ -131,7 +131,7 @@ mod tests {
     use super::*;
     use crate::ledger::MemoryLedger;
     use crate::{
-        Change, Command, CorrectionReason, LedgerTime, Place, ReversedAmount, Rupiah,
+        Change, Command, CorrectionReason, FeatureLevel, LedgerTime, Place, ReversedAmount, Rupiah,
         SettlementReference, apply,
     };
 
@@ -155,8 +155,13 @@ mod tests {
             reason: CorrectionReason::new("typo").expect("valid"),
         };
         for (log_index, command) in (90..).zip([reverse("p1"), reverse("p4"), correct]) {
-            let Ok(decision) =
-                apply(&ledger, Place { log_index, offset: 0 }, LedgerTime(2_600), &command);
+            let Ok(decision) = apply(
+                &ledger,
+                FeatureLevel::LATEST,
+                Place { log_index, offset: 0 },
+                LedgerTime(2_600),
+                &command,
+            );
             assert!(!decision.changes.is_empty(), "{decision:?}");
             ledger.absorb_all(decision.changes);
         }

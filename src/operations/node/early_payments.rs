@@ -50,6 +50,7 @@ pub(super) async fn run(
 /// Returns at most one batch of commands that would issue an order now.
 fn commands_for(view: &RocksView) -> Result<Vec<Command>, StorageError> {
     let totals = view.totals()?;
+    let level = view.feature_level()?;
     let next = Place { log_index: view.index().unwrap_or_default() + 1, offset: 0 };
     let mut after =
         totals.recovery.open.map(|open| Place { log_index: open.since_index, offset: 0 });
@@ -62,7 +63,7 @@ fn commands_for(view: &RocksView) -> Result<Vec<Command>, StorageError> {
             if refund.reason == RefundReason::OrderUnknown && view.order(refund.order)?.is_some() {
                 let command = RecoveryCommand::ReapplyPayment { payment: refund.payment }.into();
                 let outcome =
-                    domain::apply(view, next, totals.ledger_time, &command)?.reply.outcome;
+                    domain::apply(view, level, next, totals.ledger_time, &command)?.reply.outcome;
                 commands.extend(matches!(outcome, Outcome::Recovery(_)).then_some(command));
             }
         }

@@ -8,7 +8,7 @@ use stampede_consensus::{Consistency, Read, ReadError, StreamOrder, SubmitError,
 use stampede_domain::ledger::DrillView;
 use stampede_domain::{
     Command, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Place, Reply, Totals,
-    apply_at_level, forward_look_ups,
+    apply, forward_look_ups,
 };
 use stampede_storage::{RocksView, StorageError};
 use stampede_transport::ledger_node::LedgerNode;
@@ -31,8 +31,7 @@ impl State {
     pub(super) fn apply(&mut self, command: &Command) -> Reply {
         self.index += 1;
         let place = Place { log_index: self.index, offset: 0 };
-        let Ok(decision) =
-            apply_at_level(&self.ledger, FeatureLevel::LATEST, place, self.now, command);
+        let Ok(decision) = apply(&self.ledger, FeatureLevel::LATEST, place, self.now, command);
         decision.changes.into_iter().for_each(|change| self.ledger.absorb(change));
         decision.reply
     }

@@ -10,8 +10,8 @@ use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    Command, DocumentDigest, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, Place,
-    Refusal, Reply, ReversedAmount, Rupiah, Stamping, apply,
+    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay,
+    Place, Refusal, Reply, ReversedAmount, Rupiah, Stamping, apply,
 };
 
 use super::{of_account, of_order, seal};
@@ -97,7 +97,9 @@ fn expected_stamp(
             }
         }
         // A new request gets what one for a new document gets, which `accounts.rs` has a model of.
-        None => apply(ledger, place, LedgerTime(1), &unstamped).unwrap().reply,
+        None => {
+            apply(ledger, FeatureLevel::LATEST, place, LedgerTime(1), &unstamped).unwrap().reply
+        }
     }
 }
 
@@ -215,8 +217,13 @@ fn replies_match_the_model_alone_in_batches_and_when_repeated() {
         let (base, _) = play_one_by_one(earlier);
         let mut overlay = Overlay::new(&base);
         for (log_index, (_, command)) in (51..).zip(later) {
-            let Ok(decision) =
-                apply(&overlay, Place { log_index, offset: 0 }, LedgerTime(1), command);
+            let Ok(decision) = apply(
+                &overlay,
+                FeatureLevel::LATEST,
+                Place { log_index, offset: 0 },
+                LedgerTime(1),
+                command,
+            );
             let Ok(()) = decision.changes.into_iter().try_for_each(|change| overlay.absorb(change));
         }
         assert_eq!(

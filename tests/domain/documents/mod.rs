@@ -9,7 +9,7 @@ use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
     AccountId, Caller, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView, Outcome,
-    Place, Refusal, Reply, Role, apply_at_level,
+    Place, Refusal, Reply, Role, apply,
 };
 
 use crate::properties::play_one_by_one;
@@ -273,7 +273,7 @@ fn references_seals_and_the_role_need_level_two() {
         by(Role::Sealer, "s1", stamp_document(1, 8)),
     ] {
         let is_too_low = [FeatureLevel::ONE, FeatureLevel(2)].map(|level| {
-            let Ok(decision) = apply_at_level(&ledger, level, place, LedgerTime(1), &command);
+            let Ok(decision) = apply(&ledger, level, place, LedgerTime(1), &command);
             decision.reply.outcome == Outcome::Refused(Refusal::LevelTooLow)
         });
         assert_eq!(is_too_low, [true, false], "{command:?}");

@@ -238,13 +238,8 @@ fn level_one_has_neither_methods_nor_refund_commands() {
             command.in_drill(stampede_domain::DrillId::new(1)),
         ] {
             let place = Place { log_index: 1, offset: 0 };
-            let Ok(decision) = apply_at_level(
-                &MemoryLedger::default(),
-                FeatureLevel::ONE,
-                place,
-                LedgerTime(1),
-                &command,
-            );
+            let Ok(decision) =
+                apply(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
             assert_eq!(
                 (command.level(), decision.reply.outcome),
                 (FeatureLevel::TWO, Outcome::Refused(Refusal::LevelTooLow))

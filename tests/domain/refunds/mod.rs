@@ -20,7 +20,7 @@ use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
 use stampede_domain::{
     Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
-    Place, Refusal, Reply, Role, Rupiah, SettlementReference, apply_at_level,
+    Place, Refusal, Reply, Role, Rupiah, SettlementReference, apply,
 };
 
 use crate::support::*;
@@ -116,7 +116,7 @@ impl Books {
 fn run_at(books: &mut Books, level: FeatureLevel, command: &Command) -> Outcome {
     let place = Place { log_index: books.next_index, offset: 0 };
     let now = LedgerTime(books.now_ms);
-    let Ok(decision) = apply_at_level(&books.ledger, level, place, now, command);
+    let Ok(decision) = apply(&books.ledger, level, place, now, command);
     decision.changes.into_iter().for_each(|change| books.ledger.absorb(change));
     books.next_index += 1;
     decision.reply.outcome

@@ -7,7 +7,7 @@ use stampede_domain::series::{SerialGap, SeriesTerms};
 use stampede_domain::{
     AccountId, Change, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, LedgerView,
     MemoryLedger, Outcome, PaymentDetails, Place, Refusal, Reply, ReversalKind, ReversedAmount,
-    Rupiah, Series, SettlementReference, StampNumber, Totals, apply_at_level,
+    Rupiah, Series, SettlementReference, StampNumber, Totals, apply,
 };
 use stampede_storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
@@ -142,7 +142,7 @@ fn undone() -> (MemoryLedger, AuditRecord) {
     let mut ledger = MemoryLedger::default();
     let now = LedgerTime(1_725_000_000_000);
     let execute = |(offset, command): (u32, &Command)| {
-        let Ok(decision) = apply_at_level(&ledger, FeatureLevel::ONE, at(offset), now, command);
+        let Ok(decision) = apply(&ledger, FeatureLevel::ONE, at(offset), now, command);
         assert!(!decision.changes.is_empty(), "{decision:?}");
         decision.changes.into_iter().for_each(|change| ledger.absorb(change));
         AuditedCommand { command: command.clone(), reply: decision.reply, expired: Vec::new() }

@@ -1,7 +1,7 @@
 //! Samples of what only feature level 2 stores: a recovery, serial leases, the payout of refunds,
 //! document references, seals and quotas.
 
-use stampede_domain::commands::apply_at_level;
+use stampede_domain::commands::apply;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::portal::command::PortalCommand;
 use stampede_domain::portal::name::PortalName;
@@ -239,13 +239,8 @@ fn encodings_of(
     let mut ledger = MemoryLedger::default();
     let now = LedgerTime(1_725_000_000_000);
     let execute = |(log_index, command): (u64, &Command)| {
-        let Ok(decision) = apply_at_level(
-            &ledger,
-            FeatureLevel::FOUR,
-            Place { log_index, offset: 0 },
-            now,
-            command,
-        );
+        let Ok(decision) =
+            apply(&ledger, FeatureLevel::FOUR, Place { log_index, offset: 0 }, now, command);
         assert!(!decision.changes.is_empty(), "{decision:?}");
         decision.changes.into_iter().for_each(|change| ledger.absorb(change));
         AuditedCommand { command: command.clone(), reply: decision.reply, expired: Vec::new() }

@@ -38,7 +38,7 @@ pub(super) fn assert_backfill_agrees(log: &[CommittedEntry]) {
         clock.into_iter().for_each(|change| ledger.absorb(change));
         for (offset, command) in (0..).zip(&batch.commands) {
             let place = Place { log_index: entry.position.index, offset };
-            let Ok(decision) = apply(&ledger, place, now, command);
+            let Ok(decision) = apply(&ledger, FeatureLevel::LATEST, place, now, command);
             let Some(executed) = Executed::new(command, &decision.reply, now) else { continue };
             let routine = executed.routine_movement();
             let Ok(measured) = executed.measured_movement(&ledger, &decision.changes);
