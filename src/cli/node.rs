@@ -76,7 +76,7 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     let clients = runtime(if asked == 0 { cores } else { asked }, "clients").map_err(cannot)?;
     let running = async {
         let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
-        node::run_once(loaded, &log, args.token(), requests, clients.handle()).await
+        node::run(loaded, &log, args.token(), requests, clients.handle()).await
     };
     let ended = catch_unwind(AssertUnwindSafe(|| consensus.block_on(running)))
         .unwrap_or_else(|_| Err(node::fatal::of_consensus("the main task ended", None).into()));

@@ -81,27 +81,6 @@ pub struct WebhookServer<N> {
 
 /// Serves webhooks until `stop` becomes true, and then answers the notifications in flight.
 /// Each notification is authenticated with the secrets that are current when it arrives.
-pub async fn serve_with_shared_secrets<N: LedgerNode>(
-    listener: impl Into<Listener>,
-    handler: Handler<N>,
-    secrets: SharedSecrets,
-    midtrans: MidtransSettings,
-    metrics: Arc<WebhookMetrics>,
-    stop: watch::Receiver<bool>,
-) {
-    let server = WebhookServer {
-        handler,
-        secrets,
-        snap_keys: SharedSnapKeys::default(),
-        midtrans,
-        status_lag: limits::MIDTRANS_STATUS_LAG_DEFAULT,
-        links: None,
-        metrics,
-    };
-    serve(listener, server, Readiness::default(), stop).await;
-}
-
-/// Like [`serve_with_shared_secrets`], also for SNAP notifications and payout links.
 pub async fn serve<N: LedgerNode>(
     listener: impl Into<Listener>,
     server: WebhookServer<N>,
@@ -517,14 +496,16 @@ mod tests {
         let midtrans =
             MidtransSettings { status: None, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
         let (port, stop) = watch::channel(false);
-        tokio::spawn(serve_with_shared_secrets(
-            listener,
-            handler.clone(),
+        let server = WebhookServer {
+            handler: handler.clone(),
             secrets,
+            snap_keys: SharedSnapKeys::default(),
             midtrans,
+            status_lag: LONG,
+            links: None,
             metrics,
-            stop,
-        ));
+        };
+        tokio::spawn(super::serve(listener, server, Readiness::default(), stop));
         (address, handler, port)
     }
 

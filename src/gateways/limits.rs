@@ -2,9 +2,6 @@
 
 use std::time::Duration;
 
-/// Time by which Midtrans' status may lag, for a webhook port that is served without a node's
-/// configuration. Midtrans states no bound, and resends a notification for about two hours.
-pub(crate) const MIDTRANS_STATUS_LAG_DEFAULT: Duration = Duration::from_secs(10 * 60);
 /// Maximum number of tries to decide what a Midtrans notification means. The first try may lose a
 /// race for the payment's name. The second may find that the status contradicts the ledger. The
 /// third uses a fresh read of both.

@@ -43,16 +43,7 @@ impl<O: Observed> Monitored for Metrics<O> {
 ///
 /// # Errors
 /// None: a failed `accept` is retried.
-pub async fn serve<O: Observed>(
-    listener: impl Into<Listener>,
-    metrics: Arc<Metrics<O>>,
-    stop: impl Future<Output = ()> + Send + 'static,
-) -> std::io::Result<()> {
-    serve_monitored(listener.into(), metrics, stop).await
-}
-
-/// Like [`serve`], for any process.
-pub async fn serve_monitored<M: Monitored>(
+pub async fn serve<M: Monitored>(
     listener: Listener,
     process: Arc<M>,
     stop: impl Future<Output = ()> + Send + 'static,

@@ -15,7 +15,7 @@ use stampede_proto::v1::issuance_service_server::IssuanceServiceServer;
 use stampede_proto::v1::payout_link_service_server::PayoutLinkServiceServer;
 use stampede_proto::v1::receipt_service_server::ReceiptServiceServer;
 use stampede_proto::v1::stamp_service_server::{SERVICE_NAME as STAMPS, StampServiceServer};
-use stampede_refunds::{Apis, PayoutLinks, Refunder, Settings};
+use stampede_refunds::{PayoutLinks, Refunder};
 use stampede_transport::accepting;
 use stampede_transport::admission::load_shed::{LoadShed, NodeCallbacks};
 use stampede_transport::admission::sharer::Sharer;
@@ -53,21 +53,6 @@ const SUBMIT_STREAM: &str = "/stampede.v1.IssuanceService/SubmitStream";
 /// # Errors
 /// The descriptors cannot be read.
 pub async fn serve_client<N: LedgerNode>(
-    listener: impl Into<Listener>,
-    handler: Handler<N>,
-    calls: Arc<CallMetrics>,
-    signals: Signals,
-) -> Result<(), ServeError> {
-    let refunder =
-        Refunder::new(handler.clone(), Apis::default(), Settings::default(), Arc::default());
-    let readiness = Readiness::new(signals.serving.clone());
-    let feed = Arc::default();
-    serve_client_with_links(listener.into(), handler, refunder, feed, calls, signals, readiness)
-        .await
-}
-
-/// Like [`serve_client`], for a node that can call the gateways to make payout links.
-pub(crate) async fn serve_client_with_links<N: LedgerNode>(
     listener: Listener,
     handler: Handler<N>,
     refunder: Arc<Refunder<N>>,

@@ -45,8 +45,7 @@ pub fn serve_clients(
     signals: Signals,
     readiness: Readiness,
 ) -> BoxFuture<'static, Result<(), ServeError>> {
-    client::serve_client_with_links(listener, handler, refunder, feed, calls, signals, readiness)
-        .boxed()
+    client::serve_client(listener, handler, refunder, feed, calls, signals, readiness).boxed()
 }
 
 /// Serves the peer port until `stop` becomes true.

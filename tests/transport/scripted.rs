@@ -21,7 +21,6 @@ use stampede_gateways::Gateways;
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede_server::client::serve_client;
 use stampede_storage::{RocksView, StorageError};
 use stampede_test_support::sales::payment_request;
 use stampede_transport::{CallMetrics, Handler, LedgerNode, Signals};
@@ -32,7 +31,9 @@ use tonic::{Code, Request};
 use tonic_types::StatusExt;
 
 use crate::gateways::{paid, send_to, status_and_outcome};
-use crate::support::{TEST_TIMEOUT, channel, effect, info, key, secrets, spawn_webhooks};
+use crate::support::{
+    TEST_TIMEOUT, channel, effect, info, key, secrets, spawn_client_port, spawn_webhooks,
+};
 
 /// Longer than any deadline of these tests.
 const STALL: Duration = Duration::from_secs(3);
@@ -212,7 +213,7 @@ async fn serve(node: ScriptedNode) -> (IssuanceServiceClient<Channel>, watch::Se
     let (stop, stop_receiver) = watch::channel(false);
     let signals = Signals { serving: watch::channel(true).1, stop: stop_receiver };
     let handler = Handler::start_with_keys(node, KeyRing::new(key()), Arc::new(|_| ())).unwrap();
-    tokio::spawn(serve_client(listener, handler, CallMetrics::new(), signals));
+    spawn_client_port(listener, handler, CallMetrics::new(), signals);
     (IssuanceServiceClient::new(channel(&address).await), stop)
 }
 

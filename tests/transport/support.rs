@@ -10,7 +10,8 @@ use stampede_consensus::{LogBudget, Node, NodeSettings};
 use stampede_domain::Rupiah;
 use stampede_domain::serial_code::SerialKey;
 use stampede_domain::serial_keys::KeyRing;
-use stampede_gateways::http::serve_with_shared_secrets;
+use stampede_gateways::SharedSnapKeys;
+use stampede_gateways::http::{self, WebhookServer};
 use stampede_gateways::{
     Gateways, MidtransSettings, Secret, Secrets, SharedSecrets, StatusClient, WebhookMetrics,
     limits,
@@ -21,10 +22,12 @@ use stampede_proto::admin::{
     OpenSeriesRequest,
 };
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_refunds::{Apis, Refunder, Settings};
 use stampede_server::client::serve_client;
 use stampede_server::peer_service::{Peers, serve_peer_service};
 use stampede_storage::proto::MemberNode;
 use stampede_storage::{DataDir, MemoryBudget, StorageError};
+use stampede_transport::connection::readiness::Readiness;
 use stampede_transport::peers::DialOverrides;
 use stampede_transport::{
     CallMetrics, ClusterIdentity, ClusterNode, GrpcPeers, Handler, LedgerNode, OnStorageError,
@@ -116,7 +119,30 @@ pub(crate) fn spawn_webhooks<N: LedgerNode>(
         unconfirmed_fee_max: Rupiah::from_idr(limits::UNCONFIRMED_FEE_IDR_DEFAULT),
         polling: None,
     };
-    tokio::spawn(serve_with_shared_secrets(listener, handler, secrets, midtrans, metrics, stop));
+    let server = WebhookServer {
+        handler,
+        secrets,
+        snap_keys: SharedSnapKeys::default(),
+        midtrans,
+        status_lag: Duration::from_secs(10 * 60),
+        links: None,
+        metrics,
+    };
+    tokio::spawn(http::serve(listener, server, Readiness::default(), stop));
+}
+
+/// Serves the client port in the background, for a node that cannot call the gateways.
+pub(crate) fn spawn_client_port<N: LedgerNode>(
+    listener: TcpListener,
+    handler: Handler<N>,
+    calls: Arc<CallMetrics>,
+    signals: Signals,
+) {
+    let refunder =
+        Refunder::new(handler.clone(), Apis::default(), Settings::default(), Arc::default());
+    let readiness = Readiness::new(signals.serving.clone());
+    let feed = Arc::default();
+    tokio::spawn(serve_client(listener.into(), handler, refunder, feed, calls, signals, readiness));
 }
 
 /// Starts a node that accepts notifications from these gateways.
@@ -173,7 +199,7 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     );
     let notices = Arc::<WebhookMetrics>::default();
     spawn_webhooks(webhook, handler.clone(), gateways, notices.clone(), signals.stop.clone());
-    tokio::spawn(serve_client(client, handler, calls.clone(), signals.clone()));
+    spawn_client_port(client, handler, calls.clone(), signals.clone());
     tokio::spawn(serve_admin(
         admin,
         service,

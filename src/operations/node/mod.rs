@@ -60,7 +60,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 pub use self::join::prefer_stored_id;
 use self::ports::Ports;
 use self::protection::Protection;
-pub use self::protection::{certificate_failure, check_certificates, read_certificates};
+pub use self::protection::{certificate_failure, check_certificates};
 pub use self::refunds::check_gateway_files;
 pub use self::repair::Ended;
 use self::repair::Repairer;
@@ -100,17 +100,6 @@ struct RunningNode {
 /// # Errors
 /// The node could not start, or hit a fatal error. If it can repair itself, its next start does so.
 pub async fn run(
-    loaded: &LoadedConfig,
-    log: &LogControl,
-    join: Option<&str>,
-    requests: StopRequests,
-    clients: &Handle,
-) -> Result<(), Failure> {
-    run_once(loaded, log, join, requests, clients).await.map_err(|ended| ended.failure)
-}
-
-/// Like [`run`], for a caller that can restart the process.
-pub async fn run_once(
     loaded: &LoadedConfig,
     log: &LogControl,
     join: Option<&str>,

@@ -27,15 +27,11 @@ use crate::limits::{READY_APPLY_LAG_ENTRIES_MAX, RELOAD_INTERVAL};
 use crate::metrics::{Reloaded, SecurityStats};
 use crate::tls_dir::{self, check};
 
-/// Reads the node's own certificates, and the webhook port's.
+/// Reads the node's own certificates, and the webhook port's. Also returns the problems that did
+/// not prevent loading.
 ///
 /// # Errors
 /// Names the key, the file and the problem.
-pub fn read_certificates(config: &Config) -> Result<SecurityStats, Failure> {
-    check_certificates(config).map(|(stats, _)| stats)
-}
-
-/// Like [`read_certificates`], but also returns the problems that did not prevent loading.
 pub fn check_certificates(config: &Config) -> Result<(SecurityStats, Findings), Failure> {
     let refused =
         |key: &'static str| move |problem| certificate_failure(format!("{key}: {problem}"));

@@ -136,7 +136,7 @@ impl Waiting {
             security: protection.stats.clone(),
             started_at_ms: self.started_at_ms,
         });
-        let metrics = http::serve_monitored(listener, process, wait_for(close.subscribe()))
+        let metrics = http::serve(listener, process, wait_for(close.subscribe()))
             .map_err(|error| port_failure("metrics", error));
         try_join(admin, metrics).await?;
         Ok(())
