@@ -403,6 +403,6 @@ groups:
       # Faults of the sealer or the cluster. A refused file and a slow upload are the caller's
       # fault.
       - record: cluster:stampede_sealer_failed:rate5m
-        expr: sum by (cluster, job) (rate(stampede_sealer_requests_total{reason=~"SEALER_UNAVAILABLE|OUTCOME_UNKNOWN|NO_LEADER|NOT_LEADER|LEADER_UNREACHABLE|CATCHING_UP|DRAINING|DISK_LOW|LEDGER_DIFFERS|TRAFFIC_HELD|LEASE_EXHAUSTED"}[5m]))
+        expr: sum by (cluster, job) (rate(stampede_sealer_requests_total{reason=~"SEALER_UNAVAILABLE|OUTCOME_UNKNOWN|NO_LEADER|NOT_LEADER|LEADER_UNREACHABLE|CATCHING_UP|DRAINING|DISK_LOW|LEDGER_DIFFERS|NOT_FINALIZED|TRAFFIC_HELD|LEASE_EXHAUSTED"}[5m]))
       - record: cluster:stampede_sealer_shed:rate5m
         expr: sum by (cluster, job) (rate(stampede_sealer_requests_total{reason="OVERLOADED"}[5m]))

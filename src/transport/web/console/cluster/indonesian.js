@@ -22,8 +22,8 @@ export const CLUSTER = {
   "A portal's webhook keeps refusing an event": "Webhook portal terus menolak sebuah event",
   "A portal's webhook takes events again": "Webhook portal kembali menerima event",
   "A portal's webhook takes no events": "Webhook portal tidak menerima event",
-  "A quota limits the stamps that unpaid orders reserve. Quotas need feature level 2.":
-    "Kuota membatasi jumlah meterai yang ditahan oleh pesanan yang belum dibayar. Kuota memerlukan level fitur 2.",
+  "A quota limits the stamps that unpaid orders reserve.":
+    "Kuota membatasi jumlah meterai yang ditahan oleh pesanan yang belum dibayar.",
   "A repair finished": "Perbaikan selesai",
   "A repair started": "Perbaikan dimulai",
   "A restore would lose the writes of this time": "Data dalam selang ini akan hilang jika klaster dipulihkan",

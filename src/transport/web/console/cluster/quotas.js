@@ -64,7 +64,7 @@ function draw({ default_terms: defaults, portals, incomplete }, endpoints) {
     heading(
       t("Portals"),
       null,
-      t("A quota limits the stamps that unpaid orders reserve. Quotas need feature level 2."),
+      t("A quota limits the stamps that unpaid orders reserve."),
     ),
     incomplete && notice("warn", t("This list is incomplete."), t("It has the first 1,000 portals by name.")),
     group(

@@ -18,8 +18,7 @@ const ROWS = 20;
 /** @param {Account} account */
 function stats({ portal, unused, series, unpaid_stamps: unpaid, unpaid_stamps_max: max }) {
   const bySeries = series.map((it) => `${it.series_code}: ${count(it.unused)}`).join(", ");
-  let limit = max === undefined ? t("No limit") : t("The limit is {limit}", { limit: count(max) });
-  if (unpaid === undefined) limit = t("Counted from feature level 2");
+  const limit = max === undefined ? t("No limit") : t("The limit is {limit}", { limit: count(max) });
   const isFull = unpaid !== undefined && max !== undefined && unpaid >= max;
   return group(
     "stats",

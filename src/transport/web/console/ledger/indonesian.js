@@ -74,7 +74,6 @@ export const LEDGER = {
   "Count all": "Hitung semua",
   "{count} disputed payments": "{count} pembayaran disanggah",
   "{count} refunds due": "{count} pengembalian terutang",
-  "Counted from feature level 2": "Dihitung mulai level fitur 2",
   "{count} documents stamped": "{count} dokumen dibubuhi meterai",
   "{count} files sealed": "{count} berkas disegel",
   "{count} orders": "{count} pesanan",
