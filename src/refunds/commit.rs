@@ -128,7 +128,7 @@ impl<N: LedgerNode> Refunder<N> {
         };
         let source = if is_link { Some(Source::Xendit) } else { records.source() };
         if let Some(source) = source {
-            self.metrics.attempts(source, result).increment(1);
+            self.metrics.attempts(source, result).add(1);
         }
     }
 }

@@ -119,7 +119,7 @@ impl<N: LedgerNode> Refunder<N> {
             self.xendit.is_some()
         };
         let is_lacking = is_needed(&totals.payouts.policy, source) && !is_configured;
-        self.metrics.unconfigured(source).set(f64::from(is_lacking));
+        self.metrics.unconfigured(source).set(usize::from(is_lacking));
         // Work even if a needed gateway is not configured. Every look-up then fails, and operators
         // see that failure as the obstacle of each refund.
         let term = term.filter(|_| is_configured || is_lacking);

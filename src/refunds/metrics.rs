@@ -1,6 +1,7 @@
 //! Counters of the calls and attempts with which this node pays refunds.
 
-use metrics::{Counter, Gauge, counter, gauge};
+use stampede_base::metrics::publish::Page;
+use stampede_base::metrics::{Counter, Gauge};
 use stampede_input::gateway::Source;
 
 /// Result of one HTTP call to a gateway.
@@ -47,54 +48,45 @@ impl AttemptResult {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct RefundMetrics {
     requests: [[Counter; RequestResult::ALL.len()]; Source::ALL.len()],
     attempts: [[Counter; AttemptResult::ALL.len()]; Source::ALL.len()],
     unconfigured: [Gauge; Source::ALL.len()],
 }
 
-/// Metrics that record nothing, for a port that is served without a metrics page.
-impl Default for RefundMetrics {
-    fn default() -> Self {
-        metrics::with_local_recorder(&metrics::NoopRecorder, Self::register)
-    }
-}
-
 impl RefundMetrics {
-    /// Registers every series with the current recorder.
-    pub fn register() -> Self {
-        let requests = |source: Source, result: RequestResult| {
-            counter!(
-                description: "Calls to a gateway's API for refunds, with look-ups, by result: ok; \
-                              rejected (it declined to pay); failed (no usable response)",
-                "stampede_refund_gateway_requests_total",
-                "gateway" => source.name(),
-                "result" => result.name(),
-            )
-        };
-        let attempts = |source: Source, result: AttemptResult| {
-            counter!(
-                description: "Steps of attempts that this node committed, without those of \
-                              notifications; payout links count under xendit",
-                "stampede_refund_attempts_total",
-                "gateway" => source.name(),
-                "result" => result.name(),
-            )
-        };
-        let unconfigured = |source: Source| {
-            gauge!(
-                description: "1 if the refund policy needs a gateway whose URL or key this node \
-                              lacks",
-                "stampede_refund_gateway_unconfigured",
-                "gateway" => source.name(),
-            )
-        };
-        Self {
-            requests: Source::ALL.map(|source| RequestResult::ALL.map(|it| requests(source, it))),
-            attempts: Source::ALL.map(|source| AttemptResult::ALL.map(|it| attempts(source, it))),
-            unconfigured: Source::ALL.map(unconfigured),
-        }
+    pub fn publish(&self, page: &mut Page) {
+        let labels =
+            |source: Source, result: &'static str| [("gateway", source.name()), ("result", result)];
+
+        let requests = Source::ALL.into_iter().flat_map(|source| {
+            RequestResult::ALL
+                .map(|it| (labels(source, it.name()), self.requests(source, it).get()))
+        });
+        page.counters(
+            "stampede_refund_gateway_requests_total",
+            "Calls to a gateway's API for refunds, with look-ups, by result: ok; rejected (it \
+             declined to pay); failed (no usable response)",
+            requests,
+        );
+
+        let attempts = Source::ALL.into_iter().flat_map(|source| {
+            AttemptResult::ALL
+                .map(|it| (labels(source, it.name()), self.attempts(source, it).get()))
+        });
+        page.counters(
+            "stampede_refund_attempts_total",
+            "Steps of attempts that this node committed, without those of notifications; payout \
+             links count under xendit",
+            attempts,
+        );
+
+        page.gauges(
+            "stampede_refund_gateway_unconfigured",
+            "1 if the refund policy needs a gateway whose URL or key this node lacks",
+            Source::ALL.map(|it| ([("gateway", it.name())], self.unconfigured(it).get())),
+        );
     }
 
     pub(crate) fn requests(&self, source: Source, result: RequestResult) -> &Counter {

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::ArcSwap;
-use metrics::Counter;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_base::metrics::Counter;
 use stampede_operations::node::reload::{self, Attempt, Files};
 use stampede_operations::tls_dir::{self, read_pem};
 use stampede_pdf::Signer;
@@ -28,20 +28,17 @@ pub(super) struct Keys {
 pub(super) struct Reloads {
     /// Name in logs and metrics.
     pub(super) files: &'static str,
-    failures: Counter,
+    pub(super) failures: Counter,
     pub(super) is_failing: AtomicBool,
 }
 
 impl Keys {
     /// Reads the files, and reloads them for as long as the runtime lives.
-    pub(super) fn watch(
-        settings: &Settings,
-        failures_of: impl Fn(&'static str) -> Counter,
-    ) -> Result<Self, Failure> {
+    pub(super) fn watch(settings: &Settings) -> Result<Self, Failure> {
         let reloads = ["signing_certificate", "https_certificate", "credentials"].map(|files| {
             Arc::new(Reloads {
                 files,
-                failures: failures_of(files),
+                failures: Counter::default(),
                 is_failing: AtomicBool::new(false),
             })
         });
@@ -85,7 +82,7 @@ fn watch<T: Send + Sync + 'static>(
     })?;
     let report = move |attempt: Attempt| {
         reloads.is_failing.store(attempt != Attempt::Loaded, Ordering::Relaxed);
-        reloads.failures.increment(u64::from(attempt == Attempt::Refused));
+        reloads.failures.add(usize::from(attempt == Attempt::Refused));
     };
     let current = Arc::new(ArcSwap::from_pointee(first));
     let replaced = current.clone();

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use metrics::{Counter, Histogram, counter, histogram};
 use parking_lot::Mutex;
-use stampede_base::metrics::Registry;
 use stampede_base::metrics::publish::{Page, as_f64};
+use stampede_base::metrics::{Counter, Latencies};
 use stampede_operations::http::Monitored as _;
 use stampede_operations::metrics::process;
 use stampede_transport::errors::{Effect, Reason};
@@ -22,83 +21,50 @@ const STAMP: &str = "stamp";
 const PREVIEW: &str = "preview";
 
 pub(super) struct Metrics {
-    registry: Registry,
     /// The counters by kind and reason.
     requests: Mutex<BTreeMap<(&'static str, &'static str), Counter>>,
-    durations: Histogram,
+    durations: Latencies,
 }
 
 impl Metrics {
     /// Starts the counter of every reason that an alert may watch at 0. The counter for a node's
     /// refusal appears only when that refusal first occurs.
     pub(super) fn new() -> Self {
-        let registry = Registry::default();
-        let durations = registry.register(|| {
-            histogram!(
-                description: "Time from a request's headers to those of its response, including \
-                              the upload",
-                "stampede_sealer_request_duration_seconds",
-            )
-        });
-        let metrics = Self { registry, requests: Mutex::default(), durations };
-
         let faults = Reason::ALL.iter().filter(|reason| {
             reason.effect() == Effect::Retry || **reason == Reason::OutcomeUnknown
         });
-        for reason in faults.map(|reason| reason.name()).chain(problems::reasons()).chain([OK]) {
-            metrics.requests(STAMP, reason).absolute(0);
-            metrics.requests(PREVIEW, reason).absolute(0);
-        }
-        metrics
+        let reasons = faults.map(|reason| reason.name()).chain(problems::reasons()).chain([OK]);
+        let requests = reasons
+            .flat_map(|reason| [STAMP, PREVIEW].map(|kind| ((kind, reason), Counter::default())));
+        Self { requests: Mutex::new(requests.collect()), durations: Latencies::default() }
     }
 
     /// Counts a request that has ended.
     pub(super) fn record(&self, is_preview: bool, error: Option<&'static str>, duration: Duration) {
         let kind = if is_preview { PREVIEW } else { STAMP };
-        self.requests(kind, error.unwrap_or(OK)).increment(1);
+        self.requests.lock().entry((kind, error.unwrap_or(OK))).or_default().add(1);
         self.durations.record(duration);
     }
 
-    fn requests(&self, kind: &'static str, reason: &'static str) -> Counter {
-        let register = || self.register_requests(kind, reason);
-        self.requests.lock().entry((kind, reason)).or_insert_with(register).clone()
-    }
-
-    fn register_requests(&self, kind: &'static str, reason: &'static str) -> Counter {
-        self.registry.register(|| {
-            counter!(
-                description: "Requests to stamp or preview a document, by the reason of their \
-                              error, or OK",
-                "stampede_sealer_requests_total",
-                "kind" => kind,
-                "reason" => reason,
-            )
-        })
-    }
-
-    pub(super) fn worker_restarts(&self) -> Counter {
-        self.registry.register(|| {
-            counter!(
-                description: "Worker processes that were lost",
-                "stampede_sealer_worker_restarts_total",
-            )
-        })
-    }
-
-    pub(super) fn reload_failures(&self, files: &'static str) -> Counter {
-        self.registry.register(|| {
-            counter!(
-                description: "Changes of files that were refused",
-                "stampede_sealer_reload_failures_total",
-                "files" => files,
-            )
-        })
+    fn publish(&self, page: &mut Page) {
+        page.counters(
+            "stampede_sealer_requests_total",
+            "Requests to stamp or preview a document, by the reason of their error, or OK",
+            self.requests.lock().iter().map(|((kind, reason), count)| {
+                ([("kind", *kind), ("reason", *reason)], count.get())
+            }),
+        );
+        page.latencies(
+            "stampede_sealer_request_duration_seconds",
+            "Time from a request's headers to those of its response, including the upload",
+            &self.durations,
+        );
     }
 }
 
 pub(super) fn render(sealer: &Sealer) -> String {
     Page::render(|page| {
-        sealer.metrics.registry.publish(page);
+        sealer.metrics.publish(page);
         publish_state(page, sealer);
         publish_keys(page, &sealer.keys);
         process::publish(page, sealer.started_at_ms);
@@ -110,6 +76,11 @@ fn publish_state(page: &mut Page, sealer: &Sealer) {
         "stampede_sealer_in_flight",
         "Requests that are admitted and not yet sent",
         sealer.budget.in_flight(),
+    );
+    page.counter(
+        "stampede_sealer_worker_restarts_total",
+        "Worker processes that were lost",
+        sealer.pool.restarts.get(),
     );
     let is_ready = sealer.checks().iter().all(|check| check.is_ok);
     page.gauge("stampede_sealer_ready", "1 while every check of /readyz passes", is_ready);
@@ -138,6 +109,11 @@ fn publish_keys(page: &mut Page, keys: &Keys) {
         periods.map(|(labels, period)| {
             (labels, as_f64(period.not_after.saturating_sub(period.not_before)))
         }),
+    );
+    page.counters(
+        "stampede_sealer_reload_failures_total",
+        "Changes of files that were refused",
+        keys.reloads.iter().map(|reloads| ([("files", reloads.files)], reloads.failures.get())),
     );
     page.gauges(
         "stampede_sealer_reload_failing",

@@ -10,9 +10,9 @@ use std::path::PathBuf;
 use std::process::Stdio;
 
 use futures_util::future::try_join_all;
-use metrics::Counter;
 use parking_lot::Mutex;
 use signal_hook::consts::{SIGABRT, SIGBUS, SIGILL, SIGSEGV};
+use stampede_base::metrics::Counter;
 use stampede_pdf::limits::PLAN_BYTES_MAX;
 use stampede_pdf::{Plan, Rejection, Request};
 use stampede_transport::rest::problem::Problem;
@@ -33,7 +33,7 @@ pub(super) struct Pool {
     idle: Mutex<Vec<Worker>>,
     heap_bytes: u64,
     /// Workers that were lost. Each is replaced when a request needs it.
-    restarts: Counter,
+    pub(super) restarts: Counter,
 }
 
 /// The cause of a worker's end.
@@ -50,14 +50,15 @@ enum Loss {
 
 impl Pool {
     /// Starts every worker now, so that a machine which cannot run them is noticed at once.
-    pub(super) async fn start(
-        workers: usize,
-        file_bytes_max: u64,
-        restarts: Counter,
-    ) -> io::Result<Self> {
+    pub(super) async fn start(workers: usize, file_bytes_max: u64) -> io::Result<Self> {
         let heap_bytes = WORKER_HEAP_BYTES + WORKER_HEAP_FILES * file_bytes_max;
         let idle = try_join_all((0..workers).map(|_| Worker::start(heap_bytes))).await?;
-        Ok(Self { turns: Semaphore::new(workers), idle: Mutex::new(idle), heap_bytes, restarts })
+        Ok(Self {
+            turns: Semaphore::new(workers),
+            idle: Mutex::new(idle),
+            heap_bytes,
+            restarts: Counter::default(),
+        })
     }
 
     pub(super) async fn plan(&self, document: &[u8], request: &Request) -> Result<Plan, Problem> {
@@ -108,7 +109,7 @@ impl Pool {
     }
 
     fn count(&self, loss: Loss) {
-        self.restarts.increment(1);
+        self.restarts.add(1);
         let cause = match loss {
             Loss::Crashed => "crashed",
             Loss::TimedOut => "timed_out",

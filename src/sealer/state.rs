@@ -35,28 +35,23 @@ pub(super) struct Sealer {
 impl Sealer {
     /// Reads the keys, and starts the workers.
     pub(super) async fn start(settings: &Settings) -> Result<Self, Failure> {
-        let metrics = Metrics::new();
-        let keys = Keys::watch(settings, |files| metrics.reload_failures(files))?;
-        let pool = Pool::start(
-            settings.workers,
-            settings.file_size_max.bytes(),
-            metrics.worker_restarts(),
-        )
-        .await
-        .map_err(|error| {
-            Failure::new(
-                Code::Failed,
-                format!("cannot start a worker process: {error}"),
-                "check the machine's resource limits",
-            )
-        })?;
+        let keys = Keys::watch(settings)?;
+        let pool = Pool::start(settings.workers, settings.file_size_max.bytes()).await.map_err(
+            |error| {
+                Failure::new(
+                    Code::Failed,
+                    format!("cannot start a worker process: {error}"),
+                    "check the machine's resource limits",
+                )
+            },
+        )?;
         Ok(Self {
             public_url: settings.public_url.clone(),
             nodes: Nodes::new(keys.connections.clone()),
             keys,
             pool,
             budget: Budget::new(settings.file_size_max),
-            metrics,
+            metrics: Metrics::new(),
             started_at_ms: clock::unix_ms(),
             is_stopping: AtomicBool::new(false),
             cluster: Mutex::new(Err("no node has been asked yet".to_owned())),

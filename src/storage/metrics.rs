@@ -5,7 +5,7 @@ use stampede_domain::LedgerTime;
 
 use crate::StoreStats;
 use crate::access::AccessState;
-use crate::ledger::derived::DISCARDED;
+use crate::ledger::derived::DerivedData;
 use crate::log::LogLatencies;
 
 pub fn publish_log(page: &mut Page, log: &LogLatencies) {
@@ -69,7 +69,11 @@ pub fn publish_stores(page: &mut Page, log: &StoreStats, ledger: &StoreStats) {
     gauges("stampede_storage_open_snapshots", "RocksDB snapshots held by readers", |store| {
         store.open_snapshots
     });
-    DISCARDED.registry.publish(page);
+    page.counters(
+        "stampede_storage_derived_data_discarded_total",
+        "Times that faulty or missing derived data was discarded, to be built again",
+        DerivedData::ALL.map(|data| ([("data", data.name())], data.discards().get())),
+    );
     page.counters(
         "stampede_storage_background_errors_total",
         "Flushes and compactions that failed",

@@ -157,21 +157,6 @@ impl CallMetrics {
     }
 }
 
-pub(crate) fn register_quota_exceeded() -> metrics::Counter {
-    metrics::counter!(
-        description: "PlaceOrder calls refused because of a quota, which the availability SLI \
-                      leaves out",
-        "stampede_quota_exceeded_refusals_total",
-    )
-}
-
-pub(crate) fn register_receipt_conflicts() -> metrics::Counter {
-    metrics::counter!(
-        description: "Genuine recovery receipts that the ledger contradicts",
-        "stampede_receipt_conflicts_total",
-    )
-}
-
 pub fn publish(page: &mut Page, calls: &CallMetrics) {
     let all = calls.all();
     page.counters(
@@ -193,8 +178,17 @@ pub fn publish(page: &mut Page, calls: &CallMetrics) {
         "PlaceOrder calls refused because the series had too few stamps left",
         calls.stock_exhausted.get(),
     );
-    calls.registry.publish(page);
-    calls.portals.registry.publish(page);
+    page.counter(
+        "stampede_quota_exceeded_refusals_total",
+        "PlaceOrder calls refused because of a quota, which the availability SLI leaves out",
+        calls.quota_exceeded.get(),
+    );
+    page.counter(
+        "stampede_receipt_conflicts_total",
+        "Genuine recovery receipts that the ledger contradicts",
+        calls.receipt_conflicts.get(),
+    );
+    calls.portals.publish(page);
     page.counter(
         "stampede_client_connections_turned_away_total",
         "Client connections closed on arrival because the connection limit was reached",

@@ -2,19 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use metrics::{Counter, Gauge, counter, gauge};
 use parking_lot::Mutex;
-use stampede_base::metrics::Registry;
 use stampede_base::metrics::publish::{Page, as_f64};
+use stampede_base::metrics::{Counter, Gauge};
 use stampede_domain::portal::{DeliveryProblem, Endpoint, EndpointState, PortalName};
 
 use super::outbox::is_throttling;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct EndpointStats {
     /// The attempts with each result, in the order of [`Self::RESULTS`].
     attempts: [Counter; 4],
-    lag_seconds: Gauge,
+    lag_ms: Gauge,
     failures: Gauge,
     is_gone: Gauge,
     is_held: Gauge,
@@ -23,47 +22,9 @@ pub(crate) struct EndpointStats {
 impl EndpointStats {
     const RESULTS: [&str; 4] = ["delivered", "throttled", "rejected", "unreachable"];
 
-    fn register(registry: &Registry, portal: PortalName) -> Self {
-        let attempts = |result: &'static str| {
-            counter!(
-                description: "Leader only: requests to a portal's endpoint, by result: delivered \
-                              (2xx); throttled (429, 502 to 504); rejected (any other status); \
-                              unreachable (no response)",
-                "stampede_portal_webhook_attempts_total",
-                "portal" => portal.as_str().to_owned(),
-                "result" => result,
-            )
-        };
-        let gauge = |name: &'static str, help: &'static str| {
-            let portal = portal.as_str().to_owned();
-            gauge!(description: help, name, "portal" => portal)
-        };
-
-        registry.register(|| Self {
-            attempts: Self::RESULTS.map(attempts),
-            lag_seconds: gauge(
-                "stampede_portal_webhook_lag_seconds",
-                "Leader only: age of the oldest event that waits for an active endpoint, apart \
-                 from its listed failures; 0 if none waits",
-            ),
-            failures: gauge(
-                "stampede_portal_webhook_failures",
-                "Leader only: events on the list of failures of an active endpoint",
-            ),
-            is_gone: gauge(
-                "stampede_portal_webhook_gone",
-                "Leader only: 1 if the endpoint is disabled because it answered 410",
-            ),
-            is_held: gauge(
-                "stampede_portal_webhook_held",
-                "Leader only: 1 if the endpoint is held after a restore, until an admin enables it",
-            ),
-        })
-    }
-
     pub(super) fn set_backlog(&self, lag_ms: u64, failures: u64) {
-        self.lag_seconds.set(as_f64(lag_ms) / 1e3);
-        self.failures.set(as_f64(failures));
+        self.lag_ms.set_u64(lag_ms);
+        self.failures.set_u64(failures);
     }
 
     pub(super) fn count(&self, problem: Option<DeliveryProblem>) {
@@ -73,50 +34,31 @@ impl EndpointStats {
             Some(DeliveryProblem::Status(_)) => 2,
             Some(_) => 3,
         };
-        self.attempts[result].increment(1);
+        self.attempts[result].add(1);
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct DeliveryMetrics {
-    registry: Registry,
     by_portal: Mutex<BTreeMap<PortalName, EndpointStats>>,
-}
-
-impl Default for DeliveryMetrics {
-    fn default() -> Self {
-        let metrics = Self { registry: Registry::default(), by_portal: Mutex::default() };
-
-        // The page describes the families even without an endpoint, so add one and drop its series.
-        metrics.register(PortalName::NONE);
-        metrics.follow(&[]);
-        metrics
-    }
 }
 
 impl DeliveryMetrics {
     /// Creates the series of a portal's endpoint.
     pub fn register(&self, portal: PortalName) {
-        self.by_portal.lock().insert(portal, EndpointStats::register(&self.registry, portal));
+        self.by_portal.lock().entry(portal).or_default();
     }
 
     /// Updates the metrics of these endpoints, and drops the metrics of all others. The flag says
     /// whether the endpoint is held after a restore.
     pub(super) fn follow(&self, endpoints: &[(bool, Endpoint)]) {
         let mut all = self.by_portal.lock();
-        all.retain(|portal, _| {
-            let is_kept = endpoints.iter().any(|(_, endpoint)| endpoint.portal == *portal);
-            if !is_kept {
-                self.registry.remove("portal", portal.as_str());
-            }
-            is_kept
-        });
+        all.retain(|portal, _| endpoints.iter().any(|(_, endpoint)| endpoint.portal == *portal));
 
         for (is_held, endpoint) in endpoints {
-            let register = || EndpointStats::register(&self.registry, endpoint.portal);
-            let stats = all.entry(endpoint.portal).or_insert_with(register);
-            stats.is_gone.set(f64::from(endpoint.state == EndpointState::Gone));
-            stats.is_held.set(f64::from(*is_held));
+            let stats = all.entry(endpoint.portal).or_default();
+            stats.is_gone.set(usize::from(endpoint.state == EndpointState::Gone));
+            stats.is_held.set(usize::from(*is_held));
             if endpoint.state != EndpointState::Active {
                 stats.set_backlog(0, 0);
             }
@@ -129,7 +71,39 @@ impl DeliveryMetrics {
 }
 
 pub fn publish(page: &mut Page, metrics: &DeliveryMetrics) {
-    // The lock keeps a new endpoint off the page until its state is set.
-    let _endpoints = metrics.by_portal.lock();
-    metrics.registry.publish(page);
+    let by_portal = metrics.by_portal.lock();
+    let all = || by_portal.iter().map(|(portal, stats)| (("portal", portal.as_str()), stats));
+
+    let attempts = all().flat_map(|(portal, stats)| {
+        let counts = EndpointStats::RESULTS.into_iter().zip(&stats.attempts);
+        counts.map(move |(result, count)| ([portal, ("result", result)], count.get()))
+    });
+    page.counters(
+        "stampede_portal_webhook_attempts_total",
+        "Leader only: requests to a portal's endpoint, by result: delivered (2xx); throttled \
+         (429, 502 to 504); rejected (any other status); unreachable (no response)",
+        attempts,
+    );
+
+    page.gauges(
+        "stampede_portal_webhook_lag_seconds",
+        "Leader only: age of the oldest event that waits for an active endpoint, apart from its \
+         listed failures; 0 if none waits",
+        all().map(|(portal, stats)| ([portal], as_f64(stats.lag_ms.get()) / 1e3)),
+    );
+    page.gauges(
+        "stampede_portal_webhook_failures",
+        "Leader only: events on the list of failures of an active endpoint",
+        all().map(|(portal, stats)| ([portal], stats.failures.get())),
+    );
+    page.gauges(
+        "stampede_portal_webhook_gone",
+        "Leader only: 1 if the endpoint is disabled because it answered 410",
+        all().map(|(portal, stats)| ([portal], stats.is_gone.get())),
+    );
+    page.gauges(
+        "stampede_portal_webhook_held",
+        "Leader only: 1 if the endpoint is held after a restore, until an admin enables it",
+        all().map(|(portal, stats)| ([portal], stats.is_held.get())),
+    );
 }

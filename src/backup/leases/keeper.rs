@@ -133,7 +133,7 @@ impl<'a> Keeper<'a> {
                 let is_urgent = leases.target.is_some() && self.is_short(series);
                 let delay = if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };
                 self.retry_at = Instant::now() + delay;
-                stats.failures.increment(1);
+                stats.failures.add(1);
                 if stats.lease_failure.lock().replace(failure.clone()).is_none() {
                     let Failure { message, next, .. } = failure;
                     tracing::warn!(

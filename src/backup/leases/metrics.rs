@@ -36,6 +36,11 @@ pub fn publish(page: &mut Page, stats: &LeaseStats, totals: &Totals, series: &[S
         "Time until the series reaches its ceiling at the recent rate; at most a year",
         all().map(|(labels, series)| (labels, left(series))),
     );
+    page.counter(
+        "stampede_lease_failures_total",
+        "Failed attempts to keep the lease",
+        stats.failures.get(),
+    );
     page.gauge(
         "stampede_lease_failing",
         "1 if this node leads, and cannot keep the lease",

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use metrics::{Counter, counter};
 use parking_lot::Mutex;
 use stampede_admin::leases::LeaseHints;
 use stampede_base::exit::Failure;
+use stampede_base::metrics::Counter;
 use stampede_domain::SeriesCode;
 use stampede_proto::admin::Problem;
 
@@ -18,7 +18,7 @@ pub const LEASE_FAILING: &str = "lease";
 /// target.
 pub const HISTORY_PENDING: &str = "history_pending";
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct LeaseStats {
     pub hints: Arc<LeaseHints>,
     pub(super) failures: Counter,
@@ -33,22 +33,6 @@ pub struct LeaseStats {
 }
 
 impl LeaseStats {
-    /// Registers the counter of failures with the current recorder.
-    pub fn register() -> Self {
-        let failures = counter!(
-            description: "Failed attempts to keep the lease",
-            "stampede_lease_failures_total",
-        );
-        Self {
-            hints: Arc::default(),
-            failures,
-            rates: Mutex::default(),
-            lease_failure: Mutex::default(),
-            check_failure: Mutex::default(),
-            write_failure: Mutex::default(),
-        }
-    }
-
     pub fn is_held(&self) -> bool {
         self.hints.is_held.load(Ordering::Acquire)
     }

@@ -1,11 +1,8 @@
 //! Metrics of a node or a sealer, on the `metrics` crate.
 //!
-//! Each crate declares its own metrics, in one of two ways:
-//!
-//! - An event is recorded through a `metrics` handle, registered once with a [`Registry`].
-//! - A value that is kept elsewhere, such as a total of the ledger, is written to the
-//!   [page](publish::Page) during each scrape. The same applies to [`Counter`], [`Gauge`],
-//!   [`Histogram`] and [`Latencies`], which exist because a handle cannot be read.
+//! Each crate counts its events in a [`Counter`], a [`Gauge`], a [`Histogram`] or [`Latencies`].
+//! During a scrape it publishes them on the [page](publish::Page), together with the values that are
+//! kept elsewhere, such as the totals of the ledger.
 //!
 //! There is no global recorder, so several nodes in one process each keep their own metrics.
 
@@ -13,10 +10,9 @@ mod open_metrics;
 pub mod publish;
 mod quantile;
 mod readable;
-mod registry;
+mod scrape;
 #[cfg(test)]
 mod tests;
 
 pub use quantile::quantile;
 pub use readable::{Counter, Gauge, Histogram, Latencies};
-pub use registry::Registry;

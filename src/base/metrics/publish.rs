@@ -4,8 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use metrics::{counter, describe_counter, describe_gauge, gauge, with_local_recorder};
+
 use super::open_metrics::Family;
 pub use super::open_metrics::as_f64;
+use super::scrape::Scrape;
 use super::{Histogram, Latencies};
 
 /// Durations are recorded in microseconds, and published in seconds.
@@ -14,7 +17,7 @@ pub const US_PER_SECOND: f64 = 1e6;
 /// A label's name and its value.
 pub type Label<'a> = (&'static str, &'a str);
 
-/// A value that can be published as a gauge or a counter.
+/// A value that can be published as a gauge.
 pub trait Value {
     fn into_f64(self) -> f64;
 }
@@ -45,17 +48,22 @@ impl Value for bool {
 
 #[derive(Debug)]
 pub struct Page {
+    scrape: Scrape,
+    /// The families that the `metrics` crate cannot express: buckets, and fractional counts.
     families: BTreeMap<String, Family>,
 }
 
 impl Page {
     /// Returns the metrics that `publish` writes as OpenMetrics, sorted by name and labels.
     pub fn render(publish: impl FnOnce(&mut Self)) -> String {
-        let mut page = Self { families: BTreeMap::new() };
+        let mut page = Self { scrape: Scrape::default(), families: BTreeMap::new() };
         publish(&mut page);
 
+        let Self { scrape, mut families } = page;
+        families.extend(scrape.into_families().map(|family| (family.name().to_owned(), family)));
+
         let mut text = String::new();
-        for family in page.families.into_values() {
+        for family in families.into_values() {
             family.write(&mut text);
         }
         text + "# EOF\n"
@@ -71,10 +79,12 @@ impl Page {
         help: &str,
         series: impl IntoIterator<Item = ([Label<'a>; N], impl Value)>,
     ) {
-        let family = self.family(name, "gauge", help);
-        for (labels, value) in series {
-            family.set(&labels, value.into_f64());
-        }
+        with_local_recorder(&self.scrape, || {
+            describe_gauge!(name.to_owned(), help.to_owned());
+            for (labels, value) in series {
+                gauge!(name.to_owned(), owned(&labels)).set(value.into_f64());
+            }
+        });
     }
 
     pub fn counter(&mut self, name: &str, help: &str, count: u64) {
@@ -85,11 +95,26 @@ impl Page {
         &mut self,
         name: &str,
         help: &str,
-        series: impl IntoIterator<Item = ([Label<'a>; N], impl Value)>,
+        series: impl IntoIterator<Item = ([Label<'a>; N], u64)>,
+    ) {
+        with_local_recorder(&self.scrape, || {
+            describe_counter!(name.to_owned(), help.to_owned());
+            for (labels, count) in series {
+                counter!(name.to_owned(), owned(&labels)).absolute(count);
+            }
+        });
+    }
+
+    /// Like [`Self::counters`], for totals that are not whole numbers, such as seconds.
+    pub fn fractional_counters<'a, const N: usize>(
+        &mut self,
+        name: &str,
+        help: &str,
+        series: impl IntoIterator<Item = ([Label<'a>; N], f64)>,
     ) {
         let family = self.family(name, "counter", help);
-        for (labels, count) in series {
-            family.set(&labels, count.into_f64());
+        for (labels, total) in series {
+            family.set(&labels, total);
         }
     }
 
@@ -127,8 +152,12 @@ impl Page {
         }
     }
 
-    pub(super) fn family(&mut self, name: &str, kind: &'static str, help: &str) -> &mut Family {
+    fn family(&mut self, name: &str, kind: &'static str, help: &str) -> &mut Family {
         let family = Family::new(name, kind, help);
         self.families.entry(family.name().to_owned()).or_insert(family)
     }
+}
+
+fn owned(labels: &[Label<'_>]) -> Vec<metrics::Label> {
+    labels.iter().map(|(name, value)| metrics::Label::new(*name, (*value).to_owned())).collect()
 }

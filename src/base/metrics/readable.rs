@@ -1,7 +1,6 @@
 //! Values that the program can read back, which the handles of the `metrics` crate do not allow.
 //!
-//! These types are fields of released types, and the console and the peer watch read the
-//! histograms.
+//! The console, the peer watch and the fitness measure read them.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;

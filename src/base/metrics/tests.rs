@@ -1,13 +1,9 @@
-//! Tests of the page and the registry.
+//! Tests of the page.
 
 use std::time::Duration;
 
+use super::Latencies;
 use super::publish::{Label, Page};
-use super::{Latencies, Registry};
-
-fn page_of(registry: &Registry) -> String {
-    Page::render(|page| registry.publish(page))
-}
 
 #[test]
 fn page_is_sorted_open_metrics() {
@@ -15,7 +11,7 @@ fn page_is_sorted_open_metrics() {
         let buckets = [(500, 1), (5_000, 0), (10_000, 2), (u64::MAX, 1)];
         page.histogram_of("wait_seconds", "Wait", buckets.into_iter(), 30_500, 1e3);
         page.gauges("lag", "Lag", [([("role", "b \"}")], f64::NAN), ([("role", "a")], 2.0)]);
-        page.counters("cpu_seconds_total", "CPU", [([], 0.25_f64)]);
+        page.fractional_counters("cpu_seconds_total", "CPU", [([], 0.25_f64)]);
         page.counters("empty_total", "No series", None::<([Label<'_>; 1], u64)>);
     });
     let expected = r#"# HELP cpu_seconds CPU
@@ -56,14 +52,16 @@ took_bucket{peer="2",le="0.0005"} 0
 }
 
 #[test]
-fn registries_in_one_process_stay_apart() {
-    let busy = Registry::default();
-    let idle = Registry::default();
-    let register = || metrics::counter!(description: "Calls", "calls_total");
-    busy.register(register).increment(3);
-    let _unused = idle.register(register);
-    assert!(page_of(&busy).contains("# TYPE calls counter\ncalls_total 3\n"));
-    assert!(page_of(&idle).contains("# TYPE calls counter\ncalls_total 0\n"));
+fn page_that_is_rendered_within_another_keeps_its_own_series() {
+    let outer = Page::render(|page| {
+        let inner = || Page::render(|page| page.counter("calls_total", "Calls", 7));
+        let series = std::iter::once_with(|| {
+            assert!(inner().contains("# TYPE calls counter\ncalls_total 7\n"));
+            ([], 3)
+        });
+        page.counters("calls_total", "Calls", series);
+    });
+    assert!(outer.contains("# TYPE calls counter\ncalls_total 3\n"), "{outer}");
 }
 
 #[test]
@@ -77,37 +75,4 @@ fn published_series_lasts_for_one_page() {
 fn gauge_keeps_the_suffix_of_its_name() {
     let page = Page::render(|page| page.gauge("peer_count", "Peers", 2.0));
     assert!(page.contains("# TYPE peer_count gauge\npeer_count 2\n"), "{page}");
-}
-
-#[test]
-fn histogram_handle_has_the_buckets_of_latencies() {
-    let registry = Registry::default();
-    let handle = registry.register(|| metrics::histogram!(description: "Latency", "took"));
-    let expected = Latencies::default();
-
-    for bound_us in crate::limits::LATENCY_BOUNDS_US {
-        for duration in [bound_us, bound_us + 1].map(Duration::from_micros) {
-            handle.record(duration);
-            expected.record(duration);
-        }
-    }
-
-    assert_eq!(
-        page_of(&registry),
-        Page::render(|page| page.latencies("took", "Latency", &expected))
-    );
-}
-
-#[test]
-fn removed_series_leaves_its_family_and_the_other_series() {
-    let registry = Registry::default();
-    for peer in ["a", "b"] {
-        registry.register(|| metrics::gauge!(description: "Up", "up", "peer" => peer)).set(0.5_f64);
-    }
-
-    registry.remove("peer", "a");
-    assert!(page_of(&registry).ends_with("gauge\nup{peer=\"b\"} 0.5\n# EOF\n"));
-
-    registry.remove("peer", "b");
-    assert_eq!(page_of(&registry), "# HELP up Up\n# TYPE up gauge\n# EOF\n");
 }

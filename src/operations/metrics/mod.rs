@@ -203,7 +203,7 @@ impl<O: Observed> Metrics<O> {
     fn publish_tasks(&self, page: &mut Page, stats: &LedgerStats, survey: &RefundSurvey) {
         let tasks = &self.lifecycle.tasks;
         let problems = self.lifecycle.backup_problems();
-        tasks.registry.publish(page);
+        tasks.refunds.publish(page);
         stampede_backup::schedule::metrics::publish(page, &self.backups, &problems);
         stampede_backup::leases::metrics::publish(
             page,

@@ -11,7 +11,11 @@ pub fn publish(page: &mut Page, started_at_ms: u64) {
     );
     let process = metrics_process::collector::collect();
     if let Some(seconds) = process.cpu_seconds_total {
-        page.counters("process_cpu_seconds_total", "User and system CPU time", [([], seconds)]);
+        page.fractional_counters(
+            "process_cpu_seconds_total",
+            "User and system CPU time",
+            [([], seconds)],
+        );
     }
     let gauges = [
         ("process_resident_memory_bytes", "Resident memory", process.resident_memory_bytes),

@@ -33,7 +33,7 @@ impl Runtimes {
             "Runnable tasks waiting in the runtime's global queue",
             each().map(|(labels, runtime)| (labels, runtime.global_queue_depth())),
         );
-        page.counters(
+        page.fractional_counters(
             "stampede_runtime_busy_seconds_total",
             "Total time that the worker threads spent running tasks",
             each().map(|(labels, runtime)| (labels, busy(runtime))),

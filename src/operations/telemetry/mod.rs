@@ -105,7 +105,11 @@ pub fn flush() {
 
 /// Publishes the number of lines that never reached standard error.
 pub(super) fn publish(page: &mut Page) {
-    QUEUE.registry.publish(page);
+    page.counter(
+        "stampede_log_lines_dropped_total",
+        "Log lines lost because standard error was not read or could not be written",
+        QUEUE.dropped.get(),
+    );
 }
 
 /// Writes each line to standard error and to the in-memory buffer.

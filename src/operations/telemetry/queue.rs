@@ -9,9 +9,8 @@ use std::collections::VecDeque;
 use std::io::Write;
 use std::time::Duration;
 
-use metrics::{Counter, counter};
 use parking_lot::{Condvar, Mutex};
-use stampede_base::metrics::Registry;
+use stampede_base::metrics::Counter;
 
 use crate::limits::LOG_QUEUE_BYTES_MAX;
 
@@ -20,8 +19,7 @@ pub(super) struct LineQueue {
     state: Mutex<State>,
     has_lines: Condvar,
     is_written: Condvar,
-    dropped: Counter,
-    pub(super) registry: Registry,
+    pub(super) dropped: Counter,
 }
 
 #[derive(Debug)]
@@ -36,22 +34,12 @@ struct State {
 
 impl LineQueue {
     pub(super) fn new() -> Self {
-        let registry = Registry::default();
-        let dropped = registry.register(|| {
-            counter!(
-                description: "Log lines lost because standard error was not read or could not be \
-                              written",
-                "stampede_log_lines_dropped_total",
-            )
-        });
-
         let state = State { lines: VecDeque::new(), bytes: 0, is_writing: false, unreported: 0 };
         Self {
             state: Mutex::new(state),
             has_lines: Condvar::new(),
             is_written: Condvar::new(),
-            dropped,
-            registry,
+            dropped: Counter::default(),
         }
     }
 
@@ -62,7 +50,7 @@ impl LineQueue {
             let Some(oldest) = state.lines.pop_front() else { break };
             state.bytes -= oldest.len();
             state.unreported += 1;
-            self.dropped.increment(1);
+            self.dropped.add(1);
         }
         state.bytes += line.len();
         state.lines.push_back(line.into());
@@ -89,7 +77,7 @@ impl LineQueue {
         state.is_writing = true;
         drop(state);
         if to.write_all(&line).is_err() {
-            self.dropped.increment(1);
+            self.dropped.add(1);
         }
         let mut state = self.state.lock();
         state.is_writing = false;
@@ -103,14 +91,7 @@ impl LineQueue {
 
 #[cfg(test)]
 mod tests {
-    use stampede_base::metrics::publish::Page;
-
     use super::*;
-
-    fn assert_dropped(queue: &LineQueue, lines: u64) {
-        let page = Page::render(|page| queue.registry.publish(page));
-        assert!(page.contains(&format!("dropped_total {lines}\n")), "{page}");
-    }
 
     #[test]
     fn full_queue_keeps_the_newest_lines_and_reports_the_rest_once() {
@@ -122,7 +103,7 @@ mod tests {
         assert_eq!([queue.write_next(&mut written), queue.write_next(&mut written)], [0, 3]);
         assert!(written == [line(4), line(5)].concat());
         assert!(queue.flush(Duration::ZERO));
-        assert_dropped(&queue, 3);
+        assert_eq!(queue.dropped.get(), 3);
     }
 
     #[test]
@@ -131,6 +112,6 @@ mod tests {
         queue.push(b"line\n");
         let mut full: &mut [u8] = &mut [];
         assert_eq!(queue.write_next(&mut full), 0);
-        assert_dropped(&queue, 1);
+        assert_eq!(queue.dropped.get(), 1);
     }
 }

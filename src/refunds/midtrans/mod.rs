@@ -80,6 +80,6 @@ impl Midtrans {
     }
 
     fn count(&self, result: RequestResult) {
-        self.metrics.requests(Source::Midtrans, result).increment(1);
+        self.metrics.requests(Source::Midtrans, result).add(1);
     }
 }

@@ -108,7 +108,7 @@ impl Xendit {
     }
 
     fn count(&self, result: RequestResult) {
-        self.metrics.requests(Source::Xendit, result).increment(1);
+        self.metrics.requests(Source::Xendit, result).add(1);
     }
 }
 

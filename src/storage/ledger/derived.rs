@@ -7,8 +7,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
-use metrics::{Counter, counter};
-use stampede_base::metrics::Registry;
+use stampede_base::metrics::Counter;
 use stampede_base::planted;
 
 use crate::StorageError;
@@ -53,16 +52,7 @@ pub(crate) enum DerivedData {
 
 /// How often each kind of data was discarded. The counters are global, because data may be
 /// discarded while a ledger is still opening.
-pub(crate) static DISCARDED: LazyLock<Discarded> = LazyLock::new(|| {
-    let registry = Registry::default();
-    let counts = registry.register(|| DerivedData::ALL.map(DerivedData::register));
-    Discarded { registry, counts }
-});
-
-pub(crate) struct Discarded {
-    pub(crate) registry: Registry,
-    counts: [Counter; DerivedData::ALL.len()],
-}
+static DISCARDS: LazyLock<[Counter; DerivedData::ALL.len()]> = LazyLock::new(Default::default);
 
 impl DerivedData {
     pub(crate) const ALL: [Self; 3] = [Self::Books, Self::Indexes, Self::Snapshot];
@@ -75,17 +65,12 @@ impl DerivedData {
         }
     }
 
-    fn register(self) -> Counter {
-        counter!(
-            description: "Times that faulty or missing derived data was discarded, to be built \
-                          again",
-            "stampede_storage_derived_data_discarded_total",
-            "data" => self.name(),
-        )
+    pub(crate) fn discards(self) -> &'static Counter {
+        &DISCARDS[self as usize]
     }
 
     pub(super) fn report_discarded(self, cause: &str) {
-        DISCARDED.counts[self as usize].increment(1);
+        self.discards().add(1);
         tracing::warn!(
             event = "derived_data_discarded",
             data = self.name(),

@@ -109,7 +109,7 @@ impl<N: LedgerNode> Issuance<N> {
                 self.calls.stock_exhausted.add(1);
             }
             Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded => {
-                self.calls.quota_exceeded.increment(1);
+                self.calls.quota_exceeded.add(1);
             }
             _ => {}
         }

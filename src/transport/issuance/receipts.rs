@@ -272,7 +272,7 @@ impl<N: LedgerNode> ReceiptService for Issuance<N> {
         let redeemed = async {
             let redeemed = self.handler.redeem(request.get_ref(), &rights, within).await;
             if redeemed.as_ref().is_err_and(|failure| failure.reason == Reason::ReceiptConflict) {
-                self.calls.receipt_conflicts.increment(1);
+                self.calls.receipt_conflicts.add(1);
             }
             Ok(Response::new(redeemed?))
         };

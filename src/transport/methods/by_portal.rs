@@ -5,9 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use metrics::{Counter, counter};
 use parking_lot::Mutex;
-use stampede_base::metrics::Registry;
+use stampede_base::metrics::publish::Page;
 use stampede_domain::portal::PortalName;
 
 use crate::limits;
@@ -15,7 +14,7 @@ use crate::limits;
 /// The label value shared by all portals that do not have their own.
 pub const OTHER: &str = "_other";
 
-/// The new orders of one request, by outcome.
+/// New orders, by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct OrderCounts {
     /// Orders that reached the ledger, whatever it decided.
@@ -25,57 +24,26 @@ pub struct OrderCounts {
     pub over_account_limit: u64,
 }
 
-#[derive(Debug)]
-struct OrderCounters {
-    admitted: Counter,
-    shed: Counter,
-    over_portal_limit: Counter,
-    over_account_limit: Counter,
-}
-
-impl OrderCounters {
-    fn register(registry: &Registry, portal: &str) -> Self {
-        let refusals = |limit: &'static str| {
-            counter!(
-                description: "New orders that a quota refused, by its limit",
-                "stampede_portal_quota_refusals_total",
-                "portal" => portal.to_owned(),
-                "limit" => limit,
-            )
-        };
-
-        registry.register(|| Self {
-            admitted: counter!(
-                description: "New orders that reached the ledger, in calls, batches and streams",
-                "stampede_portal_orders_admitted_total",
-                "portal" => portal.to_owned(),
-            ),
-            shed: counter!(
-                description: "New orders shed because of overload; a portal's batch that is shed \
-                              unread counts as one",
-                "stampede_portal_orders_shed_total",
-                "portal" => portal.to_owned(),
-            ),
-            over_portal_limit: refusals("portal"),
-            over_account_limit: refusals("account"),
-        })
+impl OrderCounts {
+    const fn add(&mut self, more: Self) {
+        self.admitted += more.admitted;
+        self.shed += more.shed;
+        self.over_portal_limit += more.over_portal_limit;
+        self.over_account_limit += more.over_account_limit;
     }
 }
 
 #[derive(Debug)]
 pub struct PortalCounters {
-    pub(crate) registry: Registry,
     /// Always has [`PortalName::NONE`].
-    labelled: Mutex<BTreeMap<PortalName, OrderCounters>>,
-    other: OrderCounters,
+    labelled: Mutex<BTreeMap<PortalName, OrderCounts>>,
+    other: Mutex<OrderCounts>,
 }
 
 impl Default for PortalCounters {
     fn default() -> Self {
-        let registry = Registry::default();
-        let unnamed = OrderCounters::register(&registry, PortalName::NONE.as_str());
-        let other = OrderCounters::register(&registry, OTHER);
-        Self { registry, labelled: Mutex::new([(PortalName::NONE, unnamed)].into()), other }
+        let unnamed = (PortalName::NONE, OrderCounts::default());
+        Self { labelled: Mutex::new([unnamed].into()), other: Mutex::default() }
     }
 }
 
@@ -88,14 +56,44 @@ impl PortalCounters {
         // The comparison is `<=` because the entry `_none` does not count towards the limit.
         let has_label =
             labelled.len() <= limits::PORTAL_LABELS_MAX || labelled.contains_key(&portal);
-        let register = || OrderCounters::register(&self.registry, portal.as_str());
-        let counters: &OrderCounters =
-            if has_label { labelled.entry(portal).or_insert_with(register) } else { &self.other };
+        if has_label {
+            labelled.entry(portal).or_default().add(more);
+        } else {
+            self.other.lock().add(more);
+        }
+    }
 
-        counters.admitted.increment(more.admitted);
-        counters.shed.increment(more.shed);
-        counters.over_portal_limit.increment(more.over_portal_limit);
-        counters.over_account_limit.increment(more.over_account_limit);
+    pub(crate) fn publish(&self, page: &mut Page) {
+        let labelled = self.labelled.lock().clone();
+        let other = *self.other.lock();
+        let all = || {
+            let own = labelled.iter().map(|(portal, counts)| (portal.as_str(), *counts));
+            own.chain([(OTHER, other)]).map(|(portal, counts)| (("portal", portal), counts))
+        };
+
+        page.counters(
+            "stampede_portal_orders_admitted_total",
+            "New orders that reached the ledger, in calls, batches and streams",
+            all().map(|(portal, counts)| ([portal], counts.admitted)),
+        );
+        page.counters(
+            "stampede_portal_orders_shed_total",
+            "New orders shed because of overload; a portal's batch that is shed unread counts as \
+             one",
+            all().map(|(portal, counts)| ([portal], counts.shed)),
+        );
+
+        let refusals = all().flat_map(|(portal, counts)| {
+            [
+                ([portal, ("limit", "portal")], counts.over_portal_limit),
+                ([portal, ("limit", "account")], counts.over_account_limit),
+            ]
+        });
+        page.counters(
+            "stampede_portal_quota_refusals_total",
+            "New orders that a quota refused, by its limit",
+            refusals,
+        );
     }
 
     /// Returns the portals that have their own label value.
@@ -106,8 +104,6 @@ impl PortalCounters {
 
 #[cfg(test)]
 mod tests {
-    use stampede_base::metrics::publish::Page;
-
     use super::*;
 
     #[test]
@@ -121,7 +117,7 @@ mod tests {
         counters.add(None, one);
 
         assert_eq!(counters.labelled().len(), limits::PORTAL_LABELS_MAX + 1);
-        let page = Page::render(|page| counters.registry.publish(page));
+        let page = Page::render(|page| counters.publish(page));
         for (portal, shed) in [("p0", 2), ("_none", 1), (OTHER, 5)] {
             let line = format!("shed_total{{portal=\"{portal}\"}} {shed}\n");
             assert!(page.contains(&line), "{page}");

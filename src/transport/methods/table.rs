@@ -7,14 +7,14 @@ use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
-use stampede_base::metrics::{Counter, Registry};
+use stampede_base::metrics::Counter;
 use stampede_domain::Role::{Auditor, Clerk, Drill, Gateway, Operator, Portal, Sealer, Verifier};
 use stampede_proto::admin::LoadSample;
 
 use super::Allowed::{self, Anyone, Public, Roles};
 use super::CallKind::{self, Batch, Confirmation, NewOrder, Read, Stamping, Stream};
 use super::{Method, Streams, admin, client, peer};
-use crate::metrics::{MethodCalls, register_quota_exceeded, register_receipt_conflicts};
+use crate::metrics::MethodCalls;
 
 const ADMIN: Allowed = Roles(&[]);
 const OPERATOR: Allowed = Roles(&[Operator]);
@@ -47,32 +47,29 @@ macro_rules! methods {
             /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
             pub stock_exhausted: Counter,
             /// Unary orders that a quota refused. The availability SLI subtracts these too.
-            pub(crate) quota_exceeded: metrics::Counter,
+            pub(crate) quota_exceeded: Counter,
             pub portals: super::by_portal::PortalCounters,
             /// Connections to the client port that were closed at the connection limit.
             pub client_connections_turned_away: Counter,
             /// Genuine recovery receipts that the ledger contradicts.
-            pub(crate) receipt_conflicts: metrics::Counter,
+            pub(crate) receipt_conflicts: Counter,
             /// The history in the console's charts, oldest first.
             pub recent_load: Mutex<VecDeque<LoadSample>>,
             of_drills: OnceLock<Arc<Self>>,
-            pub(crate) registry: Registry,
         }
 
         impl CallMetrics {
             #[must_use]
             pub fn new() -> Arc<Self> {
-                let registry = Registry::default();
                 Arc::new(Self {
                     $( $( $field: MethodCalls::new($service, $method.name, $method.streams.label()), )* )*
                     stock_exhausted: Counter::default(),
-                    quota_exceeded: registry.register(register_quota_exceeded),
+                    quota_exceeded: Counter::default(),
                     portals: Default::default(),
                     client_connections_turned_away: Counter::default(),
-                    receipt_conflicts: registry.register(register_receipt_conflicts),
+                    receipt_conflicts: Counter::default(),
                     recent_load: Mutex::default(),
                     of_drills: OnceLock::new(),
-                    registry,
                 })
             }
 

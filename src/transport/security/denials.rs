@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use stampede_base::metrics::Counter;
 use stampede_base::metrics::publish::Page;
-use stampede_base::metrics::{Counter, Registry};
 
 use crate::errors::repeats::Repeats;
 use crate::errors::{Failure, Reason};
@@ -35,43 +35,19 @@ impl Denial {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Denials {
     counts: [Counter; Denial::ALL.len()],
     /// Calls that were served although they would be denied if TLS and roles were required.
     pub unprotected_calls: Counter,
     /// Exports that were served although the audit trail could not record them.
-    pub(crate) unrecorded_exports: metrics::Counter,
-    registry: Registry,
+    pub(crate) unrecorded_exports: Counter,
     /// The budget of log lines for callers with unknown credentials. Valid credentials have a
     /// separate budget, and so do revoked or expired credentials, so that one kind cannot crowd out
     /// another.
     unknown: Allowance,
     known: Allowance,
     ended: Allowance,
-}
-
-impl Default for Denials {
-    fn default() -> Self {
-        let registry = Registry::default();
-        let unrecorded_exports = registry.register(|| {
-            metrics::counter!(
-                description: "Exports and backups that were served although no leader recorded \
-                              them in the audit trail",
-                "stampede_exports_not_recorded_total",
-            )
-        });
-
-        Self {
-            counts: Default::default(),
-            unprotected_calls: Counter::default(),
-            unrecorded_exports,
-            registry,
-            unknown: Allowance::default(),
-            known: Allowance::default(),
-            ended: Allowance::default(),
-        }
-    }
 }
 
 /// Bounds the log lines, however many callers are denied.
@@ -151,5 +127,9 @@ pub fn publish_denials(page: &mut Page, denials: &Denials) {
         "gRPC calls that were served in plaintext or without credentials",
         denials.unprotected_calls.get(),
     );
-    denials.registry.publish(page);
+    page.counter(
+        "stampede_exports_not_recorded_total",
+        "Exports and backups that were served although no leader recorded them in the audit trail",
+        denials.unrecorded_exports.get(),
+    );
 }

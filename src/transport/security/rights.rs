@@ -178,7 +178,7 @@ impl Rights {
 
     fn log_unrecorded(&self, export: Export) {
         let Some(identified) = &self.0 else { return };
-        identified.policy.denials.unrecorded_exports.increment(1);
+        identified.policy.denials.unrecorded_exports.add(1);
         tracing::error!(
             event = "export_not_recorded",
             request = export.request(),
