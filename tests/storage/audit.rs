@@ -11,6 +11,7 @@ use stampede_storage::{
     StorageError, keys,
 };
 
+use crate::snapshot::receive;
 use crate::support::{Twin, assert_sound, entries, open_ledger, position};
 
 fn history(ledger: &RocksLedger) -> Result<Vec<Vec<u8>>, StorageError> {
@@ -84,12 +85,7 @@ async fn audit_trail_survives_restart_and_snapshot_install() {
 
     let (_, snapshot) = ledger.build_snapshot().await.unwrap();
     let other = ledger_in(other_dir.path(), 3, 10).await;
-    let mut receiver = other.receive_snapshot(snapshot.manifest().clone()).unwrap();
-    let mut chunks = snapshot.chunks();
-    while let Some(chunk) = tokio_stream::StreamExt::next(&mut chunks).await {
-        receiver.write(chunk.unwrap()).await.unwrap();
-    }
-    other.install_snapshot(receiver.finish().await.unwrap()).await.unwrap();
+    other.install_snapshot(receive(&snapshot, &other).await).await.unwrap();
     assert_eq!(history(&other).unwrap(), records);
     assert_sound(&other);
     let rest = entries(3, 125)[120..].to_vec();

@@ -11,8 +11,8 @@ use stampede_storage::{
     CommittedEntry, DataDir, EntryBody, LedgerMeta, LedgerStore, LogState, LogStore, LogWrite,
     MemoryBudget, RocksLedger, RocksLog,
 };
-use tokio_stream::StreamExt;
 
+use crate::snapshot::receive;
 use crate::start::assert_starts_behind_a_snapshot;
 use crate::support::{Twin, append, assert_sound, entries, open_ledger, position, write};
 
@@ -94,13 +94,7 @@ async fn outdate_a_snapshot(ledger: &RocksLedger) {
 async fn install(dir: &Path, target: &RocksLedger) {
     let source = open_ledger(&source_dir(dir)).unwrap();
     let (_, snapshot) = source.current_snapshot().unwrap();
-    let mut receiver = target.receive_snapshot(snapshot.manifest().clone()).unwrap();
-    let mut chunks = snapshot.chunks();
-    while let Some(chunk) = chunks.next().await {
-        receiver.write(chunk.unwrap()).await.unwrap();
-    }
-    let received = receiver.finish().await.unwrap();
-    target.install_snapshot(received).await.unwrap();
+    target.install_snapshot(receive(&snapshot, target).await).await.unwrap();
 }
 
 async fn prepare(dir: &Path, point: &str) {
@@ -250,7 +244,10 @@ async fn ledger_holds(dir: &Path, count: usize, snapshots: &[usize]) {
     let current = ledger.current_snapshot().map(|(meta, _)| meta);
     assert_eq!(current, snapshots.last().map(|count| Twin::of(&all[..*count]).meta));
     let expected: Vec<_> = snapshots.iter().map(|count| format!("{}-1", count - 1)).collect();
-    assert_eq!((names(dir, "ledger").len(), names(dir, "snapshots")), (2, expected));
+    let mut kept = names(dir, "snapshots");
+    // The tables of an interrupted transfer stay for the next attempt.
+    kept.retain(|name| name != "incoming-tables");
+    assert_eq!((names(dir, "ledger").len(), kept), (2, expected));
 
     ledger.build_snapshot().await.unwrap();
     ledger.apply(all[count..].to_vec()).await.unwrap();

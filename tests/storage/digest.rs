@@ -6,8 +6,8 @@ use rocksdb::IteratorMode;
 use stampede_storage::codec::{decode_meta, encode_meta};
 use stampede_storage::keys::{self, Table};
 use stampede_storage::{LedgerStore, RocksLedger};
-use tokio_stream::StreamExt;
 
+use crate::snapshot::receive;
 use crate::support::{Twin, assert_sound, entries, open_database, open_ledger};
 
 /// Field 1000 with the value 1.
@@ -30,12 +30,7 @@ fn add_unknown_fields(dir: &Path) {
 
 async fn install_copy(from: &RocksLedger, to: &RocksLedger) {
     let (_, snapshot) = from.build_snapshot().await.unwrap();
-    let mut receiver = to.receive_snapshot(snapshot.manifest().clone()).unwrap();
-    let mut chunks = snapshot.chunks();
-    while let Some(chunk) = chunks.next().await {
-        receiver.write(chunk.unwrap()).await.unwrap();
-    }
-    to.install_snapshot(receiver.finish().await.unwrap()).await.unwrap();
+    to.install_snapshot(receive(&snapshot, to).await).await.unwrap();
 }
 
 #[tokio::test]

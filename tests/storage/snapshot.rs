@@ -12,6 +12,7 @@ use stampede_storage::{
 };
 use tempfile::TempDir;
 use tokio_stream::StreamExt;
+use tokio_stream::wrappers::ReceiverStream;
 
 use crate::audit::raise_level;
 use crate::support::{Twin, assert_sound, entries, files_with, open_ledger, order_id};
@@ -29,14 +30,31 @@ async fn transfer(
     to: &RocksLedger,
     mut alter: impl FnMut(usize, Vec<u8>) -> Vec<u8>,
 ) -> Result<RocksSnapshot, StorageError> {
-    let mut receiver = to.receive_snapshot(from.manifest().clone())?;
-    let mut chunks = from.chunks();
+    let mut receiver = to.resume_snapshot(from.manifest().clone()).await?;
+    let missing: Vec<_> = receiver.missing_files().map(|file| file.name.clone()).collect();
+    let mut chunks = from.chunks_of(&missing);
     let mut number = 0;
     while let Some(chunk) = chunks.next().await {
         receiver.write(alter(number, chunk?.to_vec()).into()).await?;
         number += 1;
     }
     receiver.finish().await
+}
+
+pub(crate) async fn receive(from: &RocksSnapshot, to: &RocksLedger) -> RocksSnapshot {
+    transfer(from, to, |_, chunk| chunk).await.unwrap()
+}
+
+pub(crate) fn all_chunks(
+    snapshot: &RocksSnapshot,
+) -> ReceiverStream<Result<bytes::Bytes, StorageError>> {
+    let files: Vec<_> = snapshot.manifest().files.iter().map(|file| file.name.clone()).collect();
+    snapshot.chunks_of(&files)
+}
+
+/// Waits until the ledger in `dir` keeps nothing of a transfer but the cache of complete tables.
+async fn until_transfer_is_removed(dir: &Path) {
+    wait_until(|| names(&dir.join("snapshots")) == ["incoming-tables"]).await;
 }
 
 pub(crate) fn names(dir: &Path) -> Vec<String> {
@@ -54,7 +72,7 @@ async fn installed_snapshot_replaces_ledger_and_applies_continue() {
     let (target_dir, target) = ledger_with(20).await;
     let (meta, snapshot) = source.build_snapshot().await.unwrap();
     let before = target.view();
-    let received = transfer(&snapshot, &target, |_, chunk| chunk).await.unwrap();
+    let received = receive(&snapshot, &target).await;
     assert_eq!(target.install_snapshot(received).await.unwrap(), meta);
     assert_eq!(target.meta(), Twin::of(&entries(5, 100)).meta);
     assert_sound(&target);
@@ -96,11 +114,11 @@ async fn newest_snapshot_survives_restart() {
 #[tokio::test]
 async fn bit_flip_in_transit_is_rejected_and_cleaned_up() {
     let (_source_dir, source) = ledger_with(100).await;
-    let (target_dir, target) = ledger_with(20).await;
     let (_, snapshot) = source.build_snapshot().await.unwrap();
     // Each is smaller than a chunk here; an empty one has none.
     let chunks = snapshot.manifest().files.iter().filter(|file| file.size_bytes > 0).count();
     for damaged in 0..chunks {
+        let (target_dir, target) = ledger_with(20).await;
         let flip = |number, mut chunk: Vec<u8>| {
             if number == damaged {
                 let middle = chunk.len() / 2;
@@ -110,8 +128,8 @@ async fn bit_flip_in_transit_is_rejected_and_cleaned_up() {
         };
         let error = transfer(&snapshot, &target, flip).await.err().expect("must be refused");
         assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
+        until_transfer_is_removed(target_dir.path()).await;
     }
-    wait_until(|| names(&target_dir.path().join("snapshots")).is_empty()).await;
 }
 
 #[tokio::test]
@@ -150,7 +168,7 @@ async fn sender_detects_corrupt_files() {
         let (_, snapshot) = source.build_snapshot().await.unwrap();
         let snapshot_dir = dir.path().join("snapshots").join(snapshot.name());
         damage(&files_with(&snapshot_dir, "sst")[0]);
-        let chunks: Vec<_> = snapshot.chunks().collect().await;
+        let chunks: Vec<_> = all_chunks(&snapshot).collect().await;
         assert!(
             matches!(chunks.last(), Some(Err(StorageError::Corrupt { .. }))),
             "{:?}",
@@ -160,7 +178,7 @@ async fn sender_detects_corrupt_files() {
 }
 
 #[tokio::test]
-async fn sender_detects_lost_record_before_last_chunk() {
+async fn verification_detects_a_lost_record() {
     let (dir, source) = ledger_with(100).await;
     drop(source);
     let mut options = rocksdb::Options::default();
@@ -172,12 +190,11 @@ async fn sender_detects_lost_record_before_last_chunk() {
     let (_, snapshot) = open_ledger(dir.path()).unwrap().build_snapshot().await.unwrap();
     let files = || names(&dir.path().join("snapshots").join(snapshot.name()));
     let before = files();
-    let chunks: Vec<_> = snapshot.chunks().collect().await;
+    let verified = snapshot.verify();
     assert!(
-        matches!(chunks.last(), Some(Err(StorageError::Corrupt { cause, .. })) if cause.contains("the records hash to"))
+        matches!(&verified, Err(StorageError::Corrupt { cause, .. }) if cause.contains("the records hash to")),
+        "{verified:?}"
     );
-    let sent_bytes: u64 = chunks.iter().flatten().map(|chunk| chunk.len() as u64).sum();
-    assert!(sent_bytes < snapshot.manifest().files.iter().map(|file| file.size_bytes).sum::<u64>());
     assert_eq!(files(), before, "verifying the digest writes nothing");
 }
 
@@ -188,8 +205,8 @@ async fn snapshot_with_wrong_digest_is_rejected() {
     let (_, snapshot) = source.build_snapshot().await.unwrap();
     let mut manifest: SnapshotManifest = snapshot.manifest().clone();
     manifest.meta.as_mut().unwrap().digest = vec![7; 32].into();
-    let mut receiver = target.receive_snapshot(manifest).unwrap();
-    let mut chunks = snapshot.chunks();
+    let mut receiver = target.resume_snapshot(manifest).await.unwrap();
+    let mut chunks = all_chunks(&snapshot);
     while let Some(chunk) = chunks.next().await {
         receiver.write(chunk.unwrap()).await.unwrap();
     }
@@ -206,20 +223,20 @@ async fn manifest_path_traversal_is_rejected() {
         let mut manifest = snapshot.manifest().clone();
         manifest.files.truncate(1);
         manifest.files[0].name = name.to_owned();
-        assert!(source.receive_snapshot(manifest).is_err(), "{name}");
+        assert!(source.resume_snapshot(manifest).await.is_err(), "{name}");
     }
 }
 
 #[tokio::test]
-async fn aborted_transfer_leaves_no_files() {
+async fn aborted_transfer_leaves_only_the_cache() {
     let (_source_dir, source) = ledger_with(30).await;
     let (target_dir, target) = ledger_with(5).await;
     let (_, snapshot) = source.build_snapshot().await.unwrap();
-    let mut receiver = target.receive_snapshot(snapshot.manifest().clone()).unwrap();
-    receiver.write(snapshot.chunks().next().await.unwrap().unwrap()).await.unwrap();
+    let mut receiver = target.resume_snapshot(snapshot.manifest().clone()).await.unwrap();
+    receiver.write(all_chunks(&snapshot).next().await.unwrap().unwrap()).await.unwrap();
     assert!(receiver.finish().await.is_err());
-    drop(target.receive_snapshot(snapshot.manifest().clone()).unwrap());
-    wait_until(|| names(&target_dir.path().join("snapshots")).is_empty()).await;
+    drop(target.resume_snapshot(snapshot.manifest().clone()).await.unwrap());
+    until_transfer_is_removed(target_dir.path()).await;
 }
 
 #[tokio::test]
@@ -237,7 +254,7 @@ async fn newest_snapshot_and_those_in_use_are_kept() {
     wait_until(|| names(&dir.path().join("snapshots")) == ["12-1", "9-1"]).await;
     let bytes: u64 = oldest.manifest().files.iter().map(|file| file.size_bytes).sum();
     let mut sent = 0;
-    let mut chunks = oldest.chunks();
+    let mut chunks = all_chunks(&oldest);
     while let Some(chunk) = chunks.next().await {
         let chunk = chunk.unwrap();
         assert!(chunk.len() <= limits::SNAPSHOT_CHUNK_BYTES);
@@ -255,7 +272,7 @@ async fn slow_build_does_not_replace_newer_install() {
     let (target_dir, target) = ledger_with(50).await;
     let (meta, snapshot) = source.build_snapshot().await.unwrap();
     let building = target.build_snapshot();
-    let received = transfer(&snapshot, &target, |_, chunk| chunk).await.unwrap();
+    let received = receive(&snapshot, &target).await;
     target.install_snapshot(received).await.unwrap();
     assert_eq!(building.await.unwrap().0, Twin::of(&entries(5, 50)).meta);
     assert_eq!(target.current_snapshot().unwrap().0, meta);
@@ -274,7 +291,7 @@ async fn install_keeps_old_generation_for_readers() {
             .await
             .unwrap();
         let (_, snapshot) = source.build_snapshot().await.unwrap();
-        let received = transfer(&snapshot, &target, |_, chunk| chunk).await.unwrap();
+        let received = receive(&snapshot, &target).await;
         target.install_snapshot(received).await.unwrap();
     }
     wait_until(|| names(&target_dir.path().join("ledger")) == ["1", "3", "CURRENT"]).await;
@@ -295,7 +312,11 @@ async fn snapshot_in_unsupported_format_is_rejected() {
     let expected = StorageError::Unusable(
         "the snapshot has format 11, but this program supports only formats 3 to 10".to_owned(),
     );
-    assert_eq!(ledger.receive_snapshot(newer.clone()).err(), Some(expected.clone()), "from a peer");
+    assert_eq!(
+        ledger.resume_snapshot(newer.clone()).await.err(),
+        Some(expected.clone()),
+        "from a peer"
+    );
     drop(ledger);
     let manifest = dir.path().join("snapshots").join(snapshot.name()).join("stampede-manifest");
     fs::write(manifest, newer.encode_to_vec()).unwrap();

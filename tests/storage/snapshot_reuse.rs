@@ -189,10 +189,6 @@ async fn snapshot_larger_than_the_disk_is_refused_before_its_first_byte() {
     let (_dir, ledger) = ledger_with(20).await;
     let mut manifest = next_snapshot(&ledger).await.manifest().clone();
     manifest.files[0].size_bytes = u64::MAX;
-    for receiver in
-        [ledger.receive_snapshot(manifest.clone()), ledger.resume_snapshot(manifest).await]
-    {
-        let error = receiver.err().unwrap().to_string();
-        assert!(error.contains("of disk space") && error.contains("enlarge the disk"), "{error}");
-    }
+    let error = ledger.resume_snapshot(manifest).await.err().unwrap().to_string();
+    assert!(error.contains("of disk space") && error.contains("enlarge the disk"), "{error}");
 }

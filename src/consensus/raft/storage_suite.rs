@@ -102,8 +102,9 @@ impl RaftStateMachine<Config> for Gapless<Machine> {
         sent: RocksSnapshot,
     ) -> io::Result<()> {
         let (machine, ledger) = &mut self.0;
-        let mut receiver = ledger.receive_snapshot(sent.manifest().clone()).unwrap();
-        let mut chunks = sent.chunks();
+        let mut receiver = ledger.resume_snapshot(sent.manifest().clone()).await.unwrap();
+        let missing: Vec<_> = receiver.missing_files().map(|file| file.name.clone()).collect();
+        let mut chunks = sent.chunks_of(&missing);
         while let Some(chunk) = chunks.next().await {
             receiver.write(chunk.unwrap()).await.unwrap();
         }

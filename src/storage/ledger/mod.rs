@@ -68,7 +68,7 @@ use parking_lot::Mutex;
 pub use refunds_due::{DueTotal, RefundsDue};
 pub use scan::LedgerScan;
 pub(super) use scan::digest_of_checkpoint;
-use snapshot::{RocksSnapshot, SnapshotReceiver, Snapshots};
+use snapshot::{RocksSnapshot, Snapshots};
 use stampede_domain::{DrillId, FeatureLevel, LedgerTime, Reply};
 use tokio::sync::oneshot;
 pub(super) use verify::verify_closed;
@@ -85,7 +85,6 @@ use super::{
     StoreDiagnostics, StoreStats,
 };
 use crate::limits;
-use crate::proto::SnapshotManifest;
 
 type RecentDigests = Arc<Mutex<VecDeque<(u64, StateDigest)>>>;
 
@@ -209,17 +208,6 @@ impl RocksLedger {
     #[must_use]
     pub fn report(&self) -> StoreDiagnostics {
         StoreDiagnostics::collect(self.shared.published.load().database())
-    }
-
-    /// Starts receiving a snapshot from a peer.
-    ///
-    /// # Errors
-    /// The manifest is invalid, or the directory cannot be written.
-    pub fn receive_snapshot(
-        &self,
-        manifest: SnapshotManifest,
-    ) -> Result<SnapshotReceiver, StorageError> {
-        self.shared.snapshots.receive(manifest)
     }
 
     /// Captures the state at the time of the call.

@@ -11,9 +11,8 @@ use stampede_domain::{
     Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Rupiah, StampNumber,
 };
 use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table, in_ledger};
-use stampede_storage::{DataDir, LedgerStore, RocksLedger, RocksSnapshot, crash_point};
+use stampede_storage::{DataDir, LedgerStore, RocksLedger, crash_point};
 use tempfile::TempDir;
-use tokio_stream::StreamExt;
 
 use crate::audit::raise_level;
 use crate::log_repair::contents;
@@ -159,16 +158,6 @@ impl Stopped {
 }
 
 /// Receives a snapshot as a node does, from a sender that does not check the records.
-pub(super) async fn receive(snapshot: &RocksSnapshot, target: &RocksLedger) -> RocksSnapshot {
-    let mut receiver = target.resume_snapshot(snapshot.manifest().clone()).await.unwrap();
-    let missing: Vec<_> = receiver.missing_files().map(|file| file.name.clone()).collect();
-    let mut chunks = snapshot.chunks_of(&missing);
-    while let Some(chunk) = chunks.next().await {
-        receiver.write(chunk.unwrap()).await.unwrap();
-    }
-    receiver.finish().await.unwrap()
-}
-
 #[tokio::test]
 async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
     let node = Stopped::new().await;

@@ -73,7 +73,9 @@ async fn transfer_and_backup_fail_alone_when_the_folder_is_deleted() {
     assert!(pin().await.unwrap().unwrap().read("CURRENT", 0, 1).unwrap().is_some());
 
     ledger.apply(entries(5, 30).split_off(20)).await.unwrap();
-    assert!(is_lost_copy(&snapshot.chunks().next().await.unwrap().unwrap_err()));
+    assert!(is_lost_copy(
+        &crate::snapshot::all_chunks(&snapshot).next().await.unwrap().unwrap_err()
+    ));
     until_snapshot_is_intact(&ledger).await;
     assert_eq!(ledger.current_snapshot().unwrap().0, ledger.meta());
 }

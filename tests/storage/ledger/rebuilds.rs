@@ -8,11 +8,10 @@ use stampede_domain::{
 use stampede_storage::keys::{self, Table};
 use stampede_storage::ledger::is_lost_copy;
 use stampede_storage::{LedgerStore, StorageError};
-use tokio_stream::StreamExt;
 
-use super::index_repair::{CHANGE, Damage, INDEXES, LOSE, Stopped, receive};
+use super::index_repair::{CHANGE, Damage, INDEXES, LOSE, Stopped};
 use super::lost_snapshots::until_snapshot_is_intact;
-use crate::snapshot::{ledger_with, wait_until};
+use crate::snapshot::{ledger_with, receive, wait_until};
 use crate::support::{
     assert_sound, document, entry, order_id, payment_name, place_order, record_payment,
     stamp_document,
@@ -121,11 +120,8 @@ async fn receiver_and_sender_of_a_snapshot_with_a_faulty_index_are_repaired() {
         assert_sound(&target);
         until_snapshot_is_intact(&target).await;
 
-        // Earlier releases cannot rebuild an index, so their sender checks it.
-        let chunks: Vec<_> = snapshot.chunks().collect().await;
         let error = snapshot.verify().expect_err("the sender finds its own copy faulty");
         assert!(is_lost_copy(&error), "{error}");
-        assert_eq!(chunks.last(), Some(&Err(error)));
         until_snapshot_is_intact(&source).await;
         assert_sound(&source);
     }

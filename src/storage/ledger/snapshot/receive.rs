@@ -19,8 +19,8 @@ use crate::proto::{SnapshotFile, SnapshotManifest};
 use crate::{DiskStats, RocksLedger, StorageError, crash_point, limits};
 
 impl RocksLedger {
-    /// Like [`Self::receive_snapshot`], but expects only [`SnapshotReceiver::missing_files`], and
-    /// keeps each complete table for the next attempt.
+    /// Starts receiving a snapshot from a peer. It expects only
+    /// [`SnapshotReceiver::missing_files`], and keeps each complete table for the next attempt.
     ///
     /// # Errors
     /// The manifest is invalid, the disk lacks space, or the directory cannot be written.
@@ -53,15 +53,6 @@ impl RocksLedger {
 }
 
 impl Snapshots {
-    pub(crate) fn receive(
-        &self,
-        manifest: SnapshotManifest,
-    ) -> Result<SnapshotReceiver, StorageError> {
-        let snapshot = self.create_incoming(manifest)?;
-        let missing = snapshot.manifest().files.clone().into();
-        SnapshotReceiver::start(Transfer { snapshot, missing, open: None, received: None })
-    }
-
     fn resume(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
         let snapshot = self.create_incoming(manifest)?;
         let missing = self.received.link_into(&snapshot, self.newest().as_ref())?.into();
@@ -69,7 +60,7 @@ impl Snapshots {
             snapshot,
             missing,
             open: None,
-            received: Some(Arc::clone(&self.received)),
+            received: Arc::clone(&self.received),
         })
     }
 
@@ -138,8 +129,7 @@ struct Transfer {
     /// The files that have yet to arrive. The next byte belongs to the first file.
     missing: VecDeque<SnapshotFile>,
     open: Option<IncomingFile>,
-    /// `None` if the sender cannot resume.
-    received: Option<Arc<ReceivedTables>>,
+    received: Arc<ReceivedTables>,
 }
 
 struct IncomingFile {
@@ -184,8 +174,8 @@ impl Transfer {
         // This check also rejects a chunk that spans two files, because the first file is then too
         // long.
         verify_and_sync(&incoming, &expected)?;
-        if let Some(received) = self.received.as_ref().filter(|_| is_table(&expected)) {
-            received.keep(&expected, &self.snapshot.dir())?;
+        if is_table(&expected) {
+            self.received.keep(&expected, &self.snapshot.dir())?;
         }
         self.missing.pop_front();
         self.create_empty_files()

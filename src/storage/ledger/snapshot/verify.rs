@@ -51,7 +51,7 @@ impl RocksSnapshot {
 
     /// Verifies the records and the indexes. This finds damage from before the snapshot was built,
     /// which the hashes of the files cannot reveal.
-    pub(super) fn verify_records(&self) -> Result<(), StorageError> {
+    fn verify_records(&self) -> Result<(), StorageError> {
         let faults = self.examine_records()?;
         let Some(fault) = faults.first() else { return Ok(()) };
         let condition = &self.shared.condition;
