@@ -100,8 +100,8 @@ fn check(name: &'static str, is_ok: bool, detail: impl FnOnce() -> String) -> Ch
     Check { name, is_ok, detail: if is_ok { String::new() } else { detail() } }
 }
 
-/// Names of the [`readiness`] checks. A running node also has the check `fit`.
-pub const READINESS: [&str; 10] = [
+/// Names of the [`readiness`] checks.
+pub const READINESS: &[&str] = &[
     "started",
     "running",
     "initialized",
@@ -112,16 +112,11 @@ pub const READINESS: [&str; 10] = [
     "disk",
     "serial_key",
     "serving",
+    fitness::CHECK,
 ];
 
-/// Runs the [`READINESS`] checks in order, assuming that there is no repair and no fork.
-#[must_use]
-pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
-    readiness_with(status, &RepairReport::default(), &FitnessStatus::default(), lifecycle)
-}
-
 /// Runs the [`READINESS`] checks in order. A repair or a fork fails the check `ledger`.
-pub(crate) fn readiness_with(
+pub(crate) fn readiness(
     status: &NodeStatus,
     report: &RepairReport,
     fitness: &FitnessStatus,
@@ -187,6 +182,7 @@ pub(crate) fn readiness_with(
         check("serving", !status.draining && !lifecycle.is_stopping.load(Relaxed), || {
             "this node is being drained or stopped".to_owned()
         }),
+        fitness::check(fitness),
     ]
 }
 
@@ -277,7 +273,7 @@ pub mod tests {
     }
 
     fn failing(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<&'static str> {
-        readiness(status, lifecycle)
+        readiness(status, &RepairReport::default(), &FitnessStatus::default(), lifecycle)
             .into_iter()
             .filter(|check| !check.is_ok)
             .map(|check| check.name)
@@ -335,11 +331,10 @@ pub mod tests {
             (healthy(), RepairReport { fork, ..RepairReport::default() }, "the history has forked"),
             (differs, RepairReport { fork, ..in_repair(true, false) }, "the history has forked"),
         ] {
-            let failed: Vec<_> =
-                readiness_with(&status, &report, &FitnessStatus::default(), &lifecycle)
-                    .into_iter()
-                    .filter(|it| !it.is_ok)
-                    .collect();
+            let failed: Vec<_> = readiness(&status, &report, &FitnessStatus::default(), &lifecycle)
+                .into_iter()
+                .filter(|it| !it.is_ok)
+                .collect();
             assert!(
                 matches!(&failed[..], [Check { name: "ledger", detail, .. }] if detail.contains(why)),
                 "{failed:?}"
@@ -349,10 +344,15 @@ pub mod tests {
 
     #[test]
     fn readiness_names_match_checks_in_order() {
-        let names: Vec<&str> = readiness(&healthy(), &Lifecycle::default())
-            .into_iter()
-            .map(|check| check.name)
-            .collect();
+        let names: Vec<&str> = readiness(
+            &healthy(),
+            &RepairReport::default(),
+            &FitnessStatus::default(),
+            &Lifecycle::default(),
+        )
+        .into_iter()
+        .map(|check| check.name)
+        .collect();
         assert_eq!(names, READINESS);
     }
 }

@@ -38,7 +38,7 @@ use stampede_transport::{CallMetrics, OnStorageError};
 
 pub use self::runtimes::Runtimes;
 pub use self::security::{Reloaded, SecurityStats};
-use super::health::{Check, Lifecycle, fitness, readiness_with};
+use super::health::{Check, Lifecycle, readiness};
 use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;
 use super::storage_stats::StorageStatsCache;
@@ -149,10 +149,7 @@ impl<O: Observed> Metrics<O> {
     }
 
     fn checks_of(&self, status: &NodeStatus, repairs: &RepairReport) -> Vec<Check> {
-        let fitness = self.observed.fitness_status();
-        let mut checks = readiness_with(status, repairs, &fitness, &self.lifecycle);
-        checks.push(fitness::check(&fitness));
-        checks
+        readiness(status, repairs, &self.observed.fitness_status(), &self.lifecycle)
     }
 
     fn publish_node(&self, page: &mut Page, status: &NodeStatus, repairs: &RepairReport) {
