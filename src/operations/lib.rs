@@ -4,7 +4,7 @@
 //! `consensus`. Nothing here parses arguments or prints a result: that is left to `cli`.
 
 pub mod config;
-pub mod disk_floor;
+pub mod free_space;
 pub mod gateway_secrets;
 pub mod health;
 pub mod http;

@@ -34,12 +34,12 @@ pub const TIMING_SAMPLES_MIN: usize = 3;
 
 /// Default of `node.disk_floor`, the free space required to accept new orders. It covers a snapshot
 /// install and minutes of full-load payments for existing orders.
-pub const DISK_FLOOR_BYTES_DEFAULT: u64 = 1 << 30;
+pub const MINIMUM_FREE_SPACE_BYTES_DEFAULT: u64 = 1 << 30;
 /// The highest `node.disk_floor`. A larger value is taken to be a typo.
-pub const DISK_FLOOR_BYTES_MAX: u64 = 1 << 40;
+pub const MINIMUM_FREE_SPACE_BYTES_MAX: u64 = 1 << 40;
 /// Hysteresis: a low disk recovers once it has `minimum + minimum / divisor` bytes free. A
 /// short-lived table file then cannot make the node flap between rejecting and accepting orders.
-pub const DISK_FLOOR_HYSTERESIS_DIVISOR: u64 = 4;
+pub const MINIMUM_FREE_SPACE_HYSTERESIS_DIVISOR: u64 = 4;
 /// Polling interval for free disk space. Even a fast disk needs this long to fill a quarter of the
 /// default minimum free space.
 pub const DISK_SPACE_POLL_INTERVAL: Duration = Duration::from_millis(250);

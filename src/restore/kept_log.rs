@@ -150,7 +150,7 @@ fn electors(survivors: &Survivors, holder: &Survivor) -> Result<BTreeSet<u64>, F
         let is_old_copy = directories
             .all
             .iter()
-            .flat_map(|other| other.node.member_marks())
+            .flat_map(|other| other.node.progress_records())
             .filter(|mark| mark.node_id == node_id)
             .any(|mark| reveals_old_copy(mark, survivor.end(), &integrity.starts));
         if is_log_trusted

@@ -183,10 +183,10 @@ pub trait LogStore: Clone + Send + Sync + 'static {
 
     /// Returns the progress records that were saved last. A crash may lose the latest save, in
     /// which case this returns older records.
-    fn member_marks(&self) -> Vec<MemberMark>;
+    fn progress_records(&self) -> Vec<MemberMark>;
 
     /// Saves the progress records in the background, and returns at once.
-    fn save_member_marks(&self, members: Vec<MemberMark>);
+    fn save_progress_records(&self, members: Vec<MemberMark>);
 }
 
 /// A committed entry, to be applied.

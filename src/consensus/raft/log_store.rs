@@ -593,11 +593,11 @@ mod tests {
             unreachable!("these tests repair nothing")
         }
 
-        fn member_marks(&self) -> Vec<MemberMark> {
+        fn progress_records(&self) -> Vec<MemberMark> {
             Vec::new()
         }
 
-        fn save_member_marks(&self, _: Vec<MemberMark>) {}
+        fn save_progress_records(&self, _: Vec<MemberMark>) {}
     }
 
     const ENTRIES: u64 = limits::LOG_TAIL_ENTRIES_MAX as u64 + 500;

@@ -107,7 +107,7 @@ sections! {
         /// exits.
         /// If wrong: if too small, the node exits while orders are still unpaid. If larger than the
         /// disk, no order is ever accepted.
-        disk_floor: Size = bytes(limits::DISK_FLOOR_BYTES_DEFAULT, 0, limits::DISK_FLOOR_BYTES_MAX);
+        disk_floor: Size = bytes(limits::MINIMUM_FREE_SPACE_BYTES_DEFAULT, 0, limits::MINIMUM_FREE_SPACE_BYTES_MAX);
         /// Memory for the stores' caches and write buffers together. The process needs more than
         /// this, for requests in flight.
         /// If wrong: if too small, a large ledger is read from disk more often, and throughput

@@ -32,7 +32,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout_at};
 use super::protection::{Protection, SocketFile};
 use super::{RunningNode, Secrets, observe};
 use crate::config::{Config, LoadedConfig, Size};
-use crate::disk_floor::DiskFloor;
+use crate::free_space::FreeSpaceWatch;
 use crate::health::Lifecycle;
 use crate::http;
 use crate::limits::STATS_REFRESH_INTERVAL;
@@ -468,7 +468,7 @@ fn watch_disk_space(
 ) -> impl Future<Output = ()> + Send + use<> {
     let node = running.node.clone();
     let data = running.data.clone();
-    let watching = DiskFloor::new(minimum_free.bytes())
+    let watching = FreeSpaceWatch::new(minimum_free.bytes())
         .watch(move || data.disk_stats(), move |is_low| node.set_disk_low(is_low));
     async {
         tokio::select! {

@@ -245,11 +245,11 @@ impl LogStore for RocksLog {
             .map_err(io("write a file"))?
     }
 
-    fn member_marks(&self) -> Vec<MemberMark> {
+    fn progress_records(&self) -> Vec<MemberMark> {
         self.shared.mark.with(|mark| mark.members.clone())
     }
 
-    fn save_member_marks(&self, members: Vec<MemberMark>) {
+    fn save_progress_records(&self, members: Vec<MemberMark>) {
         self.shared.mark.with(|mark| mark.members = members);
     }
 }

@@ -61,7 +61,7 @@ struct ReadLog {
     committed_index: Option<u64>,
     error: Option<StorageError>,
     condition: LogCondition,
-    member_marks: Vec<MemberMark>,
+    progress_records: Vec<MemberMark>,
 }
 
 /// The directory stays locked until this is dropped.
@@ -72,7 +72,7 @@ pub struct StoppedNode {
     /// entries are still available. After any other error, only the applied entries are available.
     pub log_error: Option<StorageError>,
     log_condition: LogCondition,
-    member_marks: Vec<MemberMark>,
+    progress_records: Vec<MemberMark>,
     /// The audit records of the log entries that the ledger has not applied, whether or not they
     /// are committed.
     unapplied: Vec<Vec<u8>>,
@@ -144,7 +144,7 @@ impl StoppedNode {
             committed,
             log_error: log.error,
             log_condition: log.condition,
-            member_marks: log.member_marks,
+            progress_records: log.progress_records,
             unapplied,
             unapplied_orders,
             unapplied_payments,
@@ -161,8 +161,8 @@ impl StoppedNode {
 
     /// Returns the node's progress records, which say what it knows of the members' disks.
     #[must_use]
-    pub fn member_marks(&self) -> &[MemberMark] {
-        &self.member_marks
+    pub fn progress_records(&self) -> &[MemberMark] {
+        &self.progress_records
     }
 
     /// The index of the last entry, which may not be committed.
@@ -276,7 +276,7 @@ async fn read_log(data: &DataDir, ledger: &LedgerMeta) -> Result<ReadLog, Storag
         ));
     }
     let committed_index = committed.map(|committed| committed.index);
-    Ok(ReadLog { entries, committed_index, error, condition, member_marks: mark.members })
+    Ok(ReadLog { entries, committed_index, error, condition, progress_records: mark.members })
 }
 
 async fn read_entries(

@@ -365,11 +365,11 @@ impl LogStore for SimLog {
         Ok(())
     }
 
-    fn member_marks(&self) -> Vec<MemberMark> {
+    fn progress_records(&self) -> Vec<MemberMark> {
         self.lock().stored.marks.clone()
     }
 
-    fn save_member_marks(&self, members: Vec<MemberMark>) {
+    fn save_progress_records(&self, members: Vec<MemberMark>) {
         let mut disk = self.lock();
         if !self.is_dead(&disk) {
             disk.stored.marks = members;

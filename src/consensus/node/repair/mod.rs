@@ -54,7 +54,7 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     let ledger = ledger.clone();
     let has_entries = Box::new(move |entries: u64| has_entries(&log, &ledger, entries));
 
-    let marks = store.member_marks();
+    let marks = store.progress_records();
     let gate = Gate::new(run, repair, before.fork, before.given_up, marks, has_entries);
     Ok(Arc::new(gate))
 }

@@ -96,7 +96,7 @@ where
         gate.retain_member_records(|node_id| {
             Some(node_id) > newest_id || metrics.membership_config.get_node(&node_id).is_some()
         });
-        self.inner.log.store().save_member_marks(gate.member_records());
+        self.inner.log.store().save_progress_records(gate.member_records());
     }
 
     async fn halt_for(&self, fork: Fork) -> Result<(), StorageError> {

@@ -10,24 +10,27 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::limits;
 
 #[derive(Debug)]
-pub struct DiskFloor {
-    floor_bytes: u64,
+pub struct FreeSpaceWatch {
+    minimum_bytes: u64,
     is_low: bool,
 }
 
-impl DiskFloor {
+impl FreeSpaceWatch {
     #[must_use]
-    pub fn new(floor_bytes: u64) -> Self {
-        Self { floor_bytes, is_low: false }
+    pub fn new(minimum_bytes: u64) -> Self {
+        Self { minimum_bytes, is_low: false }
     }
 
     /// Returns whether the disk is low with `free_bytes` free. Once low, it stays low until free
     /// space exceeds the minimum by a margin.
     pub fn update(&mut self, free_bytes: u64) -> bool {
-        let margin =
-            if self.is_low { self.floor_bytes / limits::DISK_FLOOR_HYSTERESIS_DIVISOR } else { 0 };
+        let margin = if self.is_low {
+            self.minimum_bytes / limits::MINIMUM_FREE_SPACE_HYSTERESIS_DIVISOR
+        } else {
+            0
+        };
         // Free space equal to the minimum is enough.
-        self.is_low = free_bytes < self.floor_bytes.saturating_add(margin);
+        self.is_low = free_bytes < self.minimum_bytes.saturating_add(margin);
         self.is_low
     }
 
@@ -47,14 +50,13 @@ impl DiskFloor {
             // panic hook logs panics.
             let Ok(Ok(disk)) = tokio::task::spawn_blocking(move || read()).await else { continue };
             let was_low = self.is_low;
-            let floor_bytes = self.floor_bytes;
             let free_bytes = disk.free_bytes;
             match (was_low, self.update(free_bytes)) {
                 (false, true) => {
                     tracing::error!(
                         event = "disk_low",
                         free_bytes,
-                        floor_bytes,
+                        floor_bytes = self.minimum_bytes,
                         "free disk space is below node.disk_floor"
                     )
                 }
@@ -62,7 +64,7 @@ impl DiskFloor {
                     tracing::info!(
                         event = "disk_has_room",
                         free_bytes,
-                        floor_bytes,
+                        floor_bytes = self.minimum_bytes,
                         "free disk space has recovered"
                     )
                 }
@@ -77,11 +79,11 @@ impl DiskFloor {
 mod tests {
     use super::*;
 
-    const FLOOR: u64 = 1_000;
+    const MINIMUM: u64 = 1_000;
 
     #[test]
-    fn disk_is_low_below_floor_until_margin_is_regained() {
-        let mut floor = DiskFloor::new(FLOOR);
+    fn disk_is_low_below_minimum_until_margin_is_regained() {
+        let mut watch = FreeSpaceWatch::new(MINIMUM);
         for (free_bytes, is_low) in [
             (2_000, false),
             (1_000, false),
@@ -91,13 +93,13 @@ mod tests {
             (1_250, false),
             (1_000, false),
         ] {
-            assert_eq!(floor.update(free_bytes), is_low, "{free_bytes}");
+            assert_eq!(watch.update(free_bytes), is_low, "{free_bytes}");
         }
     }
 
     #[test]
-    fn zero_floor_is_never_low() {
-        assert!(!DiskFloor::new(0).update(0));
+    fn zero_minimum_is_never_low() {
+        assert!(!FreeSpaceWatch::new(0).update(0));
     }
 
     #[tokio::test]
@@ -110,7 +112,7 @@ mod tests {
         let answers = parking_lot::Mutex::new(move || answers.next().unwrap_or_else(gone));
         let ask = move || (answers.lock())();
         let watching = tokio::spawn(
-            DiskFloor::new(FLOOR).watch(ask, move |is_low| asked.send(is_low).unwrap()),
+            FreeSpaceWatch::new(MINIMUM).watch(ask, move |is_low| asked.send(is_low).unwrap()),
         );
         assert_eq!((changes.recv().await, changes.recv().await), (Some(true), Some(false)));
         watching.abort();
