@@ -45,7 +45,7 @@ fn random_id() -> Uuid {
 
 fn applied_per_second(commands: u32, order_id: fn() -> Uuid) -> f64 {
     let dir = tempfile::tempdir().expect("a directory");
-    let ledger = RocksLedger::open_with_memory(
+    let ledger = RocksLedger::open(
         &dir.path().join("ledger"),
         &dir.path().join("snapshots"),
         MemoryBudget::default(),

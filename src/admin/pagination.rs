@@ -259,7 +259,7 @@ mod tests {
 
     fn open_ledger(dir: &Path) -> RocksLedger {
         let memory = MemoryBudget::default();
-        RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), memory).unwrap()
+        RocksLedger::open(&dir.join("ledger"), &dir.join("snapshots"), memory).unwrap()
     }
 
     /// Returns a list that pins its own write buffer. The list never looks idle, however slowly the

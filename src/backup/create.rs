@@ -46,26 +46,10 @@ pub struct Plan<'a> {
 /// Backs up the pinned state that `header` describes. `read` returns a range of one of its files.
 ///
 /// # Errors
-/// The target is encrypted or has another cluster or history, or the node or the target failed. No
-/// backup was then added, unless the write of the manifest took effect without being acknowledged.
+/// The target has other recipients, or another cluster or history, or the node or the target
+/// failed. No backup was then added, unless the write of the manifest took effect without being
+/// acknowledged.
 pub async fn create(
-    target: &Target,
-    header: BackupHeader,
-    read: impl AsyncFnMut(BackupRange) -> Result<Vec<u8>, Failure>,
-    options: Options,
-    observer: &dyn Observer,
-) -> Result<Created, Failure> {
-    let known = Known::read(target, &header.cluster_id).await?;
-    let plan = Plan {
-        options,
-        recipients: &Recipients::default(),
-        known: &known,
-        damaged: &BTreeSet::new(),
-    };
-    create_with(target, header, read, &plan, observer).await
-}
-
-pub async fn create_with(
     target: &Target,
     header: BackupHeader,
     read: impl AsyncFnMut(BackupRange) -> Result<Vec<u8>, Failure>,
@@ -222,7 +206,7 @@ mod tests {
         let options = Options { bytes_per_second: 0, is_full: false };
         let plan =
             Plan { options, recipients, known: &Known::default(), damaged: &BTreeSet::new() };
-        create_with(target, header.clone(), read, &plan, &()).await
+        create(target, header.clone(), read, &plan, &()).await
     }
 
     #[tokio::test]

@@ -43,23 +43,6 @@ pub struct Pruned {
     pub bytes_removed: u64,
 }
 
-/// Prunes a target. Before any backup is removed, backups are verified in `work_dir`, newest first,
-/// until one passes. That backup and all newer ones are kept, whatever `retention` says.
-///
-/// # Errors
-/// No backup passes, a manifest is refused, the target holds two histories, or a request to the
-/// target failed. An interrupted prune leaves every remaining backup complete.
-pub async fn prune(
-    target: &Target,
-    retention: Retention,
-    is_dry_run: bool,
-    work_dir: &Path,
-    observer: &dyn Observer,
-) -> Result<Pruned, Failure> {
-    prune_with(target, retention, Mode { is_dry_run, is_full_replay: false, work_dir }, observer)
-        .await
-}
-
 #[derive(Clone, Copy)]
 pub struct Mode<'a> {
     pub is_dry_run: bool,
@@ -67,7 +50,13 @@ pub struct Mode<'a> {
     pub work_dir: &'a Path,
 }
 
-pub async fn prune_with(
+/// Prunes a target. Before any backup is removed, backups are verified, newest first, until one
+/// passes. That backup and all newer ones are kept, whatever `retention` says.
+///
+/// # Errors
+/// No backup passes, a manifest is refused, the target holds two histories, or a request to the
+/// target failed. An interrupted prune leaves every remaining backup complete.
+pub async fn prune(
     target: &Target,
     retention: Retention,
     mode: Mode<'_>,

@@ -490,7 +490,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let keys = KeyRing::new(SerialKey::from_bytes([7; 32]));
-        let handler = Handler::start_with_keys(node, keys, Arc::new(|_| ())).unwrap();
+        let handler = Handler::start(node, keys, Arc::new(|_| ())).unwrap();
         let secrets = Secrets { midtrans: Vec::new(), xendit: vec![Secret::new("token")] };
         let secrets = SharedSecrets::new(Arc::new(secrets).into());
         let midtrans =

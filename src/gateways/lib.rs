@@ -193,14 +193,6 @@ impl Secrets {
 /// Secrets that can be replaced while the webhook port is open.
 pub type SharedSecrets = Arc<ArcSwap<Secrets>>;
 
-/// Gateway settings: which are accepted, and which are asked for confirmation.
-#[derive(Debug, Clone, Default)]
-pub struct Gateways {
-    pub secrets: Secrets,
-    /// `host:port` of Midtrans' GET Status, which is queried before a payment is recorded.
-    pub midtrans_status: Option<String>,
-}
-
 /// How the notifications of Midtrans are checked.
 pub struct MidtransSettings {
     /// The client for GET Status. If it is set, Midtrans is asked before anything is recorded.

@@ -23,7 +23,7 @@ use super::rebuild::Rebuild;
 pub use super::rebuild::RestorePoint;
 use super::survivors::Directories;
 use super::trail::Trail;
-use super::{Floors, NewNode, Options, Restored};
+use super::{NewNode, Options, Restored};
 use crate::limits::RESTORE_CLOCK_TOLERANCE;
 
 pub struct Source<'a> {
@@ -49,16 +49,6 @@ pub struct BackupOptions {
 /// The source is damaged or has another serial key, a floor is wrong, an old member is running, or
 /// the directory is not empty. Nothing usable is left behind.
 pub async fn restore(
-    source: &Source<'_>,
-    node: &NewNode,
-    floors: &Floors,
-    observer: &dyn Observer,
-) -> Result<Restored, Failure> {
-    restore_with(source, node, &Options::with_floors(floors), &BackupOptions::default(), observer)
-        .await
-}
-
-pub async fn restore_with(
     source: &Source<'_>,
     node: &NewNode,
     options: &Options,

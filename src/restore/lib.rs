@@ -69,12 +69,6 @@ pub struct Options {
     pub identities: Identities,
 }
 
-impl Options {
-    fn with_floors(floors: &Floors) -> Self {
-        Self { floors: floors.clone(), ..Self::default() }
-    }
-}
-
 /// The node of the new cluster whose data directory is written.
 pub struct NewNode {
     node_id: u64,

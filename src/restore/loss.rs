@@ -33,19 +33,6 @@ pub(super) struct Leases {
 }
 
 impl Leases {
-    /// Returns the findings of a restore that has read no target.
-    pub(super) fn none() -> Self {
-        let doubt = Some(Doubt::NoLease.to_string());
-        Self {
-            ceilings: Vec::new(),
-            doubt,
-            knows_all_series: false,
-            earlier: Vec::new(),
-            unknown_restores: Vec::new(),
-            target_with_later_sales: None,
-        }
-    }
-
     /// Returns 0 for a series that is not listed, because such a series never had a lease.
     fn ceiling(&self, series: SeriesCode) -> u64 {
         self.ceilings

@@ -24,7 +24,7 @@ use super::loss::Leases;
 use super::old_members::OldMember;
 use super::rebuild::{Rebuild, RestorePoint};
 use super::trail::{Relation, Trail};
-use super::{Floors, Loss, NewNode, Options, Restored, source_failure};
+use super::{Loss, NewNode, Options, Restored, source_failure};
 
 pub struct Survivor {
     pub dir: PathBuf,
@@ -351,22 +351,12 @@ impl Survivors {
             && membership.is_some_and(|membership| is_majority(membership, is_here))
     }
 
-    /// Returns what [`Self::recover`] would keep and give up. Reads no backup target.
+    /// Returns what [`Self::recover`] would keep and give up. It reads `targets` and the targets
+    /// that their lease logs name, and writes to none.
     ///
     /// # Errors
     /// A floor is wrong or cannot be checked, or a record is unreadable.
-    pub fn plan(&self, floors: &Floors) -> Result<Loss, Failure> {
-        let best = self.best();
-        let options = Options::with_floors(floors);
-        let mut inquiry = Inquiry::new(&best.node.identity.cluster_id, &options, &());
-        let log = KeptLog::choose(self)?;
-        self.directories.add_evidence(&mut inquiry, &log.trail(), self.relation)?;
-        Loss::new(&inquiry.cluster_id, log.state, &inquiry.evidence, Leases::none(), &options)
-    }
-
-    /// Like [`Self::plan`], but also reads `targets` and the targets that their lease logs name. It
-    /// writes to no target.
-    pub async fn plan_with(
+    pub async fn plan(
         &self,
         targets: &[Location],
         options: &Options,
@@ -392,15 +382,6 @@ impl Survivors {
     /// As [`Self::plan`], or the history is damaged, an old member is running, `node` has another
     /// serial key, or its directory is not empty. Nothing usable is left behind.
     pub async fn recover(
-        &self,
-        node: &NewNode,
-        floors: &Floors,
-        observer: &dyn Observer,
-    ) -> Result<Restored, Failure> {
-        self.recover_with(node, &[], &Options::with_floors(floors), observer).await
-    }
-
-    pub async fn recover_with(
         &self,
         node: &NewNode,
         targets: &[Location],

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use crate::client;
 use crate::peer_service::{self, Peers};
 
-/// See [`ClusterNode::start_within`].
+/// See [`ClusterNode::start`].
 pub fn start_node(
     budget: LogBudget,
     settings: NodeSettings,
@@ -32,7 +32,7 @@ pub fn start_node(
     peers: GrpcPeers,
 ) -> BoxFuture<'static, Result<ClusterNode, StartError>> {
     let clock = Arc::new(clock::unix_ms);
-    ClusterNode::start_within(budget, settings, log, ledger, peers, clock).boxed()
+    ClusterNode::start(budget, settings, log, ledger, peers, clock).boxed()
 }
 
 /// Serves the client port until it is told to stop.
@@ -54,7 +54,7 @@ pub fn serve_peers(
     peers: Peers,
     stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, Result<(), ServeError>> {
-    peer_service::serve_peer_service(listener, peers, stop).boxed()
+    peer_service::serve_peers(listener, peers, stop).boxed()
 }
 
 /// Serves the gateways' notifications until `stop` becomes true.

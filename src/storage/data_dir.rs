@@ -155,7 +155,7 @@ impl DataDir {
         if log.read_state()? != LogState::default() {
             return Err(self.missing_identity_error("log"));
         }
-        let ledger = RocksLedger::open_with_memory(
+        let ledger = RocksLedger::open(
             &self.ledger_path(),
             &self.snapshots_path(),
             MemoryBudget::default(),
@@ -270,7 +270,7 @@ impl DataDir {
     ///
     /// # Errors
     /// A store is corrupt or missing, or the ledger lacks entries that the log has purged.
-    pub fn open_stores_with_memory(
+    pub fn open_stores(
         &self,
         memory: MemoryBudget,
     ) -> Result<(RocksLog, RocksLedger), StorageError> {
@@ -325,8 +325,7 @@ impl DataDir {
 
     pub(super) fn open_ledger(&self, memory: MemoryBudget) -> Result<RocksLedger, StorageError> {
         self.require_file("ledger/CURRENT")?;
-        let ledger =
-            RocksLedger::open_with_memory(&self.ledger_path(), &self.snapshots_path(), memory)?;
+        let ledger = RocksLedger::open(&self.ledger_path(), &self.snapshots_path(), memory)?;
         // A ledger that was put here offline may have a higher feature level than the directory.
         let level = ledger.meta().cluster.level;
         check_format(&self.ledger_path().display().to_string(), format_of(level))?;

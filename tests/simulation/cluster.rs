@@ -177,9 +177,7 @@ impl Cluster {
             Some(safeguard) => {
                 Node::start_without(safeguard, settings, log, ledger, peers, clock).await
             }
-            None => {
-                Node::start_within(self.swarm.log_budget, settings, log, ledger, peers, clock).await
-            }
+            None => Node::start(self.swarm.log_budget, settings, log, ledger, peers, clock).await,
         };
         if self.network.life(node_id) != life {
             // The node crashed while starting: this instance has no disk or network, and the

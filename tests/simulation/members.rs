@@ -93,7 +93,7 @@ pub async fn admit(node: SimNode, supported: FeatureLevel) -> Result<u64, Member
         peer_address: format!("n{SPARE}:peer"),
         client_address: format!("n{SPARE}:client"),
     };
-    node.admit_supporting(TOKEN, SECRET, JOINER, addresses, supported, TIMEOUT).await
+    node.admit(TOKEN, SECRET, JOINER, addresses, supported, TIMEOUT).await
 }
 
 /// Adds [`SPARE`] as a learner and starts it. Returns false if the run is over.

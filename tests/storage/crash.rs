@@ -29,7 +29,7 @@ fn source_dir(dir: &Path) -> PathBuf {
 
 /// Opens the stores as a restarting node does.
 fn open_stores(dir: &Path) -> (RocksLog, RocksLedger) {
-    DataDir::open(dir, 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap()
+    DataDir::open(dir, 1).unwrap().open_stores(MemoryBudget::default()).unwrap()
 }
 
 /// Aborts at the crash point that the environment names.

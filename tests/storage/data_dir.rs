@@ -66,7 +66,7 @@ fn previous_format_is_upgraded_on_open() {
     let present = NodeIdentity { format_version: 4, ..old };
     let data = DataDir::open(dir.path(), 1).unwrap();
     assert_eq!(data.identity(), present);
-    data.open_stores_with_memory(MemoryBudget::default()).unwrap();
+    data.open_stores(MemoryBudget::default()).unwrap();
     drop(data);
     assert_eq!(DataDir::identity_at(dir.path()).unwrap(), Some(present));
 }
@@ -76,7 +76,7 @@ async fn format_rises_only_with_a_pledge_and_never_falls() {
     let dir = tempfile::tempdir().unwrap();
     let format = || DataDir::identity_at(dir.path()).unwrap().unwrap().format_version;
     let data = DataDir::open(dir.path(), 1).unwrap();
-    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, ledger) = data.open_stores(MemoryBudget::default()).unwrap();
     assert_eq!((format(), ledger.pledged_level()), (4, FeatureLevel::BASE));
     let beyond = FeatureLevel(FeatureLevel::LATEST.0 + 1);
     assert!(
@@ -87,10 +87,8 @@ async fn format_rises_only_with_a_pledge_and_never_falls() {
     ledger.pledge_level(FeatureLevel::BASE).await.unwrap();
     data.set_cluster("c-1", "rush").unwrap();
     drop((log, ledger, data));
-    let (_, ledger) = DataDir::open(dir.path(), 1)
-        .unwrap()
-        .open_stores_with_memory(MemoryBudget::default())
-        .unwrap();
+    let (_, ledger) =
+        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
     assert_eq!((format(), ledger.pledged_level()), (5, FeatureLevel::ONE));
 }
 
@@ -109,17 +107,16 @@ fn joiner_id_is_stable_across_retries() {
 async fn ledger_behind_purged_log_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let data = DataDir::open(dir.path(), 1).unwrap();
-    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, ledger) = data.open_stores(MemoryBudget::default()).unwrap();
     write(&log, append(0..10)).unwrap();
     ledger.apply(entries(1, 5)).await.unwrap();
     write(&log, LogWrite::Purge { through: position(4) }).unwrap();
     drop((log, ledger));
-    let (log, ledger) = data
-        .open_stores_with_memory(MemoryBudget::default())
-        .expect("at the purged index nothing is missing");
+    let (log, ledger) =
+        data.open_stores(MemoryBudget::default()).expect("at the purged index nothing is missing");
     write(&log, LogWrite::Purge { through: position(7) }).unwrap();
     drop((log, ledger));
-    let refused = refusal(data.open_stores_with_memory(MemoryBudget::default()));
+    let refused = refusal(data.open_stores(MemoryBudget::default()));
     assert_eq!(
         refused,
         "the ledger has applied index 4, but the log is purged through index 7: entries are \
@@ -130,7 +127,7 @@ async fn ledger_behind_purged_log_is_rejected() {
 /// A node that has voted, applied and made a snapshot, and was stopped.
 async fn stopped_node(path: &Path) {
     let (log, ledger) =
-        DataDir::open(path, 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
+        DataDir::open(path, 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
     write(&log, append(0..10)).unwrap();
     write(&log, LogWrite::SaveVote(Vote { term: 3, node_id: 2, committed: false })).unwrap();
     ledger.apply(entries(1, 8)).await.unwrap();
@@ -214,7 +211,7 @@ async fn missing_part_is_corruption_and_nothing_is_removed() {
         // The second start must fail like the first.
         for _ in 0..2 {
             let error = DataDir::open(dir.path(), 1)
-                .and_then(|data| data.open_stores_with_memory(MemoryBudget::default()))
+                .and_then(|data| data.open_stores(MemoryBudget::default()))
                 .err()
                 .expect(loss);
             assert!(
@@ -254,10 +251,8 @@ async fn missing_snapshots_are_rebuilt() {
     let dir = tempfile::tempdir().unwrap();
     stopped_node(dir.path()).await;
     fs::remove_dir_all(dir.path().join("snapshots")).unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1)
-        .unwrap()
-        .open_stores_with_memory(MemoryBudget::default())
-        .unwrap();
+    let (log, ledger) =
+        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
     assert_eq!(
         (log.state().await.unwrap().last, ledger.current_snapshot().is_none()),
         (Some(position(9)), true)

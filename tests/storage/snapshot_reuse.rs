@@ -107,7 +107,7 @@ async fn build_hashes_another_table_of_the_same_name() {
     assert_eq!(ours[0], theirs[0]);
     drop((ledger, other));
     // As after a crash between the switch to an installed snapshot and its adoption.
-    let mixed = RocksLedger::open_with_memory(
+    let mixed = RocksLedger::open(
         &other_dir.path().join("ledger"),
         &dir.path().join("snapshots"),
         MemoryBudget::default(),

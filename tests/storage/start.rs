@@ -33,9 +33,9 @@ fn settings() -> NodeSettings {
 /// be purged and a snapshot must exist at that position.
 pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosition) {
     let data = Arc::new(DataDir::open(dir, 1).unwrap());
-    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, ledger) = data.open_stores(MemoryBudget::default()).unwrap();
     let peers = GrpcPeers::new(ClusterIdentity::new(data, [1, 2, 3]), DialOverrides::default());
-    let node: ClusterNode = Node::start_within(
+    let node: ClusterNode = Node::start(
         LogBudget::default(),
         settings(),
         log,
@@ -65,10 +65,8 @@ pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosi
 #[tokio::test]
 async fn log_behind_ledger_restarts_after_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1)
-        .unwrap()
-        .open_stores_with_memory(MemoryBudget::default())
-        .unwrap();
+    let (log, ledger) =
+        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
     write(&log, append(0..10)).unwrap();
     ledger.apply(entries(1, 6)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
@@ -80,10 +78,8 @@ async fn log_behind_ledger_restarts_after_new_snapshot() {
 #[tokio::test]
 async fn log_purged_past_newest_snapshot_gets_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1)
-        .unwrap()
-        .open_stores_with_memory(MemoryBudget::default())
-        .unwrap();
+    let (log, ledger) =
+        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
     ledger.apply(entries(1, 6)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
     ledger.apply(entries(1, 20)[6..].to_vec()).await.unwrap();

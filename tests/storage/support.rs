@@ -241,11 +241,7 @@ pub(crate) fn open_database(dir: &Path) -> rocksdb::DB {
 }
 
 pub(crate) fn open_ledger(dir: &Path) -> Result<RocksLedger, StorageError> {
-    RocksLedger::open_with_memory(
-        &dir.join("ledger"),
-        &dir.join("snapshots"),
-        MemoryBudget::default(),
-    )
+    RocksLedger::open(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget::default())
 }
 
 /// Checks the totals of refunds due against the refund records.

@@ -19,12 +19,7 @@ use crate::support::{
 
 /// Its write buffer fills after a few entries.
 pub(crate) fn open_small(dir: &Path) -> RocksLedger {
-    RocksLedger::open_with_memory(
-        &dir.join("ledger"),
-        &dir.join("snapshots"),
-        MemoryBudget(48 * 1024),
-    )
-    .unwrap()
+    RocksLedger::open(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget(48 * 1024)).unwrap()
 }
 
 /// Entries of one command, many of which the caller's thread applies.

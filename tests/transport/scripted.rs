@@ -17,7 +17,6 @@ use stampede_domain::{
     PaymentOutcome, Place, Quantity, Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber,
     Totals, forward_look_ups, limits,
 };
-use stampede_gateways::Gateways;
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
@@ -32,7 +31,7 @@ use tonic_types::StatusExt;
 
 use crate::gateways::{paid, send_to, status_and_outcome};
 use crate::support::{
-    TEST_TIMEOUT, channel, effect, info, key, secrets, spawn_client_port, spawn_webhooks,
+    Gateways, TEST_TIMEOUT, channel, effect, info, key, secrets, spawn_client_port, spawn_webhooks,
 };
 
 /// Longer than any deadline of these tests.
@@ -212,7 +211,7 @@ async fn serve(node: ScriptedNode) -> (IssuanceServiceClient<Channel>, watch::Se
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stop_receiver) = watch::channel(false);
     let signals = Signals { serving: watch::channel(true).1, stop: stop_receiver };
-    let handler = Handler::start_with_keys(node, KeyRing::new(key()), Arc::new(|_| ())).unwrap();
+    let handler = Handler::start(node, KeyRing::new(key()), Arc::new(|_| ())).unwrap();
     spawn_client_port(listener, handler, CallMetrics::new(), signals);
     (IssuanceServiceClient::new(channel(&address).await), stop)
 }
@@ -347,8 +346,7 @@ async fn node_with_wrong_key_records_own_orders_but_not_foreign_ones() {
     let address = listener.local_addr().unwrap().to_string();
     let (_port, stop) = watch::channel(false);
     let handler =
-        Handler::start_with_keys(with_another_key(), KeyRing::new(key()), Arc::new(|_| ()))
-            .unwrap();
+        Handler::start(with_another_key(), KeyRing::new(key()), Arc::new(|_| ())).unwrap();
     let gateways = Gateways { secrets: secrets(), midtrans_status: None };
     spawn_webhooks(listener, handler, gateways, Arc::default(), stop);
     for (order, answer) in [("shop-17", (503, "unavailable")), (ID, (200, "recorded"))] {

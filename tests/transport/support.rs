@@ -13,8 +13,7 @@ use stampede_domain::serial_keys::KeyRing;
 use stampede_gateways::SharedSnapKeys;
 use stampede_gateways::http::{self, WebhookServer};
 use stampede_gateways::{
-    Gateways, MidtransSettings, Secret, Secrets, SharedSecrets, StatusClient, WebhookMetrics,
-    limits,
+    MidtransSettings, Secret, Secrets, SharedSecrets, StatusClient, WebhookMetrics, limits,
 };
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{
@@ -24,7 +23,7 @@ use stampede_proto::admin::{
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_refunds::{Apis, Refunder, Settings};
 use stampede_server::client::serve_client;
-use stampede_server::peer_service::{Peers, serve_peer_service};
+use stampede_server::peer_service::{Peers, serve_peers};
 use stampede_storage::proto::MemberNode;
 use stampede_storage::{DataDir, MemoryBudget, StorageError};
 use stampede_transport::connection::readiness::Readiness;
@@ -47,6 +46,13 @@ pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const OLD_KEY: &str = "server-key-of-may";
 pub(crate) const NEW_KEY: &str = "server-key-of-june";
 pub(crate) const TOKEN: &str = "callback-token";
+
+/// Gateway settings: which are accepted, and which are asked for confirmation.
+pub(crate) struct Gateways {
+    pub(crate) secrets: Secrets,
+    /// `host:port` of Midtrans' GET Status, which is queried before a payment is recorded.
+    pub(crate) midtrans_status: Option<String>,
+}
 
 pub(crate) struct TestNode {
     pub(crate) client: IssuanceServiceClient<Channel>,
@@ -149,10 +155,10 @@ pub(crate) fn spawn_client_port<N: LedgerNode>(
 pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let dir = tempfile::tempdir().unwrap();
     let data = Arc::new(DataDir::open(dir.path(), 1).unwrap());
-    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, ledger) = data.open_stores(MemoryBudget::default()).unwrap();
     let identity = ClusterIdentity::new(data, [1, 2, 3]);
     let peers = GrpcPeers::new(identity.clone(), DialOverrides::default());
-    let node = Node::start_within(
+    let node = Node::start(
         LogBudget::default(),
         settings(),
         log,
@@ -182,8 +188,7 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let on_storage_error: OnStorageError =
         Arc::new(move |error| seen.lock().unwrap().push(error.clone()));
     let handler =
-        Handler::start_with_keys(node.clone(), KeyRing::new(key()), on_storage_error.clone())
-            .unwrap();
+        Handler::start(node.clone(), KeyRing::new(key()), on_storage_error.clone()).unwrap();
     let member = MemberNode {
         node_id: 1,
         peer_address: peer_address.clone(),
@@ -213,7 +218,7 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
         on_storage_error,
         signals.stop.clone(),
     );
-    tokio::spawn(serve_peer_service(peer, peer_service, signals.stop));
+    tokio::spawn(serve_peers(peer, peer_service, signals.stop));
     TestNode {
         client: IssuanceServiceClient::new(channel(&client_address).await),
         admin: AdminServiceClient::new(channel(&admin_address).await),

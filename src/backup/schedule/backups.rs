@@ -5,7 +5,7 @@ use std::time::Duration;
 use stampede_base::exit::{Code, Failure};
 use tokio::time::{Instant, sleep};
 
-use super::super::create::{Options, Plan, create_with};
+use super::super::create::{Options, Plan, create};
 use super::super::history::{Known, node_failure};
 use super::checks::Survey;
 use super::{Task, Tasks};
@@ -98,7 +98,7 @@ impl Tasks<'_> {
             known: &known,
             damaged: &damaged,
         };
-        let created = create_with(&survey.target, pinned.header.clone(), read, &plan, &()).await?;
+        let created = create(&survey.target, pinned.header.clone(), read, &plan, &()).await?;
         let backup = &created.backup;
         for key in backup
             .manifest

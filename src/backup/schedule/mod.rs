@@ -31,7 +31,6 @@ use super::encryption::Recipients;
 use super::location::Location;
 use super::target::Target;
 use super::volume::Volume;
-use crate::limits::BACKUP_CHECK_INTERVAL_DEFAULT;
 
 /// Settings and results of the schedule, for the metrics. Times are Unix milliseconds. They are 0
 /// unless this node leads and has found that a restore would work.
@@ -105,20 +104,8 @@ impl TargetProblems {
 }
 
 impl Schedule {
-    /// Runs until it is dropped, without encryption.
-    pub async fn run(&self) {
-        let settings = Settings {
-            recipients: Recipients::default(),
-            check_interval: BACKUP_CHECK_INTERVAL_DEFAULT,
-            data_dir: None,
-            is_halted: Box::new(|| false),
-            problems: Arc::default(),
-        };
-        self.run_with(&settings).await;
-    }
-
     /// Runs until it is dropped.
-    pub async fn run_with(&self, settings: &Settings) {
+    pub async fn run(&self, settings: &Settings) {
         let tasks = Tasks {
             schedule: self,
             source: &self.source,

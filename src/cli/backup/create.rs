@@ -6,7 +6,7 @@ use clap::Args;
 use serde_json::json;
 use stampede_admin::backup::{ask_for_hashes, encrypts_backups, hashes_in};
 use stampede_admin::limits::BACKUP_IDLE_TIMEOUT;
-use stampede_backup::create::{Options, Plan, create_with};
+use stampede_backup::create::{Options, Plan, create};
 use stampede_backup::encryption::Recipients;
 use stampede_backup::history::Known;
 use stampede_backup::limits::BACKUP_RATE_DEFAULT;
@@ -111,7 +111,7 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
     };
     let options = Options { bytes_per_second: args.max_rate.bytes(), is_full: args.full };
     let plan = Plan { options, recipients: &recipients, known: &known, damaged: &BTreeSet::new() };
-    let created = create_with(&target, header, read, &plan, &Steps::default()).await?;
+    let created = create(&target, header, read, &plan, &Steps::default()).await?;
     let mut record = describe(&created.backup);
     record.extend([
         ("files_sent", json!(created.files_sent)),

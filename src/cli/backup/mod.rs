@@ -208,7 +208,7 @@ async fn prune(global: &Global, args: &PruneArgs) -> Result<(), Failure> {
         is_full_replay: args.full_replay,
         work_dir: &args.work.path(),
     };
-    let pruned = prune::prune_with(&target, retention, mode, &Steps::default()).await?;
+    let pruned = prune::prune(&target, retention, mode, &Steps::default()).await?;
     output::print_record(
         global.output,
         vec![

@@ -84,7 +84,7 @@ pub(crate) async fn run(global: &Global, command: RecoverCommand) -> Result<(), 
 async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
     let options = args.evidence.options()?;
     let survivors = open(args).await?;
-    let planned = survivors.plan_with(&args.targets, &options, &Steps::default()).await?;
+    let planned = survivors.plan(&args.targets, &options, &Steps::default()).await?;
     loss::print_loss(format, describe(format, &survivors), &planned);
     cost::show(&planned);
     let name = &survivors.best().node.identity.cluster_name;
@@ -106,8 +106,7 @@ async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
     let is_confirmed = args.confirm.as_ref() == Some(name);
     let can_ask = args.confirm.is_none() && output::is_interactive();
     if !is_confirmed && !can_ask {
-        let planned =
-            survivors.plan_with(&args.source.targets, &options, &Steps::default()).await?;
+        let planned = survivors.plan(&args.source.targets, &options, &Steps::default()).await?;
         cost::show(&planned);
         let message =
             format!("recovering cluster {name} can lose acknowledged writes: nothing was changed");
@@ -118,7 +117,7 @@ async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
     let consent = args.start.consent(is_confirmed);
     options.confirmation = Some(Box::new(move |loss| cost::accept(loss, consent)));
     let restored =
-        survivors.recover_with(&node, &args.source.targets, &options, &Steps::default()).await?;
+        survivors.recover(&node, &args.source.targets, &options, &Steps::default()).await?;
     loss::print_restored(format, describe(format, &survivors), &restored, &config);
     Ok(())
 }

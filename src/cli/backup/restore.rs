@@ -93,8 +93,7 @@ pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failu
     let source = Source { target: &target, backup: &backup, point, with_archive: !args.no_archive };
     let more =
         BackupOptions { is_full_replay: args.full_replay, survivors: args.survivors.clone() };
-    let restored =
-        from_backup::restore_with(&source, &node, &options, &more, &Steps::default()).await?;
+    let restored = from_backup::restore(&source, &node, &options, &more, &Steps::default()).await?;
     let record = vec![
         ("backup", json!(backup.id)),
         ("started_from", json!(restored.loss.started_from)),

@@ -132,28 +132,13 @@ where
         }
     }
 
-    /// Calls [`Self::admit_supporting`] for a node that supports only level 0.
-    ///
-    /// # Errors
-    /// See [`MemberError`].
-    pub async fn admit(
-        &self,
-        token: TokenId,
-        secret: &[u8],
-        joiner: JoinerId,
-        addresses: MemberNode,
-        within: Duration,
-    ) -> Result<u64, MemberError> {
-        self.admit_supporting(token, secret, joiner, addresses, FeatureLevel::BASE, within).await
-    }
-
     /// On the leader: adds the node that presents the token as a learner, and returns the id that
     /// the log assigned to it. A repeated request from the same node returns the same id.
     /// `supported` is the highest feature level that the node supports.
     ///
     /// # Errors
     /// See [`MemberError`].
-    pub async fn admit_supporting(
+    pub async fn admit(
         &self,
         token: TokenId,
         secret: &[u8],

@@ -142,7 +142,7 @@ where
     ///
     /// # Errors
     /// The settings are invalid, or the log and the ledger are inconsistent.
-    pub async fn start_within(
+    pub async fn start(
         budget: LogBudget,
         settings: NodeSettings,
         log: L,

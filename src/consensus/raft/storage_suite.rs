@@ -134,10 +134,8 @@ impl StoreBuilder<Config, Gapless<Log>, Gapless<Machine>, TempDir> for Stores {
         &self,
     ) -> Result<(TempDir, Gapless<Log>, Gapless<Machine>), openraft::StorageError<Config>> {
         let dir = tempfile::tempdir().unwrap();
-        let (log, ledger) = DataDir::open(dir.path(), 1)
-            .unwrap()
-            .open_stores_with_memory(MemoryBudget::default())
-            .unwrap();
+        let (log, ledger) =
+            DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
         let (log, _) = RaftLog::open(log).await.unwrap();
         let log = if self.is_cached { log } else { log.without_cache() };
         let (machine, _) = StateMachine::new(ledger.clone(), Arc::default(), log.failure().clone());

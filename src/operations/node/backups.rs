@@ -72,5 +72,5 @@ pub(super) fn start(
         is_halted: Box::new(move || node.is_halted() || leases.is_held()),
         problems: running.lifecycle.backup_problems(),
     };
-    threads::spawn("backup", closed, async move || schedule.run_with(&settings).await)
+    threads::spawn("backup", closed, async move || schedule.run(&settings).await)
 }

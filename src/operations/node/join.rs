@@ -200,26 +200,26 @@ async fn join_with_token(
         "requesting a node id from the cluster"
     );
     let dial = super::settings::dial(config);
-    let admitted = contact::request_admission_through(join, joiner, &at, key_checks, dialer, &dial)
+    let admitted = contact::request_admission(join, joiner, &at, key_checks, dialer, &dial)
         .await
         .map_err(|refused| {
-            let next = if refused.is_about_serial_key {
-                format!(
-                    "copy the cluster's serial key to {}, list any further keys in \
+        let next = if refused.is_about_serial_key {
+            format!(
+                "copy the cluster's serial key to {}, list any further keys in \
                      serials.more_key_files, and retry with the same --join TOKEN",
-                    config.serials.key_file.display()
-                )
-            } else if refused.message.contains(KEY_REFUSED) {
-                "issue a certificate with a new key, as with `stampede cert create-node HOST \
+                config.serials.key_file.display()
+            )
+        } else if refused.message.contains(KEY_REFUSED) {
+            "issue a certificate with a new key, as with `stampede cert create-node HOST \
                  --overwrite`, and retry with the same --join TOKEN"
-                    .to_owned()
-            } else {
-                "create a new token with `stampede member add`; a node whose disk was wiped is a \
+                .to_owned()
+        } else {
+            "create a new token with `stampede member add`; a node whose disk was wiped is a \
                  new node and needs its own"
-                    .to_owned()
-            };
-            Failure::new(Code::RefusedForSafety, refused.message, next)
-        })?;
+                .to_owned()
+        };
+        Failure::new(Code::RefusedForSafety, refused.message, next)
+    })?;
     tracing::info!(
         event = "admitted",
         node = admitted.node_id,

@@ -281,7 +281,7 @@ async fn start_handler(
     running: &RunningNode,
     keys: KeyRing,
 ) -> Result<Handler<ClusterNode>, Failure> {
-    let handler = Handler::start_with_keys(running.node.clone(), keys, running.on_storage_error())
+    let handler = Handler::start(running.node.clone(), keys, running.on_storage_error())
         .map_err(super::threads::start_failure)?;
     // Load the series before the first code is requested. A read error either stops the node
     // elsewhere or is retried.

@@ -53,7 +53,7 @@ impl Shop {
 
         let node = MemoryNode(Arc::new(Mutex::new(State::new())));
         let keys = KeyRing::new(SerialKey::from_bytes([7; 32]));
-        let handler = Handler::start_with_keys(node, keys, Arc::new(|_| ())).unwrap();
+        let handler = Handler::start(node, keys, Arc::new(|_| ())).unwrap();
         Self {
             refunder: Refunder::new(handler, apis, Settings::default(), Arc::default()),
             gateways,

@@ -106,22 +106,19 @@ impl Peers {
         let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
         let supported = FeatureLevel(supported_level);
         let addresses = MemberNode { node_id: 0, peer_address, client_address };
-        let result = match self
-            .node
-            .admit_supporting(token, &secret, joiner, addresses, supported, within)
-            .await
-        {
-            Ok(node_id) => {
-                admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name })
-            }
-            Err(MemberError::NotLeader { leader }) => {
-                let members = self.node.status().members;
-                let leader = members.into_iter().find(|member| Some(member.node_id) == leader);
-                let peer_address = leader.map(|leader| leader.peer_address).unwrap_or_default();
-                admit_response::Result::AskLeader(AskLeader { peer_address })
-            }
-            Err(error) => return Err(error.into()),
-        };
+        let result =
+            match self.node.admit(token, &secret, joiner, addresses, supported, within).await {
+                Ok(node_id) => {
+                    admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name })
+                }
+                Err(MemberError::NotLeader { leader }) => {
+                    let members = self.node.status().members;
+                    let leader = members.into_iter().find(|member| Some(member.node_id) == leader);
+                    let peer_address = leader.map(|leader| leader.peer_address).unwrap_or_default();
+                    admit_response::Result::AskLeader(AskLeader { peer_address })
+                }
+                Err(error) => return Err(error.into()),
+            };
         Ok(AdmitResponse { result: Some(result) })
     }
 }
@@ -406,7 +403,7 @@ impl PeerService for Peers {
 ///
 /// # Errors
 /// The listener failed.
-pub async fn serve_peer_service(
+pub async fn serve_peers(
     listener: impl Into<Listener>,
     peers: Peers,
     stop: watch::Receiver<bool>,

@@ -122,7 +122,7 @@ impl RocksLedger {
     ///
     /// # Errors
     /// The ledger is corrupt, or a file cannot be read.
-    pub fn open_with_memory(
+    pub fn open(
         dir: &Path,
         snapshots_dir: &Path,
         memory: MemoryBudget,

@@ -68,7 +68,7 @@ impl RestoredDir {
         sync_dir(path)?;
         remove_contents(path)?;
         let data = DataDir::open_locked(path, node_id, lock)?;
-        let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default())?;
+        let (log, ledger) = data.open_stores(MemoryBudget::default())?;
         create_dir(&path.join(SCRATCH))?;
         Ok(Self { log, ledger, cleanup, data })
     }

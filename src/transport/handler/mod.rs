@@ -77,7 +77,7 @@ impl<N> Clone for Handler<N> {
 impl<N: LedgerNode> Handler<N> {
     /// # Errors
     /// The read threads could not be spawned.
-    pub fn start_with_keys(
+    pub fn start(
         node: N,
         keys: KeyRing,
         on_storage_error: OnStorageError,

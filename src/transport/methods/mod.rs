@@ -10,8 +10,8 @@ mod table;
 mod tests;
 
 use stampede_domain::Role;
+pub use table::CallMetrics;
 pub(crate) use table::SERVICES;
-pub use table::{CallMetrics, TABLE};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Allowed {

@@ -33,12 +33,6 @@ macro_rules! methods {
         pub(crate) const SERVICES: &[(&str, &[Method])] =
             &[ $( ($service, &[ $( $method, )* ]), )* $( ($other_service, &[ $( $other, )* ]), )* ];
 
-        /// Each service, with its methods and who may call them.
-        pub const TABLE: &[(&str, &[(&str, Allowed)])] = &[
-            $( ($service, &[ $( ($method.name, $method.allowed), )* ]), )*
-            $( ($other_service, &[ $( ($other.name, $other.allowed), )* ]), )*
-        ];
-
         /// Every method of every service.
         #[derive(Debug)]
         pub struct CallMetrics {

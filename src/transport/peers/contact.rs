@@ -50,21 +50,6 @@ pub async fn request_admission(
     at: &AdvertisedAddresses,
     serial_key_checks: &[KeyCheck],
     dialer: &Dialer,
-) -> Result<Admitted, JoinRefusal> {
-    let dial = DialOverrides::default();
-    request_admission_through(token, joiner, at, serial_key_checks, dialer, &dial).await
-}
-
-/// As [`request_admission`], for a node that reaches some members at other addresses.
-///
-/// # Errors
-/// A member's permanent refusal.
-pub async fn request_admission_through(
-    token: &JoinToken,
-    joiner: [u8; 16],
-    at: &AdvertisedAddresses,
-    serial_key_checks: &[KeyCheck],
-    dialer: &Dialer,
     dial: &DialOverrides,
 ) -> Result<Admitted, JoinRefusal> {
     let request = AdmitRequest {

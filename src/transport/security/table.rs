@@ -1,7 +1,7 @@
 //! The role table, as a view of the table of methods.
 
 use crate::methods;
-pub use crate::methods::{Allowed, TABLE};
+pub use crate::methods::Allowed;
 
 /// Returns the name of a request path's method, and who may call it.
 #[must_use]

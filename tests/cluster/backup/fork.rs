@@ -69,7 +69,7 @@ fn copies<const N: usize>() -> (Cluster, [String; N]) {
 pub(super) fn append(dir: &str, later_terms: u64, commands: Vec<Command>, is_committed: bool) {
     let node_id = DataDir::identity_at(dir.as_ref()).unwrap().unwrap().node_id;
     let data = DataDir::open(dir.as_ref(), node_id).unwrap();
-    let (log, _ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, _ledger) = data.open_stores(MemoryBudget::default()).unwrap();
     let last = log.read_state().unwrap().last.unwrap();
     let position = LogPosition { term: last.term + later_terms, index: last.index + 1 };
     let body = EntryBody::Commands(CommandBatch::new(LedgerTime(0), commands));

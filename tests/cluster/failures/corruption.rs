@@ -29,7 +29,7 @@ fn running_alone() -> Cluster {
 fn with_log(cluster: &Cluster, work: impl FnOnce(&RocksLog)) {
     let (log, _ledger) = DataDir::open(&cluster.data_dir(1), 1)
         .unwrap()
-        .open_stores_with_memory(MemoryBudget::default())
+        .open_stores(MemoryBudget::default())
         .unwrap();
     work(&log);
 }

@@ -417,13 +417,9 @@ fn anonymous_denials_leave_room_in_the_log_for_a_revoked_key() {
     let (cluster, ca) = secure(1);
     let key = create(&cluster, "leaked.key", &["clerk", "desk"]);
     cluster.json(None, &["key", "revoke", &key.id]);
-    let services = stampede_transport::security::table::TABLE
-        .iter()
-        .filter(|(service, _)| service.starts_with("stampede."));
-    let paths: Vec<_> = services
-        .flat_map(|(service, methods)| {
-            methods.iter().map(move |(method, _)| format!("/{service}/{method}"))
-        })
+    let paths: Vec<_> = stampede_transport::methods::all()
+        .filter(|(service, _)| service.starts_with("stampede."))
+        .map(|(service, method)| format!("/{service}/{}", method.name))
         .collect();
     denials(
         &dialer(&ca.anonymous()),

@@ -10,7 +10,6 @@ use stampede_domain::Role;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{ListAccountOrdersRequest, ListAccountOrdersResponse};
 use stampede_transport::security::Connector;
-use stampede_transport::security::table::TABLE;
 use tonic::transport::Endpoint;
 use tonic::{Code, Status};
 
@@ -48,10 +47,9 @@ fn all_methods() -> BTreeSet<String> {
 
 #[test]
 fn table_lists_every_method_and_no_other() {
-    let ours = TABLE.iter().filter(|(service, _)| service.starts_with("stampede."));
-    let listed = ours.flat_map(|(service, methods)| {
-        methods.iter().map(move |(method, _)| format!("/{service}/{method}"))
-    });
+    let ours =
+        stampede_transport::methods::all().filter(|(service, _)| service.starts_with("stampede."));
+    let listed = ours.map(|(service, method)| format!("/{service}/{}", method.name));
     assert_eq!(listed.collect::<BTreeSet<_>>(), all_methods());
 }
 

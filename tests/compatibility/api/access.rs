@@ -3,7 +3,7 @@
 
 use stampede_domain::Role;
 use stampede_transport::errors::Reason;
-use stampede_transport::security::table::{Allowed, TABLE};
+use stampede_transport::methods::{self, Allowed};
 
 use crate::support::contract::{self, Facts};
 
@@ -22,12 +22,9 @@ fn callers(allowed: Allowed) -> Vec<&'static str> {
 #[test]
 fn every_released_caller_keeps_its_methods() {
     let mut today = Facts::new();
-    for (service, methods) in TABLE {
-        for (method, allowed) in *methods {
-            today.extend(
-                callers(*allowed).into_iter().map(|caller| format!("{service}/{method}: {caller}")),
-            );
-        }
+    for (service, method) in methods::all() {
+        let describe = |caller| format!("{service}/{}: {caller}", method.name);
+        today.extend(callers(method.allowed).into_iter().map(describe));
     }
     contract::check("api/roles.txt", &today);
 }

@@ -33,7 +33,7 @@ async fn node_with_a_purged_log_starts_without_its_snapshot() {
     for lose in LOSSES.into_iter().chain([flipped]) {
         let dir = tempfile::tempdir().unwrap();
         let data = DataDir::open(dir.path(), 1).unwrap();
-        let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
+        let (log, ledger) = data.open_stores(MemoryBudget::default()).unwrap();
         ledger.apply(entries(1, 20)).await.unwrap();
         ledger.build_snapshot().await.unwrap();
         write(&log, LogWrite::Purge { through: position(19) }).unwrap();

@@ -308,10 +308,8 @@ async fn applies_lost_in_power_cut_are_replayed_from_log() {
     let dir = tempfile::tempdir().unwrap();
     let after_cut = tempfile::tempdir().unwrap();
     let all = entries(7, 57);
-    let (log, ledger) = DataDir::open(dir.path(), 1)
-        .unwrap()
-        .open_stores_with_memory(MemoryBudget::default())
-        .unwrap();
+    let (log, ledger) =
+        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
     let record = |(index, entry): (u64, &CommittedEntry)| LogRecord {
         index,
         bytes: encode_entry(&entry.position, &entry.body),
@@ -322,10 +320,8 @@ async fn applies_lost_in_power_cut_are_replayed_from_log() {
     ledger.apply(all[50..].to_vec()).await.unwrap();
     stampede_test_support::files::copy(dir.path().join("."), after_cut.path());
 
-    let (log, ledger) = DataDir::open(after_cut.path(), 1)
-        .unwrap()
-        .open_stores_with_memory(MemoryBudget::default())
-        .unwrap();
+    let (log, ledger) =
+        DataDir::open(after_cut.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
     assert_eq!(ledger.meta(), Twin::of(&all[..50]).meta);
     assert_sound(&ledger);
     for record in log.read(50..57).await.unwrap() {

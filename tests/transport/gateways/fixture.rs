@@ -173,12 +173,9 @@ impl Shop {
         let start = Arc::new(Barrier::new(2));
         let port =
             Observed { node: node.node.clone(), level, racing, start, loses_leader, fails_reads };
-        let handler = Handler::start_with_keys(
-            port.clone(),
-            KeyRing::new(key()),
-            Arc::new(|error| panic!("{error}")),
-        )
-        .unwrap();
+        let handler =
+            Handler::start(port.clone(), KeyRing::new(key()), Arc::new(|error| panic!("{error}")))
+                .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (stop, stopped) = watch::channel(false);
         node.webhook_address = listener.local_addr().unwrap().to_string();

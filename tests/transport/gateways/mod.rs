@@ -16,7 +16,7 @@ use std::sync::{Arc, LazyLock, Mutex};
 
 use bytes::Bytes;
 use serde_json::{Value, json};
-use stampede_gateways::{Gateways, Outcome, Secret, Secrets, Source, limits};
+use stampede_gateways::{Outcome, Secret, Secrets, Source, limits};
 use stampede_proto::admin::ListRefundsDueRequest;
 use stampede_proto::v1::{
     GetPaymentRequest, GetPaymentResponse, PaymentOutcome, PlaceOrderRequest,
@@ -29,7 +29,8 @@ use tokio::net::TcpStream;
 use tonic::{Code, Status};
 
 use crate::support::{
-    NEW_KEY, OLD_KEY, TOKEN, TestNode, info, start, start_with_gateways, start_with_series,
+    Gateways, NEW_KEY, OLD_KEY, TOKEN, TestNode, info, start, start_with_gateways,
+    start_with_series,
 };
 
 pub(crate) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";

@@ -1,7 +1,7 @@
 //! Fees, second ids, refunds and chargebacks in the gateways' notifications.
 
 use serde_json::{Value, json};
-use stampede_gateways::{Gateways, Outcome, Source};
+use stampede_gateways::{Outcome, Source};
 use stampede_proto::admin::GetStatusRequest;
 use stampede_proto::v1::{
     GetOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest, VoidOrderRequest,
@@ -11,7 +11,8 @@ use stampede_test_support::gateways::script::Script;
 
 use super::{ORDER, midtrans, midtrans_notice, place, recorded, xendit};
 use crate::support::{
-    NEW_KEY, TOKEN, TestNode, info, secrets, start_with_series, start_with_series_and_gateways,
+    Gateways, NEW_KEY, TOKEN, TestNode, info, secrets, start_with_series,
+    start_with_series_and_gateways,
 };
 
 const OTHER_ORDER: &str = "0192f8c0-0000-7000-8000-000000000002";

@@ -28,7 +28,7 @@ async fn start(answer: Answer) -> (TestNode, Gateways) {
     let mock = Gateways::scripted(script);
 
     let midtrans_status = Some(mock.midtrans.to_string());
-    let settings = stampede_gateways::Gateways { secrets: secrets(), midtrans_status };
+    let settings = crate::support::Gateways { secrets: secrets(), midtrans_status };
     let mut node = start_with_series_and_gateways(settings).await;
     place(&mut node, ORDER).await;
     (node, mock)

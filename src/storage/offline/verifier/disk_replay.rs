@@ -32,7 +32,7 @@ pub(super) struct DiskReplay {
 
 impl DiskReplay {
     pub(super) fn open(dir: &Path) -> Result<Self, StorageError> {
-        let ledger = RocksLedger::open_with_memory(
+        let ledger = RocksLedger::open(
             &dir.join("ledger"),
             &dir.join("snapshots"),
             MemoryBudget::default(),
