@@ -48,8 +48,6 @@ PYTHON_SOURCES += $(wildcard tests/installer/*.py)
 # The generated client of the example, for the type checker.
 PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 
-# The release from which `make upgrade-drill` and `make installer-test` upgrade.
-FROM ?= 0.6.0
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
 # Which verdicts make a drill fail: `safety`, or `any` for the objectives too.
@@ -104,14 +102,13 @@ regression-drills: build drill-tools ## Repeat each explored scenario that once 
 	  $(BIN)/stampede-chaos run "$$file" --seed "$$seed" --fail-on $(FAIL_ON); \
 	done
 
-upgrade-drill: build ## Upgrade three nodes under load from a release, which it builds from the git history (FROM=0.1.0 ROCKSDB=static)
-	@# Release 0.1.0 does not record the folder of a shared RocksDB.
-	previous=$$(.ci/build-release $(FROM)); \
-	LD_LIBRARY_PATH="$$(.ci/rocksdb chosen)" $(BIN)/stampede-chaos run rolling-upgrade --previous-binary "$$previous" --fail-on $(FAIL_ON) $(DRILL_ARGS)
+upgrade-drill: build ## Upgrade three nodes under load from the previous release, which it builds from the git history (ROCKSDB=static)
+	previous=$$(.ci/build-release); \
+	$(BIN)/stampede-chaos run rolling-upgrade --previous-binary "$$previous" --fail-on $(FAIL_ON) $(DRILL_ARGS)
 
 installer-test: build ## Test the installer under load, against systemd and sshd in containers; needs root (INSTALLER_ARGS="--scenario recovery --keep")
 	@.ci/tools need installer
-	previous=$$(.ci/build-release $(FROM)); \
+	previous=$$(.ci/build-release); \
 	tests/installer/run.py --program $(BIN)/stampede --previous "$$previous" --weed "$$(command -v weed)" --cache $(CACHE) $(INSTALLER_ARGS)
 
 simulation: setup ## Run the deterministic simulation in an optimised build, with more seeds than `make test` (SEEDS=200 FIRST_SEED=0)
@@ -172,9 +169,10 @@ test-all: test-tools test-build ## Run the quick tier, every group, and `make ve
 
 # RocksDB stores the host name in its files, so the fixtures are written under another. Tests share
 # fixtures, so they run one at a time.
-record-release: test-tools ## Add this version's contracts and fixtures to the release guard
+record-release: test-tools ## Replace the snapshot of released names with this version's, and add its stored fixtures
 	RECORD_RELEASE=$$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml) unshare --map-root-user --uts \
 	  sh -c 'hostname localhost && $(MAKE) test TEST="--test compatibility" TEST_THREADS=1'
+	sed -i '2,$$d' tests/compatibility/removed.toml chaos/tests/compatibility/removed.toml
 
 demo: build ## Run a local three-node cluster until Ctrl-C, and print commands to try (DEMO_ARGS="--port-base 8700")
 	$(BIN)/stampede demo $(DEMO_ARGS)

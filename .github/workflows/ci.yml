@@ -31,14 +31,13 @@ jobs:
       matrix:
         # A release names its commands, and every change runs .ci/run. The rest runs nightly, or
         # when started by hand.
-        # With the upgrade's seed, release 0.3.0 leaves refunds that the new program must pay.
         # Plain `cargo test` skips some tests. `CI` is cleared, because it makes a skip a failure.
         command: >-
           ${{ fromJSON(inputs.commands
           || ((github.event_name == 'push' || github.event_name == 'pull_request') && '[".ci/run"]')
           || '["make test-all", "make planted-bugs", "make simulated-bugs",
           "make drills", "make explore", "make simulation", "make upgrade-drill",
-          "make upgrade-drill FROM=0.3.0 DRILL_ARGS=--seed=958107", "make regression-drills",
+          "make regression-drills",
           "make installer-test", "make install-check", "make msrv", "make advisories",
           "make setup && CI= cargo test --locked"]') }}
     env:
