@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use stampede_domain::FeatureLevel;
 
 use super::fixture::{self, BACKUPS, Fixture};
+use super::gate;
 use crate::harness::until;
 use crate::support::json::assert_same_values;
 use crate::workload::level_two::refunds::OPEN_LINK;
@@ -87,9 +88,8 @@ fn each_released_backup_and_its_archive_restore_every_record() {
             // Refunds are held until then.
             client.run("recover finish --no-payouts");
 
-            let is_read = |line: &str| {
-                line.split(' ').nth(1).is_none_or(|verb| ["get", "list", "balance"].contains(&verb))
-            };
+            // A restore adds events.
+            let is_read = |line: &str| gate::is_read(line) && !line.starts_with("events");
             for (line, released) in answers.by_command.iter().filter(|(line, _)| is_read(line)) {
                 assert_restored(&mut client, line, released);
             }

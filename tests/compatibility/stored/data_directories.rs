@@ -1,4 +1,4 @@
-//! Data directories that a release wrote: today's nodes start on them, lose nothing, and carry on.
+//! Data directories that a release wrote: today's nodes open them whole, finalize, and sell.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -8,12 +8,13 @@ use stampede_domain::FeatureLevel;
 use stampede_transport::peers::token;
 
 use super::fixture::{self, Answers, Fixture};
+use super::gate;
 use crate::harness::{Cluster, until};
 use crate::support::json::assert_same_values;
 use crate::workload::{Client, level_one, order_id, secure};
 
 #[test]
-fn a_released_cluster_starts_whole_and_carries_on() {
+fn a_released_cluster_opens_whole_finalizes_and_sells() {
     for fixture in fixture::all() {
         let answers = &fixture.answers;
         let mut client = restore(&fixture);
@@ -37,14 +38,21 @@ fn a_released_cluster_starts_whole_and_carries_on() {
             .nodes()
             .into_iter()
             .for_each(|node| start(&mut client.cluster, node, &members));
-        client.run("health --wait");
+        client.cluster.until_leader();
         check_records(&mut client, answers);
         if fixture.has_level_one() {
             secure::check_access(&mut client, &[2, 3]);
             level_one::check_drill_ledgers(&client.cluster, &[2, 3]);
         }
-        check_serial_numbers_continue(&mut client, answers);
         check_new_node_catches_up(&mut client, &members);
+        if !fixture.level().sells() {
+            gate::check_closed(&mut client, "AA2");
+        }
+
+        gate::finalize(&mut client, fixture.level());
+        client.run("health --wait");
+        check_retries(&mut client, answers);
+        check_serial_numbers_continue(&mut client, answers);
         check_released_records_are_indexed(&mut client, &fixture);
         check_replicas(&mut client, &fixture);
     }
@@ -88,9 +96,9 @@ fn start(cluster: &mut Cluster, node: u64, members: &str) {
     });
 }
 
-/// Every record reads back as released, and every retry gets its stored result.
+/// Every record reads back as released.
 fn check_records(client: &mut Client, answers: &Answers) {
-    for (line, released) in &answers.by_command {
+    for (line, released) in answers.by_command.iter().filter(|(line, _)| gate::is_read(line)) {
         assert_same_values(line, released, &client.run(line));
     }
     let series = client.run("series list");
@@ -99,6 +107,13 @@ fn check_records(client: &mut Client, answers: &Answers) {
         &json!(answers.series),
         &json!(series.as_array().unwrap()[..answers.series.len()]),
     );
+}
+
+/// Every retry of a write gets its stored result.
+fn check_retries(client: &mut Client, answers: &Answers) {
+    for (line, released) in answers.by_command.iter().filter(|(line, _)| !gate::is_read(line)) {
+        assert_same_values(line, released, &client.run(line));
+    }
 }
 
 fn check_serial_numbers_continue(client: &mut Client, answers: &Answers) {
@@ -177,19 +192,13 @@ fn check_released_records_are_indexed(client: &mut Client, fixture: &Fixture) {
     let stamp = |document: u64| {
         format!("stamp apply --account buyer --sha256 {}", format!("{document:02x}").repeat(32))
     };
-    if !fixture.has_level_one() {
-        let refused = client.cluster.stampede(&stamp(1).split(' ').collect::<Vec<_>>());
-        assert!(String::from_utf8_lossy(&refused.stderr).contains("LEVEL_TOO_LOW"), "{refused:?}");
-    }
-    let levels = json!({"previous_level": fixture.level(), "level": FeatureLevel::LATEST.0});
-    assert_same_values("upgrade finalize", &levels, &client.run("upgrade finalize"));
     assert_same_values(
         "a released stamping",
         &json!({"order_id": oldest, "number": 1000, "replayed": true}),
         &client.run(&stamp(0xab)),
     );
     // From level 2, a stamp from before the fixture's restore gets a replacement at the floor.
-    let number = if fixture.level() < 2 { 1001 } else { 1050 };
+    let number = if fixture.level() < FeatureLevel::TWO { 1001 } else { 1050 };
     assert_same_values(
         "the oldest stamp",
         &json!({"order_id": oldest, "number": number, "replayed": false}),

@@ -17,10 +17,12 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use stampede_domain::FeatureLevel;
 use stampede_proto::admin::TriggerSnapshotRequest;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use tempfile::TempDir;
 
+use super::gate;
 use crate::harness::{Cluster, until};
 use crate::support::archive;
 use crate::workload::{self, Client, EVENTS_PER_ROUND, level_one, secure};
@@ -65,7 +67,7 @@ pub(crate) struct Answers {
     #[serde(default)]
     pub(crate) verified_backups: BTreeMap<String, Value>,
     /// The feature level, from release 0.3.0 on.
-    level: Option<u64>,
+    level: Option<u32>,
 }
 
 impl Fixture {
@@ -74,8 +76,8 @@ impl Fixture {
         !self.answers.backups.is_empty()
     }
 
-    pub(crate) fn level(&self) -> u64 {
-        self.answers.level.unwrap_or(self.has_level_one().into())
+    pub(crate) fn level(&self) -> FeatureLevel {
+        FeatureLevel(self.answers.level.unwrap_or(self.has_level_one().into()))
     }
 
     /// Returns a new cluster that has the fixture's keys, certificates and context, and no data.
@@ -219,7 +221,7 @@ fn collect_answers(client: &mut Client, retries: Vec<String>, folder: &Path) -> 
     let ids = backups.iter().map(|backup| backup["id"].as_str().unwrap().to_owned());
     let verified_backups =
         ids.map(|id| (id.clone(), client.run(&format!("backup verify {target} {id}")))).collect();
-    let level = client.run("upgrade status")["level"].as_u64();
+    let level = Some(gate::level(client).0);
     Answers { members, by_command, series, unpaid_order, audit, backups, verified_backups, level }
 }
 

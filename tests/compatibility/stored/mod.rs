@@ -7,4 +7,5 @@ mod balancer;
 mod cluster_folders;
 mod data_directories;
 mod fixture;
+mod gate;
 mod level_two;

@@ -1,6 +1,7 @@
 //! Commands that create every kind of record and log entry. `json_output` and the fixture both run
 //! them.
 
+pub(crate) mod level_five;
 pub(crate) mod level_four;
 pub(crate) mod level_one;
 pub(crate) mod level_three;

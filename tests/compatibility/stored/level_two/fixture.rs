@@ -45,6 +45,9 @@ pub(super) struct Answers {
     /// True from release 0.4.0 on.
     #[serde(default)]
     pub(super) has_level_three: bool,
+    /// True from release 0.6.0 on.
+    #[serde(default)]
+    pub(super) has_level_five: bool,
 }
 
 /// For every release, a stopped node that has the fixture's files in its folder.
@@ -94,8 +97,15 @@ fn write(folder: &Path) {
     let offline = outputs(&mut client, lines);
     let pending = gateways.charge(refunds::PENDING).refunds[0].clone();
     let pending_refund = json!({"refund_id": pending.id, "reference_id": pending.key});
-    let answers =
-        Answers { reads, same_cluster, offline, backups, pending_refund, has_level_three: true };
+    let answers = Answers {
+        reads,
+        same_cluster,
+        offline,
+        backups,
+        pending_refund,
+        has_level_three: true,
+        has_level_five: true,
+    };
     fs::write(folder.join("answers.json"), serde_json::to_string_pretty(&answers).unwrap())
         .unwrap();
 

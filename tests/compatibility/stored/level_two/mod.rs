@@ -13,6 +13,7 @@ use stampede_test_support::receiver::Receiver;
 
 use self::fixture::{Answers, Outputs};
 use super::backups::assert_restored;
+use super::gate;
 use crate::harness::until;
 use crate::support::contract::ADVICE;
 use crate::support::json::assert_same_values;
@@ -21,19 +22,31 @@ use crate::workload::level_two::refunds::{AS_CLERK, OPEN_LINK, PENDING};
 use crate::workload::level_two::{
     self, ACCOUNT, IDENTITY, credentials, portals, recovery, refunds,
 };
-use crate::workload::{Client, level_three};
+use crate::workload::{Client, level_five, level_three};
 
 #[test]
-fn a_released_node_starts_whole_and_carries_on() {
+fn a_released_node_opens_whole_finalizes_and_sells() {
     for (mut client, answers) in fixture::all() {
         let _gateways = connect_gateways(&mut client, &answers);
         start(&mut client);
         check_outputs(&mut client, &answers.reads);
-        check_outputs(&mut client, &answers.same_cluster);
+        let (reads, retries): (Outputs, Outputs) =
+            answers.same_cluster.clone().into_iter().partition(|(line, _)| gate::is_read(line));
+        check_outputs(&mut client, &reads);
         credentials::check(&mut client);
+        if !gate::level(&mut client).sells() {
+            gate::check_closed(&mut client, "CPN");
+        }
+
+        finalize(&mut client);
+        check_outputs(&mut client, &retries);
         if answers.has_level_three {
             let is_replay = level_three::stamp_with_key(&client, ACCOUNT);
             assert!(is_replay, "a released idempotency key used another stamp\n{ADVICE}");
+        }
+        if answers.has_level_five {
+            level_five::check_corrections_hold(&client);
+            level_five::record_allowed_entry(&mut client);
         }
         check_claim_holds(&mut client);
         check_lease_holds(&mut client);
@@ -51,6 +64,13 @@ fn a_released_refund_in_flight_is_not_paid_again() {
         let gateways = connect_gateways(&mut client, &answers);
         gateways.charge(PENDING).refunds[0].status = Status::Succeeded;
         start(&mut client);
+        if !gate::level(&mut client).sells() {
+            gate::check_closed(&mut client, "CPN");
+            let refund = client.run(&format!("payment get xendit/{PENDING}"));
+            assert_eq!(refund["refund_state"], "in_flight", "refunds wait behind the gate");
+        }
+
+        finalize(&mut client);
         refunds::until_state(&mut client, PENDING, "paid");
         assert_eq!(gateways.books().requests(), 0);
     }
@@ -61,11 +81,7 @@ fn a_repeated_request_gives_the_released_pdf_in_either_layout() {
     let mut in_first_layout = 0;
     for (mut client, _) in fixture::all() {
         start(&mut client);
-        // Committing the new addresses is a membership change, during which finalizing is refused.
-        until("the node has committed its new addresses", || {
-            client.cluster.log(1).contains(r#""event":"addresses_recorded""#)
-        });
-        client.run("upgrade finalize");
+        finalize(&mut client);
         let sealer = Sealer::with_tls(&client.cluster);
 
         for (name, arguments) in STAMPED {
@@ -137,6 +153,9 @@ fn each_released_encrypted_backup_restores_every_record_and_skips_the_lease() {
                 assert_restored(&mut client, line, released);
             }
             credentials::check(&mut client);
+            if answers.has_level_five {
+                level_five::check_corrections_hold(&client);
+            }
             client.run("check invariants");
             client.run("books");
         }
@@ -148,6 +167,15 @@ fn start(client: &mut Client) {
     client.run(&format!("member set-address --offline {}", client.node_arguments(1)));
     level_two::start(client);
     client.cluster.until_leader();
+}
+
+fn finalize(client: &mut Client) {
+    // Committing the new addresses is a membership change, during which finalizing is refused.
+    until("the node has committed its new addresses", || {
+        client.cluster.log(1).contains(r#""event":"addresses_recorded""#)
+    });
+    let released = gate::level(client);
+    gate::finalize(client, released);
 }
 
 /// Gives the node a gateway that has the release's open attempts. Without one, they would soon get
@@ -183,7 +211,22 @@ fn connect_gateways(client: &mut Client, answers: &Answers) -> Gateways {
 
 fn check_outputs(client: &mut Client, outputs: &Outputs) {
     for (line, released) in outputs {
-        assert_same_values(line, &without_ended_overlaps(released), &client.run(line));
+        let mut today = client.run(line);
+        if line == "portal events" {
+            leave_out_later_types(&mut today, released);
+        }
+        assert_same_values(line, &without_ended_overlaps(released), &today);
+    }
+}
+
+/// Events are derived from the ledger, so the feed also has those that the release did not know.
+/// Release 0.3.0 gave its events no `sequence`, and lacked four types.
+fn leave_out_later_types(today: &mut Value, released: &Value) {
+    let later_types =
+        ["order.cancelled", "stamps.voided", "refund.updated", "ledger.refunds_released"];
+    if released[0].get("sequence").is_none() {
+        let events = today.as_array_mut().unwrap();
+        events.retain(|event| !later_types.contains(&event["type"].as_str().unwrap()));
     }
 }
 

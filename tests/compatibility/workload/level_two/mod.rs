@@ -13,7 +13,7 @@ use std::fs;
 
 use stampede_test_support::gateways::Gateways;
 
-use super::{Client, level_four, level_three, order_id, secure};
+use super::{Client, level_five, level_four, level_three, order_id, secure};
 use crate::harness::{Cluster, until};
 
 pub(crate) const ACCOUNT: &str = "shop.budi";
@@ -63,6 +63,8 @@ pub(crate) fn run(gateways: &Gateways) -> (Client, Vec<String>) {
     level_three::set_selective_endpoint(&mut client);
     level_four::pay_refunds_twice(&mut client);
     level_four::reject_link(&mut client, gateways);
+    level_five::correct_entries(&mut client);
+    level_five::raise_doubts(&mut client);
 
     client.run(&format!("backup create backups --recipient {recipient}"));
     (client, retries)
