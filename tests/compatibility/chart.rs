@@ -150,12 +150,10 @@ fn released_values_files_still_render() {
         fs::copy(Path::new(CHART).join("values.yaml"), folder.join("values.yaml")).unwrap();
         fs::copy(EVERYTHING, folder.join("everything.yml")).unwrap();
     };
-    for folder in archive::unpack_all("chart", write) {
-        let [defaults, everything] =
-            ["values.yaml", "everything.yml"].map(|name| folder.path().join(name));
-        for mode in MODES {
-            render(&[&defaults, &everything], mode)
-                .unwrap_or_else(|error| panic!("{error}\n{ADVICE}"));
-        }
+    let folder = archive::unpack_latest("chart", write);
+    let defaults = folder.path().join("values.yaml");
+    let everything = folder.path().join("everything.yml");
+    for mode in MODES {
+        render(&[&defaults, &everything], mode).unwrap_or_else(|error| panic!("{error}\n{ADVICE}"));
     }
 }

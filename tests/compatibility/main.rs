@@ -1,8 +1,9 @@
-//! Release guard of `stampede`: what was released keeps working, and what it stored still opens.
+//! Release guards of `stampede`: the latest release's names keep working, and what any release
+//! stored still opens.
 //!
-//! Each module checks one contract against its recording in `released/` or `fixtures/`. A test
-//! fails only when something released is gone or changed. `docs/reference/compatibility.md`
-//! explains how to record a release.
+//! Each module checks one contract against the snapshot in `released/`, or against the files in
+//! `fixtures/`. `docs/reference/compatibility.md` explains how to remove a name, and how to record
+//! a release.
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
 mod support;

@@ -56,31 +56,29 @@ nodes = [{ id = 1, client = "127.0.0.1:1", admin = "127.0.0.1:2" }]
 
 #[test]
 fn released_cluster_files_still_load() {
-    for examples in tool::released_examples() {
-        let folder = examples.path().join("clusters");
-        fs::write(folder.join("every-key.toml"), EVERY_KEY).unwrap();
-        fs::write(folder.join("fewest-keys.toml"), FEWEST_KEYS).unwrap();
-        fs::write(folder.join("secure-keys.toml"), SECURE_KEYS).unwrap();
-        let files: Vec<_> =
-            fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-        for secret in ["drill.key", "serial.key", "midtrans.keys", "xendit.tokens"] {
-            fs::write(folder.join(secret), "07".repeat(32)).unwrap();
-        }
-        for command in ["cert create-ca test", "cert create-client drill weekly"] {
-            let mut stampede = Command::new(Path::new(tool::PROGRAM).with_file_name("stampede"));
-            assert!(
-                stampede
-                    .current_dir(&folder)
-                    .args(command.split(' '))
-                    .output()
-                    .unwrap()
-                    .status
-                    .success()
-            );
-        }
-        for file in files {
-            ClusterFile::load(&file)
-                .unwrap_or_else(|error| panic!("no longer loads: {error:#}\n{ADVICE}"));
-        }
+    let examples = tool::released_examples();
+    let folder = examples.path().join("clusters");
+    fs::write(folder.join("every-key.toml"), EVERY_KEY).unwrap();
+    fs::write(folder.join("fewest-keys.toml"), FEWEST_KEYS).unwrap();
+    fs::write(folder.join("secure-keys.toml"), SECURE_KEYS).unwrap();
+    let files: Vec<_> = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+    for secret in ["drill.key", "serial.key", "midtrans.keys", "xendit.tokens"] {
+        fs::write(folder.join(secret), "07".repeat(32)).unwrap();
+    }
+    for command in ["cert create-ca test", "cert create-client drill weekly"] {
+        let mut stampede = Command::new(Path::new(tool::PROGRAM).with_file_name("stampede"));
+        assert!(
+            stampede
+                .current_dir(&folder)
+                .args(command.split(' '))
+                .output()
+                .unwrap()
+                .status
+                .success()
+        );
+    }
+    for file in files {
+        ClusterFile::load(&file)
+            .unwrap_or_else(|error| panic!("no longer loads: {error:#}\n{ADVICE}"));
     }
 }

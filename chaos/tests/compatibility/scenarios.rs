@@ -145,12 +145,11 @@ fn released_scenarios_are_still_built_in() {
 
 #[test]
 fn released_scenario_files_still_load() {
-    for examples in tool::released_examples() {
-        for entry in fs::read_dir(examples.path().join("scenarios")).unwrap() {
-            tool::succeed(
-                examples.path(),
-                &format!("plan scenarios/{}", entry.unwrap().file_name().display()),
-            );
-        }
+    let examples = tool::released_examples();
+    for entry in fs::read_dir(examples.path().join("scenarios")).unwrap() {
+        tool::succeed(
+            examples.path(),
+            &format!("plan scenarios/{}", entry.unwrap().file_name().display()),
+        );
     }
 }

@@ -76,9 +76,9 @@ pub(crate) fn released_drills() -> Vec<TempDir> {
     })
 }
 
-/// For every release, a folder with the files of its `scenarios/` and `clusters/`.
-pub(crate) fn released_examples() -> Vec<TempDir> {
-    archive::unpack_all("examples", |folder| {
+/// A folder with the files of the latest release's `scenarios/` and `clusters/`.
+pub(crate) fn released_examples() -> TempDir {
+    archive::unpack_latest("examples", |folder| {
         for kind in ["scenarios", "clusters"] {
             fs::create_dir(folder.join(kind)).unwrap();
             let entries = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(kind))

@@ -6,6 +6,9 @@ use super::{one_node, request};
 use crate::support::contract::{self, ADVICE, Facts};
 use crate::workload::level_two::documents::Sealer;
 
+const DECLARED: &str = "api/openapi.txt";
+const REQUIRED: &str = "api/openapi-required.txt";
+
 /// Keys for people, and limits, which may be relaxed.
 const IGNORED: [&str; 14] = [
     "default",
@@ -88,7 +91,9 @@ impl Document {
 #[test]
 fn released_operations_and_schemas_are_still_described() {
     let cluster = one_node();
-    check("root-openapi", &cluster.client_address(1), "/openapi.json");
+    for path in ["/openapi.json", "/v1/openapi.json"] {
+        check(&cluster.client_address(1), path);
+    }
     let sealer = Sealer::plain(&cluster);
     // A sealer takes no JSON, so its requests have no required fields.
     let response =
@@ -96,22 +101,18 @@ fn released_operations_and_schemas_are_still_described() {
     contract::check("api/sealer-openapi.txt", &Document::of(&response.json()).declared);
 }
 
-fn check(name: &str, address: &str, path: &str) {
-    let declared = format!("api/{name}.txt");
-    let required = format!("api/{name}-required.txt");
+fn check(address: &str, path: &str) {
     let response = request(address, "GET", path, "Accept: application/json", "");
     let today = Document::of(&response.json());
-    let released = Document {
-        declared: contract::released(&declared),
-        required: contract::released(&required),
-    };
+    let released =
+        Document { declared: contract::released(DECLARED), required: contract::released(REQUIRED) };
     let newly_required = today.newly_required(&released);
     assert!(
         newly_required.is_empty(),
         "\nNewly required by a released request: {newly_required:#?}\n{ADVICE}\n"
     );
-    contract::check(&declared, &today.declared);
-    contract::record(&required, &today.required);
+    contract::check(DECLARED, &today.declared);
+    contract::record(REQUIRED, &today.required);
 }
 
 #[test]

@@ -5,14 +5,13 @@
 //! order list:                              the command exists
 //! order list: --limit VALUE                a flag that takes a value; without VALUE, a flag that needs none
 //! order list: --state=issued               a possible value
-//! order list: --server env STAMPEDE_SERVER an environment variable
+//! : --server env STAMPEDE_SERVER           an environment variable, of an option of the program
 //! order get: #1 VALUE                      the first positional argument
 //! ```
 //!
-//! The help may hide a command, a flag or an alias that still works. So a released fact that the
-//! help no longer shows is put to the parser itself, followed by `--help` so that nothing runs.
+//! Every command accepts the program's options, so they are recorded only once.
 
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Stdio};
 
 use super::contract::{self, ADVICE, Facts};
 
@@ -27,23 +26,15 @@ pub(crate) fn check(program: &str, hidden: &[&str]) {
 
     let mut accepted = Facts::new();
     let mut required = Facts::new();
-    let mut visited = Facts::new();
-    let mut pending: Vec<String> = released_commands.iter().cloned().collect();
-    pending.extend(hidden.iter().chain(&[""]).map(|&command| command.to_owned()));
-    let globals = arguments(&String::from_utf8_lossy(&ask_for_help(program, "", &[]).stdout));
+    let globals = arguments(&help(program, ""));
+    let mut pending: Vec<String> = hidden.iter().chain(&[""]).map(|&it| it.to_owned()).collect();
     while let Some(command) = pending.pop() {
-        if !visited.insert(command.clone()) {
-            continue;
-        }
-        let output = ask_for_help(program, &command, &[]);
-        let help = String::from_utf8_lossy(&output.stdout);
-        if !output.status.success() {
-            continue;
-        }
+        let help = help(program, &command);
+        let mut own = arguments(&help);
+        own.retain(|argument| command.is_empty() || !globals.contains(argument));
+
         let fact = |argument: String| format!("{command}: {argument}").trim_end().to_owned();
-        let shown = arguments(&help);
-        let hidden = hidden_globals(program, &command, &shown, &globals);
-        accepted.extend([String::new()].into_iter().chain(shown).chain(hidden).map(fact));
+        accepted.extend([String::new()].into_iter().chain(own).map(fact));
         required.extend(required_arguments(&help).into_iter().map(fact));
         pending.extend(
             subcommands(&help).map(|name| format!("{command} {name}").trim_start().to_owned()),
@@ -61,26 +52,8 @@ pub(crate) fn check(program: &str, hidden: &[&str]) {
         "\nNewly required by a released command: {newly_required:#?}\n{ADVICE}\n"
     );
 
-    contract::check_with(ACCEPTED, &accepted, |fact| {
-        accepted.contains(fact) || parser_accepts(program, fact)
-    });
+    contract::check(ACCEPTED, &accepted);
     contract::record(REQUIRED, &required);
-}
-
-/// The facts about those options of the program that a command accepts without showing them.
-fn hidden_globals(
-    program: &str,
-    command: &str,
-    shown: &[String],
-    globals: &[String],
-) -> Vec<String> {
-    let flag_of = |fact: &str| fact.split([' ', '=']).next().unwrap().to_owned();
-    let flags = globals.iter().filter(|fact| fact.ends_with(" VALUE") && !shown.contains(fact));
-    let accepted: Vec<String> = flags
-        .filter(|fact| parser_accepts(program, &format!("{command}: {fact}")))
-        .map(|fact| flag_of(fact))
-        .collect();
-    globals.iter().filter(|fact| accepted.contains(&flag_of(fact))).cloned().collect()
 }
 
 fn split(fact: &str) -> (&str, &str) {
@@ -97,25 +70,15 @@ fn implies(old: &str, new: &str) -> bool {
         && old.split('|').all(|given| new.split('|').any(|allowed| allowed == given))
 }
 
-fn ask_for_help(program: &str, command: &str, arguments: &[&str]) -> Output {
+fn help(program: &str, command: &str) -> String {
     let mut process = Command::new(program);
-    process.args(command.split_whitespace()).args(arguments).arg("--help");
+    process.args(command.split_whitespace()).arg("--help").stdin(Stdio::null());
     // A wide terminal keeps each description on one line.
-    process.env("NO_COLOR", "1").env("COLUMNS", "10000").stdin(Stdio::null()).output().unwrap()
-}
+    process.env("NO_COLOR", "1").env("COLUMNS", "10000");
 
-fn parser_accepts(program: &str, fact: &str) -> bool {
-    let (command, argument) = split(fact);
-    match argument.split(' ').collect::<Vec<_>>()[..] {
-        [flag, "VALUE"] if flag.starts_with('-') => {
-            // clap says "invalid value" only about a flag that it knows and that takes one.
-            let output = ask_for_help(program, command, &[&format!("{flag}=1")]);
-            output.status.success()
-                || String::from_utf8_lossy(&output.stderr).contains("invalid value")
-        }
-        [flag] if flag.starts_with('-') => ask_for_help(program, command, &[flag]).status.success(),
-        _ => false,
-    }
+    let output = process.output().unwrap();
+    assert!(output.status.success(), "`{command} --help` failed: {output:?}\n{ADVICE}");
+    String::from_utf8(output.stdout).unwrap()
 }
 
 fn indent(line: &str) -> usize {
