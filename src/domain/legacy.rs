@@ -2,7 +2,7 @@
 //!
 //! A node replays its old log, and audits and restores execute old commands again and compare the
 //! hashes. So the rules of every released level stay. This module alone knows the level at which a
-//! rule changed. The level at which a command was added is in its [description](crate::description).
+//! rule changed. A command's [description](crate::description) has the level that added it.
 
 use crate::level::FeatureLevel;
 
