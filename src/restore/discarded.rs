@@ -276,7 +276,7 @@ impl DiscardedWrites {
             self.sales.iter().enumerate().filter(|(nth, _)| !self.corrected_sales.contains(nth))
         {
             if let Some(key) = key_of(sale.serials.series)? {
-                self.receipts.add(Ok(receipt::encode((sale, key), None)));
+                self.receipts.add(Ok(receipt::encode((sale, key), None, None)));
             }
         }
         let mut add = |(stamping, sale): (LostStamping, Option<usize>),
@@ -289,7 +289,7 @@ impl DiscardedWrites {
                 && let Some((sale_key, key)) =
                     key_of(sale.serials.series)?.zip(key_of(stamping.series)?)
             {
-                self.receipts.add(Ok(receipt::encode_with_seal(
+                self.receipts.add(Ok(receipt::encode(
                     (&sale, sale_key),
                     Some((&stamping, key)),
                     sealed,

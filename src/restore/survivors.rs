@@ -269,16 +269,12 @@ pub struct Survivors {
 }
 
 impl Survivors {
-    /// Opens and locks the directories, of which there is at least one.
+    /// Opens and locks the directories, of which there is at least one. Each of `discarded` must
+    /// have another history, which is given up.
     ///
     /// # Errors
     /// A directory is in use or damaged, or two have different histories.
-    pub async fn open(dirs: &[PathBuf]) -> Result<Self, Failure> {
-        Self::open_discarding(dirs, &[]).await
-    }
-
-    /// Like [`Self::open`]. Each of `discarded` must have another history, which is given up.
-    pub async fn open_discarding(dirs: &[PathBuf], discarded: &[PathBuf]) -> Result<Self, Failure> {
+    pub async fn open(dirs: &[PathBuf], discarded: &[PathBuf]) -> Result<Self, Failure> {
         if let Some(dir) =
             discarded.iter().find(|dir| dirs.iter().any(|kept| canonical(kept) == canonical(dir)))
         {

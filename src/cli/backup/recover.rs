@@ -135,7 +135,7 @@ fn show_sources(survivors: &Survivors) {
 }
 
 async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
-    let survivors = Survivors::open_discarding(&args.dirs, &args.discarded).await?;
+    let survivors = Survivors::open(&args.dirs, &args.discarded).await?;
     warn_of_damage(survivors.directories());
     if let Some((dir, _)) = survivors.directories().recorded_fork()
         && survivors.discarded().is_empty()

@@ -57,17 +57,9 @@ pub enum InvalidReceipt {
 }
 
 /// Returns the receipt of a sale, or of a stamping. Each argument is paired with the serial key of
-/// its series.
+/// its series. To prove a seal too, `sealed` is the digest of the sealed file, as the ledger has
+/// recorded it for the stamping.
 pub fn encode(
-    sale: (&LostSale, &SerialKey),
-    stamping: Option<(&LostStamping, &SerialKey)>,
-) -> String {
-    encode_with_seal(sale, stamping, None)
-}
-
-/// Like [`encode`], but the receipt can also prove a seal. `sealed` is the digest of the sealed
-/// file, as the ledger has recorded it for the stamping.
-pub fn encode_with_seal(
     (sale, key): (&LostSale, &SerialKey),
     stamping: Option<(&LostStamping, &SerialKey)>,
     sealed: Option<DocumentDigest>,
@@ -284,7 +276,7 @@ mod tests {
     #[test]
     fn format_is_frozen_and_survives_wrapping() {
         let (sale, stamping) = parts();
-        let text = encode((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])));
+        let text = encode((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])), None);
         assert_eq!(
             text,
             "sr1.AQcHBwcHBwcHBwcHBwcHBwdBMjQAAAAAAAAAKAAAAAIAAAAAAABX5AAAAAAAAAnEBWJ1eWVyCG1pZHRyYW5zAnAxAnQxAQJvMQkJCQkJCQkJ\
@@ -308,12 +300,12 @@ mod tests {
         let referenced =
             LostStamping { reference: Some(DocumentRef::new("INV/7").unwrap()), ..plain };
         let bytes_of = |text: &str| URL_SAFE_NO_PAD.decode(&text[PREFIX.len()..]).unwrap();
-        let common = bytes_of(&encode((&sale, &KEYS[0]), Some((&plain, &KEYS[1]))));
+        let common = bytes_of(&encode((&sale, &KEYS[0]), Some((&plain, &KEYS[1])), None));
         let common = &common[1..common.len() - 2 * RECEIPT_TAG_BYTES];
         for (parts, stamping, sealed) in
             [(3, referenced, None), (5, plain, Some(file)), (7, referenced, Some(file))]
         {
-            let text = encode_with_seal((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])), sealed);
+            let text = encode((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])), sealed);
             let reference = stamping.reference.map_or(&[][..], |_| b"\x05INV/7");
             let seal = sealed.map_or(&[][..], |_| &[5; 32]);
             let bytes = bytes_of(&text);
@@ -337,12 +329,11 @@ mod tests {
         let (sale, stamping) = parts();
         let sale = (&sale, &KEYS[0]);
         let referenced = LostStamping { reference: DocumentRef::new("INV/7").ok(), ..stamping };
-        let sealed = encode_with_seal(
-            sale,
-            Some((&referenced, &KEYS[1])),
-            Some(DocumentDigest::from_bytes([5; 32])),
-        );
-        for text in [encode(sale, None), encode(sale, Some((&stamping, &KEYS[1]))), sealed] {
+        let sealed =
+            encode(sale, Some((&referenced, &KEYS[1])), Some(DocumentDigest::from_bytes([5; 32])));
+        for text in
+            [encode(sale, None, None), encode(sale, Some((&stamping, &KEYS[1])), None), sealed]
+        {
             assert!(decode(&text, &both_keys()).is_ok());
             assert!(decode(&format!("{text}AAAA"), &both_keys()).is_err());
             for at in 0..text.len() {

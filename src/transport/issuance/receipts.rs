@@ -86,7 +86,7 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<String, Failure> {
         let Some(sale) = sale.filter(|_| self.drill().is_none()) else { return Ok(String::new()) };
         let key = self.key_of_series(sale.serials.series, deadline).await?;
-        Ok(receipt::encode((&sale, key), None))
+        Ok(receipt::encode((&sale, key), None, None))
     }
 
     /// Returns the recovery receipt of the sale that a payment made. `executed` is the payment's
@@ -121,7 +121,7 @@ impl<N: LedgerNode> Handler<N> {
         };
         let sale_key = self.key_of_series(sale.serials.series, deadline).await?;
         let stamping_key = self.key_of_series(stamping.series, deadline).await?;
-        Ok(receipt::encode_with_seal((sale, sale_key), Some((stamping, stamping_key)), sealed))
+        Ok(receipt::encode((sale, sale_key), Some((stamping, stamping_key)), sealed))
     }
 
     /// Returns the receipt of a seal that was recorded at `executed`.
