@@ -111,7 +111,7 @@ impl Keys {
             valid_from_until: LedgerTime(clock::unix_ms() + REVOKED_NAME_MARGIN_MS),
         };
         self.change::<_, ()>(&request, LifeCycleChange::RevokeName(asked).into()).await?;
-        let valid_from_until = self.handler.node().ledger().access().0.name_revoked_until(&holder);
+        let valid_from_until = self.handler.node().ledger().access().name_revoked_until(&holder);
         let valid_from_until = valid_from_until.unwrap_or(asked.valid_from_until);
         Ok(Response::new(revoked_name(&RevokedName { holder, valid_from_until })))
     }

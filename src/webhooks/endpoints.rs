@@ -317,7 +317,7 @@ impl Endpoints {
             Change::Set(set) => {
                 // `check_room` does a linearizable read, so the API keys read below are current.
                 self.check_room(portal, deadline).await?;
-                let mut target = target(portal, set, &self.handler.node().ledger().access().0)?;
+                let mut target = target(portal, set, &self.handler.node().ledger().access())?;
                 // A request without `event_types` keeps the types that were chosen earlier.
                 if set.event_types.is_empty()
                     && let Some(known) = self.known(portal, deadline).await?

@@ -3,9 +3,16 @@
 use std::time::Duration;
 
 use serde_json::json;
+use stampede_domain::portal::PortalName;
+use stampede_domain::portal::command::{EndpointChange, PortalCommand};
+use stampede_domain::portal::endpoint::{EndpointTarget, SecretSeed};
+use stampede_domain::refund::command::RefundCommand;
+use stampede_domain::refund::policy::RefundPolicy;
+use stampede_domain::serial_code::SerialKey;
+use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, FeatureLevel, LedgerTime, OrderId, Quantity, SerialKey, SeriesCode,
-    SeriesTerms, StampNumber,
+    AccountId, Command, FeatureLevel, Gateway, KeyCheck, LedgerTime, OrderId, PaymentId,
+    PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
 };
 use stampede_storage::offline::RestoredDir;
 use stampede_storage::proto::{MemberNode, VoterSet};
@@ -13,7 +20,10 @@ use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore as _, LogPosition,
     Membership,
 };
+use stampede_test_support::gateways::Gateways;
+use stampede_test_support::gateways::script::{Answer, Script};
 use stampede_test_support::http::{Reply, Request};
+use stampede_test_support::receiver::Receiver;
 
 use crate::harness::{CLUSTER_NAME, Cluster, XENDIT_TOKEN, until};
 
@@ -21,13 +31,16 @@ const LEVEL: FeatureLevel = FeatureLevel::FOUR;
 const OVERDUE: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
 const FINALIZE: &str = "stampede upgrade finalize";
 
-/// Returns the history of an earlier release: a series, and an order that is long overdue.
-fn old_history(member: MemberNode) -> Vec<EntryBody> {
+fn key_check() -> KeyCheck {
+    SerialKey::from_bytes([7; 32]).key_check()
+}
+
+/// Returns the history of an earlier release: a series, an order that is long overdue, and `more`.
+fn old_history(member: MemberNode, more: Vec<Command>) -> Vec<EntryBody> {
     let at = LedgerTime(1_700_000_000_000);
     let series = SeriesCode::new("CPN").unwrap();
     let first = StampNumber::new(1).unwrap();
-    let key_check = SerialKey::from_bytes([7; 32]).key_check();
-    let terms = SeriesTerms::new(series, first, 100, 10_000, 600_000, key_check).unwrap();
+    let terms = SeriesTerms::new(series, first, 100, 10_000, 600_000, key_check()).unwrap();
     let order = Command::PlaceOrder {
         order: OrderId::parse(OVERDUE).unwrap(),
         account: AccountId::new("shop.ani").unwrap(),
@@ -35,23 +48,23 @@ fn old_history(member: MemberNode) -> Vec<EntryBody> {
         quantity: Quantity::new(1).unwrap(),
     };
 
+    let commands = [vec![Command::OpenSeries(terms), order], more].concat();
     let raise = ClusterCommand::RaiseLevel { level: LEVEL };
     let voter_sets = vec![VoterSet { node_ids: vec![member.node_id] }];
     vec![
         EntryBody::Commands(CommandBatch::of_cluster(at, raise)),
-        EntryBody::Commands(CommandBatch::new(at, vec![Command::OpenSeries(terms), order])),
+        EntryBody::Commands(CommandBatch::new(at, commands)),
         EntryBody::Membership(Membership { voter_sets, nodes: vec![member] }),
     ]
 }
 
-fn start_on_old_data() -> Cluster {
-    let mut cluster = Cluster::new(1);
+fn start_on_old_data(mut cluster: Cluster, more: Vec<Command>) -> Cluster {
     let member = MemberNode {
         node_id: 1,
         peer_address: cluster.peer_address(1),
         client_address: cluster.client_address(1),
     };
-    let entries = (0..).zip(old_history(member));
+    let entries = (0..).zip(old_history(member, more));
     let entries = entries
         .map(|(index, body)| CommittedEntry { position: LogPosition { term: 1, index }, body });
     tokio::runtime::Runtime::new().unwrap().block_on(async {
@@ -83,7 +96,7 @@ fn assert_advises_finalizing(cluster: &Cluster, args: &[&str], code: i32) {
 
 #[test]
 fn writes_are_refused_until_the_upgrade_is_finalized() {
-    let cluster = start_on_old_data();
+    let cluster = start_on_old_data(Cluster::new(1), Vec::new());
     let state = || cluster.json(None, &["order", "get", OVERDUE])["state"].clone();
     let last_index = || cluster.statuses()[0]["last"].as_u64().unwrap();
     assert_eq!(state(), "awaiting_payment");
@@ -121,7 +134,7 @@ fn writes_are_refused_until_the_upgrade_is_finalized() {
 
 #[test]
 fn backups_exports_and_changes_of_members_are_served() {
-    let mut cluster = start_on_old_data();
+    let mut cluster = start_on_old_data(Cluster::new(1), Vec::new());
 
     let token = cluster.token();
     let learner = cluster.add();
@@ -140,4 +153,58 @@ fn backups_exports_and_changes_of_members_are_served() {
     assert_eq!(cluster.json(None, &["upgrade", "finalize"])["previous_level"], LEVEL.0);
     cluster.buy(1);
     until("both nodes hold the same", || cluster.same_digest());
+}
+
+/// Returns commands that leave a refund due at Midtrans, and its event undelivered to `url`.
+fn unfinished_work(url: &str) -> Vec<Command> {
+    let target = EndpointTarget {
+        url: url.to_owned(),
+        account_prefix: "shop.".to_owned(),
+        allowed_networks: vec!["127.0.0.1/32".to_owned()],
+        ..EndpointTarget::default()
+    };
+    let secret = SecretSeed { key: key_check(), salt: [1; 16] };
+    let endpoint = PortalCommand::ChangeEndpoint {
+        portal: PortalName::new("shop").unwrap(),
+        version: 1,
+        request: [2; 16],
+        change: EndpointChange::Set { target, secret },
+    };
+
+    let daily_cap = Rupiah::from_idr(1_000_000);
+    let policy = RefundPolicy { version: 1, midtrans: true, daily_cap, ..RefundPolicy::default() };
+    let payment = PaymentName {
+        gateway: Gateway::new("midtrans").unwrap(),
+        payment_id: PaymentId::new("too-little").unwrap(),
+    };
+    let order = OrderId::parse(OVERDUE).unwrap();
+    let too_little = Command::RecordPayment { payment, order, amount: Rupiah::from_idr(5_000) };
+    vec![endpoint.into(), RefundCommand::SetPolicy(policy).into(), too_little]
+}
+
+#[test]
+fn no_refund_webhook_or_poll_starts_until_the_upgrade_is_finalized() {
+    let script = Script { answer: Some(Answer::Failure(500)), ..Script::default() };
+    let gateways = Gateways::scripted(script);
+    let receiver = Receiver::plain(|_| Some(200));
+    let mut cluster = Cluster::new(1);
+    let keys = cluster.path("midtrans.keys");
+    std::fs::write(&keys, "server-key").unwrap();
+    cluster.settings = vec![
+        format!("gateways.midtrans_keys_file={}", keys.display()),
+        format!("gateways.midtrans_status_address={}", gateways.midtrans),
+        "gateways.midtrans_polls_per_second=5".to_owned(),
+    ];
+    let cluster = start_on_old_data(cluster, unfinished_work(&receiver.url));
+
+    // Each of the leader's tasks has had several turns by then.
+    std::thread::sleep(Duration::from_secs(3));
+    assert_eq!(gateways.script().requests, []);
+    assert!(receiver.deliveries().is_empty());
+
+    cluster.json(None, &["upgrade", "finalize"]);
+    until("the portal has its event", || !receiver.deliveries().is_empty());
+    until("the refund is looked up", || {
+        gateways.script().requests.iter().any(|(path, _)| path.contains("too-little"))
+    });
 }

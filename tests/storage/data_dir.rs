@@ -45,7 +45,7 @@ fn unsupported_format_and_corrupt_identity_are_rejected() {
             format_of(FeatureLevel::LATEST) + 1,
             "has format 11, but this program supports only formats 3 to 10",
         ),
-        (2, "has format 2, but this program supports only formats 3 to 9"),
+        (2, "has format 2, but this program supports only formats 3 to 10"),
     ] {
         let other = NodeIdentity { format_version, node_id: 1, ..NodeIdentity::default() };
         fs::write(dir.path().join("NODE"), other.encode_to_vec()).unwrap();

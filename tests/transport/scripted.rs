@@ -257,6 +257,8 @@ async fn consensus_errors_carry_code_effect_leader_and_retry_delay() {
         (retry(RetryReason::NotInTime), Code::DeadlineExceeded, "NOT_IN_TIME", "retry", 50),
         (retry(RetryReason::Draining), Code::Unavailable, "DRAINING", "retry", 50),
         (retry(RetryReason::LedgerDiffers), Code::Unavailable, "LEDGER_DIFFERS", "retry", 50),
+        (retry(RetryReason::NotFinalized), Code::Unavailable, "NOT_FINALIZED", "retry", 50),
+        (retry(RetryReason::CatchingUp), Code::Unavailable, "CATCHING_UP", "retry", 50),
         (unknown(UnknownReason::Deadline), Code::DeadlineExceeded, "OUTCOME_UNKNOWN", "unknown", 0),
         (unknown(UnknownReason::LeaderChanged), Code::Unavailable, "LEADER_CHANGED", "unknown", 0),
         (SubmitError::Stopped("disk".into()), Code::Unavailable, "NODE_STOPPED", "unknown", 0),

@@ -40,7 +40,7 @@ impl Observed for ClusterNode {
     }
 
     fn access(&self) -> Arc<stampede_storage::access::AccessState> {
-        self.ledger().access().0
+        self.ledger().access()
     }
 
     fn repairs(&self) -> RepairReport {

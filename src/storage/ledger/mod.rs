@@ -159,11 +159,10 @@ impl RocksLedger {
         Self { identity: Some(identity), ..self }
     }
 
-    /// The API keys and the feature level as of the last apply. Cheap enough for every call.
+    /// The API keys as of the last apply. Cheap enough for every call.
     #[must_use]
-    pub fn access(&self) -> (Arc<AccessState>, FeatureLevel) {
-        let cluster = &self.shared.published.load().meta.cluster;
-        (cluster.access.clone(), cluster.level)
+    pub fn access(&self) -> Arc<AccessState> {
+        self.shared.published.load().meta.cluster.access.clone()
     }
 
     /// Returns the handle with which readers report faulty indexes and books.

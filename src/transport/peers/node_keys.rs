@@ -36,7 +36,7 @@ pub async fn keep(node: ClusterNode, peers: GrpcPeers, tls: Tls) {
 async fn publish_refusals(node: &ClusterNode, tls: &Tls) {
     let mut was_refused = false;
     loop {
-        let access = node.ledger().access().0;
+        let access = node.ledger().access();
         tls.refuse(
             access
                 .node_keys
@@ -61,7 +61,7 @@ async fn record_periodically(node: &ClusterNode, peers: &GrpcPeers) {
     let mut due = Instant::now();
     loop {
         sleep(limits::PEERS_POLL_INTERVAL).await;
-        let access = node.ledger().access().0;
+        let access = node.ledger().access();
         let has_newcomer = node
             .status()
             .members
@@ -102,7 +102,7 @@ pub async fn record(
         Some(NodeKeyChange { public_key, expires_at, presented_by: Some(node_id) })
     };
     for change in join_all(status.members.into_iter().map(ask)).await.into_iter().flatten() {
-        if !node.ledger().access().0.node_keys.has(&change) {
+        if !node.ledger().access().node_keys.has(&change) {
             let left = deadline.saturating_duration_since(Instant::now());
             match node.change_access(AccessChange::NodeKey(change), None, left).await {
                 // The keys are recorded once the upgrade is finalized.
@@ -144,7 +144,6 @@ pub async fn revoke(
     let users: Vec<u64> = node
         .ledger()
         .access()
-        .0
         .node_keys
         .0
         .get(&public_key)
@@ -235,7 +234,7 @@ impl Interceptor for PeerGate {
             .get::<Remote>()
             .ok_or_else(|| Status::internal("the call has no connection"))?;
         let is_refused = |key: &PublicKeyHash| {
-            self.ledger.access().0.node_keys.is_refused(key) && !tls.is_own(key)
+            self.ledger.access().node_keys.is_refused(key) && !tls.is_own(key)
         };
         if !remote.public_key().is_some_and(is_refused) {
             return Ok(request);

@@ -138,7 +138,7 @@ impl Access {
         // Call `is_behind` before reading the keys. If the node has caught up by now, the keys read
         // below are current.
         let is_behind = (policy.is_behind)();
-        let (state, _) = policy.ledger.access();
+        let state = policy.ledger.access();
         let now = LedgerTime(clock::unix_ms());
         let note_use = |grant: &Grant| policy.note_use(grant, &state, now);
         let checked =

@@ -99,7 +99,7 @@ impl Revocable {
     /// Withholds a response if its credentials were revoked or expired while the call waited.
     pub fn recheck(self, response: Response<Body>) -> Response<Body> {
         let ended = self.0.and_then(|(grant, policy)| {
-            grant.check(&policy.ledger.access().0, LedgerTime(clock::unix_ms())).err()
+            grant.check(&policy.ledger.access(), LedgerTime(clock::unix_ms())).err()
         });
         ended.map_or(response, |ended| {
             Failure::new(Reason::CredentialsInvalid, ended).status().into_http()
@@ -141,7 +141,7 @@ impl HttpBody for WatchedBody {
         let Self { body: open, grant, policy, checked_from, checks } = &mut *self;
         let Some(body) = open else { return Poll::Ready(None) };
         if Instant::now() >= *checked_from {
-            let (state, _) = policy.ledger.access();
+            let state = policy.ledger.access();
             let now = LedgerTime(clock::unix_ms());
             if let Err(ended) = grant.check(&state, now) {
                 *open = None;
