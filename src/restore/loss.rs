@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stampede_backup::leases::{Doubt, RestoreRecord};
+use stampede_backup::leases::RestoreRecord;
 use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::recovery::RecoveryTerms;
