@@ -216,7 +216,7 @@ def test_history_shows_references_and_sealed_files(new_cluster: Callable[..., Cl
         picture(page, f"history-seals-{files}")
 
 
-def test_older_node_repairs_and_a_fork_are_shown(new_cluster: Callable[..., Cluster], tabs: Tabs) -> None:
+def test_missing_details_repairs_and_a_fork_are_shown(new_cluster: Callable[..., Cluster], tabs: Tabs) -> None:
     """The node's response is altered in the browser, so that each state lasts as long as needed."""
     page = tabs.open(new_cluster().init().url("admin", "/console/"))
     expect(page.get_by_role("region", name="Nodes", exact=True)).to_contain_text("Ready")
@@ -226,7 +226,7 @@ def test_older_node_repairs_and_a_fork_are_shown(new_cluster: Callable[..., Clus
     report = response["members"][0]["report"]
     page.route("**/console/api/cluster", lambda route: route.fulfill(json=response))
 
-    # A node of release 0.2.0 reports its state, but no details.
+    # The node's state has arrived, but its details have not.
     page.route("**/console/api/nodes", lambda route: route.fulfill(json={"nodes": []}))
     expect(page.get_by_text("Partly unknown")).to_be_visible()
     expect(region(page, "Resources").get_by_role("row").last).to_have_text("Node 1UnknownUnknownUnknown")

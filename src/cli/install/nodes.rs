@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use stampede_backup::limits::LEASE_POLL_MAX;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::health::{backups, fitness};
+use stampede_operations::health::backups;
 use tokio::time::sleep;
 
 use super::cluster::Cluster;
@@ -105,10 +105,6 @@ impl Nodes<'_> {
         // Nodes report problems for as long as they differ in these settings.
         if !is_complete && updates.iter().any(|update| update.moves_backups()) {
             excused.extend(backups::CAUSES);
-        }
-        // An earlier release may have lacked a route without reporting it.
-        if updates.iter().any(|update| update.changes_program()) {
-            excused.push(fitness::NO_ROUTE);
         }
 
         // The first node shows most mistakes while the others still work.

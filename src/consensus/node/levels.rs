@@ -106,7 +106,7 @@ where
     ) -> Result<(FeatureLevel, FeatureLevel), MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         if self.leadership().my_term().is_none() {
-            // The leader may run a program that is too old to know this call. Report the outdated
+            // A leader of the previous release does not know the new level. Report the outdated
             // members here, instead of redirecting the caller to that leader.
             let survey = self.survey_levels().await;
             survey.check_responding(survey.highest_supported())?;

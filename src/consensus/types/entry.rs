@@ -87,12 +87,4 @@ mod tests {
         let verified = Entry::new_normal(log_id(1, 1), batch).verify();
         assert!(matches!(verified, Err(StorageError::Corrupt { .. })), "{verified:?}");
     }
-
-    #[test]
-    fn entry_of_an_older_leader_gets_the_same_checksum_on_receipt() {
-        let entry = Entry::new_blank(log_id(2, 7));
-        let mut sent = wire::entry_to_wire(&entry);
-        sent.checksum = None;
-        assert_eq!(wire::entry_from_peer(sent), Ok(entry));
-    }
 }

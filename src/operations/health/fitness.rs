@@ -33,7 +33,7 @@ pub(crate) fn check(fitness: &FitnessStatus) -> Check {
 
 pub(crate) fn slowness(node_id: u64, fitness: &FitnessStatus) -> Option<Problem> {
     if fitness.is_catching_up {
-        // The `health` of earlier releases takes only this cause to mean that a node is unhealthy.
+        // `health` takes only this cause to mean that a node is unhealthy.
         return Some(Problem { cause: CAUSE.to_owned(), ..catching_up(node_id) });
     }
     fitness.slow.map(|step| Problem {

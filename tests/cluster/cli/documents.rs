@@ -207,11 +207,6 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
         &format!("{APPLY} {other} --server {admin}"),
         &[by_digest["code"].as_str().unwrap(), "unchanged"],
     );
-    user.run(
-        5,
-        &format!("{APPLY} --file notes.txt --ref copy-3 --server {admin}"),
-        &["supports --ref"],
-    );
     assert_eq!((user.read("out.pdf"), user.unused()), (moved, json!(1)));
     user.run(
         0,

@@ -5,11 +5,8 @@ use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_input::placeholder::is_placeholder;
 use stampede_pdf as pdf;
-use stampede_proto::v1::document_service_client::DocumentServiceClient;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use stampede_proto::v1::{
-    CheckSealingRequest, StampDocumentRequest, StampFromAccountRequest, StampFromAccountResponse,
-};
+use stampede_proto::v1::{StampDocumentRequest, StampFromAccountRequest, StampFromAccountResponse};
 use uuid::Uuid;
 
 use super::document::{Contents, Document, DocumentArgs, parse_reference};
@@ -58,9 +55,6 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
     let is_plain_pdf = doubt.is_none() && !matches!(document.contents, Contents::Other);
     if is_plain_pdf && !args.yes {
         confirm_without_label(&document)?;
-    }
-    if args.reference.is_some() {
-        check_references_work(global).await?;
     }
     let stamped = stamp_digest(global, &args, &document).await?;
     if stamped.receipt.is_some_and(|receipt| receipt.replayed) {
@@ -137,25 +131,6 @@ fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
     }
     let next = format!("{next}, or add --yes to stamp it anyway");
     Err(Failure::new(Code::RefusedForSafety, format!("the {cause}: no stamp was used"), next))
-}
-
-/// Checks that the cluster supports `--ref`, because a node of an earlier release would ignore the
-/// reference and use a stamp. `CheckSealing` serves as the test: a cluster that can record seals
-/// has no such node.
-async fn check_references_work(global: &Global) -> Result<(), Failure> {
-    let servers = global.servers();
-    let call = Call::read("checking that the cluster supports --ref");
-    let checked =
-        servers.send(&call, DocumentServiceClient::check_sealing, &CheckSealingRequest {}).await;
-    checked.map(drop).map_err(|failure| match failure.code {
-        Code::Failed | Code::RefusedForSafety => Failure::new(
-            Code::RefusedForSafety,
-            failure.message,
-            "no stamp was used: check --server, and finish the upgrade (`stampede upgrade \
-             status`) or omit --ref",
-        ),
-        _ => failure,
-    })
 }
 
 /// Puts a stamp on the document's digest. A placeholder digest is allowed, because the user has
