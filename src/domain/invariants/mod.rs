@@ -73,6 +73,8 @@ pub enum Violation {
     AmountWrong { order: OrderId },
     #[error("the total {field} is stored as {kept}, but the records add up to {counted}")]
     TotalsWrong { field: &'static str, kept: u128, counted: u128 },
+    #[error("order {order} {strayed}")]
+    OrderStrayed { order: OrderId, strayed: &'static str },
     #[error("payment {payment} {changed}")]
     PaymentChanged { payment: PaymentName, changed: &'static str },
     #[error("the index of {index} differs from the records of account {account}")]
