@@ -20,7 +20,6 @@ use stampede_storage::proto::{Fork, HaltCause, Integrity};
 use super::evidence::{Continuation, RecordSource};
 use super::inquiry::Inquiry;
 use super::kept_log::{KeptLog, is_majority};
-use super::loss::Leases;
 use super::old_members::OldMember;
 use super::rebuild::{Rebuild, RestorePoint};
 use super::trail::{Relation, Trail};
