@@ -48,7 +48,7 @@ impl LedgerView for State {
     }
 
     fn feature_level(&self) -> Result<FeatureLevel, StorageError> {
-        Ok(self.level)
+        Ok(FeatureLevel::LATEST)
     }
 
     fn drill(&self, _: DrillId) -> Result<DrillView<'_, StorageError>, StorageError> {
