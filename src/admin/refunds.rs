@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
-use stampede_domain::refund::command::{RefundCommand, RefundOutcome};
+use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{RefundContext, RefundStatus};
 use stampede_domain::{Command, LedgerView, Outcome, Place, Refund};

@@ -11,7 +11,7 @@ use stampede_transport::ledger_node::LedgerNode;
 
 use super::deadline::Deadline;
 use super::http::WebhookServer;
-use super::midtrans::{Charge, ChargeSource, ChargeStatus, Confirmed};
+use super::midtrans::{Charge, ChargeSource, ChargeStatus};
 use super::response::WebhookResponse;
 use super::subject::{Recorded, Subject};
 use super::{Notification, Outcome, ReportedStatus, Source};

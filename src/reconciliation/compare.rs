@@ -458,12 +458,12 @@ impl Scope {
             .iter()
             .copied()
             .find(|it| !is_earlier(it) && !self.is_second_transaction(order, entry, it));
-        let ids = self.ids_to_record(entry, is_second);
+        let ids = Self::ids_to_record(entry, is_second);
         let checks = [
             (entry.movement == Movement::Unknown, Problem::UnknownType),
             (self.may_be_returned(order, entry), Problem::MoneyReturned),
             (self.may_have_unplaced_refund(entry), Problem::UnplacedRefund),
-            (self.is_id_contested(order, entry, is_second), Problem::DuplicateId),
+            (Self::is_id_contested(order, entry, is_second), Problem::DuplicateId),
             (other.is_some() || is_name_taken, Problem::PossibleDuplicate),
             (entry.movement == Movement::Captured, Problem::NotSettled),
             (ids.is_empty(), Problem::UncertainId),
@@ -477,7 +477,7 @@ impl Scope {
 
     /// Returns the ids under which to record the row, starting with its name. `is_second` says that
     /// the ledger has another transaction under the row's order id.
-    fn ids_to_record(&self, entry: &Entry, is_second: bool) -> Vec<String> {
+    fn ids_to_record(entry: &Entry, is_second: bool) -> Vec<String> {
         let transaction = entry.transaction_id().map(|id| id.to_ascii_lowercase());
         match (&entry.notified_as, transaction) {
             (Some(_), Some(transaction)) if is_second => vec![transaction],
@@ -500,10 +500,10 @@ impl Scope {
 
     /// Whether another row with the same order id keeps `entry` from being recorded. If the rows
     /// are different transactions, the first is recorded, and the others wait for a second run.
-    fn is_id_contested(&self, order: &Order<'_>, entry: &Entry, is_second: bool) -> bool {
+    fn is_id_contested(order: &Order<'_>, entry: &Entry, is_second: bool) -> bool {
         order.rows.payments.iter().any(|row| {
             let transactions = row.transaction_id().zip(entry.transaction_id());
-            let are_distinct = self.allows_aliases() && transactions.is_some_and(|(a, b)| a != b);
+            let are_distinct = transactions.is_some_and(|(a, b)| a != b);
             let can_go_first = are_distinct && (is_second || entry.location < row.location);
             !std::ptr::eq(*row, entry) && row.is_same_charge(entry) && !can_go_first
         })

@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use stampede_consensus::Consistency;
 use stampede_domain::serial_code::{self, SerialCode};
 use stampede_domain::stamping::{DocumentCommand, SealedFile};
 use stampede_domain::{Outcome, Role, SeriesCode, StampNumber, drill};
@@ -11,7 +10,7 @@ use stampede_proto::v1::document_service_server::DocumentService;
 use tonic::{Request, Response, Status};
 
 use super::Issuance;
-use crate::errors::{Failure, Reason};
+use crate::errors::Failure;
 use crate::handler::unexpected_reply;
 use crate::ledger_node::LedgerNode;
 use crate::security::Rights;

@@ -7,8 +7,7 @@ use sha2::{Digest as _, Sha256};
 use super::gate::{Gate, Held};
 use super::upload::{self, read_reply};
 use super::{
-    ACCOUNT, Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, signal,
-    unused,
+    Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, signal, unused,
 };
 use crate::harness::{free_port, until};
 
