@@ -13,6 +13,7 @@ use stampede_chaos_history::final_state::{Outage, ReadBack, SelfCheck};
 use stampede_chaos_history::{FaultStage, RunFolder};
 use stampede_chaos_scenario::{FaultEffect, FaultKind};
 
+use crate::evidence::releases::PAYOUTS_AND_INDEX_CHECKS;
 use crate::{Evidence, Finding, Invariant};
 
 /// The log event of a node that builds derived data again.
@@ -37,7 +38,15 @@ pub(crate) fn check_final_state(folder: &RunFolder, evidence: &Evidence, finding
 fn records_can_be_read_back(folder: &RunFolder, evidence: &Evidence) -> [Finding; 2] {
     let mut records = Finding::of(Invariant::Durability);
     let mut self_checks = Finding::of(Invariant::ReplicasAgree);
+    // The scan of a drill ledger has no index check. Nor has a scan with a wrong digest, which V13
+    // reports.
+    let checks_indexes =
+        evidence.facts.live.is_none() && !evidence.may_predate(PAYOUTS_AND_INDEX_CHECKS);
     for (node, scan) in &evidence.scans {
+        let is_intact = scan.header.digest == scan.header.scanned_digest;
+        if checks_indexes && is_intact && scan.header.index_check.is_none() {
+            records.mark_inconclusive(format!("node {node} did not check its indexes in its scan"));
+        }
         for fault in scan.header.index_check.iter().flat_map(|check| &check.faults) {
             records.violated(&[], None, || format!("node {node} reports that {}", one_line(fault)));
         }

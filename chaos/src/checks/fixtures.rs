@@ -140,6 +140,7 @@ pub(crate) fn second_payment_refund() -> RefundSeen {
         payment: name("two"),
         due: at(6),
         due_at_ms: 60,
+        payout: Some(ledger().payout_of(&name("two")).into()),
         ..refund(RefundReason::AlreadyPaid)
     }
 }
@@ -154,6 +155,7 @@ pub(crate) fn refunded_payment() -> PaymentSeen {
         due: at(8),
         due_at_ms: 80,
         settled: Some(settled),
+        payout: Some(ledger().payout_of(&name("three")).into()),
         ..refund(RefundReason::Void)
     };
     PaymentSeen {

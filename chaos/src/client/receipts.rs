@@ -59,9 +59,10 @@ impl Receipts {
     }
 
     /// Records the present state that came with `outcome`, if that is a replay. Returns `outcome`.
+    /// Every replay must have a state, so a missing one is recorded as empty, which V11 reports.
     pub(crate) fn with_state(&self, state: Option<v1::PresentState>, outcome: Outcome) -> Outcome {
-        if let (Some(recorder), Some(state), Outcome::Written(Written { receipt, .. })) =
-            (&self.recorder, state, &outcome)
+        if let (Some(recorder), Outcome::Written(Written { receipt, .. })) =
+            (&self.recorder, &outcome)
             && receipt.replayed
         {
             // The error can be ignored, because the next call also finds the history closed and
@@ -69,7 +70,7 @@ impl Receipts {
             let _closed = recorder.record(Record::Present {
                 at_ns: recorder.now_ns(),
                 first: receipt.place,
-                state,
+                state: state.unwrap_or_default(),
             });
         }
         outcome

@@ -5,25 +5,19 @@ use stampede_chaos_history::final_state::SelfCheck;
 
 use super::member_commands::{run_in_namespace, tls_arguments};
 use super::node::Node;
-use crate::{limits, node_level};
+use crate::limits;
 
 const COMMAND: &str = "stampede check invariants";
 /// The exit code with which the command reports a fault of the node or its history.
 const VERIFICATION_FAILED: i32 = 12;
-/// The feature level of the first release that has the command.
-const COMMAND_LEVEL: u32 = 2;
 
 impl Node {
     /// Replays the node's history, and compares the result with its records and indexes.
-    /// Returns `None` if the program is too old to do so.
     ///
     /// # Errors
     /// The node is external, or the command ended without a result.
-    pub async fn check_invariants(&self) -> anyhow::Result<Option<SelfCheck>> {
+    pub async fn check_invariants(&self) -> anyhow::Result<SelfCheck> {
         let local = self.local()?;
-        if node_level(&local.binaries).await.is_some_and(|level| level < COMMAND_LEVEL) {
-            return Ok(None);
-        }
         let mut command = local.binaries.node_command();
         command.args(["check", "invariants", "--admin"]).arg(self.address().admin);
         command.args(tls_arguments(local.files.admin_tls_dir.as_deref()));
@@ -37,8 +31,8 @@ impl Node {
         let error = stderr.lines().find_map(|line| line.strip_prefix("error: "));
         let message = error.unwrap_or(stderr.trim()).replace(char::is_control, " ");
         match output.status.code() {
-            Some(0) => Ok(Some(SelfCheck::Passed)),
-            Some(VERIFICATION_FAILED) => Ok(Some(SelfCheck::Failed(message))),
+            Some(0) => Ok(SelfCheck::Passed),
+            Some(VERIFICATION_FAILED) => Ok(SelfCheck::Failed(message)),
             _ => bail!("`{COMMAND}` on node {} ended with {}: {message}", self.id(), output.status),
         }
     }

@@ -18,8 +18,8 @@ use crate::limits;
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// Saves the books of several periods. It saves nothing if the node is of a release without books,
-/// or if the tool's role may not read them.
+/// Saves the books of several periods. It saves nothing if the tool's role on an external cluster
+/// may not read them.
 ///
 /// # Errors
 /// The node does not return them, or the file cannot be written.
@@ -27,11 +27,7 @@ pub fn save_books<'a>(node: &'a Node, folder: &'a RunFolder) -> BoxFuture<'a, an
     Box::pin(async move {
         let context = || format!("reading the books of node {}", node.id());
         let all_time = match read(node, GetBooksRequest::default()).await {
-            Err(status)
-                if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) =>
-            {
-                return Ok(());
-            }
+            Err(status) if is_denied_by_role(node, &status) => return Ok(()),
             other => other.with_context(context)?,
         };
         let mut writer = DelimitedWriter::create(&folder.books(node.id()))?;
@@ -76,6 +72,11 @@ async fn read(node: &Node, request: GetBooksRequest) -> Result<GetBooksResponse,
     };
     let result = timeout(ADMIN_DEADLINE, attempts).await;
     result.map_err(|_| Status::deadline_exceeded("no response"))?
+}
+
+/// Whether an external cluster denied a call. On its own nodes, the tool has every role.
+pub(crate) fn is_denied_by_role(node: &Node, status: &Status) -> bool {
+    status.code() == Code::PermissionDenied && !node.is_local()
 }
 
 pub(crate) fn is_temporary(status: &Status) -> bool {

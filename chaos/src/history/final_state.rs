@@ -16,8 +16,7 @@ pub struct ReadBack {
     pub compared: u64,
     /// One sentence for each list or look-up that differed from the scan.
     pub differences: Vec<String>,
-    /// The methods that were not called, because the node's release lacks them or the tool's role
-    /// does not allow them.
+    /// The methods that were not called, because the tool's role does not allow them.
     pub skipped: Vec<String>,
     /// Absent unless `stampede check invariants` gave a result.
     pub self_check: Option<SelfCheck>,

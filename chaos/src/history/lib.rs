@@ -24,6 +24,7 @@ pub mod payments;
 pub mod reader;
 pub mod record;
 pub mod refunds;
+mod release;
 pub mod restore;
 mod values;
 pub mod wire;
@@ -60,6 +61,7 @@ pub use refunds::{
     AttemptSeen, FailureSeen, ORDER_DOUBTS, PartSeen, PayoutSeen, RefundStep, TransferFailed,
     undone_reversals,
 };
+pub use release::Release;
 pub use restore::{AnnouncedGap, Announcement, CursorRefusal, RestoreFacts};
 pub use values::{PaymentId, order_id, order_text, series_code, series_text};
 pub use writer::{HistoryClosed, HistoryWriter, Recorder, RunClock};

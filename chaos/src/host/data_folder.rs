@@ -83,10 +83,6 @@ pub fn destroy_snapshots(data: &Path, choice: u32) -> std::io::Result<bool> {
 /// tell whether all writes to its log mark have survived (`docs/contributing/repair-protocol.md`).
 pub fn simulate_reboot(data: &Path) -> anyhow::Result<()> {
     let mark = data.join("MARK");
-    // The earliest releases have no log mark.
-    if !mark.try_exists()? {
-        return Ok(());
-    }
     let copy = data.join("MARK.copy");
     let replace = || {
         fs::copy(&mark, &copy)?;

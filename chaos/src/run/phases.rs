@@ -603,7 +603,7 @@ impl Phases<'_> {
         // `check invariants` is not run on a live cluster, where it would replay the whole history
         // of the real ledger.
         if node.is_local() && self.cluster.live().is_none() {
-            report.self_check = node.check_invariants().await?;
+            report.self_check = Some(node.check_invariants().await?);
             report.write(self.folder, node.id()).context("writing the read-back")?;
         }
         Ok(())

@@ -42,10 +42,7 @@ pub(crate) async fn rotate_serial_key(
     workload: &Workload,
     cluster: &Cluster,
 ) -> anyhow::Result<()> {
-    let listed = patiently(|| serial_keys(cluster)).await?;
-    let Some(GetSerialKeysResponse { keys, members, .. }) = listed else {
-        return Ok(());
-    };
+    let GetSerialKeysResponse { keys, members, .. } = patiently(|| serial_keys(cluster)).await?;
     let old = &keys.first().context("the ledger has series, but no serial key")?.key_check;
     let held: Option<Vec<&String>> =
         members.iter().map(|member| member.key_checks.iter().find(|key| *key != old)).collect();
@@ -55,16 +52,14 @@ pub(crate) async fn rotate_serial_key(
     Ok(rotated.context("the serial key could not be rotated after the heal")??)
 }
 
-/// Asks each node in turn for its serial keys, until one responds. Returns `None` if that node's
-/// version cannot rotate keys.
-async fn serial_keys(cluster: &Cluster) -> anyhow::Result<Option<GetSerialKeysResponse>> {
+/// Asks each node in turn for its serial keys, until one responds.
+async fn serial_keys(cluster: &Cluster) -> anyhow::Result<GetSerialKeysResponse> {
     let mut failures = Vec::new();
     for node in cluster.nodes() {
         match timeout(ADMIN_DEADLINE, node.admin_api().get_serial_keys(GetSerialKeysRequest {}))
             .await
         {
-            Ok(Ok(keys)) => return Ok(Some(keys.into_inner())),
-            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => return Ok(None),
+            Ok(Ok(keys)) => return Ok(keys.into_inner()),
             Ok(Err(status)) => failures.push(format!("node {}: {}", node.id(), status.message())),
             Err(_) => failures.push(format!("node {}: timeout", node.id())),
         }

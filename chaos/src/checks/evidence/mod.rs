@@ -14,6 +14,7 @@ pub mod loss;
 mod open_orders;
 mod prefetch;
 pub mod reads;
+pub(crate) mod releases;
 pub mod scans;
 pub mod shard_keys;
 pub mod shards;
@@ -267,7 +268,7 @@ impl Evidence {
 }
 
 /// Reads a node's final books. A missing file is not an error: live drills write none, and neither
-/// do older versions of the node or the tool.
+/// do older versions of the tool.
 fn read_books(path: &Path) -> io::Result<Vec<GetBooksResponse>> {
     if !path.try_exists()? {
         return Ok(Vec::new());

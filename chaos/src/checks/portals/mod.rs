@@ -6,7 +6,6 @@
 
 mod events;
 mod fairness;
-mod feed_order;
 mod quotas;
 mod restore;
 mod results;
@@ -23,7 +22,7 @@ use stampede_chaos_history::wire::portals::{
 };
 use stampede_chaos_history::{DelimitedReader, Place, RunFolder};
 use stampede_chaos_model::{
-    self as model, Answer, Ledger, Log, LoggedCommand, Reply, is_quota_refusal,
+    self as model, Answer, Ledger, Log, LoggedCommand, Reply, is_newer_type, is_quota_refusal,
 };
 use stampede_chaos_proto::admin::{ListQuotasResponse, SetQuotaRequest};
 use stampede_chaos_proto::v1::Event;
@@ -32,6 +31,7 @@ use stampede_chaos_util::stats::MS;
 
 use self::restore::Histories;
 use super::case::CommitProgress;
+use super::evidence::releases::NUMBERED_EVENTS;
 use super::evidence::{CallSummary, Known};
 use super::ledger::restore::safety_violations;
 use super::liveness::{surge, timeline};
@@ -44,9 +44,9 @@ pub use self::results::PortalResults;
 #[derive(Default)]
 struct Expected {
     last_index: u64,
-    /// During an upgrade, release 0.3.0 may have served the events up to this log index.
+    /// In a stored upgrade, release 0.3.0 may have served the events up to this log index.
     mixed_through: u64,
-    /// During an upgrade, the feature level may have hidden the newer types before this log index.
+    /// In a stored upgrade, the feature level may have hidden the newer types before this log index.
     all_types_from: u64,
     /// The Unix times at which a webhook may come from a node with a wrong clock.
     wrong_clocks_ms: Vec<Range<u64>>,
@@ -106,9 +106,29 @@ impl Expected {
             expected.last_index = log_index;
         }
         for events in expected.events.values_mut() {
-            feed_order::arrange(events, seen);
+            // A feed lists the newer types last in their entry.
+            events.sort_by_key(|event| (events::log_index(event), is_newer_type(&event.r#type)));
         }
         Ok(expected)
+    }
+
+    /// Allows for the events of an old release, if the run recorded one.
+    fn allow_for_release(&mut self, evidence: &Evidence) {
+        if evidence.predates(NUMBERED_EVENTS) {
+            for events in self.events.values_mut() {
+                events.retain(|event| !is_newer_type(&event.r#type));
+                events.iter_mut().for_each(|event| event.sequence = 0);
+            }
+        } else if evidence.may_have_begun_at_any_level() {
+            let faults = timeline::windows(evidence);
+            let finalized = faults.iter().find(|it| *it.kind == *FaultKind::FinalizeUpgrade.name());
+            let raised_before =
+                finalized.and_then(|it| first_index_after(&evidence.moments, it.undone_ns));
+            let progress = CommitProgress::of(&evidence.shown);
+
+            self.all_types_from = raised_before.unwrap_or(u64::MAX);
+            self.mixed_through = finalized.map_or(u64::MAX, |it| progress.before(it.injected_ns));
+        }
     }
 }
 
@@ -197,18 +217,7 @@ fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected>
     let mut expected = Expected::new(log.read_entries()?, |index| log.has_level_five(index), seen)?;
     expected.wrong_clocks_ms = wrong_clocks_ms(evidence);
     expected.overloads_ms = overloads_ms(evidence);
-    let faults = timeline::windows(evidence);
-    let first = |kind: FaultKind| faults.iter().find(|fault| *fault.kind == *kind.name());
-    if first(FaultKind::UpgradeNode).is_none() {
-        return Ok(expected);
-    }
-    let finalized = first(FaultKind::FinalizeUpgrade);
-    let raised_before = finalized.and_then(|it| first_index_after(&evidence.moments, it.undone_ns));
-    expected.all_types_from = raised_before.unwrap_or(u64::MAX);
-    if feed_order::has_unnumbered_page(seen) {
-        let progress = CommitProgress::of(&evidence.shown);
-        expected.mixed_through = finalized.map_or(u64::MAX, |it| progress.before(it.injected_ns));
-    }
+    expected.allow_for_release(evidence);
     Ok(expected)
 }
 

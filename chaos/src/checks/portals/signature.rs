@@ -28,6 +28,12 @@ pub(super) fn event_in(body: &[u8]) -> Option<Event> {
     let body: Value = serde_json::from_slice(body).ok()?;
     let data = &body["data"];
     let position = &data["position"];
+    // Release 0.3.0 sends neither field. Its events then match the model only in a run that
+    // recorded such a release.
+    let (sequence, stamps_voided) = match (data.get("sequence"), data.get("stamps_voided")) {
+        (None, None) => (0, 0),
+        (sequence, stamps_voided) => (count(sequence?)?, count(stamps_voided?)?),
+    };
     let event = Event {
         id: text(&data["id"])?,
         r#type: text(&data["type"])?,
@@ -41,8 +47,8 @@ pub(super) fn event_in(body: &[u8]) -> Option<Event> {
         payment: data.get("payment").and_then(payment),
         amount_idr: data["amount_idr"].as_i64()?,
         document: data.get("document").and_then(document),
-        sequence: count(data.get("sequence"))?,
-        stamps_voided: count(data.get("stamps_voided"))?,
+        sequence,
+        stamps_voided,
     };
     let time = humantime::parse_rfc3339(body["timestamp"].as_str()?)
         .ok()?
@@ -53,9 +59,7 @@ pub(super) fn event_in(body: &[u8]) -> Option<Event> {
     (has_same_type && has_same_time).then_some(event)
 }
 
-/// Reads a field that release 0.3.0 leaves out.
-fn count(value: Option<&Value>) -> Option<u32> {
-    let Some(value) = value else { return Some(0) };
+fn count(value: &Value) -> Option<u32> {
     value.as_u64()?.try_into().ok()
 }
 

@@ -10,7 +10,7 @@ use stampede_chaos_proto::admin::quota_limit::Limit;
 use stampede_chaos_proto::admin::{PortalQuota, QuotaLimit, QuotaTerms};
 use stampede_chaos_proto::v1::{Position, ReadMark};
 
-use super::signature::{is_signed_with, signature};
+use super::signature::{event_in, is_signed_with, signature};
 use super::*;
 use crate::evidence::{Command, OutcomeKind, RequestKind};
 use crate::fixtures::{self, SERIES, at, name};
@@ -125,6 +125,10 @@ struct Record {
     overloads_ms: Vec<Range<u64>>,
     /// Further events of the model, which neither the feed nor the endpoint got.
     withheld: Vec<Event>,
+    /// The facts of the run, with its releases.
+    evidence: Evidence,
+    /// Alters every event of the other portal.
+    alter_other: fn(&mut Event),
 }
 
 /// The violations and the inconclusive reasons of V32, after `alter`.
@@ -140,9 +144,13 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
         all_types_from: 0,
         overloads_ms: Vec::new(),
         withheld: Vec::new(),
+        evidence: Evidence::default(),
+        alter_other: |_| {},
         progress: Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() },
     };
     alter(&mut record);
+    let mut others = events_of("b");
+    others.iter_mut().for_each(record.alter_other);
     let secret = |portal: &str, secret: &str, log_index| {
         Seen::Secret(Secret {
             portal: portal.into(),
@@ -157,14 +165,12 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
         secret("a", SECRETS[1], ROTATION),
     ];
     seen.extend(
-        [("a", record.feed), ("b", events_of("b"))]
+        [("a", record.feed), ("b", others.clone())]
             .map(|(portal, events)| Seen::Page(PortalFeedPage { portal: portal.into(), events })),
     );
     seen.extend(record.deliveries.into_iter().map(Seen::Delivery));
-    let late = Delivery {
-        received_at_ms: 20 * STEP_MS,
-        ..delivery("b", &events_of("b")[0], &SECRETS[..1])
-    };
+    let late =
+        Delivery { received_at_ms: 20 * STEP_MS, ..delivery("b", &others[0], &SECRETS[..1]) };
     seen.extend(
         [Delivery { reaction: Reaction::Silence.into(), ..late.clone() }, late].map(Seen::Delivery),
     );
@@ -185,6 +191,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     let modelled = expected.events.get_mut("a").unwrap();
     modelled.extend(record.withheld);
     modelled.sort_by_key(events::log_index);
+    expected.allow_for_release(&record.evidence);
     events::check(&seen, &expected, &mut results, &mut finding);
     events::check_delays(&results, 1_000, &mut finding);
     texts(finding)
@@ -519,6 +526,59 @@ fn share_of_each_other_portal_is_an_objective() {
     let (weak, _) = flooded(0, 100);
     assert!(!weak.is_safety_inconclusive());
     assert_only(&texts(weak), "? the flood offered 5 times the capacity");
+}
+
+/// The faults of a run whose nodes all behave as release 0.3.0: they number no event, and lack the
+/// newer types. The run recorded `version` for the tool and the nodes, and planned one `fault`.
+fn faults_of_old_behaviour(version: &str, fault: &str) -> Vec<String> {
+    faults_after(|it| {
+        for program in ["stampede", "stampede-chaos"] {
+            it.evidence.facts.versions.insert(program.to_owned(), format!("version {version}"));
+        }
+        it.evidence.facts.plan = json!({ "faults": [{ "kind": fault }] });
+
+        it.withheld.push(Event { r#type: "order.cancelled".into(), ..it.feed[0].clone() });
+        it.alter_other = |event| event.sequence = 0;
+        it.feed.iter_mut().for_each(it.alter_other);
+        let signers = [&SECRETS[..1], &SECRETS, &SECRETS, &SECRETS[1..]];
+        let sent = it.feed.iter().zip(signers);
+        it.deliveries = sent.map(|(event, secrets)| delivery("a", event, secrets)).collect();
+    })
+}
+
+#[test]
+fn events_of_an_old_release_are_reported_unless_the_run_recorded_that_release() {
+    assert_eq!(faults_of_old_behaviour("0.3.0", "kill-leader"), [""; 0]);
+    assert_eq!(faults_of_old_behaviour("0.5.0", "upgrade-node"), [""; 0]);
+
+    for (version, fault) in
+        [("0.4.0", "kill-leader"), ("0.7.0", "kill-leader"), ("0.7.0", "upgrade-node")]
+    {
+        let faults = faults_of_old_behaviour(version, fault).join("; ");
+        assert!(faults.contains("that the log does not have"), "{version} {fault}: {faults}");
+    }
+}
+
+#[test]
+fn current_upgrade_excuses_no_missing_type() {
+    let faults = faults_after(|it| {
+        it.evidence.facts.versions.insert("stampede-chaos".into(), "version 0.7.0".into());
+        it.evidence.facts.plan = json!({ "faults": [{ "kind": "upgrade-node" }] });
+        it.withheld.push(Event { r#type: "order.cancelled".into(), ..it.feed[0].clone() });
+    });
+    assert!(faults.iter().any(|text| text.contains("skipped order.cancelled")), "{faults:?}");
+}
+
+#[test]
+fn numbered_webhook_has_every_field() {
+    let whole = delivery("a", &events_of("a")[0], &SECRETS).body;
+    assert!(event_in(&whole).is_some());
+
+    for field in ["sequence", "stamps_voided"] {
+        let mut body: serde_json::Value = serde_json::from_slice(&whole).unwrap();
+        body["data"].as_object_mut().unwrap().remove(field).unwrap();
+        assert_eq!(event_in(body.to_string().as_bytes()), None, "{field}");
+    }
 }
 
 #[test]

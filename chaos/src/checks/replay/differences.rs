@@ -114,7 +114,7 @@ pub(super) fn whole_refund_difference(
 ) -> Option<&'static str> {
     refund_difference(name, &ledger.refunds[name], seen).or_else(|| {
         let Some(seen) = &seen.payout else {
-            return (!ledger.is_payout_untouched(name)).then_some("state");
+            return (!ledger.may_omit_payout(name)).then_some("state");
         };
         let model = ledger.payout_of(name);
         let fields = [

@@ -4,8 +4,7 @@
 //! hides the events that have no account, so those are not compared.
 //!
 //! Event types that are newer than release 0.3.0 come last within their log entry, so they are
-//! compared as a separate page. A page without such events is accepted, because a 0.3.0 node may
-//! have served it. V32 reports newer events that are missing.
+//! compared as a separate page. A page may lack them only in a run that recorded such a release.
 
 use std::cmp::Reverse;
 use std::collections::VecDeque;
@@ -25,8 +24,8 @@ struct PendingPage {
     has_newer_types: bool,
     /// The page's events that the replay has not reached yet.
     events: VecDeque<EventSeen>,
-    /// Set if the page claims to end the feed. It must then have every event up to this log index.
-    complete_through: Option<u64>,
+    /// The page must have every event up to this log index.
+    complete_through: u64,
 }
 
 fn is_compared(kind: &str, account: &str) -> bool {
@@ -44,14 +43,22 @@ pub(super) struct FeedCheck {
 
 impl FeedCheck {
     /// `shown` has the time at which each log index was first known to be committed.
-    pub(super) fn new(pages: Vec<FeedPage>, shown: &Map<u64, u64>) -> Self {
+    pub(super) fn new(
+        pages: Vec<FeedPage>,
+        shown: &Map<u64, u64>,
+        may_lack_newer_types: bool,
+    ) -> Self {
         if pages.is_empty() {
             return Self::default();
         }
         let progress = CommitProgress::of(shown);
         let mut waiting = Vec::new();
         for FeedPage { op, invoked_ns, start_time_ms, mut events, has_more } in pages {
-            let complete_through = (!has_more).then(|| progress.before(invoked_ns));
+            // A page may end within an entry. The last page also has all that was committed before
+            // the call.
+            let passed = events.last().map_or(0, |last| last.place.log_index.saturating_sub(1));
+            let complete_through =
+                if has_more { passed } else { passed.max(progress.before(invoked_ns)) };
             let page = |has_newer_types, events| PendingPage {
                 op,
                 start_time_ms,
@@ -63,7 +70,7 @@ impl FeedCheck {
             let (newer, older): (VecDeque<_>, VecDeque<_>) =
                 events.into_iter().partition(|event| is_newer_type(&event.kind));
             waiting.push(page(false, older));
-            if !newer.is_empty() {
+            if !(newer.is_empty() && may_lack_newer_types) {
                 waiting.push(page(true, newer));
             }
         }
@@ -96,8 +103,7 @@ impl FeedCheck {
                     return true;
                 }
                 let seen = page.events.pop_front();
-                let is_due = seen.is_some()
-                    || page.complete_through.is_some_and(|index| place.log_index <= index);
+                let is_due = seen.is_some() || place.log_index <= page.complete_through;
                 self.finding.checked += 1;
                 if is_due && seen != expected {
                     let text = || {
@@ -137,13 +143,21 @@ mod tests {
 
     use super::*;
 
-    /// Three orders are paid, at the times 10, 20 and 30. Returns their events, and the number of
-    /// violations in `pages`.
     fn replay(pages: Vec<FeedPage>) -> (Vec<EventSeen>, u64) {
+        replay_with(None, false, pages)
+    }
+
+    /// Three orders are paid, at the times 10, 20 and 30, except that the order at `cancelled_ms`
+    /// is cancelled. Returns their events, and the number of violations in `pages`.
+    fn replay_with(
+        cancelled_ms: Option<u8>,
+        may_lack_newer_types: bool,
+        pages: Vec<FeedPage>,
+    ) -> (Vec<EventSeen>, u64) {
         // The second payment was acknowledged before any page was asked for.
         let shown = [(5, 0)].into_iter().collect();
         let series = *b"A24";
-        let mut check = FeedCheck::new(pages, &shown);
+        let mut check = FeedCheck::new(pages, &shown, may_lack_newer_types);
         let mut ledger = Ledger::default();
         let mut events = Vec::new();
         let open = Request::OpenSeries {
@@ -160,7 +174,7 @@ mod tests {
             let pay = Request::RecordPayment { payment, order, amount_idr: 10, details: None };
             [
                 (nth, Request::PlaceOrder { order, account: "a".into(), series, quantity: 1 }),
-                (nth, pay),
+                (nth, if cancelled_ms == Some(nth) { Request::CancelOrder { order } } else { pay }),
             ]
         });
         for (log_index, (at_ms, request)) in (1..).zip([(0, open)].into_iter().chain(sales)) {
@@ -184,6 +198,25 @@ mod tests {
         events.push(EventSeen { kind: "stamps.voided".into(), ..events[2].clone() });
         let page = FeedPage { op: 1, invoked_ns: 1, start_time_ms: 5, events, has_more: false };
         assert_eq!(replay(vec![page]).1, 1);
+    }
+
+    #[test]
+    fn page_may_lack_the_newer_types_only_in_a_run_of_an_old_release() {
+        let (events, _) = replay_with(Some(20), false, Vec::new());
+        assert!(is_newer_type(&events[1].kind));
+        let violations = |is_old, shown: &[usize], has_more| {
+            let events = shown.iter().map(|at| events[*at].clone()).collect();
+            let page = FeedPage { op: 1, invoked_ns: 1, start_time_ms: 5, events, has_more };
+            replay_with(Some(20), is_old, vec![page]).1
+        };
+
+        for has_more in [false, true] {
+            assert_eq!(violations(false, &[0, 1, 2], has_more), 0);
+            assert_eq!(violations(false, &[0, 2], has_more), 1);
+            assert_eq!(violations(true, &[0, 2], has_more), 0);
+        }
+        assert_eq!(violations(false, &[0], true), 0, "the next page has the event");
+        assert_eq!(violations(false, &[0], false), 1);
     }
 
     #[test]

@@ -35,6 +35,7 @@ use self::watch_stream::WatchCheck;
 use super::Finding;
 use crate::case::log_is_short;
 use crate::evidence::reads::{AT_THE_END, ReadAt};
+use crate::evidence::releases::{NUMBERED_EVENTS, PAYOUTS_AND_INDEX_CHECKS};
 use crate::evidence::{
     Evidence, Expiry, Parts, Reads, ScanSorter, Scratch, ShardKeys, Sorter, ahead,
 };
@@ -160,12 +161,17 @@ impl Replay {
         let log = &evidence.log;
         let mut replay = Self::default();
         let mut ledger = Ledger::with_room(evidence.placings, evidence.payments);
+        ledger.may_omit_payouts = evidence.may_predate(PAYOUTS_AND_INDEX_CHECKS);
         let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
         let scanned: BTreeSet<u64> =
             evidence.scans.values().map(|scan| scan.header.applied_index).collect();
         let wanted: BTreeSet<u64> = sampled.chain(scanned.iter().copied()).collect();
         let mut present = PresentCheck::new(std::mem::take(&mut reads.present_states));
-        let mut feed = FeedCheck::new(std::mem::take(&mut reads.feed_pages), &evidence.shown);
+        let mut feed = FeedCheck::new(
+            std::mem::take(&mut reads.feed_pages),
+            &evidence.shown,
+            evidence.may_predate(NUMBERED_EVENTS),
+        );
         let mut books = BooksCheck::new(std::mem::take(&mut reads.books));
         if let Some(live) = evidence.facts.live {
             // A lagging node may serve a stale read at an index from before the run. The model does

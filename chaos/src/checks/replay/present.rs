@@ -66,6 +66,7 @@ impl PresentCheck {
             let First { subject, is_repeated } = &self.firsts[&place];
             self.finding.checked += 1;
             let fault = match subject {
+                _ if seen == PresentState::default() => Some("is missing".to_owned()),
                 _ if !is_repeated || seen.read_index < log_index => {
                     Some("is from before the repeat".to_owned())
                 }
@@ -241,6 +242,7 @@ mod tests {
         assert_eq!(faults(state(3, OrderState::AwaitingPayment, 0, None)), [""; 0]);
         assert_eq!(faults(state(4, OrderState::Issued, 3, paid)), [""; 0]);
         for (seen, expected) in [
+            (PresentState::default(), "is missing"),
             (state(2, OrderState::AwaitingPayment, 0, None), "from before the repeat"),
             (state(4, OrderState::AwaitingPayment, 0, None), "the wrong order"),
             (state(4, OrderState::Issued, 2, paid), "the wrong order"),

@@ -49,12 +49,6 @@ impl<'a> Object<'a> {
         values.iter().map(|value| Self::nested(key, value, parse)).collect()
     }
 
-    /// Runs `parse` if the response has the field `key`, and returns the default otherwise. This is
-    /// for a group of fields that older nodes do not send.
-    fn if_present<T: Default>(self, key: &str, parse: impl FnOnce() -> Parsed<T>) -> Parsed<T> {
-        if self.0.contains_key(key) { parse() } else { Ok(T::default()) }
-    }
-
     fn nested<T>(key: &str, value: &'a Value, parse: fn(Self) -> Parsed<T>) -> Parsed<T> {
         Self::from_value(value).and_then(parse).map_err(|why| format!("{key}: {why}"))
     }
@@ -162,7 +156,7 @@ pub(super) fn serial_read(json: Object) -> Parsed<v1::VerifySerialResponse> {
         stamped_at_ms: json.get("stamped_at_ms")?,
         document_matches: json.get("document_matches")?,
         voided_at_ms: json.get("voided_at_ms")?,
-        unconfirmed: json.if_present("unconfirmed", || json.get("unconfirmed"))?,
+        unconfirmed: json.get("unconfirmed")?,
         ..Default::default()
     })
 }
@@ -257,13 +251,6 @@ fn order(json: Object) -> Parsed<v1::Order> {
 }
 
 fn payment(json: Object) -> Parsed<v1::Payment> {
-    let (method, open_disputes, failed_transfers) = json.if_present("method", || {
-        Ok((
-            json.get("method")?,
-            json.get("open_disputes")?,
-            json.messages("failed_transfers", failed_transfer)?,
-        ))
-    })?;
     Ok(v1::Payment {
         name: json.message("name", payment_name)?,
         order_id: json.get("order_id")?,
@@ -276,10 +263,10 @@ fn payment(json: Object) -> Parsed<v1::Payment> {
         aliases: json.get("aliases")?,
         reversals: json.messages("reversals", reversal)?,
         lost_idr: json.get("lost_idr")?,
-        method,
-        open_disputes,
-        failed_transfers,
-        paid_links: json.if_present("method", || json.get("paid_links"))?,
+        method: json.get("method")?,
+        open_disputes: json.get("open_disputes")?,
+        failed_transfers: json.messages("failed_transfers", failed_transfer)?,
+        paid_links: json.get("paid_links")?,
     })
 }
 
@@ -320,7 +307,7 @@ fn refund(json: Object) -> Parsed<v1::Refund> {
         due_at_ms: json.get("due_at_ms")?,
         settled: json.message("settled", settlement)?,
         returned_idr: json.get("returned_idr")?,
-        ..json.if_present("state", || payout(json))?
+        ..payout(json)?
     })
 }
 
@@ -372,4 +359,24 @@ fn settlement(json: Object) -> Parsed<v1::Settlement> {
         position: json.message("position", position)?,
         settled_at_ms: json.get("settled_at_ms")?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn payment_or_refund_in_the_form_of_an_old_release_is_malformed() {
+        let old = json!({
+            "order_id": "", "amount_idr": 1, "outcome": "applied", "recorded_at_ms": 1,
+            "fee_idr": 0, "aliases": [], "reversals": [], "lost_idr": 0,
+            "reason": "void", "due_at_ms": 1, "returned_idr": 0,
+        });
+        let old = Object::from_value(&old).unwrap();
+
+        assert_eq!(payment(old), Err("method: missing".to_owned()));
+        assert_eq!(refund(old), Err("state: missing".to_owned()));
+    }
 }

@@ -25,7 +25,6 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
                 "amount_idr": payment.amount_idr, "fee_idr": payment.fee_idr, "other_ids": payment.other_ids,
                 "exclusive_id": payment.exclusive_id,
             });
-            // Send `method` only if it is set, because an older node refuses unknown fields.
             if !payment.method.is_empty() {
                 body["method"] = payment.method.into();
             }

@@ -72,7 +72,7 @@ impl Response {
         json["recovery_receipt"].as_str().unwrap_or_default().to_owned()
     }
 
-    /// The present state, if this response's `outcome` is a replay. An older node sends none.
+    /// The present state, if this response's `outcome` is a replay.
     pub(super) fn state_of_repeat(
         &self,
         outcome: &Outcome,

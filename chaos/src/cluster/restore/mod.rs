@@ -96,8 +96,7 @@ impl RestoreTerms {
 /// The output of a restore.
 pub struct Restored {
     pub announced: Announcement,
-    /// The basis of each series' gap. The map is empty for an earlier release, which does not print
-    /// bases.
+    /// The basis of each series' gap.
     pub bases: BTreeMap<String, GapBasis>,
 }
 
@@ -106,7 +105,7 @@ impl Restored {
         #[derive(Deserialize)]
         struct Gap {
             series: String,
-            basis: Option<GapBasis>,
+            basis: GapBasis,
         }
         #[derive(Deserialize)]
         struct Gaps {
@@ -114,7 +113,7 @@ impl Restored {
         }
         let parse = || {
             let Gaps { gaps } = serde_json::from_slice(printed)?;
-            let bases = gaps.into_iter().filter_map(|gap| Some((gap.series, gap.basis?))).collect();
+            let bases = gaps.into_iter().map(|gap| (gap.series, gap.basis)).collect();
             serde_json::from_slice(printed).map(|announced| Self { announced, bases })
         };
         parse().context("parsing the output of the restore")
@@ -345,12 +344,7 @@ impl Cluster {
             }
         };
         if terms.discards_later_sales {
-            // Release 0.4.0 neither knows nor needs this flag.
-            let flag = "--discard-later-sales";
-            let help = node.operate(&["backup", "restore", "--help"]).await?;
-            if String::from_utf8_lossy(&help).contains(flag) {
-                arguments.push(flag);
-            }
+            arguments.push("--discard-later-sales");
         }
         let terms: Vec<String> = terms.arguments().collect();
         arguments.extend(terms.iter().map(String::as_str));

@@ -17,13 +17,11 @@ use stampede_chaos_cluster::Node;
 use stampede_chaos_history::RunFolder;
 use stampede_chaos_history::final_state::ReadBack;
 use stampede_chaos_proto::admin::Totals;
-use tonic::Code;
 
 use expected::Expected;
 use reader::Reader;
 
-/// Releases that ignore some of the filters, and so would seem to return too much.
-const VERSIONS_WITHOUT_FILTERS: [&str; 2] = ["0.1.", "0.2."];
+use crate::books::is_denied_by_role;
 
 /// Compares the node's lists and look-ups with its saved scan and books. In a live drill it reads
 /// only the drill's own ledger.
@@ -43,7 +41,6 @@ pub fn read_back<'a>(
 async fn compare(node: &Node, folder: RunFolder) -> anyhow::Result<ReadBack> {
     let status = node.status_patiently().await.context("no response")?;
     let is_live = status.drill_id != 0;
-    let lacks_filters = VERSIONS_WITHOUT_FILTERS.iter().any(|old| status.version.starts_with(old));
     let id = node.id();
     let expected = tokio::task::spawn_blocking(move || Expected::read(&folder, id)).await??;
     let scanned_totals = expected.totals;
@@ -51,8 +48,7 @@ async fn compare(node: &Node, folder: RunFolder) -> anyhow::Result<ReadBack> {
     let mut report = ReadBack::default();
     for (lookup, rows) in expected.into_lookups() {
         let method = lookup.method().to_owned();
-        let is_left_out = (is_live && lookup.needs_real_ledger())
-            || (lacks_filters && lookup.subject().is_some());
+        let is_left_out = is_live && lookup.needs_real_ledger();
         if is_left_out || report.skipped.contains(&method) {
             continue;
         }
@@ -62,7 +58,7 @@ async fn compare(node: &Node, folder: RunFolder) -> anyhow::Result<ReadBack> {
                 let difference = returned.difference_from(&rows);
                 report.differences.extend(difference.map(|text| format!("{lookup} {text}")));
             }
-            Err(status) if may_lack_method(node, status.code()) => report.skipped.push(method),
+            Err(status) if is_denied_by_role(node, &status) => report.skipped.push(method),
             Err(status) => anyhow::bail!("{lookup} failed: {}", status.message()),
         }
     }
@@ -74,10 +70,6 @@ async fn compare(node: &Node, folder: RunFolder) -> anyhow::Result<ReadBack> {
         );
     }
     Ok(report)
-}
-
-fn may_lack_method(node: &Node, code: Code) -> bool {
-    code == Code::Unimplemented || (code == Code::PermissionDenied && !node.is_local())
 }
 
 fn without_time(totals: Totals) -> Totals {

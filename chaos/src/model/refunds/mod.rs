@@ -304,9 +304,11 @@ impl Ledger {
         }
     }
 
-    /// Whether no refund policy is set and this refund has no payout progress. Only then may a
-    /// response omit the payout's state, as a node of an older release does.
-    pub fn is_payout_untouched(&self, name: &PaymentName) -> bool {
-        self.payouts.policy.version == 0 && !self.payouts.progress.contains_key(name)
+    /// Whether a response may omit this refund's payout. Only an old release may do so, and only
+    /// while no refund policy is set and the payout has made no progress.
+    pub fn may_omit_payout(&self, name: &PaymentName) -> bool {
+        self.may_omit_payouts
+            && self.payouts.policy.version == 0
+            && !self.payouts.progress.contains_key(name)
     }
 }

@@ -101,14 +101,10 @@ impl Operator<'_> {
         Ok(output.stdout)
     }
 
-    /// Records the payouts without ending the recovery. The step is skipped if the program is an
-    /// earlier release without `--keep-open`.
+    /// Records the payouts without ending the recovery.
     async fn record_payouts_during_hold(&mut self, servers: &str) -> anyhow::Result<()> {
         let arguments = ["finish", "--payouts=payouts.csv", "--keep-open", servers];
         let output = self.commands.recover(&arguments).await?;
-        if String::from_utf8_lossy(&output.stderr).contains("unexpected argument '--keep-open'") {
-            return Ok(());
-        }
         self.note("recover finish --keep-open".to_owned(), &output)
     }
 

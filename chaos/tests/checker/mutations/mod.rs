@@ -16,6 +16,7 @@ mod notices;
 mod objectives;
 mod payouts;
 mod recovery;
+mod releases;
 mod repairs;
 mod restore;
 mod stopped;
