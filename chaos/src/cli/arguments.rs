@@ -29,14 +29,6 @@ pub(crate) struct Cli {
     pub(crate) command: Command,
 }
 
-#[derive(clap::Args)]
-pub(crate) struct Validation {
-    /// Only warn about a schedule conflict or a wrong key in `cluster.config`, instead of exiting
-    /// with 64. This gives the exit codes of release 0.3.0.
-    #[arg(long, env = "STAMPEDE_LENIENT", value_parser = clap::builder::BoolishValueParser::new())]
-    pub(crate) lenient: bool,
-}
-
 #[derive(Subcommand)]
 pub(crate) enum Command {
     /// Run a scenario against local nodes or an existing cluster, and check the result.
@@ -104,8 +96,6 @@ pub(crate) enum Command {
         /// contacted.
         #[arg(long, conflicts_with = "node_binary")]
         cluster: Option<PathBuf>,
-        #[command(flatten)]
-        validation: Validation,
     },
     /// Validate the checker: it must find every planted bug, and pass the bug-free build.
     PlantedBugs {
@@ -236,10 +226,8 @@ pub(crate) struct RunArguments {
     /// The stampede program (default: next to this tool, or target/debug/stampede).
     #[arg(long)]
     pub(crate) node_binary: Option<PathBuf>,
-    #[command(flatten)]
-    pub(crate) validation: Validation,
-    /// The stampede program from which an upgrade starts (default: the same program, limited to
-    /// a lower feature level, which needs a build with drill-controls).
+    /// The stampede program of the previous release, from which an upgrade starts (default: the
+    /// same program, limited to that release's feature level, which needs drill-controls).
     #[arg(long, conflicts_with = "cluster")]
     pub(crate) previous_binary: Option<PathBuf>,
     /// Run the local nodes with TLS and roles, as the scenario key cluster.tls does.

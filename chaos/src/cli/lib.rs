@@ -82,13 +82,9 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
         Command::Export { run } => runs::find(&run)
             .map_or_else(|error| Ok(usage(&error)), |run| stampede_chaos_export::run(&run)),
         Command::Shrink(arguments) => shrink_run(arguments, revision),
-        Command::Plan { scenario, seed, node_binary, cluster, validation } => plan::run(
-            &scenario,
-            seed,
-            node_binary.as_deref(),
-            cluster.as_deref(),
-            validation.lenient,
-        ),
+        Command::Plan { scenario, seed, node_binary, cluster } => {
+            plan::run(&scenario, seed, node_binary.as_deref(), cluster.as_deref())
+        }
         Command::PlantedBugs {
             planted_binary,
             node_binary,

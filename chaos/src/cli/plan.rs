@@ -18,7 +18,6 @@ pub(crate) fn run(
     seed: u64,
     node_binary: Option<&Path>,
     cluster: Option<&Path>,
-    is_lenient: bool,
 ) -> anyhow::Result<Exit> {
     let scenario = match Scenario::load(name) {
         Ok((scenario, _)) => scenario,
@@ -36,11 +35,10 @@ pub(crate) fn run(
         Err(error) => say_aside!("warning: [cluster.config] is not checked: {error:#}"),
     }
 
-    let severity = if is_lenient { "warning" } else { "error" };
     for problem in &problems {
-        say_aside!("{severity}: scenario {name}: {problem}");
+        say_aside!("error: scenario {name}: {problem}");
     }
-    if !problems.is_empty() && !is_lenient {
+    if !problems.is_empty() {
         return Ok(Exit::Usage);
     }
 

@@ -6,9 +6,7 @@ use std::time::{Instant, UNIX_EPOCH};
 use stampede_chaos_checks::liveness::run_stats::RunStats;
 use stampede_chaos_checks::verdict::Exit;
 use stampede_chaos_cluster::target::Discovered;
-use stampede_chaos_cluster::{
-    Binaries, ClusterFile, Health, Nodes, find_node_binary, previous_level, remove_data,
-};
+use stampede_chaos_cluster::{Binaries, ClusterFile, Health, Nodes, find_node_binary, remove_data};
 use stampede_chaos_commands::external::plan_on_test_cluster;
 use stampede_chaos_commands::{doctor, node_settings, plan};
 use stampede_chaos_faults::conflicts;
@@ -102,19 +100,8 @@ fn drill(
             scenario = fit_to_cluster(scenario, &file)?;
             Nodes::Found { file: Box::new(file), tool }
         }
-        None => Nodes::Started(local_binaries(arguments, &mut scenario, &tool)?),
+        None => Nodes::Started(local_binaries(arguments, &scenario, &tool)?),
     };
-    if let Nodes::Started(binaries) = &nodes
-        && let Some(level) = block_on(previous_level(binaries))??
-        && let Some(left_out) = scenario.fit_to_previous(level).map_err(NotStarted::usage)?
-    {
-        if arguments.tls && !scenario.cluster.tls {
-            let reason = "--tls: this upgrade runs with TLS only from release 0.4.0; remove the \
-                          flag, or give a later --previous-binary";
-            return Err(NotStarted { exit: Exit::Usage, reason: reason.to_owned() });
-        }
-        say!("note       left out, because the previous program is too old: {left_out}");
-    }
     // Check the alerts first, so that the user is not asked to confirm a run that cannot start.
     let alerts = block_on(arguments.monitoring.prepare(&scenario.alerts))??;
     if let Nodes::Found { file, .. } = &nodes {
@@ -235,7 +222,7 @@ fn cluster_file(
 
 fn local_binaries(
     arguments: &RunArguments,
-    scenario: &mut Scenario,
+    scenario: &Scenario,
     tool: &Path,
 ) -> Result<Binaries, NotStarted> {
     if scenario.balancer_program().is_some() && !scenario.cluster.tls {
@@ -251,22 +238,20 @@ fn local_binaries(
         );
         return Err(NotStarted::unfit(reason));
     }
-    let binaries = Binaries::sound(node, tool.to_owned());
-    node_settings::fit_to_program(scenario, &binaries)?;
-    let problems = node_settings::problems(scenario, &binaries.node)?;
-    if !problems.is_empty() {
-        let reason = format!("scenario {}: {}", arguments.scenario, problems.join("\n"));
-        if !arguments.validation.lenient {
-            return Err(NotStarted { exit: Exit::Usage, reason });
-        }
-        say_aside!("warning: {reason}");
-    }
     let previous = arguments
         .previous_binary
         .as_deref()
         .map(|path| find_node_binary(Some(path), tool))
         .transpose()?;
-    Ok(Binaries { previous, ..binaries })
+    let binaries = Binaries { previous, ..Binaries::sound(node, tool.to_owned()) };
+    block_on(binaries.check_releases())?.map_err(NotStarted::usage)?;
+
+    let problems = node_settings::problems(scenario, &binaries.node)?;
+    if !problems.is_empty() {
+        let reason = format!("scenario {}: {}", arguments.scenario, problems.join("\n"));
+        return Err(NotStarted { exit: Exit::Usage, reason });
+    }
+    Ok(binaries)
 }
 
 /// The command that repeats the run. It leaves out the flags that give the user's consent, because

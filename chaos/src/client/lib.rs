@@ -42,7 +42,6 @@ mod webhook;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -168,8 +167,6 @@ pub struct Client {
     pub failed_calls: FailedCalls,
     pub rest_share: RestShare,
     pub receipts: Arc<Receipts>,
-    /// The highest feature level that every node is known to have reached.
-    known_level: AtomicU32,
     /// Whether the tool has a second clerk's certificate, with which it sends approvals.
     pub has_second_clerk: bool,
     /// Whether the tool started the nodes. If so, it has a portal's role and uses the real ledger.
@@ -277,7 +274,6 @@ impl Client {
             failed_calls: FailedCalls::default(),
             rest_share: RestShare::default(),
             receipts,
-            known_level: AtomicU32::new(0),
             has_second_clerk: addresses.iter().all(|address| address.door.has_second_clerk()),
             is_local,
             has_every_role: is_local && addresses.iter().all(|address| !address.door.has_tls()),

@@ -1,9 +1,7 @@
 //! Calls to the refund service: the refund policy, a clerk's steps, and a second clerk's approvals.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use stampede_chaos_history::{
     ORDER_DOUBTS, Outcome, PaymentName, RefundStep, Request, WriteAnswer, wire,
 };
@@ -11,10 +9,8 @@ use stampede_chaos_proto::admin::refund_service_client::RefundServiceClient;
 use stampede_chaos_proto::{admin, v1};
 
 use super::convert::{or_unknown, written};
-use super::{Channel, Client, NodeClient, call};
+use super::{Channel, Client, call};
 
-/// The feature level that brought the refund service.
-const LEVEL: u32 = 2;
 /// Time for one node to list all unpaid refunds, page by page.
 const LIST_DEADLINE: Duration = Duration::from_secs(30);
 
@@ -111,34 +107,6 @@ impl Client {
             }
         }
         None
-    }
-
-    /// Whether every node is at the feature level that the refund service needs.
-    pub async fn finds_refund_service(&self) -> bool {
-        self.finds_level(LEVEL).await
-    }
-
-    /// Whether every node has reached this feature level. The nodes are asked again until they all
-    /// have, because an upgrade raises the level during a run. These status calls are not in the
-    /// history.
-    pub async fn finds_level(&self, level: u32) -> bool {
-        if self.known_level.load(Ordering::Relaxed) < level {
-            let has_level = async |node: &NodeClient| {
-                let mut client = node.unary.get().operators;
-                let status = tokio::time::timeout(
-                    self.attempt_deadline,
-                    client.get_status(admin::GetStatusRequest {}),
-                )
-                .await;
-                matches!(status, Ok(Ok(status)) if status.get_ref().level >= level)
-            };
-            let have_all =
-                join_all(self.nodes.iter().map(has_level)).await.into_iter().all(|has| has);
-            if have_all {
-                self.known_level.fetch_max(level, Ordering::Relaxed);
-            }
-        }
-        self.known_level.load(Ordering::Relaxed) >= level
     }
 }
 

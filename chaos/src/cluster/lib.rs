@@ -38,7 +38,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use parking_lot::Mutex;
 use stampede_chaos_client::limits::{FORM_DEADLINE, MESSAGE_BYTES_MAX};
 use stampede_chaos_client::{Channel, GatewaySecrets, NodeAddress, channel};
@@ -61,6 +61,7 @@ use stampede_chaos_util::slowdown::timeout;
 
 use local::{Files, LocalProcess, NodeResources};
 use node::Control;
+use previous::PREVIOUS_LEVEL;
 
 pub use balancer::find_balancer;
 pub use certificates::{Authority, Certificates};
@@ -71,7 +72,6 @@ pub use local::remove_data;
 pub use member_commands::MemberCommands;
 pub use node::{Clock, Node, NodeUnavailable};
 pub use origin::Nodes;
-pub use previous::{node_level, previous_level};
 pub use process_state::{Exit, UnexpectedExit};
 pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
 pub(crate) use restore::Spare;
@@ -114,7 +114,8 @@ impl Cluster {
     /// Writes the nodes' configuration and starts none of them yet.
     ///
     /// # Errors
-    /// There are no free ports, a file cannot be written, or the watchdog cannot be started.
+    /// A program is too old, there are no free ports, a file cannot be written, or the watchdog
+    /// cannot be started.
     pub async fn prepare(
         scenario: &Scenario,
         seed: u64,
@@ -122,6 +123,7 @@ impl Cluster {
         folder: &RunFolder,
         recorder: &Recorder,
     ) -> anyhow::Result<Self> {
+        binaries.check_releases().await?;
         let root = folder.root().canonicalize()?;
         let claim = ports::claim(scenario.cluster.nodes)?;
         let journal = Journal::create(&root).context("creating the undo journal")?;
@@ -146,7 +148,6 @@ impl Cluster {
             Certificates::for_scenario(scenario, &binaries.node, &name, &root, &journal).await?;
         let admin_tls_dir = certificates.as_ref().map(Certificates::admin_folder);
 
-        let previous = previous::Previous::find(binaries, scenario).await?;
         let mut nodes = Vec::new();
         for member in &members {
             let directory = create_node_directory(folder, member.id)?;
@@ -200,7 +201,6 @@ impl Cluster {
                 resources: own,
                 journal,
                 has_previous_program,
-                previous,
                 ports,
             };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
@@ -246,7 +246,8 @@ impl Cluster {
         self.init().await
     }
 
-    /// Initialises the cluster as `stampede init` does, and waits for its first leader.
+    /// Initialises the cluster as `stampede init` does. Waits for its first leader, and until every
+    /// node is at a feature level at which it accepts writes.
     async fn init(&self) -> anyhow::Result<()> {
         let first = self.nodes.first().context("the cluster has no nodes")?;
         let init = first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await;
@@ -259,11 +260,18 @@ impl Cluster {
 
         // The first node raises the level only if it stays the leader.
         let InitResponse { level, supported_level, .. } = formed.into_inner();
-        let is_unfinished = level == 0 && supported_level > 0;
-        if is_unfinished && timeout(FORM_DEADLINE, self.finalize()).await.is_err() {
+        ensure!(
+            supported_level >= PREVIOUS_LEVEL,
+            "the nodes support only feature level {supported_level}, but a drill needs \
+             {PREVIOUS_LEVEL}; start them with a current program, and without STAMPEDE_LEVEL_CAP"
+        );
+        if level == 0 && timeout(FORM_DEADLINE, self.finalize()).await.is_err() {
             bail!("the cluster is still at feature level 0, {seconds} s after Init");
         }
-        Ok(())
+        let raised = self.wait_until_all(|status, _| status.level >= PREVIOUS_LEVEL);
+        raised.await.with_context(|| {
+            format!("waiting for feature level {PREVIOUS_LEVEL}, which a drill needs")
+        })
     }
 
     async fn finalize(&self) {

@@ -25,7 +25,6 @@ use super::ports::Hold;
 use super::process_state::{Exit, ProcessState};
 use super::{Binaries, config};
 use crate::limits;
-use crate::previous::Previous;
 
 /// A node's files and its metrics address.
 pub(crate) struct Files {
@@ -55,7 +54,6 @@ pub struct LocalProcess {
     pub(crate) journal: Journal,
     /// The node's next start uses the old program of an upgrade.
     pub(crate) has_previous_program: AtomicBool,
-    pub(crate) previous: Previous,
     pub(crate) ports: Hold,
 }
 
@@ -68,7 +66,7 @@ impl LocalProcess {
     /// The node's program and its environment, without arguments.
     pub(crate) fn command(&self) -> Command {
         if self.has_previous_program.load(Ordering::Relaxed) {
-            self.binaries.previous_command(self.previous.level)
+            self.binaries.previous_command()
         } else {
             self.binaries.node_command()
         }
@@ -121,7 +119,7 @@ impl LocalProcess {
             // With `--exit-with-stdin`, the node stops when the tool dies, even if the watchdog
             // does not know its process id yet.
             .args(["node", "--exit-with-stdin", "--config"])
-            .arg(self.config_for_program()?)
+            .arg(&self.files.config)
             .args(shutdown_arguments(&self.files.config, shutdown_timeout))
             .args(arguments)
             // Any stray files that the node writes then end up in the run folder.

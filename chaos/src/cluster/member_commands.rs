@@ -26,8 +26,6 @@ use crate::limits;
 
 /// How often to ask whether the nodes have applied an entry.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The feature level that brought quotas and endpoints.
-const PORTALS_LEVEL: u32 = 2;
 
 #[derive(Clone)]
 pub struct MemberCommands {
@@ -267,16 +265,10 @@ impl Cluster {
     }
 
     /// Creates an API key for each portal, and returns each name with its `Authorization` header.
-    /// First waits until the cluster has the feature level for quotas, so that every order counts
-    /// against them.
     pub async fn admit_portals(
         &self,
         names: Vec<String>,
     ) -> anyhow::Result<Vec<(String, HeaderValue)>> {
-        let raised = self.wait_until_all(|status, _| status.level >= PORTALS_LEVEL);
-        raised.await.with_context(|| {
-            format!("waiting for feature level {PORTALS_LEVEL}, which [portals] needs")
-        })?;
         let mut keys = Vec::new();
         for name in names {
             let key = self.create_portal_key(&name, None).await?;
@@ -316,7 +308,7 @@ impl Cluster {
 
     /// Waits until `holds` is true of every node. Its arguments are that node's status and the
     /// first node's status.
-    async fn wait_until_all(
+    pub(crate) async fn wait_until_all(
         &self,
         holds: impl Fn(&GetStatusResponse, &GetStatusResponse) -> bool,
     ) -> anyhow::Result<()> {

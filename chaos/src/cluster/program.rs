@@ -9,6 +9,8 @@ use stampede_chaos_client::limits::ADMIN_DEADLINE;
 use stampede_chaos_util::slowdown::timeout;
 use tokio::process::Command;
 
+use crate::previous::PREVIOUS_LEVEL;
+
 /// The environment variable that selects a planted bug, in a build with `planted-bugs`.
 pub const PLANTED_BUG_VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 
@@ -22,7 +24,7 @@ pub struct Binaries {
     /// This tool, for its `watchdog` command.
     pub tool: PathBuf,
     /// The `stampede` from which an upgrade starts. With `None`, the program `node` is used instead
-    /// and is limited to a lower feature level. That limit needs `drill-controls`.
+    /// and is limited to the previous release's feature level. That needs `drill-controls`.
     pub previous: Option<PathBuf>,
 }
 
@@ -59,19 +61,12 @@ impl Binaries {
     }
 
     /// A command that runs the program from which an upgrade starts.
-    pub(crate) fn previous_command(&self, level: u32) -> Command {
-        let mut command = self.command_for(self.previous.as_ref().unwrap_or(&self.node));
-        command.envs(self.previous.is_none().then(|| ("STAMPEDE_LEVEL_CAP", level.to_string())));
-        // Remove these variables, because a node of release 0.1.0 does not know them and would
-        // refuse to start.
-        for client_variable in [
-            "STAMPEDE_CONTEXT",
-            "STAMPEDE_CONTEXTS_FILE",
-            "STAMPEDE_TLS_DIR",
-            "STAMPEDE_API_KEY_FILE",
-        ] {
-            command.env_remove(client_variable);
+    pub(crate) fn previous_command(&self) -> Command {
+        if let Some(previous) = &self.previous {
+            return self.command_for(previous);
         }
+        let mut command = self.node_command();
+        command.env("STAMPEDE_LEVEL_CAP", PREVIOUS_LEVEL.to_string());
         command
     }
 

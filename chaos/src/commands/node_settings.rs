@@ -7,30 +7,12 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::Context;
-use stampede_chaos_cluster::{Binaries, node_level};
 use stampede_chaos_history::cluster::INVALID_CONFIGURATION;
 use stampede_chaos_scenario::Scenario;
-use stampede_chaos_util::say;
 
 /// The name of the temporary file. The node quotes the file's name when it refuses a key, so the
 /// message points the user at the scenario's table.
 const FILE: &str = "[cluster.config]";
-
-/// Leaves out a scenario's optional features if the node program is an earlier release.
-///
-/// # Errors
-/// The runtime that asks the program cannot be started.
-pub fn fit_to_program(scenario: &mut Scenario, binaries: &Binaries) -> anyhow::Result<()> {
-    if !scenario.has_optional_features() {
-        return Ok(());
-    }
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    if runtime.block_on(node_level(binaries)).is_some() && scenario.fit_to_release() {
-        let name = &scenario.name;
-        say!("note       with an earlier release, {name} leaves out refunds, sealers and portals");
-    }
-    Ok(())
-}
 
 /// Returns the node's message for each key that it refuses. `node` is an absolute path.
 ///

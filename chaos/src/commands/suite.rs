@@ -18,7 +18,7 @@ use stampede_chaos_run::outcome::RunResult;
 use stampede_chaos_scenario::{BUILT_IN, Scenario};
 use stampede_chaos_util::say;
 
-use crate::{doctor, limits, node_settings, quiet};
+use crate::{doctor, limits, quiet};
 
 pub struct Options {
     pub binaries: Binaries,
@@ -100,8 +100,7 @@ pub fn run_failing_on(
     let start = Instant::now();
     let mut can_run = Vec::new();
     let mut not_held = Vec::new();
-    for mut loaded in load(&options.scenarios)? {
-        node_settings::fit_to_program(&mut loaded.scenario, &options.binaries)?;
+    for loaded in load(&options.scenarios)? {
         match doctor::missing(&loaded.scenario, &options.binaries.node) {
             None => can_run.push(loaded),
             Some(missing) => {

@@ -1,7 +1,7 @@
 //! Schedule conflicts: times in a scenario that no run can keep, however fast the nodes recover.
 //!
-//! Conflicts are not part of a scenario's validation, because a file that an earlier release
-//! accepted must still run.
+//! Conflicts are not part of a scenario's validation, because a run can still fire each fault as
+//! soon as it can. Only `plan` refuses them.
 
 use stampede_chaos_scenario::{Scenario, Span};
 

@@ -10,7 +10,7 @@ use anyhow::{Context, ensure};
 use futures_util::future::{OptionFuture, join_all};
 use serde_json::json;
 use stampede_chaos_client::{Client, RestShare};
-use stampede_chaos_cluster::{Cluster, Node, NodeUnavailable, Nodes, previous_level};
+use stampede_chaos_cluster::{Cluster, Node, NodeUnavailable, Nodes};
 use stampede_chaos_collect::{self as collect, LogFile};
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::Plan;
@@ -64,7 +64,7 @@ pub(crate) async fn run_phases(
 ) -> anyhow::Result<RunEnd> {
     let scenario = &options.scenario;
     let planned = faults::plan::plan(scenario, options.seed);
-    let facts = initial_facts(
+    let mut facts = initial_facts(
         options,
         epoch_ms,
         cluster,
@@ -72,6 +72,12 @@ pub(crate) async fn run_phases(
         &planned,
         revision,
     );
+    if let Nodes::Started(binaries) = &options.nodes
+        && scenario.faults.upgrade()
+        && let Some(version) = binaries.previous_version().await
+    {
+        facts.versions.insert("stampede-previous".to_owned(), version);
+    }
     let mut facts = form_cluster(options, cluster, facts, folder).await?;
     if let Some(live) = cluster.live() {
         progress
@@ -190,7 +196,7 @@ async fn form_cluster(
 
 /// Connects the clients, and opens the series.
 async fn start_workload(
-    Options { scenario, seed, nodes, .. }: &Options,
+    Options { scenario, seed, .. }: &Options,
     cluster: &Cluster,
     folder: &RunFolder,
     gauges: &Arc<Gauges>,
@@ -210,12 +216,6 @@ async fn start_workload(
     let codes =
         SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
     let workload = Workload::new(client, scenario, Arc::clone(gauges), codes);
-    if let Nodes::Started(binaries) = nodes
-        && scenario.faults.upgrade()
-        && previous_level(binaries).await?.is_some()
-    {
-        workload.expect_earlier_release();
-    }
     for series in &scenario.traffic.series {
         operator::open_series(&workload, series, scenario.traffic.payment_window).await?;
     }

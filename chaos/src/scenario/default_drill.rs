@@ -1,14 +1,12 @@
 //! The default drill, which uses every feature that its cluster allows.
 //!
-//! On a cluster that lacks some features, the default drill runs without them. The restore drill
-//! does the same on the nodes of an earlier release. The load balancer's drill runs without its
-//! dead machine on an external cluster. Other scenarios are not changed here, because they exist to
-//! test their features.
+//! On a cluster that lacks some features, the default drill runs without them. The load
+//! balancer's drill runs without its dead machine on an external cluster. Other scenarios are not
+//! changed here, because they exist to test their features.
 
 use crate::{CrashPoint, Scenario};
 
 const NAME: &str = "casn2024-leader-kill";
-const RESTORE: &str = "restore-from-backup";
 const BALANCER: &str = "front-door";
 
 impl Scenario {
@@ -20,7 +18,10 @@ impl Scenario {
 
         // An external cluster may have customers, whose orders a surge would get shed.
         let had_surge = self.calls.as_mut().and_then(|calls| calls.surge.take()).is_some();
-        self.drop_features() || had_surge
+        let had_refunds = self.refunds.take().is_some();
+        let had_documents = self.documents.take().is_some();
+        let had_portals = self.portals.take().is_some();
+        had_surge || had_refunds || had_documents || had_portals
     }
 
     /// Fits the load balancer's drill to nodes that the tool did not start. Returns whether it
@@ -35,32 +36,6 @@ impl Scenario {
             *count = count.saturating_sub(1);
         }
         true
-    }
-
-    /// Whether the scenario has features that [`Self::fit_to_release`] leaves out.
-    pub fn has_optional_features(&self) -> bool {
-        [NAME, RESTORE].contains(&self.name.as_str())
-    }
-
-    /// Fits the scenario to the nodes of an earlier release. Returns whether it changed.
-    pub fn fit_to_release(&mut self) -> bool {
-        if !(self.has_optional_features() && self.drop_features()) {
-            return false;
-        }
-        self.cluster.config.remove("refunds");
-        if self.name == RESTORE {
-            self.calls = None;
-        } else {
-            self.cluster.config.remove("backup");
-        }
-        true
-    }
-
-    fn drop_features(&mut self) -> bool {
-        let had_refunds = self.refunds.take().is_some();
-        let had_documents = self.documents.take().is_some();
-        let had_portals = self.portals.take().is_some();
-        had_refunds || had_documents || had_portals
     }
 }
 
@@ -84,22 +59,9 @@ mod tests {
     }
 
     #[test]
-    fn earlier_release_gets_only_what_it_can_run() {
-        for (name, is_default) in [(NAME, true), (RESTORE, false)] {
-            let (mut scenario, _) = Scenario::load(name).unwrap();
-            assert!(scenario.fit_to_release());
-            assert_eq!(features(&scenario), [is_default, false, false, false]);
-            assert!(!scenario.cluster.config.contains_key("refunds"));
-            assert_ne!(scenario.cluster.config.contains_key("backup"), is_default);
-            crate::validate(&scenario).unwrap();
-        }
-    }
-
-    #[test]
     fn other_scenario_keeps_its_features() {
         let (mut scenario, text) = Scenario::load("portal-webhooks").unwrap();
         assert!(!scenario.drop_local_features());
-        assert!(!scenario.fit_to_release());
         assert!(Scenario::with_tls(&text).unwrap().0.portals.is_some());
     }
 }

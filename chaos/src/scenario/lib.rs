@@ -31,7 +31,6 @@ mod parameters;
 mod refunds;
 mod traffic;
 pub mod units;
-mod upgrade;
 mod when;
 
 use std::collections::BTreeSet;

@@ -6,8 +6,8 @@
 //! settlement is repeated with the same reference. The seed and the payment id decide which refunds
 //! the clerk handles, so that some stay due.
 //!
-//! Claims need feature level 2. At that level, a few refunds also get extra steps: a rival clerk's
-//! claim, a retry, or a payout that bounces and is made again.
+//! A few refunds also get extra steps: a rival clerk's claim, a retry, or a payout that bounces and
+//! is made again.
 //!
 //! In a scenario with a disaster, the clerk forgets a payout once its settlement has a response. If
 //! a list offers that refund again, the clerk pays it twice, and the checker notices. The clerk
@@ -114,8 +114,7 @@ impl Clerk {
 
     /// Handles the unfinished refunds, and then goes once through the list of refunds due.
     async fn settle_all_due(&self, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
-        let claims =
-            self.workload.records.is_none() && self.workload.client.finds_refund_service().await;
+        let claims = self.workload.records.is_none();
         let unfinished = std::mem::take(&mut *self.unfinished.lock());
         self.settle_each(unfinished.into_values().collect(), claims).await?;
         let mut page_token: Text = "".into();

@@ -69,7 +69,6 @@ pub struct Workload {
     pub records: Option<ClientRecords>,
     /// A sample of the requests before the warm-up. It is kept only in a scenario with a prefill.
     old_requests: Option<OldRequests>,
-    starts_with_release: AtomicBool,
     retry_budget: RetryBudget,
     open_reports: OpenReports,
     buyers: TaskGroup,
@@ -97,21 +96,11 @@ impl Workload {
             left_unknown: parking_lot::Mutex::default(),
             records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
             old_requests: (scenario.traffic.prefill > 0).then(OldRequests::default),
-            starts_with_release: AtomicBool::new(false),
             retry_budget: RetryBudget::for_scenario(scenario),
             open_reports: OpenReports::default(),
             buyers: TaskGroup::new(scenario.clients.buyers_in_flight_max),
             history_closed: AtomicBool::new(false),
         })
-    }
-
-    /// Fits the traffic to nodes that start with an earlier release, and are upgraded later.
-    pub fn expect_earlier_release(&self) {
-        self.starts_with_release.store(true, Ordering::Relaxed);
-    }
-
-    fn starts_with_release(&self) -> bool {
-        self.starts_with_release.load(Ordering::Relaxed)
     }
 
     /// Whether the history can no longer be written, so that the run must end.

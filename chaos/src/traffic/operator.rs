@@ -65,9 +65,6 @@ pub async fn set_policy(workload: &Workload, policy: &Policy) -> Result<(), Hist
 /// conflicting and premature versions, which must be refused.
 pub async fn set_refund_policy(workload: &Workload) -> Result<(), HistoryClosed> {
     use Purpose::{Conflict, Duplicate, Traffic};
-    if !workload.client.finds_refund_service().await {
-        return Ok(());
-    }
     for (purpose, version, daily_cap_idr) in [
         (Conflict, 3, 1),
         (Traffic, 1, 1),

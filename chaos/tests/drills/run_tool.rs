@@ -71,12 +71,31 @@ fn node_setting_that_the_node_refuses_is_a_usage_error() {
             assert!(stderr.contains(expected), "{command}: {stderr}");
         }
     }
-    for (command, code) in [("plan --lenient", 0), ("run --lenient", 3)] {
-        let output = on_scenario(command, "cluster.config.raft.profil = 'region'", &node);
-        assert_eq!(output.status.code(), Some(code), "{command}: {}", text(&output.stderr));
-    }
     let valid = on_scenario("plan", "cluster.config.raft.profile = 'region'", &node);
     assert!(valid.status.success(), "{}", text(&valid.stderr));
+}
+
+#[test]
+fn program_older_than_the_previous_release_is_refused() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let folder = tempfile::tempdir().unwrap();
+    let old = folder.path().join("stampede");
+    std::fs::write(&old, "#!/bin/sh\necho version 0.5.0\n").unwrap();
+    std::fs::set_permissions(&old, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let from_old = format!("run --previous-binary {}", old.display());
+    let node = node_program();
+
+    for (command, node, expected) in [
+        ("run", &old, "--node-binary is of release 0.5.0, but this tool drills only 0.6.0"),
+        (from_old.as_str(), &node, "--previous-binary is of release 0.5.0"),
+        ("run --previous-binary /bin/false", &node, "the version of --previous-binary is unknown"),
+    ] {
+        let output = on_scenario(command, "", node);
+        let stderr = text(&output.stderr);
+        assert_eq!(output.status.code(), Some(64), "{command}: {stderr}");
+        assert!(stderr.contains(expected), "{command}: {stderr}");
+    }
 }
 
 #[test]
@@ -88,11 +107,6 @@ fn plan_refuses_a_schedule_conflict_and_run_notes_it() {
     let plan = on_scenario("plan", faults, Path::new("/bin/false"));
     assert_eq!(plan.status.code(), Some(64));
     assert!(text(&plan.stderr).contains("beside = true"), "{}", text(&plan.stderr));
-
-    let lenient = on_scenario("plan --lenient", faults, Path::new("/bin/false"));
-    assert_eq!(lenient.status.code(), Some(0));
-    assert!(text(&lenient.stderr).starts_with("warning: "), "{}", text(&lenient.stderr));
-    assert!(text(&lenient.stdout).contains("pause-follower"), "{}", text(&lenient.stdout));
 
     let run = on_scenario("run", faults, Path::new("/bin/false"));
     assert!(text(&run.stdout).contains("beside = true"), "{}", text(&run.stdout));

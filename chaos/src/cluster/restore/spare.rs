@@ -82,7 +82,6 @@ fn create_spare_node(node: &Node, member: &Member, members: &[Member]) -> anyhow
         resources: NodeResources { disk: None, namespace: None, group: None },
         journal: local.journal.clone(),
         has_previous_program: AtomicBool::new(node.has_previous_program()),
-        previous: local.previous,
         ports: ports::Hold::default(),
     };
     let spare = Node::new(member.address(node.address().door), Control::Local(process), None);

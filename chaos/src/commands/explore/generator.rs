@@ -111,9 +111,6 @@ impl Generator {
             scenario.cluster.nodes = self.upgrade.cluster.nodes;
             scenario.phases = self.upgrade.phases;
             scenario.faults.clone_from(&self.upgrade.faults);
-            // Setting `[calls]` makes the upgrade start from the last release's feature level.
-            // Serial leases need that level.
-            scenario.calls = self.parts.calls;
         });
     }
 

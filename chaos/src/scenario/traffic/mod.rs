@@ -128,24 +128,6 @@ impl Traffic {
     pub fn loses_notices(&self) -> bool {
         self.notice_retry_max.is_some() || self.shares.lost_notice > Share::default()
     }
-
-    /// Returns the first incident key that the scenario sets, such as `shares.reversal`. These keys
-    /// need feature level 1 or the provider's statement.
-    pub(crate) fn key_of_incidents(&self) -> Option<&'static str> {
-        let shares = &self.shares;
-        let is_set = |share: Share| share > Share::default();
-        let keys = [
-            ("shares.fee", is_set(shares.fee)),
-            ("shares.second_id", is_set(shares.second_id)),
-            ("shares.reversal", is_set(shares.reversal)),
-            ("shares.wrong_entry", is_set(shares.wrong_entry)),
-            ("shares.wrong_settlement", is_set(shares.wrong_settlement)),
-            ("shares.seller_fault", is_set(shares.seller_fault)),
-            ("shares.lost_notice", is_set(shares.lost_notice)),
-            ("notice_retry_max", self.notice_retry_max.is_some()),
-        ];
-        keys.into_iter().find_map(|(key, is_set)| is_set.then_some(key))
-    }
 }
 
 /// Orders that are placed and paid in batches, as fast as the cluster takes them, from the start of

@@ -1,8 +1,7 @@
 //! Account buyers, who stamp from their accounts without a sealer and use every read.
 //!
 //! Each buyer has an account of its own, and repeats its requests in three ways: unchanged, under
-//! another id, and with another body. The model decides what each response must be. These buyers
-//! need feature level 2.
+//! another id, and with another body. The model decides what each response must be.
 
 mod large;
 
@@ -28,10 +27,9 @@ use crate::incidents::UNARY;
 use crate::method::DANA;
 use crate::{Workload, limits};
 
-/// A reference of the kind that a node derives from an `Idempotency-Key`, and the feature level
-/// from which it repeats an earlier stamping of the same document.
+/// A reference of the kind that a node derives from an `Idempotency-Key`. With it, a stamping
+/// repeats an earlier one of the same document.
 const KEY_REFERENCE: &str = "stampede:key:1";
-const KEY_LEVEL: u32 = 3;
 /// The first account buyer's number. It lies between the numbers of the buyers who use sealers and
 /// the numbers of the prefill's buyers.
 const FIRST_BUYER: u32 = 3 << 26;
@@ -148,7 +146,7 @@ impl AccountBuyer {
     pub(crate) async fn run(self) -> Result<(), HistoryClosed> {
         let workload = Arc::clone(&self.workload);
         let cluster_lost = workload.loss_of_this_cluster();
-        if !workload.client.finds_refund_service().await || !self.place_orders().await? {
+        if !self.place_orders().await? {
             return Ok(());
         }
         // Stop if the cluster is lost, because the buyer's page tokens and codes may come from
@@ -178,7 +176,7 @@ impl AccountBuyer {
 
         let stamped = self.stamp(Purpose::Traffic, first, "").await?;
         self.stamp(Purpose::Duplicate, first, "").await?;
-        if self.workload.records.is_none() && self.workload.client.finds_level(KEY_LEVEL).await {
+        if self.workload.records.is_none() {
             self.stamp(Purpose::Duplicate, first, KEY_REFERENCE).await?;
         }
         let [large, small] = [0, 1].map(|at| self.purchases[at].1.order);
@@ -336,10 +334,6 @@ impl AccountBuyer {
             } else if !advance_page(&mut read, answer) {
                 break;
             }
-        }
-        // Release 0.3.0 neither reports disputes nor has these filters.
-        if self.workload.starts_with_release() {
-            return Ok(());
         }
         if matches!(read, Query::GetSales) {
             self.query(Query::GetDisputes).await?;

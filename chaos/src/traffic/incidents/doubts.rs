@@ -13,10 +13,6 @@ use crate::Workload;
 /// # Errors
 /// No node lists the refunds, or the history can no longer be written.
 pub async fn decide_doubts(workload: &Workload) -> anyhow::Result<()> {
-    if !workload.has_lasting_corrections().await {
-        return Ok(());
-    }
-
     let in_doubt =
         workload.client.refunds_in_doubt().await.context("no node listed the refunds")?;
     for payment in in_doubt {

@@ -143,7 +143,7 @@ pub(crate) async fn before_payment(
 
     // For every other buyer, the clerk had a receipt for the money whose notification now follows.
     let is_from_receipt = payment != charge.payment && buyer.number.is_multiple_of(2);
-    if is_from_receipt && workload.has_lasting_corrections().await {
+    if is_from_receipt {
         return Ok(Some(wrong));
     }
     workload.correct(&wrong).await.map(|()| None)

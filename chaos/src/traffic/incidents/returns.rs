@@ -1,7 +1,6 @@
 //! The reversals of one payment, including disputes and reversals that are undone.
 //!
-//! These steps are drawn from the payment's id and are not in the buyer's plan. They depend on the
-//! cluster's feature level, which is unknown when the plan is drawn.
+//! These steps are drawn from the payment's id and are not in the buyer's plan.
 
 use stampede_chaos_history::wire::RENAMED_SUFFIX;
 use stampede_chaos_history::{
@@ -16,8 +15,6 @@ use crate::clerk::{BATCH, draw};
 
 /// The reference of a dispute that takes no money.
 const WON_DISPUTE: &str = "dispute-1";
-/// The feature level from which a clerk can book a refund that was paid twice.
-const PAID_TWICE_LEVEL: u32 = 4;
 
 impl Workload {
     /// Plays `reversals`, and returns the one that is to be undone, if any.
@@ -26,16 +23,15 @@ impl Workload {
         charge: &Charge,
         reversals: &'a [Reversal],
     ) -> Result<Option<&'a Reversal>, HistoryClosed> {
-        let has_steps = self.client.finds_refund_service().await;
         let [drawn, _] = draw(0, &charge.payment);
         let [is_disputed, is_late, is_undone, undoes_first] =
-            [0, 1, 2, 3].map(|bit| has_steps && drawn >> bit & 1 == 1);
+            [0, 1, 2, 3].map(|bit| drawn >> bit & 1 == 1);
         if is_disputed {
             self.win_dispute(charge, is_late).await?;
         }
         for reversal in reversals {
             // A lost dispute ends in a chargeback that has the dispute's reference.
-            let is_lost_dispute = has_steps && reversal.kind == ReversalKind::Chargeback;
+            let is_lost_dispute = reversal.kind == ReversalKind::Chargeback;
             if is_lost_dispute && !is_late {
                 self.open_dispute(charge, &reversal.reference).await?;
             }
@@ -110,9 +106,6 @@ impl Workload {
 
     /// Corrects each refund at the gateway that the ledger took for the clerk's earlier payout.
     pub(super) async fn book_second_transfers(&self, charge: &Charge) -> Result<(), HistoryClosed> {
-        if !self.client.finds_level(PAID_TWICE_LEVEL).await {
-            return Ok(());
-        }
         let get = Request::GetPayment {
             payment: charge.payment.clone(),
             consistency: Consistency::Linearizable,

@@ -22,7 +22,7 @@ const ORDER: OrderId = uuid::uuid!("00000000-0001-7000-8000-000000000001").into_
 /// # Errors
 /// The history can no longer be written.
 pub async fn enter_with_approval(workload: &Workload) -> Result<(), HistoryClosed> {
-    if !workload.client.has_second_clerk || !workload.client.finds_refund_service().await {
+    if !workload.client.has_second_clerk {
         return Ok(());
     }
     let policy = RefundPolicy {

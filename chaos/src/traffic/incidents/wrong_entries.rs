@@ -7,9 +7,6 @@ use stampede_chaos_history::{
 use super::UNARY;
 use crate::Workload;
 
-/// The feature level from which the ledger refuses a repeat of a corrected entry.
-const LEVEL: u32 = 5;
-
 /// A wrong payment or settlement that the ledger has accepted.
 pub(crate) struct WrongEntry {
     payment: PaymentName,
@@ -18,10 +15,6 @@ pub(crate) struct WrongEntry {
 }
 
 impl Workload {
-    pub(crate) async fn has_lasting_corrections(&self) -> bool {
-        self.client.finds_level(LEVEL).await
-    }
-
     /// Makes a wrong entry for `payment`. Returns `None` if the ledger refuses it.
     pub(crate) async fn enter_wrongly(
         &self,
@@ -35,13 +28,8 @@ impl Workload {
 
     /// Corrects a wrong entry, and then repeats the entry, which the ledger must refuse.
     pub(crate) async fn correct(&self, wrong: &WrongEntry) -> Result<(), HistoryClosed> {
-        // Ask first, because a correction that was made below the level does not last.
-        let is_lasting = self.has_lasting_corrections().await;
         self.send_correction(&wrong.payment, wrong.place).await?;
-        if is_lasting {
-            self.insist(Purpose::Mistake, wrong.request.clone(), UNARY).await?;
-        }
-        Ok(())
+        self.insist(Purpose::Mistake, wrong.request.clone(), UNARY).await.map(drop)
     }
 
     /// Corrects an entry. It then sends the same correction again, and a conflicting correction
@@ -66,9 +54,6 @@ impl Workload {
     /// Allows a corrected entry again. Call it only once the true entry is recorded, because a late
     /// repeat of the wrong one would otherwise take effect.
     pub(crate) async fn allow(&self, wrong: &WrongEntry) -> Result<(), HistoryClosed> {
-        if !self.has_lasting_corrections().await {
-            return Ok(());
-        }
         let step = RefundStep::Allow(wire::position(wrong.place));
         self.insist_twice(Request::refund_step(&wrong.payment, step)).await
     }

@@ -8,7 +8,7 @@
 //!
 //! `http` serves `midtrans` and `xendit`, which read and change the `accounts` unless `losses`
 //! interferes. `transfers` moves the money, `recipients` claims the payout links, and `notify`
-//! reports the results. `portal` plays the portal, and `policy` and `upgrade` the operator.
+//! reports the results. `portal` plays the portal, and `policy` the operator.
 //!
 //! The provider follows the gateways' documentation, and never the product's clients. Comments name
 //! their source, which is an SDK or a page of docs.midtrans.com or docs.xendit.co. A page is named
@@ -27,7 +27,6 @@ mod recipients;
 #[cfg(test)]
 mod tests;
 mod transfers;
-mod upgrade;
 mod xendit;
 
 use std::net::TcpListener;
@@ -120,12 +119,9 @@ impl RefundProvider {
     /// `refunds.stall_max`. V30 reports a refund that is left.
     ///
     /// # Errors
-    /// A notification is still not acknowledged, or the last step of an upgrade times out.
+    /// A notification is still not acknowledged.
     pub fn wait_paid(&self) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
-            if self.workload.starts_with_release() {
-                self.retry_unconfirmed_payment_requests().await?;
-            }
             let progress =
                 || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
             let mut paid_before = progress().0;

@@ -42,10 +42,6 @@ impl LargeAccount {
     /// Places one order, or as many as make the account large, and then uses one stamp. The balance
     /// is read after each step. Once all its orders are placed, the account is only read.
     pub(super) async fn visit(&mut self) -> Result<(), HistoryClosed> {
-        if !self.buyer.workload.client.finds_refund_service().await {
-            return Ok(());
-        }
-
         while self.buy().await? {
             self.buyer.read_balance().await?;
             if self.is_large() {
