@@ -59,9 +59,9 @@ pub(crate) fn run(
 /// only the nodes know.
 fn live_plan(scenario: Scenario, seed: u64, path: &Path) -> Result<String, NotStarted> {
     let file = ClusterFile::load(path).map_err(NotStarted::usage)?;
-    if file.serial_key.is_some() {
+    if file.is_test_cluster {
         say_aside!(
-            "warning: the cluster file sets serial_key_file, so a run may treat this as a test \
+            "warning: the cluster file sets test_cluster, so a run may treat this as a test \
              cluster, with fewer guards and in its real ledger"
         );
     }

@@ -44,6 +44,8 @@ struct RawFile {
     api_key_file: Option<PathBuf>,
     webhook_tls: Option<bool>,
     rest: Option<bool>,
+    #[serde(default)]
+    test_cluster: bool,
     serial_key_file: Option<PathBuf>,
     midtrans_keys_file: Option<PathBuf>,
     xendit_tokens_file: Option<PathBuf>,
@@ -102,7 +104,10 @@ pub struct ClusterFile {
     /// The text, with absolute paths to the credentials, so that a copy works in any folder.
     pub text: String,
     pub name: String,
-    /// The serial key and `gateways` are needed only for a cluster without drill ledgers.
+    /// The operator says that the cluster has no customers, so most guards are lifted while its
+    /// real ledger is empty.
+    pub is_test_cluster: bool,
+    /// The serial key and `gateways` are used only for a test cluster that is not formed yet.
     pub serial_key: Option<String>,
     pub gateways: Option<GatewaySecrets>,
     /// False if the client addresses pass only gRPC, as behind some proxies.
@@ -159,6 +164,10 @@ impl ClusterFile {
             serial_key.as_deref().is_none_or(|key| SerialCodes::from_hex(key).is_some()),
             "serial_key_file must hold 64 hexadecimal digits"
         );
+        ensure!(
+            !file.test_cluster || serial_key.is_some(),
+            "test_cluster needs serial_key_file: add it, or remove test_cluster for a live drill"
+        );
         let credentials = Credentials::read(&file, folder)?;
         let balancer = file.balancer.as_ref().map(|entry| entry.address(&credentials, folder));
         let balancer = balancer.transpose()?;
@@ -194,6 +203,7 @@ impl ClusterFile {
         Ok(Self {
             text,
             name: file.name,
+            is_test_cluster: file.test_cluster,
             serial_key: None,
             gateways: None,
             has_rest,
@@ -289,13 +299,12 @@ impl ClusterFile {
             "the scenario is for {wanted} nodes, but this cluster file has {nodes}"
         );
         let share = scenario.traffic.shares.through_webhook;
-        // Check the webhook settings only if the file has a serial key. A file without one is for a
-        // live drill, which skips webhooks if it cannot send them.
-        if share > Share::default() && self.serial_key.is_some() {
+        // A live drill skips webhooks if it cannot send them.
+        if share > Share::default() && self.is_test_cluster {
             ensure!(
                 self.gateways.is_some(),
                 "traffic.shares.through_webhook is {share}, but this file lacks \
-                 midtrans_keys_file and xendit_tokens_file: add them, or remove serial_key_file \
+                 midtrans_keys_file and xendit_tokens_file: add them, or remove test_cluster \
                  for a live drill"
             );
             let node_without_webhook = self
@@ -339,9 +348,9 @@ impl ClusterFile {
                  portals and public to this cluster file"
             );
             ensure!(
-                self.serial_key.is_none() || self.gateways.is_some(),
+                !self.is_test_cluster || self.gateways.is_some(),
                 "calls.balancer.program sends notifications: add midtrans_keys_file and \
-                 xendit_tokens_file, or remove serial_key_file for a live drill"
+                 xendit_tokens_file, or remove test_cluster for a live drill"
             );
         }
         for (kind, parameters) in scenario.faults.with_parameters() {
@@ -657,9 +666,10 @@ mod tests {
         ("kubectl", include_str!("../../clusters/kubectl.toml")),
     ];
 
-    /// The keys for a cluster without drill ledgers.
-    const SECRETS: &str = "serial_key_file = 'serial.key'\nmidtrans_keys_file = \
-                           'midtrans.keys'\nxendit_tokens_file = 'xendit.tokens'\n";
+    /// The keys of a test cluster.
+    const SECRETS: &str = "test_cluster = true\nserial_key_file = 'serial.key'\n\
+                           midtrans_keys_file = 'midtrans.keys'\n\
+                           xendit_tokens_file = 'xendit.tokens'\n";
 
     /// Loads `text` from a folder that has the files of [`SECRETS`]. The examples' certificates are
     /// left out, because only the `stampede` program can create them.
@@ -774,6 +784,7 @@ mod tests {
                 with("midtrans_keys_file", "# midtrans_keys_file"),
                 "midtrans_keys_file and xendit_tokens_file",
             ),
+            (with("serial_key_file", "# serial_key_file"), "test_cluster needs serial_key_file"),
             (with("serial.key", "no.key"), "serial_key_file: reading"),
             (with("serial.key", "xendit.tokens"), "serial_key_file must hold 64"),
             (with("10.0.0.12:7703", "http://b:7703"), "is not of the form host:port"),
@@ -784,7 +795,7 @@ mod tests {
                 "webhook_tls needs tls_dir",
             ),
             (
-                with("serial_key_file", "api_key_file"),
+                with("test_cluster = true\nserial_key_file", "api_key_file"),
                 "the key would travel to 10.0.0.11:7700 in plaintext",
             ),
         ] {

@@ -2,8 +2,8 @@
 //! only as part of a fault.
 //!
 //! The checker blames the system for anything in the ledger that the tool did not send. A live
-//! drill therefore uses a ledger of its own ([`super::live`]). On a cluster without drill ledgers,
-//! the real ledger must be empty, and the log complete.
+//! drill therefore uses a ledger of its own ([`super::live`]). A test cluster that the tool forms is
+//! drilled in its real ledger, which must be empty, with a complete log.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -193,7 +193,7 @@ fn ensure_unused(
     scenario: &Scenario,
 ) -> anyhow::Result<()> {
     const WHY: &str = "the checker needs the whole history, so use a cluster with an empty \
-                       ledger, or upgrade it for a live drill";
+                       ledger, or run again for a live drill";
     if let Some(existing) =
         scenario.traffic.series.iter().find(|wanted| series.contains(&wanted.code))
     {

@@ -11,14 +11,15 @@ use stampede_chaos_network::Connector;
 use stampede_chaos_proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole, Totals};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{DRILL_IDS, first_status, in_drill, lease, obstacle};
+use super::{DRILL_IDS, first_status, in_drill, is_unformed, lease, obstacle};
 use crate::{ClusterFile, admin_client, limits};
 
 pub struct Health {
     statuses: Vec<GetStatusResponse>,
     /// The error of each node that gave no status.
     unreachable: Vec<String>,
-    has_serial_key: bool,
+    /// Whether the cluster file has `test_cluster = true`.
+    is_marked_as_test: bool,
     /// The reason why a node's webhook port cannot be used, or `None` if all of these ports work.
     pub webhook_problem: Option<String>,
 }
@@ -53,7 +54,7 @@ impl Health {
         let mut health = Self {
             statuses: Vec::new(),
             unreachable: Vec::new(),
-            has_serial_key: file.serial_key.is_some(),
+            is_marked_as_test: file.is_test_cluster,
             webhook_problem: None,
         };
         for asked in join_all(nodes.iter().map(first_status)).await {
@@ -73,19 +74,13 @@ impl Health {
         Ok(health)
     }
 
-    /// Finds out whether a run can use REST. Returns the reason if it cannot: either the cluster
-    /// file turns REST off, or a node predates REST.
+    /// Finds out whether a run can use REST. Returns the reason if the cluster file turns it off.
     ///
     /// # Errors
     /// A node should serve REST, but does not.
     pub async fn reason_for_no_rest(&self, file: &ClusterFile) -> anyhow::Result<Option<String>> {
         if !file.has_rest {
             return Ok(Some("the cluster file has rest = false".to_owned()));
-        }
-        // A node that does not echo the drill id predates drill ledgers. It has no REST either,
-        // because both came with the same release.
-        if let Some(old) = self.statuses.iter().find(|status| status.drill_id != DRILL_IDS.start) {
-            return Ok(Some(format!("node {} (version {}) has no REST", old.node_id, old.version)));
         }
         let responding = file.nodes.iter().filter(|node| self.has_status_of(&node.address));
         let nodes: Vec<_> =
@@ -105,22 +100,22 @@ impl Health {
     /// The reason why no drill is possible with this file, if there is one.
     #[must_use]
     pub fn obstacle(&self) -> Option<String> {
-        obstacle(&self.statuses, DRILL_IDS.start).filter(|_| !self.has_serial_key)
+        obstacle(&self.statuses, DRILL_IDS.start, self.is_marked_as_test)
     }
 
-    /// Whether the drill cannot harm customers of this cluster. That requires the serial key in the
-    /// cluster file, and an empty real ledger. For a cluster without drill ledgers the key is
-    /// enough, because the run itself then refuses a ledger that is not empty.
+    /// Whether the drill cannot harm customers of this cluster. The cluster file must say so, and
+    /// the real ledger must be empty. An empty ledger alone is not enough, because a production
+    /// cluster has one until its first sale.
     #[must_use]
     pub fn is_test_cluster(&self) -> bool {
         let is_unused =
             |totals: Totals| Totals { ledger_time_ms: 0, ..totals } == Totals::default();
         let is_empty = self.statuses.iter().all(|status| status.real_totals.is_some_and(is_unused));
-        self.has_serial_key && (is_empty || obstacle(&self.statuses, DRILL_IDS.start).is_some())
+        self.is_marked_as_test && (is_empty || is_unformed(&self.statuses))
     }
 
     pub fn has_drill_ledgers(&self) -> bool {
-        obstacle(&self.statuses, DRILL_IDS.start).is_none()
+        !is_unformed(&self.statuses)
     }
 
     #[must_use]
@@ -215,12 +210,12 @@ mod tests {
             ..GetStatusResponse::default()
         };
         status.drill_id = DRILL_IDS.start;
-        status.level = 1;
+        status.level = 5;
         change(&mut status);
         Health {
             statuses: vec![status],
             unreachable: Vec::new(),
-            has_serial_key: true,
+            is_marked_as_test: true,
             webhook_problem: None,
         }
     }
@@ -237,14 +232,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn rest_is_left_out_only_for_an_old_node_or_if_the_file_says_so() {
+    async fn rest_is_left_out_only_if_the_file_says_so() {
         // Nothing listens on this port.
         let node = "[[nodes]]\nid = 1\nclient = '127.0.0.1:1'\nadmin = '127.0.0.1:1'";
         let file = |keys: &str| {
             ClusterFile::parse(format!("{keys}\n{node}"), std::path::Path::new(".")).unwrap()
         };
         let current = health(|_| {});
-        let old = health(|status| status.drill_id = 0);
         assert!(
             current
                 .reason_for_no_rest(&file("rest = false"))
@@ -253,7 +247,6 @@ mod tests {
                 .unwrap()
                 .contains("rest = false")
         );
-        assert!(old.reason_for_no_rest(&file("")).await.unwrap().unwrap().contains("has no REST"));
         let error = current.reason_for_no_rest(&file("")).await.unwrap_err().to_string();
         assert!(
             error.contains("node 1 does not serve REST") && error.contains("set rest = false"),
@@ -269,6 +262,15 @@ mod tests {
             !with(Totals { orders_expired: 1, ..Totals::default() })
                 && !with(Totals { received_idr: 1, ..Totals::default() })
         );
-        assert!(!Health { has_serial_key: false, ..health(|_| {}) }.is_test_cluster());
+    }
+
+    #[test]
+    fn empty_or_unformed_cluster_is_a_test_cluster_only_if_its_file_says_so() {
+        let empty = health(|status| status.real_totals = Some(Totals::default()));
+        let unformed = health(|status| status.role = NodeRole::Uninitialized.into());
+        for marked in [empty, unformed] {
+            assert!(marked.is_test_cluster());
+            assert!(!Health { is_marked_as_test: false, ..marked }.is_test_cluster());
+        }
     }
 }

@@ -22,7 +22,8 @@ use tokio::time::{sleep, timeout};
 use tonic::{Response, Status};
 use tonic_types::StatusExt as _;
 
-use super::{LEVEL_MIN, in_drill, survey, until_answered, until_served};
+use super::{in_drill, survey, until_answered, until_served};
+use crate::previous::PREVIOUS_LEVEL;
 use crate::{AdminApi, ClusterFile, admin_client, limits};
 
 const LEASE_DRILL_ID: u64 = 2;
@@ -258,7 +259,7 @@ pub async fn holder(file: &ClusterFile) -> anyhow::Result<Option<LeaseHeld>> {
 
 async fn ask_for_holder(mut admin: AdminApi) -> Result<Option<LeaseHeld>, Status> {
     let status = in_time(admin.get_status(GetStatusRequest {})).await?.into_inner();
-    if status.drill_id != LEASE_DRILL_ID || status.level < LEVEL_MIN {
+    if status.drill_id != LEASE_DRILL_ID || status.level < PREVIOUS_LEVEL {
         return Ok(None);
     }
     let mut request = ListOrdersRequest {

@@ -1,8 +1,8 @@
 //! Live drills, which run on a cluster with data and customers.
 //!
 //! Each run gets an empty ledger of its own, by sending a new drill id with every call
-//! (`drill_ledger.proto`). A node that predates drill ledgers ignores the id and would write to the
-//! real ledger, so [`survey`] first checks that every node echoes it. `earlier_runs` retries the
+//! (`drill_ledger.proto`). A call that arrives without the id would write to the real ledger, so
+//! [`survey`] first checks that every node echoes it. `earlier_runs` retries the
 //! requests of earlier drills, and `lease` keeps two drills from running at once.
 
 pub(super) mod drain;
@@ -28,14 +28,13 @@ use tonic::{Code, Response, Status};
 use super::remote::{ensure_id, ensure_members};
 use super::{ClusterFile, admin_client};
 use crate::limits;
+use crate::previous::{PREVIOUS_LEVEL, PREVIOUS_RELEASE, outdated_release};
 
 /// The serial key of every drill ledger. The key is public, and no code that is made with it is a
 /// valid stamp.
 const PUBLIC_SERIAL_KEY: [u8; 32] = *b"stampede test stamps, not valid.";
 /// Lower ids are reserved, and higher ones would lose digits in many JSON parsers.
 const DRILL_IDS: Range<u64> = 1 << 32..1 << 53;
-/// The feature level that brought drill ledgers.
-const LEVEL_MIN: u32 = 1;
 
 /// The ledger of one live drill.
 pub(crate) struct DrillLedger {
@@ -49,7 +48,7 @@ pub(crate) fn public_serial_key() -> String {
 }
 
 /// Picks a new drill ledger, and writes nothing. Returns `None` if the drill is to use the real
-/// ledger instead: the cluster cannot have a drill ledger, and the file has the serial key.
+/// ledger instead: the cluster is a test cluster, and is not formed yet.
 ///
 /// # Errors
 /// A node does not respond or denies the call, the nodes are not those of the file, or neither kind
@@ -63,8 +62,11 @@ pub(crate) async fn survey(file: &ClusterFile) -> anyhow::Result<Option<DrillLed
     let nodes: Vec<NodeAddress> =
         file.nodes.iter().map(|node| in_drill(&node.address, drill_id)).collect();
     let statuses = try_join_all(nodes.iter().map(first_status)).await?;
-    if let Some(obstacle) = obstacle(&statuses, drill_id) {
-        return if file.serial_key.is_some() { Ok(None) } else { Err(anyhow!(obstacle)) };
+    if let Some(obstacle) = obstacle(&statuses, drill_id, file.is_test_cluster) {
+        bail!(obstacle);
+    }
+    if is_unformed(&statuses) {
+        return Ok(None);
     }
     let newest = statuses
         .iter()
@@ -116,24 +118,40 @@ async fn first_status(node: &NodeAddress) -> anyhow::Result<GetStatusResponse> {
     Ok(status)
 }
 
-/// The reason why the cluster cannot have a drill ledger, and what the operator can do about it.
-fn obstacle(statuses: &[GetStatusResponse], drill_id: u64) -> Option<String> {
-    if let Some(old) = statuses.iter().find(|status| status.drill_id != drill_id) {
-        return Some(format!(
-            "node {} (version {}) has no drill ledgers, so a drill would write to the real \
-             ledger: upgrade every node, then run `stampede upgrade finalize`",
-            old.node_id, old.version
-        ));
+fn is_unformed(statuses: &[GetStatusResponse]) -> bool {
+    statuses.iter().all(|status| status.role() == NodeRole::Uninitialized)
+}
+
+/// The reason why the cluster cannot be drilled, and what the operator can do about it.
+fn obstacle(
+    statuses: &[GetStatusResponse],
+    drill_id: u64,
+    is_test_cluster: bool,
+) -> Option<String> {
+    for GetStatusResponse { node_id, version, drill_id: echoed, .. } in statuses {
+        if let Some(release) = outdated_release(version) {
+            return Some(format!(
+                "node {node_id} is of release {release}, but this tool drills only \
+                 {PREVIOUS_RELEASE} and later: upgrade every node, or use the stampede-chaos of \
+                 that release"
+            ));
+        }
+        if *echoed != drill_id {
+            return Some(format!(
+                "node {node_id} did not get the drill's id, so a drill would write to the real \
+                 ledger: let any proxy before it pass on the header Stampede-Drill"
+            ));
+        }
     }
-    if statuses.iter().all(|status| status.role() == NodeRole::Uninitialized) {
-        return Some(
-            "the cluster is not formed: run `stampede init` only if it has never sold".to_owned(),
-        );
+    if is_unformed(statuses) {
+        return (!is_test_cluster).then(|| {
+            "the cluster is not formed: run `stampede init` only if it has never sold".to_owned()
+        });
     }
     let level = statuses.iter().map(|status| status.level).max().unwrap_or_default();
-    (level < LEVEL_MIN).then(|| {
+    (level < PREVIOUS_LEVEL).then(|| {
         format!(
-            "the cluster is at feature level {level}, but a live drill needs {LEVEL_MIN}: run \
+            "the cluster is at feature level {level}, but a drill needs {PREVIOUS_LEVEL}: run \
              `stampede upgrade finalize`"
         )
     })
@@ -198,20 +216,24 @@ mod tests {
             level,
             ..GetStatusResponse::default()
         };
-        let ready = status(7, NodeRole::Leader, 1);
-        let unformed = status(7, NodeRole::Uninitialized, 0);
-        assert_eq!(
-            obstacle(&[ready.clone(), status(7, NodeRole::Follower, 0)], 7),
-            None,
-            "a follower may lag"
-        );
+        let ready = status(7, NodeRole::Leader, 5);
+        let lagging = status(7, NodeRole::Follower, 0);
+        assert_eq!(obstacle(&[ready.clone(), lagging], 7, false), None);
+
+        let unformed = [status(7, NodeRole::Uninitialized, 0)];
+        assert!(obstacle(&unformed, 7, false).unwrap().contains("run `stampede init`"));
+        assert_eq!(obstacle(&unformed, 7, true), None);
+
+        let old = GetStatusResponse { version: "0.5.0".into(), ..ready.clone() };
         for (statuses, expected) in [
-            (vec![ready, status(0, NodeRole::Follower, 0)], "upgrade every node"),
-            (vec![unformed.clone(), unformed], "run `stampede init`"),
-            (vec![status(7, NodeRole::Leader, 0)], "feature level 0, but a live drill needs 1"),
+            (vec![ready.clone(), old], "node 2 is of release 0.5.0"),
+            (vec![ready, status(0, NodeRole::Follower, 5)], "did not get the drill's id"),
+            (vec![status(7, NodeRole::Leader, 4)], "feature level 4, but a drill needs 5"),
         ] {
-            let obstacle = obstacle(&statuses, 7).unwrap();
-            assert!(obstacle.contains(expected), "{obstacle}");
+            for is_test_cluster in [false, true] {
+                let obstacle = obstacle(&statuses, 7, is_test_cluster).unwrap();
+                assert!(obstacle.contains(expected), "{obstacle}");
+            }
         }
     }
 }

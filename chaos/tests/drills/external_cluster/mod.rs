@@ -115,7 +115,8 @@ impl ExternalCluster {
                  \"{admin}\"{dial} }}"
             )
         };
-        let mut cluster = "serial_key_file = \"serial.key\"\nmidtrans_keys_file = \
+        let mut cluster = "test_cluster = true\nserial_key_file = \"serial.key\"\n\
+                           midtrans_keys_file = \
                            \"midtrans.keys\"\nxendit_tokens_file = \
                            \"xendit.tokens\"\n\n[commands]\n"
             .to_owned();

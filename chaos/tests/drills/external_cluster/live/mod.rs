@@ -272,45 +272,49 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
 }
 
 #[test]
-fn cluster_without_drill_ledgers_is_refused_before_any_write() {
+fn empty_cluster_keeps_its_guards_unless_its_file_calls_it_a_test_cluster() {
+    let live = LiveCluster::without_orders(node_program().to_str().unwrap());
+    let secrets = "serial_key_file = 'serial.key'\nmidtrans_keys_file = 'midtrans.keys'\n\
+                   xendit_tokens_file = 'xendit.tokens'\n";
+    let drill = |name: &str| live.0.run_scenario(&scenario("1s", ""), name).output().unwrap();
+
+    live.edit_file(|file| format!("{secrets}{file}"));
+    let guarded = drill("guarded");
+    assert_eq!(guarded.status.code(), Some(64), "{}", text(&guarded));
+    assert!(text(&guarded).contains("pass --confirm found"), "{}", text(&guarded));
+
+    live.edit_file(|file| format!("test_cluster = true\n{file}"));
+    let output = drill("test");
+    assert!(text(&output).contains("an external test cluster"), "{}", text(&output));
+    assert_eq!(verdict::broken(&live.0.root.join("test")), [""; 0], "{}", text(&output));
+}
+
+#[test]
+fn unformed_or_outdated_cluster_is_refused_before_any_order() {
     if !has_drill_controls() {
         return;
     }
     let found = ExternalCluster::configure(
-        &format!("env STAMPEDE_LEVEL_CAP=0 {}", node_program().display()),
+        &format!("env STAMPEDE_LEVEL_CAP=4 {}", node_program().display()),
         "",
     );
     found.launch();
     let path = found.root.join("cluster.toml");
-    let with_secrets = std::fs::read_to_string(&path).unwrap();
-    let without_secrets = &with_secrets[with_secrets.find("[commands]").unwrap()..];
-    let drill = |file: &str, name: &str| {
+    let of_test_cluster = std::fs::read_to_string(&path).unwrap();
+    let unmarked = of_test_cluster.replace("test_cluster = true", "");
+    let assert_refused = |file: &str, name: &str, expected: &str| {
         std::fs::write(&path, file).unwrap();
-        found.run_scenario(&scenario("1s", ""), name).output().unwrap()
+        let output = found.run_scenario(&scenario("1s", ""), name).output().unwrap();
+        assert_eq!(output.status.code(), Some(3), "{}", text(&output));
+        assert!(text(&output).contains(expected), "{}", text(&output));
     };
-    let assert_refused = |output: Output, expected: &str| {
-        assert!(
-            output.status.code() == Some(3) && text(&output).contains(expected),
-            "{}",
-            text(&output)
-        );
-    };
-    assert_refused(
-        drill(without_secrets, "unformed"),
-        "the cluster is not formed: run `stampede init`",
-    );
-    // This drill needs an empty ledger, so the refused one wrote nothing.
-    let output = drill(&with_secrets, "real");
-    assert_eq!(
-        verdict::broken(&found.root.join("real")),
-        Vec::<String>::new(),
-        "{}",
-        text(&output)
-    );
-    assert_refused(
-        drill(without_secrets, "level-0"),
-        "feature level 0, but a live drill needs 1: run `stampede upgrade finalize`",
-    );
-    assert_refused(drill(&with_secrets, "used"), "series EM1 of the scenario already exists");
-    assert_has_none_of(&[&"5a".repeat(32)], &found.root.join("used"));
+
+    assert_refused(&unmarked, "unformed", "the cluster is not formed: run `stampede init`");
+    assert_refused(&of_test_cluster, "capped", "support only feature level 4");
+    assert_has_none_of(&[&"5a".repeat(32)], &found.root.join("capped"));
+
+    // The refused run has formed the cluster.
+    for file in [&unmarked, &of_test_cluster] {
+        assert_refused(file, "formed", "but a drill needs 5: run `stampede upgrade finalize`");
+    }
 }
