@@ -37,7 +37,9 @@ pub fn problems(scenario: &Scenario, node: &Path) -> anyhow::Result<Vec<String>>
         return Ok(Vec::new());
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
-    // The other lines report missing keys, which the tool adds when it runs the scenario.
-    let refusals = stderr.lines().filter(|line| line.contains(FILE));
+    // The other lines report missing keys, which the tool adds when it runs the scenario. A key
+    // that an earlier release had gives only a warning.
+    let refusals =
+        stderr.lines().filter(|line| line.contains(FILE) && !line.starts_with("warning: "));
     Ok(refusals.map(|line| line.trim_start_matches("error: ").to_owned()).collect())
 }

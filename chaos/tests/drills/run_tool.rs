@@ -71,8 +71,10 @@ fn node_setting_that_the_node_refuses_is_a_usage_error() {
             assert!(stderr.contains(expected), "{command}: {stderr}");
         }
     }
-    let valid = on_scenario("plan", "cluster.config.raft.profile = 'region'", &node);
-    assert!(valid.status.success(), "{}", text(&valid.stderr));
+    for accepted in ["raft.profile = 'region'", "compatibility.legacy_stamping = true"] {
+        let output = on_scenario("plan", &format!("cluster.config.{accepted}"), &node);
+        assert!(output.status.success(), "{}", text(&output.stderr));
+    }
 }
 
 #[test]
