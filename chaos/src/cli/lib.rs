@@ -69,7 +69,7 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
             print_output(&scenarios::render(output.output)?).map(|()| Exit::Held)
         }
         Command::Recheck { run, gate } => {
-            outcome::recheck_failing_on(gate.fail_on, runs::find(&run)?.root())
+            outcome::recheck_and_print(gate.fail_on, runs::find(&run)?.root())
         }
         Command::Show { run, output } => {
             let folder = run.map_or_else(runs::newest, |run| runs::find(&run));
@@ -108,7 +108,7 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
             let binaries = Binaries::sound(node, tool);
             let jobs = jobs.unwrap_or_else(suite::default_jobs);
             let options = suite::Options { binaries, seeds, first_seed, scenarios, jobs };
-            suite::run_failing_on(gate.fail_on, &options, &Interrupt::listen()?, revision)
+            suite::run(gate.fail_on, &options, &Interrupt::listen()?, revision)
         }
         Command::Explore(arguments) => explore_seeds(arguments, revision),
         Command::Doctor { node_binary, target } => examine(node_binary.as_deref(), &target),

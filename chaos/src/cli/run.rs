@@ -11,9 +11,8 @@ use stampede_chaos_commands::external::plan_on_test_cluster;
 use stampede_chaos_commands::{doctor, node_settings, plan};
 use stampede_chaos_faults::conflicts;
 use stampede_chaos_history::RunFacts;
-use stampede_chaos_run::drill::drill_watching;
 use stampede_chaos_run::interrupt::Interrupt;
-use stampede_chaos_run::monitoring::push_gauges;
+use stampede_chaos_run::monitoring::push_result;
 use stampede_chaos_run::production::NotStarted;
 use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_run::{self as run, Options, tui};
@@ -50,7 +49,7 @@ pub(crate) fn run(arguments: &RunArguments, revision: &str) -> anyhow::Result<Ex
         });
     let Some(gateway) = &arguments.monitoring.pushgateway else { return Ok(exit) };
     let Summary { cluster, scenario, findings, stats } = &summary;
-    let push = push_gauges(
+    let push = push_result(
         gateway,
         (cluster, scenario),
         exit,
@@ -127,7 +126,7 @@ fn drill(
         metrics: arguments.metrics,
         command,
     };
-    let (folder, result) = drill_watching(
+    let (folder, result) = run::drill::drill(
         alerts.as_ref(),
         arguments.gate.fail_on,
         &options,

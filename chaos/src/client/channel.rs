@@ -29,7 +29,7 @@ pub fn channel(address: &str, dialer: &Dialer) -> Channel {
     }
 }
 
-pub fn channel_without_metadata(address: &str, dialer: &Dialer) -> transport::Channel {
+fn channel_without_metadata(address: &str, dialer: &Dialer) -> transport::Channel {
     let mut endpoint = Endpoint::from_shared(format!("http://{address}"))
         .expect("addresses are checked when they are read");
     if dialer.external.is_some() {

@@ -69,7 +69,7 @@ pub use self::sent_call::SentCall;
 
 pub use batch::BatchCall;
 pub use channel::Channel;
-pub use channel::{channel, channel_without_metadata};
+pub use channel::channel;
 pub use classify::outcome_of_status;
 pub use notices::ReversedCharge;
 pub use renewing::Renewing;

@@ -240,14 +240,6 @@ impl ClusterFile {
         Ok(Self::load_for_clean_up(path)?.confirmed())
     }
 
-    /// As [`Self::load_confirmed`], for the text of a file.
-    ///
-    /// # Errors
-    /// The text is invalid.
-    pub fn parse_confirmed(text: String) -> anyhow::Result<ConfirmedCommands> {
-        Ok(Self::parse_for_clean_up(text, Path::new("."))?.confirmed())
-    }
-
     /// The undo commands that this file authorises.
     #[must_use]
     pub fn confirmed(&self) -> ConfirmedCommands {

@@ -38,7 +38,7 @@ impl Cluster {
         folder: &RunFolder,
         recorder: &Recorder,
     ) -> anyhow::Result<Self> {
-        Self::attach_to(live::survey(file).await?.as_ref(), file, tool, folder, recorder)
+        Self::attach(live::survey(file).await?.as_ref(), file, tool, folder, recorder)
     }
 
     /// Creates handles to the nodes without contacting them. Without a drill `ledger`, the drill
@@ -46,7 +46,7 @@ impl Cluster {
     ///
     /// # Errors
     /// The file has no serial key, a file cannot be written, or the watchdog cannot be started.
-    pub(crate) fn attach_to(
+    pub(crate) fn attach(
         ledger: Option<&DrillLedger>,
         file: &ClusterFile,
         tool: &Path,

@@ -12,7 +12,7 @@ use std::time::Instant;
 use parking_lot::Mutex;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Objectives};
 use stampede_chaos_cluster::{Binaries, remove_data};
-use stampede_chaos_run::drill::drill_watching;
+use stampede_chaos_run::drill::drill;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
 use stampede_chaos_scenario::{BUILT_IN, Scenario};
@@ -91,7 +91,7 @@ struct Done {
 ///
 /// # Errors
 /// A scenario is unknown or invalid.
-pub fn run_failing_on(
+pub fn run(
     fail_on: FailOn,
     options: &Options,
     interrupt: &Interrupt,
@@ -214,7 +214,7 @@ fn one_run(
     let begun = Instant::now();
     let command = format!("stampede-chaos run {source} --seed {seed}{}", fail_on.flag());
     let options = quiet::options(scenario.clone(), text.clone(), seed, &options.binaries, command);
-    let result = drill_watching(None, fail_on, &options, interrupt, revision);
+    let result = drill(None, fail_on, &options, interrupt, revision);
     let objectives =
         result.as_ref().ok().and_then(|(_, checked)| checked.verdict.as_ref()?.objectives);
     let (exit, summary) = match result {

@@ -49,10 +49,10 @@ impl Injection<'_> {
             };
             let file =
                 damage.open().with_context(|| format!("opening {}", damage.file().display()))?;
-            damage.turn_over_in(&file)?;
+            damage.turn_over(&file)?;
             self.record_stage(FaultStage::Injected, *target)?;
             match self.start_and_read_all(node, &RepairSample::from_status(&before).listed).await? {
-                Reaction::None => damage.turn_over_in(&file)?,
+                Reaction::None => damage.turn_over(&file)?,
                 // The node has cut the file or set it aside, so nothing is left to restore.
                 Reaction::Repair => {
                     self.record_stage(FaultStage::Effective, *target)?;
@@ -72,7 +72,7 @@ impl Injection<'_> {
                         );
                         problems.push(format!("fault {fault}: node {node} {wrong}"));
                     }
-                    damage.turn_over_in(&file)?;
+                    damage.turn_over(&file)?;
                     node.start().await?;
                 }
             }

@@ -83,7 +83,7 @@ pub struct InjectionReport {
 /// # Errors
 /// [`NodeUnavailable`] if a node does not come back. Any other error means that the tool itself
 /// failed, a process survived SIGKILL, or the history can no longer be written.
-pub async fn inject_until(
+pub async fn inject(
     end: impl Future<Output = ()>,
     context: InjectionContext<'_>,
     (plan, needs_snapshot_install): (&Plan, bool),

@@ -83,7 +83,7 @@ impl BitFlips {
     }
 
     /// Flips the bits through a handle from [`Self::open`]. A second call restores them.
-    pub fn turn_over_in(&self, file: &File) -> anyhow::Result<()> {
+    pub fn turn_over(&self, file: &File) -> anyhow::Result<()> {
         let path = || self.file.display().to_string();
         for at in &self.at {
             let mut byte = [0];
@@ -162,9 +162,9 @@ mod tests {
         let file = damage.open().unwrap();
         let link = folder.path().join("link");
         fs::hard_link(damage.file(), &link).unwrap();
-        damage.turn_over_in(&file).unwrap();
+        damage.turn_over(&file).unwrap();
         fs::remove_file(damage.file()).unwrap();
-        damage.turn_over_in(&file).unwrap();
+        damage.turn_over(&file).unwrap();
         assert!(fs::read(link).unwrap().iter().all(|byte| *byte == 7));
     }
 

@@ -131,11 +131,7 @@ impl Log {
     /// # Errors
     /// The exported file is missing, torn or contains an invalid command, or `commands` cannot be
     /// written.
-    pub fn read_since(
-        live_index: Option<u64>,
-        exported: &Path,
-        commands: PathBuf,
-    ) -> io::Result<Self> {
+    pub fn read(live_index: Option<u64>, exported: &Path, commands: PathBuf) -> io::Result<Self> {
         let mut log = Self { commands, ..Self::default() };
         let mut file = BufWriter::new(File::create(&log.commands)?);
         let mut entries = BTreeMap::new();

@@ -21,7 +21,7 @@ use crate::{Options, RunEnd};
 ///
 /// # Errors
 /// The tool or its environment failed, and no violation was found.
-pub fn drill_watching(
+pub fn drill(
     alerts: Option<&AlertWatch>,
     fail_on: FailOn,
     options: &Options,
@@ -36,7 +36,7 @@ pub fn drill_watching(
         warn_of_busy_machine(slowdown::current());
     }
 
-    let (folder, ended) = crate::run_watching(alerts, options, interrupt, revision)?;
+    let (folder, ended) = crate::run(alerts, options, interrupt, revision)?;
     if let Some(meter) = meter
         && let Err(error) = save_slowdown(meter, &folder)
     {

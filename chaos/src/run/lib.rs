@@ -145,7 +145,7 @@ pub struct RunProblems {
 ///
 /// # Errors
 /// The tool or its environment failed before the run began.
-pub fn run_watching(
+pub fn run(
     alerts: Option<&AlertWatch>,
     options: &Options,
     interrupt: &Interrupt,

@@ -100,7 +100,7 @@ fn from_verdict(folder: &RunFolder, verdict: Verdict) -> RunResult {
 ///
 /// # Errors
 /// The folder is not a run's, or its files cannot be read.
-pub fn recheck_failing_on(fail_on: FailOn, run: &Path) -> anyhow::Result<Exit> {
+pub fn recheck_and_print(fail_on: FailOn, run: &Path) -> anyhow::Result<Exit> {
     let folder = RunFolder::open(run)?;
     let result = from_verdict(&folder, recheck::recheck(&folder)?).failing_on(fail_on, &[]);
     result.print();

@@ -426,7 +426,7 @@ impl Phases<'_> {
             log: &log,
         };
         let plan = (self.planned, scenario.required.snapshot_installs > 0);
-        let injected = faults::inject_until(
+        let injected = faults::inject(
             load.wait_bulk_done(),
             context,
             plan,

@@ -193,14 +193,13 @@ impl Evidence {
             shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
         let mut calls = Sorter::create(scratch, shard_count)?;
         let live_index = self.facts.live.map(|live| live.first_index);
-        let read_log = || Log::read_since(live_index, log, scratch.path().join("log"));
+        let read_log = || Log::read(live_index, log, scratch.path().join("log"));
         let (keys, log) = join(|| ShardKeys::read(&folder.history(), shard_count), read_log);
         self.log = log.unwrap_or_else(|cause| Log::unreadable(format!("log.bin: {cause}")));
         if let Some(loss) = &mut self.loss {
             loss.find_kept_term(&self.log);
         }
-        let mut reads =
-            IndexBuckets::spanning(scratch, self.log.first_index, self.log.last_index())?;
+        let mut reads = IndexBuckets::create(scratch, self.log.first_index, self.log.last_index())?;
         let until_ns = until_ns.or_else(|| unfinished::checkable_until_ns(folder, self));
         Calls::new(self, &keys, &mut calls, &mut reads)
             .read(&folder.history(), until_ns.unwrap_or(u64::MAX));

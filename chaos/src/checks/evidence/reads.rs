@@ -60,11 +60,7 @@ impl IndexBuckets {
     ///
     /// # Errors
     /// The file cannot be created.
-    pub(crate) fn spanning(
-        scratch: &Scratch,
-        first_index: u64,
-        last_index: u64,
-    ) -> io::Result<Self> {
+    pub(crate) fn create(scratch: &Scratch, first_index: u64, last_index: u64) -> io::Result<Self> {
         let buckets = usize::try_from(BUCKETS).expect("few");
         let width = (last_index.saturating_sub(first_index) / BUCKETS + 1).max(WIDTH_MIN);
         Ok(Self {
@@ -189,7 +185,7 @@ mod tests {
         const READS: u64 = 10_000;
         let folder = tempfile::tempdir().unwrap();
         let scratch = Scratch::create(folder.path().join("scratch")).unwrap();
-        let mut buckets = IndexBuckets::spanning(&scratch, 0, LAST_INDEX).unwrap();
+        let mut buckets = IndexBuckets::create(&scratch, 0, LAST_INDEX).unwrap();
         let step = LAST_INDEX / READS;
         for index in (0..=READS).rev().map(|nth| nth * step) {
             let read =

@@ -269,7 +269,7 @@ fn check_restore(
         .ok_or_else(|| io::Error::other("portals.bin does not mark the disaster"))?;
     histories.check(events_finding);
 
-    let log = Log::read_since(None, &folder.old_log(), folder.scratch().join("old-log"))?;
+    let log = Log::read(None, &folder.old_log(), folder.scratch().join("old-log"))?;
     let expected = replay(&log, evidence, histories.old)?;
     let mut old_events = Finding::default();
     let mut old_shares = Finding::default();

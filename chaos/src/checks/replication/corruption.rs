@@ -114,19 +114,6 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
     finding
 }
 
-/// For a run that was stopped early: the violations that the nodes' exit codes alone prove.
-#[must_use]
-pub fn proved_by_exits(evidence: &Evidence) -> Finding {
-    let faults = evidence.faults.clone();
-    let processes = evidence.processes.clone();
-    corruption_is_reported(&Evidence {
-        faults,
-        processes,
-        history_is_cut: true,
-        ..Evidence::default()
-    })
-}
-
 /// Whether an exit may be due to the teardown. A tool that is stopped during a fault terminates the
 /// node, which is not the node's failure.
 fn may_be_teardown(
@@ -279,6 +266,15 @@ mod tests {
         (finding.violations, finding.inconclusive.len())
     }
 
+    fn check_stopped_run(faults: Vec<FaultEvent>, processes: Vec<ProcessEvent>) -> Finding {
+        corruption_is_reported(&Evidence {
+            faults,
+            processes,
+            history_is_cut: true,
+            ..Evidence::default()
+        })
+    }
+
     #[test]
     fn node_with_a_wrong_id_exits_as_unusable() {
         for (code, signal, violations) in
@@ -375,11 +371,7 @@ mod tests {
                 node: 2,
                 step: ProcessStep::Exited { code, signal },
             }];
-            assert_eq!(
-                proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
-                violations,
-                "{kind}"
-            );
+            assert_eq!(check_stopped_run(faults, processes).violations, violations, "{kind}");
         }
     }
 
@@ -413,11 +405,7 @@ mod tests {
             let faults = vec![event(1, FaultStage::Injected, "flip-log-follower", 2, 10)];
             let step = ProcessStep::Exited { code: Some(code), signal: None };
             let processes = vec![ProcessEvent { at_ns: 15, node: 2, step }];
-            assert_eq!(
-                proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
-                violations,
-                "{code}"
-            );
+            assert_eq!(check_stopped_run(faults, processes).violations, violations, "{code}");
         }
     }
 
@@ -430,11 +418,7 @@ mod tests {
                 node,
                 step: ProcessStep::Exited { code: Some(STORAGE_CORRUPT), signal: None },
             }];
-            assert_eq!(
-                proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
-                1,
-                "{node} {at_ns}"
-            );
+            assert_eq!(check_stopped_run(faults, processes).violations, 1, "{node} {at_ns}");
         }
     }
 

@@ -347,15 +347,6 @@ impl Verdict {
         }
     }
 
-    /// Replaces all findings with this one.
-    pub fn rest_on(&mut self, finding: Finding) {
-        self.invariants = vec![finding];
-        self.failures_2024.clear();
-        self.verdict = overall_ruling(&self.invariants);
-        self.safety = Some(gate::safety(&self.invariants));
-        self.objectives = Some(Objectives::Inconclusive);
-    }
-
     #[must_use]
     pub fn exit(&self) -> Exit {
         self.verdict.exit()

@@ -26,7 +26,7 @@ use stampede_chaos_checks::liveness::outages::SALES_DOWN;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
 use stampede_chaos_cluster::Binaries;
 use stampede_chaos_history::RunFolder;
-use stampede_chaos_run::drill::drill_watching;
+use stampede_chaos_run::drill::drill;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
 use stampede_chaos_run::{default_folder, wall_clock};
@@ -184,7 +184,7 @@ impl Explorer<'_> {
         let binaries = &self.options.binaries;
         let options =
             quiet::generated_options(scenario, folder, seed, binaries, command.to_owned())?;
-        let (_, result) = drill_watching(None, GATE, &options, self.interrupt, self.revision)?;
+        let (_, result) = drill(None, GATE, &options, self.interrupt, self.revision)?;
         Ok(result)
     }
 

@@ -19,7 +19,7 @@ use stampede_chaos_checks::invariant::Invariant::{
 };
 use stampede_chaos_checks::verdict::{Exit, FailOn};
 use stampede_chaos_cluster::{Binaries, remove_data};
-use stampede_chaos_run::drill::drill_watching;
+use stampede_chaos_run::drill::drill;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
 use stampede_chaos_scenario::Scenario;
@@ -49,9 +49,8 @@ const LOSES_WRITES: &[&str] = &[Durability.id(), UniqueSerials.id(), DiskFaults.
 /// The invariants that a forgotten request violates.
 const REPEATS: &[&str] = &[Idempotence.id(), Linearizability.id()];
 
-/// The first part of the list of bugs that a drill can find. The array's length is part of the
-/// released API, so new bugs go into `FURTHER_BUGS`.
-pub const PLANTED_BUGS: [PlantedBug; 45] = [
+/// The bugs that a drill can find. The simulation and the storage tests find the others.
+const PLANTED_BUGS: &[PlantedBug] = &[
     PlantedBug {
         number: 1,
         what: "responds before the commit",
@@ -343,10 +342,6 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
         scenario: "smoke",
         breaks: REPEATS,
     },
-];
-
-/// The bugs that follow [`PLANTED_BUGS`].
-const FURTHER_BUGS: &[PlantedBug] = &[
     PlantedBug {
         number: 55,
         what: "drops one index entry at each flush",
@@ -378,12 +373,6 @@ const FURTHER_BUGS: &[PlantedBug] = &[
         breaks: &[Recovery.id()],
     },
 ];
-
-/// The bugs that a drill can find. The simulation and the storage tests find the others.
-fn all_bugs() -> impl Iterator<Item = &'static PlantedBug> {
-    const FIRST_BUGS: &[PlantedBug] = &PLANTED_BUGS;
-    FIRST_BUGS.iter().chain(FURTHER_BUGS)
-}
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
 /// that also appears without the bug proves nothing.
@@ -435,14 +424,15 @@ pub struct Options {
 /// A build is missing, or the tool itself failed.
 pub fn run(options: &Options, interrupt: &Interrupt, revision: &str) -> anyhow::Result<Exit> {
     ensure!(
-        options.only.iter().all(|number| all_bugs().any(|bug| bug.number == *number)),
+        options.only.iter().all(|number| PLANTED_BUGS.iter().any(|bug| bug.number == *number)),
         "--only contains a bug that no drill looks for; the numbers are {}",
-        all_bugs().map(|bug| bug.number.to_string()).collect::<Vec<_>>().join(", ")
+        PLANTED_BUGS.iter().map(|bug| bug.number.to_string()).collect::<Vec<_>>().join(", ")
     );
     let mut all_well = true;
     let mut rows = Vec::new();
-    for bug in
-        all_bugs().filter(|bug| options.only.is_empty() || options.only.contains(&bug.number))
+    for bug in PLANTED_BUGS
+        .iter()
+        .filter(|bug| options.only.is_empty() || options.only.contains(&bug.number))
     {
         let mut row = Row::for_bug(bug);
         for find in 0..options.finds {
@@ -549,7 +539,7 @@ fn one_run(
     let (loaded, text) = Scenario::load(scenario)?;
     let command = binaries.run_command(scenario, seed);
     let options = quiet::options(loaded, text, seed, binaries, command);
-    match drill_watching(None, FailOn::Any, &options, interrupt, revision) {
+    match drill(None, FailOn::Any, &options, interrupt, revision) {
         Ok((folder, result)) => {
             // The nodes' data from dozens of runs would fill the disk.
             remove_data(&folder)?;
@@ -567,7 +557,7 @@ mod tests {
     #[test]
     fn every_bug_scenario_also_runs_on_the_bug_free_build() {
         let runs = usize::try_from(CLEAN_RUNS).unwrap();
-        for bug in all_bugs() {
+        for bug in PLANTED_BUGS {
             assert!(
                 CLEAN_SCENARIOS.iter().take(runs).any(|name| *name == bug.scenario),
                 "{}",

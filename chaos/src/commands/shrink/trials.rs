@@ -7,7 +7,7 @@ use std::time::Instant;
 use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
 use stampede_chaos_cluster::{Binaries, remove_data};
-use stampede_chaos_run::drill::drill_watching;
+use stampede_chaos_run::drill::drill;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
 use stampede_chaos_scenario::Scenario;
@@ -148,8 +148,7 @@ impl Trials<'_> {
         let seed = self.seed;
         let command = self.binaries.run_command(file.display(), seed) + self.fail_on.flag();
         let options = quiet::generated_options(scenario, &out, seed, self.binaries, command)?;
-        let (folder, result) =
-            drill_watching(None, self.fail_on, &options, self.interrupt, self.revision)?;
+        let (folder, result) = drill(None, self.fail_on, &options, self.interrupt, self.revision)?;
         // The nodes' data from dozens of runs would fill the disk. It stays if the run left
         // something behind, because a leftover process or mount may still use it.
         if !result.has_leftovers() {

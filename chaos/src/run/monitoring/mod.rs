@@ -7,7 +7,7 @@ mod push;
 mod watch;
 
 pub use http::Endpoint;
-pub use push::push_gauges;
+pub use push::push_result;
 pub use watch::AlertWatch;
 
 use anyhow::Context;

@@ -13,7 +13,7 @@ use crate::wall_clock;
 ///
 /// # Errors
 /// The Pushgateway cannot be reached, or rejects them.
-pub async fn push_gauges(
+pub async fn push_result(
     to: &Endpoint,
     (cluster, scenario): (&str, &str),
     exit: Exit,
