@@ -2,8 +2,8 @@
 //! only as part of a fault.
 //!
 //! The checker blames the system for anything in the ledger that the tool did not send. A live
-//! drill therefore uses a ledger of its own ([`super::live`]). A test cluster that the tool forms is
-//! drilled in its real ledger, which must be empty, with a complete log.
+//! drill therefore uses a ledger of its own ([`super::live`]). A test cluster that the tool forms
+//! is drilled in its real ledger, which must be empty, with a complete log.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -46,7 +46,7 @@ struct Expected {
     last_index: u64,
     /// In a stored upgrade, release 0.3.0 may have served the events up to this log index.
     mixed_through: u64,
-    /// In a stored upgrade, the feature level may have hidden the newer types before this log index.
+    /// In a stored upgrade, the feature level may have hidden the newer types before this index.
     all_types_from: u64,
     /// The Unix times at which a webhook may come from a node with a wrong clock.
     wrong_clocks_ms: Vec<Range<u64>>,
