@@ -9,8 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use rand::RngExt;
 use stampede_domain::ledger::DrillView;
 use stampede_domain::{
-    Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Overlay, Payment, Place,
-    Policy, PolicyTerms, Reply, Series, Totals, forward_look_ups,
+    Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Overlay, Place, Policy,
+    PolicyTerms, Reply, Totals, forward_look_ups,
 };
 use stampede_storage::audit::{Chain, Replay};
 use stampede_storage::codec::corrupt;

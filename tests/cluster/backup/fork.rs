@@ -5,7 +5,6 @@ use std::path::Path;
 use std::process::Output;
 
 use prost::Message as _;
-use prost::Message as _;
 use serde_json::{Value, json};
 use stampede_domain::serial_code::SerialKey;
 use stampede_domain::series::SeriesTerms;

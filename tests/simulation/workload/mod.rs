@@ -308,7 +308,8 @@ impl Workload {
             let document = document(0);
             let again = Command::StampDocument { order, document };
             self.call_with_retries(
-                reseller().map_or(again, |account| Command::StampFromAccount { account, document }),
+                reseller_of(order)
+                    .map_or(again, |account| Command::StampFromAccount { account, document }),
             )
             .await;
         }
