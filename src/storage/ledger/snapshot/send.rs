@@ -15,8 +15,8 @@ use crate::proto::SnapshotFile;
 use crate::{StorageError, limits};
 
 impl RocksSnapshot {
-    /// Streams the named files. The receiver verifies the records. A blocking thread reads ahead, so
-    /// this needs a tokio runtime.
+    /// Streams the named files. The receiver verifies the records. A blocking thread reads ahead,
+    /// so this needs a tokio runtime.
     #[must_use]
     pub fn chunks_of(&self, names: &[String]) -> ReceiverStream<Result<Bytes, StorageError>> {
         let names: HashSet<&String> = names.iter().collect();
