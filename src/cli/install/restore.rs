@@ -91,7 +91,7 @@ pub(super) async fn run(global: &Global, args: &InstallArgs) -> Result<(), Failu
 
     let (_, survey) =
         Cluster::find(global, &args.dir, &site.folder.config, &site.hosts.nodes).await;
-    if survey.sells() {
+    if survey.has_ready_node() {
         return refuse(
             "the cluster is selling, so it needs no restore",
             "see docs/operate/lost-everything.md#call-off-a-restore",

@@ -187,7 +187,8 @@ impl<'a> Rollout<'a> {
             retire::other(site, host, *service)?;
         }
 
-        if let Some(problem) = regression::serious_problems(&after).next() {
+        let degraded = regression::serious_problems(&after).next();
+        for problem in after.awaits_finalizing().into_iter().chain(degraded) {
             note!("warning: {}; {}", problem.description, problem.next_step);
         }
 

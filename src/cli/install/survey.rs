@@ -3,8 +3,8 @@
 use stampede_base::exit::Failure;
 use stampede_domain::FeatureLevel;
 use stampede_operations::health::assessment::check_quorum_without;
-use stampede_operations::health::waiting::has_stores;
-use stampede_proto::admin::{GetStatusResponse, Member, NodeRole};
+use stampede_operations::health::level;
+use stampede_proto::admin::{GetStatusResponse, Member, NodeRole, Problem};
 
 use super::changes::refuse;
 use crate::generate::machine::host_of;
@@ -62,17 +62,27 @@ impl Survey {
         self.0.iter().any(|node| node.status.hears_leader)
     }
 
-    pub(super) fn sells(&self) -> bool {
-        self.0.iter().any(|node| node.is_ready && FeatureLevel(node.status.level).sells())
+    pub(super) fn has_ready_node(&self) -> bool {
+        self.0.iter().any(|node| node.is_ready)
     }
 
-    /// Refuses a rolling upgrade of a cluster at whose level this release does not sell. Each
-    /// upgraded node would refuse its share of the writes, and then no node would sell.
+    /// Whether a node takes orders. One of an earlier release does so at any feature level.
+    pub(super) fn sells(&self) -> bool {
+        self.0.iter().any(|node| node.is_ready && level::reported_by(&node.status).is_none())
+    }
+
+    /// Returns a node's report that the cluster sells nothing until it is finalized.
+    pub(super) fn awaits_finalizing(&self) -> Option<&Problem> {
+        self.0.iter().find_map(|node| level::reported_by(&node.status))
+    }
+
+    /// Refuses a rolling upgrade of a cluster that sells at a level at which this release does not.
+    /// Each upgraded node would refuse its share of the writes, and then no node would sell. If
+    /// none sells now, the upgrade may go on, because finalizing needs every member upgraded.
     pub(super) fn check_finalized(&self) -> Result<(), Failure> {
-        let statuses = self.0.iter().map(|node| &node.status);
-        let members = statuses.filter(|it| has_stores(it) && it.role() != NodeRole::Uninitialized);
-        match members.map(|status| FeatureLevel(status.level)).max() {
-            Some(level) if !level.sells() => refuse(
+        let levels = self.0.iter().map(|node| FeatureLevel(node.status.level));
+        match levels.max() {
+            Some(level) if !level.sells() && self.sells() => refuse(
                 format!(
                     "the cluster is at feature level {level}, but a rolling upgrade needs level {}",
                     FeatureLevel::SELLING
@@ -154,7 +164,6 @@ impl Survey {
 #[cfg(test)]
 pub(super) mod tests {
     use stampede_base::exit::Code;
-    use stampede_proto::admin::Problem;
 
     use super::*;
 
@@ -206,10 +215,26 @@ pub(super) mod tests {
         assert_eq!(refusal.code, Code::RefusedForSafety);
         assert!(refusal.message.contains("level 4, but a rolling upgrade needs level 5"));
         assert!(refusal.next.contains("`stampede upgrade finalize`"));
-        assert!(!unfinalized.sells(), "so the installer does not wait for a sealer to be ready");
+        assert!(unfinalized.has_ready_node(), "so a restore is refused too");
 
         let with_lagging_node = at_levels([0, 5, 5]);
         assert!(with_lagging_node.check_finalized().is_ok() && with_lagging_node.sells());
+    }
+
+    #[test]
+    fn interrupted_upgrade_of_a_stopped_cluster_can_be_resumed() {
+        let mut resumed = survey("rr-");
+        for node in &mut resumed.0 {
+            node.status.level = 4;
+            node.status.problems = Vec::from_iter(level::problem(FeatureLevel::FOUR));
+        }
+        assert!(resumed.check_finalized().is_ok());
+        assert!(!resumed.sells() && resumed.has_ready_node());
+        assert!(resumed.awaits_finalizing().unwrap().next_step.contains("upgrade finalize"));
+
+        // The second node still runs the earlier release, and sells.
+        resumed.0[1].status.problems.clear();
+        assert!(resumed.check_finalized().is_err());
     }
 
     #[test]
@@ -217,7 +242,10 @@ pub(super) mod tests {
         assert!(survey("---").check_finalized().is_ok());
 
         let mut unformed = at_levels([0, 0, 0]);
-        unformed.0.iter_mut().for_each(|node| node.status.set_role(NodeRole::Uninitialized));
+        for node in &mut unformed.0 {
+            node.status.set_role(NodeRole::Uninitialized);
+            node.is_ready = false;
+        }
         assert!(unformed.check_finalized().is_ok());
     }
 

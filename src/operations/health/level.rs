@@ -10,7 +10,8 @@ use stampede_proto::admin::{GetStatusResponse, Problem};
 const CAUSE: &str = "not_finalized";
 
 /// Returns the problem of a node that has caught up with its cluster, and is at `level`.
-pub(crate) fn problem(level: FeatureLevel) -> Option<Problem> {
+#[must_use]
+pub fn problem(level: FeatureLevel) -> Option<Problem> {
     (!level.sells()).then(|| Problem {
         cause: CAUSE.to_owned(),
         peer_id: 0,
@@ -24,6 +25,12 @@ pub(crate) fn problem(level: FeatureLevel) -> Option<Problem> {
     })
 }
 
+/// Returns the node's report that its cluster's level is too low for it to sell, if it made one.
+#[must_use]
+pub fn reported_by(status: &GetStatusResponse) -> Option<&Problem> {
+    status.problems.iter().find(|problem| problem.cause == CAUSE)
+}
+
 /// Reports a cluster that does not sell as unhealthy. An outage takes precedence, because it
 /// prevents finalizing too.
 pub(super) fn add_to(
@@ -34,8 +41,7 @@ pub(super) fn add_to(
     if answers.iter().any(|status| FeatureLevel(status.level).sells()) {
         return health;
     }
-    let mut problems = answers.iter().flat_map(|status| &status.problems);
-    let Some(problem) = problems.find(|problem| problem.cause == CAUSE) else { return health };
+    let Some(problem) = answers.iter().find_map(reported_by) else { return health };
 
     let message = match health {
         Ok(()) => problem.description.clone(),

@@ -11,7 +11,7 @@ pub mod backups;
 pub mod diagnosis;
 pub mod digests;
 pub mod fitness;
-pub(crate) mod level;
+pub mod level;
 mod repairs;
 pub mod waiting;
 
