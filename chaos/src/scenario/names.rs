@@ -1,8 +1,8 @@
 //! Fault names. A parameter can turn a kind into a different fault, which then has its own name:
 //! `isolate-leader` with `point = "machine"` is `dead-machine`.
 //!
-//! [`FaultKind`] is released and cannot grow. So a scenario's names are replaced by their kinds and
-//! points before it is deserialised, and [`FaultKind::name_with`] gives the names back.
+//! Such a name has no variant of [`FaultKind`]. So a scenario's names are replaced by their kinds
+//! and points before it is deserialised, and [`FaultKind::name_with`] gives the names back.
 
 use std::collections::BTreeMap;
 

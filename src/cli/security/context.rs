@@ -78,8 +78,6 @@ pub(crate) struct Context {
     pub(crate) server: Vec<String>,
     pub(crate) admin: Vec<String>,
     pub(crate) webhook: Vec<String>,
-    /// Left out if empty, because an earlier release refuses a file with this key.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) sealer: Vec<String>,
     pub(crate) tls_dir: Option<PathBuf>,
     pub(crate) api_key_file: Option<PathBuf>,

@@ -80,7 +80,7 @@ impl Writer {
         }
 
         if self.failed.is_none() && self.committed != self.stored_committed {
-            // Save the commit position in the database too, for older releases that do not read the
+            // Save the commit position in the database too, so that it outlasts a lost
             // log mark. A failure is harmless, because a stale position is still correct.
             let _harmless = self.write_batch(WriteBatch::default(), &[]);
         }
