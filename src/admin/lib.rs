@@ -14,7 +14,7 @@ pub mod leases;
 pub mod limits;
 pub mod members;
 pub mod new_cluster;
-pub mod pagination;
+mod pagination;
 mod payments;
 pub mod port;
 mod quotas;

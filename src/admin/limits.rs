@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// Concurrent backup calls on one node. Each pins table files that compaction would otherwise
 /// delete, and so uses disk space.
-pub const BACKUP_CALLS_MAX: usize = 2;
+pub(crate) const BACKUP_CALLS_MAX: usize = 2;
 /// Largest read of a backup call. It is well below gRPC's default message limit of 4 MiB.
 pub const BACKUP_READ_BYTES_MAX: u64 = 1024 * 1024;
 /// Longest silence on a backup call. It allows the client to wait for a prune and to retry an
@@ -27,29 +27,29 @@ pub const INITIAL_LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time for which all callers share one survey of the members, so that open consoles do not
 /// multiply the calls to peers.
-pub const CONSOLE_CLUSTER_MAX_AGE: Duration = Duration::from_secs(1);
+pub(crate) const CONSOLE_CLUSTER_MAX_AGE: Duration = Duration::from_secs(1);
 /// How long the console waits for a member's summary. A slow member delays the whole page, so the
 /// time is short.
-pub const CONSOLE_PEER_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const CONSOLE_PEER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The window over which the order rate and the latencies are measured. It is short enough to look
 /// live, and long enough to give a 99th percentile.
-pub const CONSOLE_RATE_WINDOW: Duration = Duration::from_secs(10);
+pub(crate) const CONSOLE_RATE_WINDOW: Duration = Duration::from_secs(10);
 /// Time for which all callers share one summary of the money.
-pub const CONSOLE_MONEY_MAX_AGE: Duration = Duration::from_secs(2);
+pub(crate) const CONSOLE_MONEY_MAX_AGE: Duration = Duration::from_secs(2);
 /// Maximum number of refunds that are read to group them by age and status. Each costs two
 /// look-ups.
 pub const CONSOLE_REFUNDS_AGED_MAX: usize = 10_000;
 /// Maximum number of refunds in each of the console's lists of the oldest refunds: a screenful.
 pub const CONSOLE_REFUNDS_LISTED_MAX: usize = 20;
 /// Lower bounds of the age groups of refunds, in hours, oldest first.
-pub const CONSOLE_REFUND_AGES_HOURS: [u64; 5] = [30 * 24, 7 * 24, 24, 1, 0];
+pub(crate) const CONSOLE_REFUND_AGES_HOURS: [u64; 5] = [30 * 24, 7 * 24, 24, 1, 0];
 /// Length of a search query. The longest useful one is the address in a QR image.
 pub const SEARCH_QUERY_BYTES_MAX: usize = 512;
 /// Maximum number of gateways that a search tries when the query has a payment id but names no
 /// gateway. A seller has only a handful.
 pub const SEARCH_GATEWAYS_MAX: usize = 64;
 /// Corrections in the history of one order. Each costs a read of the audit trail.
-pub const SEARCH_CORRECTIONS_MAX: usize = 100;
+pub(crate) const SEARCH_CORRECTIONS_MAX: usize = 100;
 /// Maximum number of payments shown in the history of one order. The ledger accepts any number of
 /// payments for an order.
 pub const SEARCH_PAYMENTS_MAX: usize = 1_000;
@@ -106,9 +106,9 @@ pub(crate) const LEASE_FIRST_WAIT: Duration = Duration::from_secs(3);
 /// Bytes in one message of a bundle.
 pub const DEBUG_CHUNK_BYTES: usize = 256 * 1024;
 /// Messages of a bundle that are prepared ahead of the network.
-pub const DEBUG_CHUNKS_AHEAD: usize = 4;
+pub(crate) const DEBUG_CHUNKS_AHEAD: usize = 4;
 /// Bundles that a node builds concurrently.
-pub const DEBUG_BUNDLES_MAX: usize = 2;
+pub(crate) const DEBUG_BUNDLES_MAX: usize = 2;
 /// Longest validity of a new certificate: 100 years.
 pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
 
@@ -143,14 +143,14 @@ pub(crate) const REFUNDS_EXAMINED_PER_PAGE_MAX: usize = 5_000;
 /// A scan also pins a ledger snapshot, which keeps old records on disk.
 pub const STREAMING_RESPONSES_MAX: usize = 8;
 /// Records of a scan or an export that are read ahead of the network.
-pub const STREAMING_RECORDS_AHEAD: usize = 64;
+pub(crate) const STREAMING_RECORDS_AHEAD: usize = 64;
 /// How long a streaming response waits for its client to read more. The network may stall, and the
 /// client may be processing what it has received.
 pub const STREAMING_READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// Concurrent event watches. Each buffers a few responses but pins no ledger state.
 pub const WATCHES_MAX: usize = 16;
 /// Log entries read ahead for a watch or an audit export: under 3 MiB even with full batches.
-pub const HISTORY_ENTRIES_AHEAD: usize = 8;
+pub(crate) const HISTORY_ENTRIES_AHEAD: usize = 8;
 /// Interval of progress messages on an idle watch.
 pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
@@ -161,15 +161,15 @@ pub const OPEN_LISTS_MAX: usize = 16;
 /// total stays below 1 GiB.
 pub(crate) const PINNED_BUFFER_BYTES_MAX: usize = 768 * 1024 * 1024;
 /// How long a list must be idle before a new list may evict it.
-pub const LIST_IDLE_BEFORE_EVICTION: Duration = Duration::from_secs(5);
+pub(crate) const LIST_IDLE_BEFORE_EVICTION: Duration = Duration::from_secs(5);
 /// How long a list's state is kept after its latest page was read.
-pub const LIST_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+pub(crate) const LIST_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Log entries in one read of an export.
-pub const EXPORT_ENTRIES_PAGE: usize = 256;
+pub(crate) const EXPORT_ENTRIES_PAGE: usize = 256;
 /// Digests in one `ListDigests` response.
 pub const DIGESTS_LISTED_MAX: usize = 4_096;
 
 // Serial keys.
 
 /// How long a member has to say which serial keys it holds. It includes opening a connection.
-pub const SERIAL_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const SERIAL_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);

@@ -41,7 +41,7 @@ struct PinnedStates {
 
 /// Lists that are being paged through. Clones are cheap and share their state.
 #[derive(Clone, Default)]
-pub struct Paginator {
+pub(crate) struct Paginator {
     kept: Arc<Mutex<PinnedStates>>,
 }
 
@@ -75,7 +75,7 @@ impl PageToken {
 impl Paginator {
     /// Reads one page. Returns its read position, its records and the next page's token, which is
     /// empty after the last page.
-    pub async fn page<R: Send + 'static>(
+    pub(crate) async fn page<R: Send + 'static>(
         &self,
         handler: &Handler<ClusterNode>,
         token: &str,

@@ -48,7 +48,7 @@ pub trait Diagnostics: Send + Sync + 'static {
     fn details(&self) -> admin::NodeDetails;
 }
 
-pub struct Support {
+pub(crate) struct Support {
     node: Arc<dyn Diagnostics>,
     calls: Arc<CallMetrics>,
     bundles: ResponseStreamLimiter,
@@ -56,7 +56,7 @@ pub struct Support {
 
 impl Support {
     #[must_use]
-    pub fn new(
+    pub(crate) fn new(
         node: Arc<dyn Diagnostics>,
         calls: Arc<CallMetrics>,
         stop: watch::Receiver<bool>,

@@ -9,30 +9,30 @@ pub const BACKUP_RATE_DEFAULT: u64 = 32 * 1024 * 1024;
 /// Highest configurable rate in bytes per second. No disk is this fast.
 pub const BACKUP_RATE_MAX: u64 = 1 << 40;
 /// Reads per second of a throttled transfer. Frequent small reads keep a slow transfer smooth.
-pub const BACKUP_READS_PER_SECOND: u64 = 10;
+pub(crate) const BACKUP_READS_PER_SECOND: u64 = 10;
 /// Size of one upload or download request. S3 needs at least 5 MiB in a part.
 pub const BACKUP_PART_BYTES: usize = 8 * 1024 * 1024;
 /// Parts of one file in flight. With two, reading and uploading overlap.
-pub const BACKUP_PARTS_IN_FLIGHT: usize = 2;
+pub(crate) const BACKUP_PARTS_IN_FLIGHT: usize = 2;
 /// Timeout of one request to S3. It is long enough to transfer one part at 70 KiB/s.
-pub const BACKUP_REQUEST_TIMEOUT: Duration = Duration::from_secs(2 * 60);
+pub(crate) const BACKUP_REQUEST_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 /// Concurrent requests for manifests and for removals, which are small and bound by latency.
-pub const BACKUP_SMALL_REQUESTS_MAX: usize = 16;
+pub(crate) const BACKUP_SMALL_REQUESTS_MAX: usize = 16;
 /// A backup counts as abandoned once its marker is this old. Until then, a rerun reuses its files.
-pub const BACKUP_ABANDONED_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
+pub(crate) const BACKUP_ABANDONED_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 /// A prune counts as dead once its marker is this old. A killed prune delays backups this long.
-pub const BACKUP_PRUNE_LEASE: Duration = Duration::from_secs(5 * 60);
+pub(crate) const BACKUP_PRUNE_LEASE: Duration = Duration::from_secs(5 * 60);
 /// Interval at which a backup or a prune rewrites its marker, long before the marker would expire.
-pub const BACKUP_MARKER_RENEWAL: Duration = Duration::from_secs(30);
+pub(crate) const BACKUP_MARKER_RENEWAL: Duration = Duration::from_secs(30);
 /// Interval for polling, such as for a backup to become due or for a prune to end.
-pub const BACKUP_POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const BACKUP_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Longest pause after a scheduled backup has failed. Each attempt flushes the ledger.
-pub const BACKUP_RETRY_DELAY: Duration = Duration::from_secs(60);
+pub(crate) const BACKUP_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// How far in the future a backup's time may lie. A later time comes from a wrong clock, so the
 /// schedule ignores that backup when it decides whether the next backup is due.
-pub const BACKUP_CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
+pub(crate) const BACKUP_CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 /// Size at which an audit segment is closed. A segment is held in memory and sent in one request.
-pub const ARCHIVE_SEGMENT_BYTES: usize = 4 * 1024 * 1024;
+pub(crate) const ARCHIVE_SEGMENT_BYTES: usize = 4 * 1024 * 1024;
 /// Largest manifest. It can list a hundred thousand files, which is terabytes of ledger.
 pub const BACKUP_MANIFEST_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// Default time between two checks of the target. Each check lists the whole target.

@@ -18,7 +18,7 @@ use crate::limits::BACKUP_MANIFEST_BYTES_MAX;
 
 /// Version of the target's layout, of manifests and of audit segments. Raise it when an older
 /// program could misread them. Readers ignore unknown keys, so an addition needs no new version.
-pub const VERSION: u32 = 1;
+pub(crate) const VERSION: u32 = 1;
 /// Version of an encrypted manifest or segment, and of a target that has one.
 pub(super) const ENCRYPTED_VERSION: u32 = 2;
 

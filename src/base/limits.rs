@@ -2,10 +2,10 @@
 
 /// Buckets of a power-of-two histogram. The last bound is 2^26, which in microseconds is over a
 /// minute.
-pub const HISTOGRAM_BUCKETS: usize = 28;
+pub(crate) const HISTOGRAM_BUCKETS: usize = 28;
 /// Upper bounds of the request latency buckets, in microseconds. They must include the SLO
 /// thresholds of 250 ms and 5 s.
-pub const LATENCY_BOUNDS_US: [u64; 14] = [
+pub(crate) const LATENCY_BOUNDS_US: [u64; 14] = [
     500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000, 128_000, 250_000, 500_000, 1_000_000,
     2_500_000, 5_000_000,
 ];

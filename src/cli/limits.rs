@@ -5,13 +5,13 @@ use std::time::Duration;
 /// Default of `--timeout`: time for an election and a few attempts.
 pub(crate) const CLI_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout of a TCP connection to one server.
-pub const CLI_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const CLI_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout of one attempt, after which the CLI tries the next server with the same id.
-pub const CLI_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const CLI_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Timeout of an optional look-up. The command continues if the look-up fails.
 pub(crate) const CLI_OPTIONAL_CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Delay between two rounds over all servers.
-pub const CLI_RETRY_DELAY: Duration = Duration::from_millis(50);
+pub(crate) const CLI_RETRY_DELAY: Duration = Duration::from_millis(50);
 /// Default timeout of a request to the sealers, including retries. With several sealers, each
 /// attempt gets half of this time, which covers the 40 s that a sealer may need.
 pub(crate) const CLI_SEALER_TIMEOUT: Duration = Duration::from_secs(90);
@@ -30,22 +30,22 @@ pub(crate) const CLI_PDF_GROWTH_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Bytes of disk space that are reserved for a label and a signature: four times the usual size.
 pub(crate) const CLI_PDF_SPARE_BYTES: usize = 64 * 1024;
 /// `series open` asks before it accepts a shorter payment window, in which no person could pay.
-pub const PAYMENT_WINDOW_USUAL_MIN: Duration = Duration::from_secs(60);
+pub(crate) const PAYMENT_WINDOW_USUAL_MIN: Duration = Duration::from_secs(60);
 /// Polling interval while waiting for a new member to join or catch up.
-pub const MEMBER_POLL_INTERVAL: Duration = Duration::from_millis(250);
+pub(crate) const MEMBER_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Timeout per node for a command that polls all nodes.
-pub const HEALTH_POLL_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const HEALTH_POLL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Polling interval while waiting for the cluster to become healthy.
-pub const HEALTH_POLL_INTERVAL: Duration = Duration::from_millis(250);
+pub(crate) const HEALTH_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Range of the refresh interval of a command that repeats its output.
-pub const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(100);
-pub const REFRESH_INTERVAL_MAX: Duration = Duration::from_secs(60 * 60);
+pub(crate) const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(100);
+pub(crate) const REFRESH_INTERVAL_MAX: Duration = Duration::from_secs(60 * 60);
 
 /// How long blocking work may delay the exit after everything else has stopped.
-pub const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Bytes that the CLI accepts from one node for a bundle, which is more than a node produces.
-pub const DEBUG_NODE_BYTES_MAX: usize = 64 << 20;
+pub(crate) const DEBUG_NODE_BYTES_MAX: usize = 64 << 20;
 /// Validity of a certificate from `generate`: a year, like the default of `cert create-node`.
 pub(crate) const GENERATED_CERTIFICATE_LIFETIME: Duration = Duration::from_secs(8_766 * 60 * 60);
 /// Validity of a CA from `generate`: ten years, because replacing it involves every client.
@@ -56,9 +56,9 @@ pub(crate) const CERTIFICATE_WARNING_MAX: Duration = Duration::from_secs(30 * 24
 /// Shortest such notice, which leaves time to run the renewal command.
 pub(crate) const CERTIFICATE_WARNING_MIN: Duration = Duration::from_secs(5 * 60);
 /// Size of a file of saved notifications, which is checked as a whole before any is sent.
-pub const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
+pub(crate) const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
 /// Rows of a payout file or a statement that are sent at once.
-pub const ROWS_IN_FLIGHT: usize = 16;
+pub(crate) const ROWS_IN_FLIGHT: usize = 16;
 
 /// Bytes of a file of recovery receipts, which is read whole: about a million of them.
 pub(crate) const RECEIPTS_FILE_BYTES_MAX: u64 = 256 << 20;

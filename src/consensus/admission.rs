@@ -92,7 +92,7 @@ impl PriorityClass {
 
     /// Queue depth, in commands over all lanes, at which a request of this class is shed.
     #[must_use]
-    pub fn queue_commands_max(self) -> usize {
+    pub(crate) fn queue_commands_max(self) -> usize {
         match self {
             Self::Confirmation => limits::QUEUE_COMMANDS_MAX,
             Self::Stamping => limits::QUEUE_STAMPING_COMMANDS_MAX,

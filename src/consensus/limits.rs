@@ -20,7 +20,7 @@ pub const MEMBER_CONTACT_TIMEOUT: Duration = Duration::from_secs(1);
 pub const NODE_NAME_CHARS_MAX: usize = 64;
 /// Replication lag, in entries, that the target of a leadership transfer may have. It catches up on
 /// that many almost at once.
-pub const TRANSFER_LAG_ENTRIES_MAX: u64 = 100;
+pub(crate) const TRANSFER_LAG_ENTRIES_MAX: u64 = 100;
 /// Thresholds of apply lag in an early election. For each threshold that its lag exceeds, a voter
 /// waits one more round before it campaigns. The first threshold is above the number of batches
 /// that a node normally has in flight.
@@ -30,16 +30,16 @@ pub(crate) const CAMPAIGN_LAG_STEPS_ENTRIES: [u64; 3] = [16, 48, 144];
 
 /// Entries and bytes of the log's tail that stay in memory after their sync. They cover seconds of
 /// load, so replication and apply rarely read from disk.
-pub const LOG_TAIL_ENTRIES_MAX: usize = 4_096;
-pub const LOG_TAIL_BYTES_MAX: usize = 32 << 20;
+pub(crate) const LOG_TAIL_ENTRIES_MAX: usize = 4_096;
+pub(crate) const LOG_TAIL_BYTES_MAX: usize = 32 << 20;
 /// Entries in one append to the log.
-pub const APPEND_ENTRIES_MERGED_MAX: u64 = 256;
+pub(crate) const APPEND_ENTRIES_MERGED_MAX: u64 = 256;
 /// Bytes of entries in one AppendEntries message, and in one step of a replay. A single entry may
 /// exceed it.
-pub const APPEND_BYTES_MAX: usize = 1 << 20;
+pub(crate) const APPEND_BYTES_MAX: usize = 1 << 20;
 /// Timeout of an AppendEntries call. It is sized for a sync on a stalled disk, not for detecting a
 /// dead peer.
-pub const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the leader waits before it sends a new commit position by itself, in case the next
 /// entry can carry the position. Even a single client's next call arrives well within this time.
 pub(crate) const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(2);
@@ -53,18 +53,18 @@ pub(crate) const APPLY_QUEUE_COMMITS_MAX: u64 = 8_192;
 pub const PEER_BACKOFF: Duration = Duration::from_millis(50);
 /// How long a peer's last clock reading is used to estimate its clock. At 50 ppm, two clocks drift
 /// a fifth of a second apart in this time.
-pub const PEER_CLOCK_AGE_MAX: Duration = Duration::from_secs(60 * 60);
+pub(crate) const PEER_CLOCK_AGE_MAX: Duration = Duration::from_secs(60 * 60);
 /// Entries and commands in one atomic write to the ledger.
-pub const APPLY_ENTRIES_MAX: usize = 64;
-pub const APPLY_COMMANDS_MAX: usize = 4_000;
+pub(crate) const APPLY_ENTRIES_MAX: usize = 64;
+pub(crate) const APPLY_COMMANDS_MAX: usize = 4_000;
 /// How stale the saved committed position of an idle node may be. Under load it is saved with every
 /// append.
-pub const COMMITTED_SAVE_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const COMMITTED_SAVE_INTERVAL: Duration = Duration::from_millis(200);
 /// How long later reads queue behind a follower's ReadIndex round. A slower round continues, but
 /// the next one starts beside it.
-pub const READ_INDEX_TIMEOUT: Duration = Duration::from_millis(500);
+pub(crate) const READ_INDEX_TIMEOUT: Duration = Duration::from_millis(500);
 /// Polling interval for changes of which openraft sends no notification.
-pub const RAFT_POLL_INTERVAL: Duration = Duration::from_millis(10);
+pub(crate) const RAFT_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 // Snapshots and log compaction
 
@@ -77,25 +77,25 @@ pub const CATCH_UP_LOG_BYTES_DEFAULT: u64 = 8 << 30;
 /// A node that is low on disk space divides the byte limits of its log by this. It still keeps some
 /// log, or it would snapshot continuously, and send the whole ledger to a follower that lags for a
 /// moment.
-pub const LOW_DISK_LOG_DIVISOR: u64 = 16;
+pub(crate) const LOW_DISK_LOG_DIVISOR: u64 = 16;
 /// Interval at which the log is compared with its limits. Under full load the log grows by 1 MiB in
 /// this time.
-pub const LOG_COMPACTION_INTERVAL: Duration = Duration::from_millis(100);
+pub(crate) const LOG_COMPACTION_INTERVAL: Duration = Duration::from_millis(100);
 /// Resolution of the index of the log's size. It takes 256 KiB of memory for each GiB of log.
-pub const LOG_SIZE_MARK_BYTES: u64 = 64 << 10;
+pub(crate) const LOG_SIZE_MARK_BYTES: u64 = 64 << 10;
 /// Entries read after a start to estimate the size of the stored log: 30 MiB of full batches.
-pub const LOG_SIZE_SAMPLES: u64 = 512;
+pub(crate) const LOG_SIZE_SAMPLES: u64 = 512;
 /// The first member may take its snapshot once the log reaches this percentage of a limit. Each
 /// further member's percentage is one step lower. Under full load, every member gets a turn before
 /// the remaining quarter is used up.
-pub const SNAPSHOT_EARLY_PERCENT: u64 = 75;
-pub const SNAPSHOT_EARLY_PERCENT_STEP: u64 = 4;
+pub(crate) const SNAPSHOT_EARLY_PERCENT: u64 = 75;
+pub(crate) const SNAPSHOT_EARLY_PERCENT_STEP: u64 = 4;
 /// Length of a member's turn to take a snapshot. A snapshot may start only in the first
 /// `SNAPSHOT_TURN_START_MS` of the turn, which leaves time for the flush and for clock skew.
-pub const SNAPSHOT_TURN_MS: u64 = 2_000;
-pub const SNAPSHOT_TURN_START_MS: u64 = 500;
+pub(crate) const SNAPSHOT_TURN_MS: u64 = 2_000;
+pub(crate) const SNAPSHOT_TURN_START_MS: u64 = 500;
 /// Delay before a pending snapshot request is repeated.
-pub const SNAPSHOT_TRIGGER_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const SNAPSHOT_TRIGGER_INTERVAL: Duration = Duration::from_millis(200);
 /// Default bytes per second of one snapshot transfer: half of a slow network volume.
 pub const SNAPSHOT_RATE_DEFAULT: u64 = 64 << 20;
 /// Minimum bytes per second of a snapshot transfer. At this rate, several chunks still arrive
@@ -105,12 +105,12 @@ pub const SNAPSHOT_RATE_MIN: u64 = 64 << 10;
 /// able to sync one table file in this time.
 pub const SNAPSHOT_STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longest wait to send one chunk of a snapshot to a peer that keeps reporting progress.
-pub const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
+pub(crate) const SNAPSHOT_INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 /// Longest backoff after a refused snapshot, which is how long freed disk space may go unnoticed.
-pub const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(10);
+pub(crate) const SNAPSHOT_BACKOFF_MAX: Duration = Duration::from_secs(10);
 /// A node stops after this many consecutive I/O errors in reading its own snapshot for a peer. The
 /// attempts span six seconds.
-pub const SNAPSHOT_READ_ATTEMPTS: u32 = 7;
+pub(crate) const SNAPSHOT_READ_ATTEMPTS: u32 = 7;
 
 // Proposal queue (`consensus::admission`). Each limit is compared with the commands queued in all
 // priority classes together.
@@ -118,26 +118,26 @@ pub const SNAPSHOT_READ_ATTEMPTS: u32 = 7;
 /// Queued commands at which payment confirmations are shed: a few seconds of full load. A command
 /// takes under 300 bytes, so this also bounds memory. An admitted call may exceed it by one full
 /// batch.
-pub const QUEUE_COMMANDS_MAX: usize = 50_000;
+pub(crate) const QUEUE_COMMANDS_MAX: usize = 50_000;
 /// Queued commands at which commands on existing orders are shed. It leaves room for other
 /// portals' shares below `QUEUE_COMMANDS_OVERDRAFT_MAX`.
-pub const QUEUE_STAMPING_COMMANDS_MAX: usize = 20_000;
+pub(crate) const QUEUE_STAMPING_COMMANDS_MAX: usize = 20_000;
 /// Queued commands at which new orders are shed: half a second of single-order calls, so that
 /// admitted buyers have time to pay.
-pub const QUEUE_NEW_ORDER_COMMANDS_MAX: usize = 12_000;
+pub(crate) const QUEUE_NEW_ORDER_COMMANDS_MAX: usize = 12_000;
 /// Queued commands at which batches are shed: two full streams.
-pub const QUEUE_BATCH_COMMANDS_MAX: usize = 10_000;
+pub(crate) const QUEUE_BATCH_COMMANDS_MAX: usize = 10_000;
 /// Batches per priority class that a follower has in flight to the leader.
-pub const FORWARDS_IN_FLIGHT_MAX: usize = 4;
+pub(crate) const FORWARDS_IN_FLIGHT_MAX: usize = 4;
 /// Lower bound of the adaptive timeout after which a forwarded batch is sent again.
-pub const FORWARD_TIMEOUT_MIN: Duration = Duration::from_secs(1);
+pub(crate) const FORWARD_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// Delay before retrying a proposal that certainly had no effect (no quorum, no connection). An
 /// election lasts many times as long.
-pub const PROPOSE_RETRY_DELAY: Duration = Duration::from_millis(10);
+pub(crate) const PROPOSE_RETRY_DELAY: Duration = Duration::from_millis(10);
 /// Polling interval for orders to expire. The shortest payment window is one second.
-pub const EXPIRY_POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const EXPIRY_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Timeout of a proposal to expire orders.
-pub const EXPIRY_PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const EXPIRY_PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 // Failure detection
 
@@ -150,9 +150,9 @@ pub const DIGEST_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of a digest request. The peer may first have to apply what this node has applied.
 pub const DIGEST_TIMEOUT: Duration = Duration::from_millis(500);
 /// Timeout of a request for a member's feature levels, which it answers from memory.
-pub const LEVEL_SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const LEVEL_SURVEY_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout of a member's pledge of a feature level, which takes two syncs.
-pub const LEVEL_PLEDGE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const LEVEL_PLEDGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A disk has stalled if the log or the ledger has pending writes and completes none for this long.
 /// A shorter time would catch healthy network disks, which pause for hundreds of milliseconds. The
 /// time must also let a new leader serve within three seconds of the last sync.

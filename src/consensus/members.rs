@@ -69,12 +69,6 @@ impl Quorum {
     pub fn holds(&self) -> bool {
         self.heard.len() >= self.size()
     }
-
-    /// How many more reachable voters can fail without losing the quorum.
-    #[must_use]
-    pub fn tolerance(&self) -> usize {
-        self.heard.len().saturating_sub(self.size())
-    }
 }
 
 impl fmt::Display for Quorum {
@@ -445,10 +439,11 @@ mod tests {
     #[test]
     fn change_that_keeps_the_quorum_is_planned() {
         let plan = facts(3, &[1, 3]).plan(REMOVE_2).unwrap();
-        assert_eq!((plan.before.tolerance(), plan.after.tolerance(), plan.is_done), (0, 0, false));
+        assert_eq!(plan.before.to_string(), "3 voters, quorum 2, of which 2 are reachable");
+        assert!(!plan.is_done);
         assert_eq!(plan.after.to_string(), "2 voters, quorum 2, of which 2 are reachable");
         let plan = facts(3, &[1, 3, 9]).plan(MemberChange::Replace { old: 2, new: 9 }).unwrap();
-        assert_eq!((plan.before.tolerance(), plan.after.tolerance()), (0, 1));
+        assert_eq!(plan.after.to_string(), "3 voters, quorum 2, of which 3 are reachable");
         assert_eq!(plan.after.voters, [1, 3, 9]);
         let learner = facts(3, &[1, 2, 3]).plan(MemberChange::Remove { node_id: 9 }).unwrap();
         assert_eq!((learner.before, learner.is_done), (learner.after, false));

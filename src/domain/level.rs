@@ -27,7 +27,7 @@ impl FeatureLevel {
     pub const FOUR: Self = Self(4);
     /// Release 0.6.0. Has refunds that an order's other payments put in doubt, permanent
     /// corrections, and the refusal of late claims, retries and approvals.
-    pub const FIVE: Self = Self(5);
+    pub(crate) const FIVE: Self = Self(5);
     /// Not yet released, so every new command, field and rule belongs here.
     pub const SIX: Self = Self(6);
     /// The highest level that this program implements.

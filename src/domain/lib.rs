@@ -63,7 +63,7 @@ pub mod books;
 pub mod caller;
 pub mod command;
 pub mod commands;
-pub mod decision;
+mod decision;
 pub mod description;
 pub mod doubt;
 pub mod drill;

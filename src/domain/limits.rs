@@ -32,7 +32,7 @@ pub const PAYMENT_WINDOW_MS_MAX: u64 = 31 * 24 * 60 * 60 * 1_000;
 pub const SETTLEMENT_REFERENCE_CHARS_MAX: usize = 64;
 /// Percentage of the price that a void refunds until a policy is set, as in the rule published in
 /// 2024.
-pub const VOID_REFUND_PERCENT_DEFAULT: u32 = 75;
+pub(crate) const VOID_REFUND_PERCENT_DEFAULT: u32 = 75;
 /// Range of the time after its issue in which an order can be voided: one second to one year.
 pub const VOID_WINDOW_MS_MIN: u64 = 1_000;
 pub const VOID_WINDOW_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
@@ -50,7 +50,7 @@ pub const BATCH_COMMANDS_MAX: usize = 1_000;
 /// Orders that one `ExpireOrders` command expires. This bounds the work of one log entry.
 pub const EXPIRE_ORDERS_MAX: u32 = 1_000;
 /// Characters in the prefix of a portal's account ids. The rest of an id tells its accounts apart.
-pub const ACCOUNT_PREFIX_CHARS_MAX: usize = 40;
+pub(crate) const ACCOUNT_PREFIX_CHARS_MAX: usize = 40;
 /// Characters in the audit record of an operator's request: a verb and two node ids.
 pub const REQUEST_CHARS_MAX: usize = 64;
 /// API keys in a cluster. The same limit applies to revoked certificates. Both are part of the
@@ -67,7 +67,7 @@ pub const REVOKED_NAME_MARGIN_MS: u64 = 5 * 60 * 1_000;
 /// only if each certificate stays valid for weeks. A new key then displaces the oldest.
 pub const NODE_KEYS_MAX: usize = 256;
 /// Further ids in one report of a payment. A Xendit notification has at most two.
-pub const PAYMENT_OTHER_IDS_MAX: usize = 3;
+pub(crate) const PAYMENT_OTHER_IDS_MAX: usize = 3;
 /// Partial reversals of one payment. One more is accepted if it returns all that is left.
 pub const PARTIAL_REVERSALS_MAX: usize = 16;
 /// Failed transfers of one payment: far more than its reversals, disputes and attempts.
@@ -106,7 +106,7 @@ pub const CORRECTED_ENTRIES_MAX: usize = 64;
 /// makes more than three, and each costs a read whenever the refund is shown.
 pub(crate) const ORDER_PAYMENTS_COMPARED_MAX: usize = 16;
 /// Bytes in the reason for a correction: a sentence or two.
-pub const CORRECTION_REASON_BYTES_MAX: usize = 200;
+pub(crate) const CORRECTION_REASON_BYTES_MAX: usize = 200;
 /// Serials that receipts can add to one stamping: one for each lost history that stamped the same
 /// document from the same order.
 pub(crate) const OTHER_SERIALS_MAX: usize = 3;

@@ -325,12 +325,6 @@ impl Rupiah {
         self.minus_or_zero(part)
     }
 
-    /// The earlier name of [`Self::minus_or_zero`]. New code uses that or [`Self::minus_exact`].
-    #[must_use]
-    pub const fn minus(self, part: Self) -> Self {
-        self.minus_or_zero(part)
-    }
-
     /// A share; a fraction of a rupiah is rounded up.
     #[must_use]
     pub(super) fn percent_rounded_up(self, percent: Percent) -> Self {

@@ -143,7 +143,7 @@ impl Order {
 
     /// The number of its `nth` stamp, counted from 0, or `None` if it has no such stamp.
     #[must_use]
-    pub fn stamp_number(&self, nth: u32) -> Option<StampNumber> {
+    pub(crate) fn stamp_number(&self, nth: u32) -> Option<StampNumber> {
         let issue = self.issue().filter(|_| nth < self.quantity.get())?;
         StampNumber::new(issue.first.get() + u64::from(nth)).ok()
     }

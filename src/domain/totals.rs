@@ -149,7 +149,7 @@ impl Totals {
     }
 
     /// Counts an order that is new (`before` is `None`) or has changed its state.
-    pub fn count_order(&mut self, before: Option<&OrderState>, after: &Order) {
+    pub(crate) fn count_order(&mut self, before: Option<&OrderState>, after: &Order) {
         if let Some(before) = before {
             *self.orders_in(before) -= 1;
         }
@@ -187,7 +187,7 @@ impl Totals {
     }
 
     /// Counts a payment that is new.
-    pub fn count_payment(&mut self, payment: &Payment) {
+    pub(crate) fn count_payment(&mut self, payment: &Payment) {
         self.received = self.received.plus(payment.amount);
         *self.payments.with(&payment.outcome) += 1;
         if let PaymentOutcome::Applied(_) = payment.outcome {
@@ -196,13 +196,13 @@ impl Totals {
     }
 
     /// Counts a refund that fell due.
-    pub fn count_refund(&mut self, refund: &Refund) {
+    pub(crate) fn count_refund(&mut self, refund: &Refund) {
         self.refunds += 1;
         self.due_ever = self.due_ever.plus(refund.amount);
     }
 
     /// Counts a refund that was settled.
-    pub fn count_settlement(&mut self, refund: &Refund) {
+    pub(crate) fn count_settlement(&mut self, refund: &Refund) {
         self.refunds_settled += 1;
         self.refunded = self.refunded.plus(refund.amount);
     }

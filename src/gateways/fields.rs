@@ -55,7 +55,7 @@ impl ForeignIds {
     /// Otherwise an attacker could read the id from a recorded payment, place an order under it,
     /// and get stamps when the same payer pays again.
     #[must_use]
-    pub fn may_include(order: OrderId) -> bool {
+    pub(crate) fn may_include(order: OrderId) -> bool {
         is_reserved_order_id(order)
     }
 

@@ -204,7 +204,7 @@ pub struct MidtransSettings {
 }
 
 /// Label for a gateway that is not a [`Source`].
-pub const OTHER_GATEWAY: &str = "other";
+pub(crate) const OTHER_GATEWAY: &str = "other";
 
 /// Result of handling a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -28,21 +28,22 @@ pub const WEBHOOK_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 pub const MIDTRANS_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an idle connection to Midtrans is kept. Reuse saves a TLS handshake, but a firewall may
 /// silently drop a connection that is idle for minutes.
-pub const MIDTRANS_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const MIDTRANS_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Default limit, in rupiah, on a fee that is accepted without Midtrans' confirmation. It is below
 /// the price of a stamp, and above the flat fees of banks and shops.
 pub const UNCONFIRMED_FEE_IDR_DEFAULT: u64 = 7_500;
 /// Midtrans is asked about an unpaid order no earlier than this long before the order expires.
-pub const MIDTRANS_POLL_LEAD_MS: u64 = 60_000;
+pub(crate) const MIDTRANS_POLL_LEAD_MS: u64 = 60_000;
 /// Time between two searches for orders that are about to expire.
-pub const MIDTRANS_POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const MIDTRANS_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Concurrent connections on the webhook port. It is twice the limit on notifications, so that a
 /// shed notification gets its rejection without waiting.
-pub const WEBHOOK_CONNECTIONS_MAX: usize = 2 * stampede_transport::limits::WEBHOOKS_IN_FLIGHT_MAX;
+pub(crate) const WEBHOOK_CONNECTIONS_MAX: usize =
+    2 * stampede_transport::limits::WEBHOOKS_IN_FLIGHT_MAX;
 /// Time that a connection is given to send its notification while others wait for a slot. It is
 /// many times the network latency from a gateway.
-pub const WEBHOOK_EVICTION_GRACE: Duration = Duration::from_millis(500);
+pub(crate) const WEBHOOK_EVICTION_GRACE: Duration = Duration::from_millis(500);
 /// Timeout for a notification's request headers, and for an idle connection.
-pub const WEBHOOK_HEADER_TIMEOUT: Duration = stampede_transport::limits::HTTP1_IDLE_TIMEOUT;
+pub(crate) const WEBHOOK_HEADER_TIMEOUT: Duration = stampede_transport::limits::HTTP1_IDLE_TIMEOUT;
 /// Valid secrets per gateway: the old one and the new one during a rotation.
 pub const GATEWAY_SECRETS_MAX: usize = 2;

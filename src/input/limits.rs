@@ -11,18 +11,18 @@ pub(crate) const SKIPPED_ROWS_NAMED_MAX: u64 = 10;
 pub const REPLAY_NOTIFICATION_BYTES_MAX: usize = 1 << 20;
 /// Maximum bytes in one row of a table. The header must also be within this many bytes of the
 /// table's start.
-pub const TABLE_ROW_BYTES_MAX: usize = 256 * 1024;
+pub(crate) const TABLE_ROW_BYTES_MAX: usize = 256 * 1024;
 /// Size of an xlsx workbook, packed or unpacked. A full sheet of 25 columns unpacks to about 1 GiB.
-pub const WORKBOOK_BYTES_MAX: u64 = 4 << 30;
+pub(crate) const WORKBOOK_BYTES_MAX: u64 = 4 << 30;
 /// Ratio of a workbook's unpacked size to its size. A zip bomb reaches 1,000.
-pub const WORKBOOK_EXPANSION_MAX: u64 = 200;
+pub(crate) const WORKBOOK_EXPANSION_MAX: u64 = 200;
 /// Unpacked size of a workbook's shared strings, which are held in memory. It is enough for a
 /// million rows with eight ids each.
-pub const WORKBOOK_STRINGS_BYTES_MAX: u64 = 512 << 20;
+pub(crate) const WORKBOOK_STRINGS_BYTES_MAX: u64 = 512 << 20;
 /// Unpacked size of each other part that is held in memory, such as the styles.
-pub const WORKBOOK_METADATA_BYTES_MAX: u64 = 32 << 20;
+pub(crate) const WORKBOOK_METADATA_BYTES_MAX: u64 = 32 << 20;
 /// Files in a workbook's archive.
-pub const WORKBOOK_PARTS_MAX: usize = 10_000;
+pub(crate) const WORKBOOK_PARTS_MAX: usize = 10_000;
 /// Sheets in a workbook. Each sheet is searched for the header. The limit allows a sheet for every
 /// day of a year.
-pub const WORKBOOK_SHEETS_MAX: usize = 400;
+pub(crate) const WORKBOOK_SHEETS_MAX: usize = 400;

@@ -10,20 +10,20 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::limits;
 
 #[derive(Debug)]
-pub struct FreeSpaceWatch {
+pub(crate) struct FreeSpaceWatch {
     minimum_bytes: u64,
     is_low: bool,
 }
 
 impl FreeSpaceWatch {
     #[must_use]
-    pub fn new(minimum_bytes: u64) -> Self {
+    pub(crate) fn new(minimum_bytes: u64) -> Self {
         Self { minimum_bytes, is_low: false }
     }
 
     /// Returns whether the disk is low with `free_bytes` free. Once low, it stays low until free
     /// space exceeds the minimum by a margin.
-    pub fn update(&mut self, free_bytes: u64) -> bool {
+    pub(crate) fn update(&mut self, free_bytes: u64) -> bool {
         let margin = if self.is_low {
             self.minimum_bytes / limits::MINIMUM_FREE_SPACE_HYSTERESIS_DIVISOR
         } else {
@@ -35,7 +35,7 @@ impl FreeSpaceWatch {
     }
 
     /// Calls `on_change` when the disk becomes low and when it recovers. Never returns.
-    pub async fn watch(
+    pub(crate) async fn watch(
         mut self,
         read: impl Fn() -> Result<DiskStats, StorageError> + Send + Sync + 'static,
         on_change: impl Fn(bool),

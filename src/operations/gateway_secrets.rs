@@ -11,7 +11,7 @@ use super::config::{GatewayApi, Gateways};
 
 /// # Errors
 /// The error names the key and the file, but never shows the file's contents.
-pub fn read(gateways: &Gateways) -> Result<Secrets, String> {
+pub(crate) fn read(gateways: &Gateways) -> Result<Secrets, String> {
     let read_optional =
         |key, file: &Option<_>| file.as_deref().map_or(Ok(Vec::new()), |path| read_file(key, path));
     Ok(Secrets {
@@ -24,7 +24,7 @@ pub fn read(gateways: &Gateways) -> Result<Secrets, String> {
 ///
 /// # Errors
 /// There is no usable CA.
-pub fn midtrans_status(gateways: &Gateways) -> Result<Option<StatusClient>, String> {
+pub(crate) fn midtrans_status(gateways: &Gateways) -> Result<Option<StatusClient>, String> {
     Ok(endpoint(gateways.midtrans_api())?.map(|endpoint| StatusClient { endpoint }))
 }
 

@@ -4,8 +4,8 @@
 //! `consensus`. Nothing here parses arguments or prints a result: that is left to `cli`.
 
 pub mod config;
-pub mod free_space;
-pub mod gateway_secrets;
+mod free_space;
+mod gateway_secrets;
 pub mod health;
 pub mod http;
 pub mod limits;
@@ -13,8 +13,8 @@ pub mod metrics;
 pub mod node;
 pub mod peer_watch;
 pub mod serial_key;
-pub mod status_watcher;
-pub mod storage_stats;
+mod status_watcher;
+mod storage_stats;
 pub mod support;
 mod task_metrics;
 pub mod telemetry;

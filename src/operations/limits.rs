@@ -11,75 +11,75 @@ pub(crate) const REFUND_SURVEY_PAUSE: Duration = Duration::from_secs(5);
 
 /// Maximum number of entries that a node may have committed but not yet applied, and still count as
 /// caught up. Applying this many takes well under a second.
-pub const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
+pub(crate) const READY_APPLY_LAG_ENTRIES_MAX: u64 = 1_000;
 /// The same for a node that has not applied promptly since its start. Its entries may all be full
 /// batches, and are then 8,000 commands.
 pub(crate) const START_APPLY_LAG_ENTRIES_MAX: u64 = 8;
 /// Polling interval of the readiness checks, for gRPC health.
-pub const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
+pub(crate) const HEALTH_INTERVAL: Duration = Duration::from_millis(50);
 /// Interval of the check that logs changes of status, such as a peer that becomes unreachable.
-pub const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(50);
+pub(crate) const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 // Peer probes and timing
 
 /// Failed probes in a row before a problem is reported. A quick restart fails only one.
-pub const PEER_PROBE_FAILURES_MIN: u32 = 2;
+pub(crate) const PEER_PROBE_FAILURES_MIN: u32 = 2;
 /// Age at which a measured round trip or sync is forgotten: about fifteen probes.
-pub const TIMING_WINDOW: Duration = Duration::from_secs(15);
+pub(crate) const TIMING_WINDOW: Duration = Duration::from_secs(15);
 /// Minimum number of samples from which a median is computed, so that one outlier cannot decide the
 /// result.
-pub const TIMING_SAMPLES_MIN: usize = 3;
+pub(crate) const TIMING_SAMPLES_MIN: usize = 3;
 
 // Disk space
 
 /// Default of `node.disk_floor`, the free space required to accept new orders. It covers a snapshot
 /// install and minutes of full-load payments for existing orders.
-pub const MINIMUM_FREE_SPACE_BYTES_DEFAULT: u64 = 1 << 30;
+pub(crate) const MINIMUM_FREE_SPACE_BYTES_DEFAULT: u64 = 1 << 30;
 /// The highest `node.disk_floor`. A larger value is taken to be a typo.
-pub const MINIMUM_FREE_SPACE_BYTES_MAX: u64 = 1 << 40;
+pub(crate) const MINIMUM_FREE_SPACE_BYTES_MAX: u64 = 1 << 40;
 /// Hysteresis: a low disk recovers once it has `minimum + minimum / divisor` bytes free. A
 /// short-lived table file then cannot make the node flap between rejecting and accepting orders.
-pub const MINIMUM_FREE_SPACE_HYSTERESIS_DIVISOR: u64 = 4;
+pub(crate) const MINIMUM_FREE_SPACE_HYSTERESIS_DIVISOR: u64 = 4;
 /// Polling interval for free disk space. Even a fast disk needs this long to fill a quarter of the
 /// default minimum free space.
-pub const DISK_SPACE_POLL_INTERVAL: Duration = Duration::from_millis(250);
+pub(crate) const DISK_SPACE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 // Shutdown
 
 /// Delay between two attempts to transfer leadership at shutdown.
-pub const TRANSFER_RETRY_DELAY: Duration = Duration::from_millis(20);
+pub(crate) const TRANSFER_RETRY_DELAY: Duration = Duration::from_millis(20);
 
 // Metrics
 
 /// Refresh interval of the metrics that are too expensive, or too likely to block, to collect on
 /// every scrape.
-pub const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
+pub(crate) const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
 // Logging
 
 /// Bytes of recent log lines kept in memory for debug bundles: hours of output on a quiet node.
-pub const LOG_LINES_KEPT_BYTES: usize = 1 << 20;
+pub(crate) const LOG_LINES_KEPT_BYTES: usize = 1 << 20;
 /// Bytes kept of one log line. The node's own lines have a few hundred.
-pub const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
+pub(crate) const LOG_LINE_KEPT_BYTES_MAX: usize = 16 * 1024;
 /// Size of the queue of log lines that wait to be written to standard error. A full queue drops its
 /// oldest lines. It holds thousands of lines, enough for a log collector to restart.
-pub const LOG_QUEUE_BYTES_MAX: usize = 1 << 20;
+pub(crate) const LOG_QUEUE_BYTES_MAX: usize = 1 << 20;
 /// How long an exit waits for the last log lines to be written.
-pub const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const LOG_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Characters in a log filter: enough for a level and a dozen library targets.
-pub const LOG_FILTER_CHARS_MAX: usize = 256;
+pub(crate) const LOG_FILTER_CHARS_MAX: usize = 256;
 
 // Debug bundles
 
 /// File names in one directory listing of a bundle.
-pub const DEBUG_NAMES_MAX: usize = 2_000;
+pub(crate) const DEBUG_NAMES_MAX: usize = 2_000;
 /// The most recent digests included in a bundle, for comparison with other nodes.
-pub const DEBUG_DIGESTS_MAX: usize = 200;
+pub(crate) const DEBUG_DIGESTS_MAX: usize = 200;
 /// Interval at which the files of certificates and secrets are polled. A changed file is loaded
 /// only when two polls find the same content, so that a half-written file is not loaded.
-pub const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
 /// Largest file of certificates or keys: about four times a system's whole CA bundle.
-pub const PEM_FILE_BYTES_MAX: u64 = 1024 * 1024;
+pub(crate) const PEM_FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// How far a new certificate's start of validity is backdated, so that a machine with a slow clock
 /// accepts the certificate at once.
 pub const CERTIFICATE_BACKDATE: Duration = Duration::from_secs(60 * 60);

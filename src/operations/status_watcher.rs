@@ -59,7 +59,7 @@ impl StatusWatcher {
     }
 
     #[must_use]
-    pub fn leader_changes(&self) -> u64 {
+    pub(crate) fn leader_changes(&self) -> u64 {
         self.leader_changes.load(Relaxed)
     }
 

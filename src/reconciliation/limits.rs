@@ -5,12 +5,12 @@
 pub(crate) const STATEMENT_TRANSFERS_MAX: usize = 1_000_000;
 
 /// Rows of a payout file, which is checked as a whole before any row is settled.
-pub const PAYOUTS_MAX: usize = 1_000_000;
+pub(crate) const PAYOUTS_MAX: usize = 1_000_000;
 /// Number of hash partitions. A reconciliation sorts orders by partition, and then by id.
-pub const RECONCILE_PARTITIONS: usize = 128;
+pub(crate) const RECONCILE_PARTITIONS: usize = 128;
 /// Bytes that a reconciliation sorts in memory before it spills to disk. This holds about 50,000
 /// statement rows and 50,000 payments.
 pub(crate) const RECONCILE_SORT_BYTES: usize = 32 * 1024 * 1024;
 /// How far a payment's time in a statement may differ from its time in the ledger, when the two
 /// cannot be matched by id.
-pub const STATEMENT_TIME_TOLERANCE_MS: i64 = 60 * 60 * 1_000;
+pub(crate) const STATEMENT_TIME_TOLERANCE_MS: i64 = 60 * 60 * 1_000;

@@ -37,7 +37,7 @@ use super::files::{
     sync_dir,
 };
 use super::format::check_format;
-pub use super::format::{FORMAT_VERSION_READ_MIN, format_of, supported_level};
+pub use super::format::{format_of, supported_level};
 use super::identity_file::{IdentityFile, NODE};
 use super::ledger::reject_leftover_files;
 use super::log::{OpenedLog, mark, recovery};
@@ -206,12 +206,12 @@ impl DataDir {
     }
 
     #[must_use]
-    pub fn ledger_path(&self) -> PathBuf {
+    pub(crate) fn ledger_path(&self) -> PathBuf {
         self.path.join("ledger")
     }
 
     #[must_use]
-    pub fn snapshots_path(&self) -> PathBuf {
+    pub(crate) fn snapshots_path(&self) -> PathBuf {
         self.path.join("snapshots")
     }
 
@@ -359,7 +359,7 @@ pub fn reject_unfinished_restore(path: &Path) -> Result<(), OpenError> {
 ///
 /// # Errors
 /// [`StorageError::Unusable`] names both indexes.
-pub fn check_no_gap(log: &LogState, ledger: &LedgerMeta) -> Result<(), StorageError> {
+pub(crate) fn check_no_gap(log: &LogState, ledger: &LedgerMeta) -> Result<(), StorageError> {
     let Some(purged) = log.purged else { return Ok(()) };
     // A ledger exactly at the purged position lacks nothing.
     if ledger.applied.is_some_and(|applied| applied.index >= purged.index) {

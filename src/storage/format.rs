@@ -16,7 +16,7 @@ use super::StorageError;
 const BASE_FORMAT_VERSION: u32 = 4;
 
 /// The oldest version that this program reads.
-pub const FORMAT_VERSION_READ_MIN: u32 = 3;
+pub(crate) const FORMAT_VERSION_READ_MIN: u32 = 3;
 
 /// The format version of RocksDB's table files, fixed at the version that the first release writes.
 /// A snapshot consists of table files, so older nodes could not read it if a newer RocksDB chose

@@ -151,7 +151,7 @@ pub fn log_entry(index: u64) -> [u8; 9] {
 }
 
 /// The exclusive upper bound of the log entries' keys.
-pub const LOG_ENTRIES_END: [u8; 1] = [LOG_ENTRIES + 1];
+pub(crate) const LOG_ENTRIES_END: [u8; 1] = [LOG_ENTRIES + 1];
 
 pub const META: [u8; 1] = Table::Meta.start();
 pub const TOTALS: [u8; 1] = Table::Totals.start();
@@ -275,7 +275,7 @@ pub fn in_ledger(drill: Option<DrillId>, key: Vec<u8>) -> Vec<u8> {
 }
 
 #[must_use]
-pub fn unpaid_drill(drill: DrillId) -> Vec<u8> {
+pub(crate) fn unpaid_drill(drill: DrillId) -> Vec<u8> {
     tagged(Table::UnpaidDrills, &[&drill.get().to_be_bytes()])
 }
 
@@ -283,7 +283,7 @@ pub fn unpaid_drill(drill: DrillId) -> Vec<u8> {
 ///
 /// # Errors
 /// [`StorageError::Corrupt`] if it has none.
-pub fn decode_drill(key: &[u8]) -> Result<DrillId, StorageError> {
+pub(crate) fn decode_drill(key: &[u8]) -> Result<DrillId, StorageError> {
     let id = key
         .get(1..)
         .and_then(<[u8]>::first_chunk)
@@ -317,7 +317,7 @@ pub fn payment(name: &PaymentName) -> Vec<u8> {
 
 /// Returns the half-open key range of one gateway's payments.
 #[must_use]
-pub fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
+pub(crate) fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
     let bounded =
         |separator: u8| tagged(Table::Payments, &[gateway.as_str().as_bytes(), &[separator]]);
     (bounded(b'/'), bounded(b'/' + 1))
@@ -335,7 +335,7 @@ pub fn alias(alias: &PaymentName) -> Vec<u8> {
 
 /// # Errors
 /// [`StorageError::Corrupt`] if `value` is not a value of the alias index.
-pub fn decode_alias_value(value: &[u8]) -> Result<PaymentId, StorageError> {
+pub(crate) fn decode_alias_value(value: &[u8]) -> Result<PaymentId, StorageError> {
     PaymentId::new(&String::from_utf8_lossy(value))
         .map_err(|error| corrupt("alias index", format_args!("a payment id {error}")))
 }
@@ -400,7 +400,7 @@ pub fn expiry(at: LedgerTime, id: OrderId) -> Vec<u8> {
 
 /// # Errors
 /// [`StorageError::Corrupt`] if `key` is not a key of the expiry index.
-pub fn decode_expiry(key: &[u8]) -> Result<(LedgerTime, OrderId), StorageError> {
+pub(crate) fn decode_expiry(key: &[u8]) -> Result<(LedgerTime, OrderId), StorageError> {
     let parts =
         key.strip_prefix(&Table::Expiry.start()).and_then(|rest| rest.split_first_chunk::<8>());
     let Some((at, Ok(id))) = parts.map(|(at, id)| (at, <[u8; 16]>::try_from(id))) else {
@@ -434,7 +434,7 @@ pub fn audit(log_index: u64) -> Vec<u8> {
 
 /// # Errors
 /// [`StorageError::Corrupt`] if `value` is not a value of the document index.
-pub fn decode_document_value(value: &[u8]) -> Result<DocumentDigest, StorageError> {
+pub(crate) fn decode_document_value(value: &[u8]) -> Result<DocumentDigest, StorageError> {
     DocumentDigest::new(value).map_err(|error| corrupt("documents index", error))
 }
 
@@ -443,7 +443,7 @@ pub fn decode_document_value(value: &[u8]) -> Result<DocumentDigest, StorageErro
 ///
 /// # Errors
 /// [`StorageError::Corrupt`] if `key` is not a key of the holder index.
-pub fn decode_holder_first(key: &[u8]) -> Result<u64, StorageError> {
+pub(crate) fn decode_holder_first(key: &[u8]) -> Result<u64, StorageError> {
     match key.get(4..).map(<[u8; 8]>::try_from) {
         Some(Ok(first)) => Ok(u64::from_be_bytes(first)),
         _ => {
@@ -462,7 +462,7 @@ pub fn holder_value(id: OrderId, quantity: u32) -> [u8; 20] {
 
 /// # Errors
 /// [`StorageError::Corrupt`] if `value` is not a value of the holder index.
-pub fn decode_holder_value(value: &[u8]) -> Result<(OrderId, u32), StorageError> {
+pub(crate) fn decode_holder_value(value: &[u8]) -> Result<(OrderId, u32), StorageError> {
     let parts =
         value.split_first_chunk::<16>().map(|(id, quantity)| (id, <[u8; 4]>::try_from(quantity)));
     let Some((id, Ok(quantity))) = parts else {

@@ -13,12 +13,12 @@ pub const LOG_READ_ENTRIES_MAX: u64 = 64;
 /// commands, so the fixed cost of an apply is negligible.
 pub const VERIFY_PAGE_BYTES: usize = 256 * 1024;
 /// The buffer of an external sort. A verification or a rebuild uses only one at a time.
-pub const VERIFY_SORT_BYTES: usize = 64 * 1024 * 1024;
+pub(crate) const VERIFY_SORT_BYTES: usize = 64 * 1024 * 1024;
 /// Sorted runs that an external sort keeps before it merges them into one. Each run needs an open
 /// file and an index in memory.
-pub const VERIFY_SORT_RUNS_MAX: usize = 128;
+pub(crate) const VERIFY_SORT_RUNS_MAX: usize = 128;
 /// Violations that a verification on disk reports. One fault may affect every record.
-pub const VERIFY_VIOLATIONS_MAX: usize = 10_000;
+pub(crate) const VERIFY_VIOLATIONS_MAX: usize = 10_000;
 
 // Debug bundles
 
@@ -58,35 +58,35 @@ pub(crate) const REPAIRS_KEPT_MAX: usize = 8;
 
 /// Writes queued for the log writer. A full queue blocks, so this is far above what consensus keeps
 /// in flight.
-pub const LOG_QUEUE_WRITES_MAX: usize = 8_192;
+pub(crate) const LOG_QUEUE_WRITES_MAX: usize = 8_192;
 /// Approximate largest size of one group commit. Without a limit, the first write of a large group
 /// would wait too long for its sync.
-pub const LOG_GROUP_BYTES_MAX: usize = 8 * 1024 * 1024;
+pub(crate) const LOG_GROUP_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// The longest damaged end of the log that counts as one torn write: a full group commit, and a
 /// last append of the same size. Anything longer is corruption.
-pub const LOG_TORN_BYTES_MAX: usize = 2 * LOG_GROUP_BYTES_MAX;
+pub(crate) const LOG_TORN_BYTES_MAX: usize = 2 * LOG_GROUP_BYTES_MAX;
 /// Entries of this size or more are stored in blob files. For smaller ones, the reference and the
 /// blob's header would cost more than compaction does.
-pub const LOG_BLOB_BYTES_MIN: u64 = 256;
+pub(crate) const LOG_BLOB_BYTES_MIN: u64 = 256;
 /// Largest size and number of the log's memtables.
-pub const LOG_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
-pub const LOG_WRITE_BUFFERS: i32 = 3;
+pub(crate) const LOG_WRITE_BUFFER_BYTES: usize = 32 * 1024 * 1024;
+pub(crate) const LOG_WRITE_BUFFERS: i32 = 3;
 /// The log's largest block cache. It is small because consensus keeps the tail in memory and reads
 /// are rare.
-pub const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
+pub(crate) const LOG_BLOCK_CACHE_BYTES: usize = 16 * 1024 * 1024;
 /// RocksDB's background jobs for the log: one flush and two compactions. The ledger shares these
 /// threads. The second compaction thread keeps a log compaction from queuing behind a ledger
 /// compaction. Such a queue would delay shutdown, which waits for the log compaction to end.
-pub const LOG_BACKGROUND_JOBS: i32 = 3;
+pub(crate) const LOG_BACKGROUND_JOBS: i32 = 3;
 
 // Ledger
 
 /// Jobs queued for the ledger thread. Each caller waits for its result, so there are never more
 /// jobs than callers.
-pub const LEDGER_QUEUE_JOBS_MAX: usize = 64;
+pub(crate) const LEDGER_QUEUE_JOBS_MAX: usize = 64;
 /// Maximum number of commands that consensus applies inline, on its own thread. This many take a
 /// fraction of a millisecond, so they do not delay heartbeats.
-pub const INLINE_APPLY_COMMANDS_MAX: usize = 64;
+pub(crate) const INLINE_APPLY_COMMANDS_MAX: usize = 64;
 /// Maximum number of commands in an inline apply that may read the block cache. A larger batch is
 /// faster with a prefetch, and a single cache miss would waste the work on the whole batch.
 pub(crate) const INLINE_CACHED_COMMANDS_MAX: usize = 8;
@@ -96,16 +96,16 @@ pub(crate) const IDLE_LEASE: Duration = Duration::from_millis(250);
 /// Largest size of each of the ledger's two write buffers. It is twice the size that the default
 /// memory budget gives them. It limits how much is replayed after a crash, and how much memory an
 /// open list pins.
-pub const LEDGER_WRITE_BUFFER_BYTES: usize = 192 * 1024 * 1024;
+pub(crate) const LEDGER_WRITE_BUFFER_BYTES: usize = 192 * 1024 * 1024;
 /// Maximum number of keys of a write buffer that a reader sorts in one step. The writer is blocked
 /// during a step, which takes about a millisecond.
-pub const LEDGER_SORT_STEP_KEYS: usize = 2_048;
+pub(crate) const LEDGER_SORT_STEP_KEYS: usize = 2_048;
 /// How often the ledger thread checks for a finished flush and for a failed compaction.
-pub const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
+pub(crate) const LEDGER_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Longest time for which an applied entry stays only in memory. If a surviving node's log is
 /// damaged, `stampede recover` misses at most this period. The interval is not shorter because each
 /// flush adds several files, however little it writes.
-pub const LEDGER_FLUSH_INTERVAL_MAX: Duration = Duration::from_secs(120);
+pub(crate) const LEDGER_FLUSH_INTERVAL_MAX: Duration = Duration::from_secs(120);
 /// A buffer is flushed before it is full only if it has this many log entries and bytes, which take
 /// some tenths of a second to replay. Batches fill a buffer with far fewer entries.
 pub(crate) const EARLY_FLUSH_ENTRIES_MIN: usize = 2_000;
@@ -117,27 +117,27 @@ pub(crate) const EARLY_FLUSH_LEDGER_DIVISOR: u64 = 16;
 pub(crate) const CALLS_FLUSH_ENTRIES_MIN: usize = 500;
 pub(crate) const CALLS_FLUSH_BUFFER_DIVISOR: usize = 4;
 /// How often a flush checks whether a write stall has ended.
-pub const LEDGER_STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
+pub(crate) const LEDGER_STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The longest delay of one flush while RocksDB throttles writes. Clients may be waiting behind it.
-pub const LEDGER_FLUSH_DELAY_MAX: Duration = Duration::from_secs(1);
+pub(crate) const LEDGER_FLUSH_DELAY_MAX: Duration = Duration::from_secs(1);
 /// Bytes per read when a flushed file is loaded into the page cache.
-pub const LEDGER_READ_BACK_BYTES: usize = 256 * 1024;
+pub(crate) const LEDGER_READ_BACK_BYTES: usize = 256 * 1024;
 /// The block cache of a database that is opened for one scan.
-pub const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
+pub(crate) const LEDGER_SCAN_CACHE_BYTES: usize = 16 * 1024 * 1024;
 /// Small table files are merged once the ledger has more files than this. Many files are costly,
 /// because each stays open and is part of every snapshot.
-pub const LEDGER_UNMERGED_FILES_MAX: usize = 512;
+pub(crate) const LEDGER_UNMERGED_FILES_MAX: usize = 512;
 /// Replaces `LEDGER_UNMERGED_FILES_MAX` when the load is low, that is, after the flush of a buffer
 /// that was neither full nor large enough for an early flush.
-pub const LEDGER_QUIET_UNMERGED_FILES_MAX: usize = 32;
+pub(crate) const LEDGER_QUIET_UNMERGED_FILES_MAX: usize = 32;
 /// Number of adjacent small files that are worth merging even if the merged file is still small.
-pub const LEDGER_MERGE_FILES_MIN: usize = 8;
+pub(crate) const LEDGER_MERGE_FILES_MIN: usize = 8;
 /// Number of level-0 files at which RocksDB compacts the table that has the oldest file. A higher
 /// value means fewer rewrites of the next level. A lower value speeds up look-ups of random ids,
 /// which probe the filter of each level-0 file of their table.
 pub const LEDGER_COMPACTION_FILES: i32 = 48;
 /// Level-0 files at which RocksDB throttles the ledger's writes until compaction catches up.
-pub const LEDGER_LEVEL0_FILES_SLOWDOWN: i32 = 2 * LEDGER_COMPACTION_FILES;
+pub(crate) const LEDGER_LEVEL0_FILES_SLOWDOWN: i32 = 2 * LEDGER_COMPACTION_FILES;
 /// Level-0 files at which RocksDB stops the ledger's writes.
 pub const LEDGER_LEVEL0_FILES_MAX: i32 = 3 * LEDGER_COMPACTION_FILES;
 /// Maximum target size of the level into which level 0 is compacted.
@@ -148,26 +148,26 @@ pub(crate) const LEDGER_BASE_LEVEL_BYTES: u64 = 1024 * 1024 * 1024;
 pub(crate) const LEDGER_LEVEL_SIZE_RATIO: f64 = 4.0;
 /// Target size of a compacted table file. It is large because each file stays open and a ledger
 /// never shrinks.
-pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
+pub(crate) const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
 /// Age at which RocksDB rewrites a file of the last level just to clear its sequence numbers. The
 /// value is so high that this never happens. Otherwise RocksDB would rewrite every flushed file,
 /// and the next backup would have to copy the file again.
-pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration =
+pub(crate) const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration =
     Duration::from_secs(30 * 365 * 24 * 60 * 60);
 /// Size of the Bloom filters. It gives about 1 % false positives, and each false positive costs a
 /// block read.
-pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
+pub(crate) const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// Minimum number of commands in one apply for which the records are prefetched together.
 pub(crate) const PREFETCH_COMMANDS_MIN: usize = 4;
 /// The longest key that needs no allocation. It has room for a document and a usual account id.
 pub(crate) const STACK_KEY_BYTES: usize = 96;
 /// Empty key ranges remembered for each table: one for each source of time-ordered ids.
-pub const EMPTY_RANGES_MAX: usize = 8;
+pub(crate) const EMPTY_RANGES_MAX: usize = 8;
 /// Look-ups of absent keys between two searches for an empty range. A search costs about ten
 /// look-ups, and gains nothing for a random id.
-pub const MISSES_PER_EMPTY_RANGE: usize = 1_024;
+pub(crate) const MISSES_PER_EMPTY_RANGE: usize = 1_024;
 /// Initial capacity for encoding an order or a payment.
-pub const RECORD_BYTES_TYPICAL: usize = 192;
+pub(crate) const RECORD_BYTES_TYPICAL: usize = 192;
 /// Refunds per page when an opening ledger adds up its refunds due. Each refund takes under 300
 /// bytes.
 pub const REFUNDS_COUNT_PAGE_SIZE: usize = 1_000;
@@ -202,30 +202,30 @@ pub(crate) const KEY_SCAN_STEP_INTERVAL: Duration = Duration::from_millis(10);
 pub const STORAGE_MEMORY_BYTES: usize = 384 * 1024 * 1024;
 /// Bytes after which RocksDB starts writeback of a file. Otherwise a log sync could wait behind a
 /// whole flushed memtable that is still dirty in the page cache.
-pub const WRITE_BACK_BYTES: u64 = 1024 * 1024;
+pub(crate) const WRITE_BACK_BYTES: u64 = 1024 * 1024;
 /// Table files that each store keeps open, which covers 256 GiB of ledger. Others are opened on
 /// demand.
-pub const ROCKSDB_OPEN_FILES_MAX: i32 = 2_048;
+pub(crate) const ROCKSDB_OPEN_FILES_MAX: i32 = 2_048;
 /// The same, for a store that has only `share` of the process's descriptors.
 pub(crate) fn open_files_max(share: stampede_base::descriptors::Share) -> i32 {
     i32::try_from(share.count()).unwrap_or(i32::MAX).min(ROCKSDB_OPEN_FILES_MAX)
 }
 /// Number and size of RocksDB's info logs, per store.
-pub const ROCKSDB_INFO_LOGS: usize = 3;
-pub const ROCKSDB_INFO_LOG_BYTES: usize = 4 * 1024 * 1024;
+pub(crate) const ROCKSDB_INFO_LOGS: usize = 3;
+pub(crate) const ROCKSDB_INFO_LOG_BYTES: usize = 4 * 1024 * 1024;
 
 // Snapshots
 
 /// Number of snapshots retained. Only the newest is kept, because a snapshot holds on to files that
 /// compaction has since replaced. A transfer keeps its own snapshot until it ends.
-pub const SNAPSHOTS_KEPT: usize = 1;
+pub(crate) const SNAPSHOTS_KEPT: usize = 1;
 /// Bytes of a snapshot in one message.
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 /// Chunks read ahead of the network.
-pub const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
+pub(crate) const SNAPSHOT_CHUNKS_AHEAD: usize = 4;
 /// A receiver needs disk space for the missing files, plus headroom for the entries that follow the
 /// snapshot. The headroom is the size of those files divided by this number.
-pub const SNAPSHOT_HEADROOM_DIVISOR: u64 = 8;
+pub(crate) const SNAPSHOT_HEADROOM_DIVISOR: u64 = 8;
 /// How long the tables of an interrupted transfer are kept. It covers a reboot of either node.
 pub const SNAPSHOT_RESUME_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// Chunks in one step of the scrub, and the pause between steps: 4 MiB/s, which is 3 % of a slow
@@ -252,10 +252,10 @@ pub(crate) const REBUILD_FALSE_ALARM_PAUSE: Duration = Duration::from_secs(10 * 
 /// deleted. A single deletion rarely spoils more than one attempt.
 pub(crate) const SNAPSHOT_BUILD_ATTEMPTS: u32 = 5;
 /// Files that are open while a snapshot or a closed ledger is verified. This is RocksDB's minimum.
-pub const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
+pub(crate) const SNAPSHOT_OPEN_FILES_MAX: i32 = 20;
 /// Files in one snapshot. At 32 to 128 MiB each, that is well over a terabyte, and the manifest
 /// stays below 3 MiB.
-pub const SNAPSHOT_FILES_MAX: usize = 50_000;
+pub(crate) const SNAPSHOT_FILES_MAX: usize = 50_000;
 
 // Reads, lists and streaming responses
 
@@ -272,7 +272,7 @@ pub(crate) const ACCOUNT_ROW_ORDERS_MAX: usize = 16;
 /// a stamping is refused.
 pub(crate) const EMPTY_BALANCE_ORDERS_CHECKED: usize = 8;
 /// Bytes of audit records in one read. The record of a full batch is under 300 KiB.
-pub const AUDIT_PAGE_BYTES: usize = 256 * 1024;
+pub(crate) const AUDIT_PAGE_BYTES: usize = 256 * 1024;
 
 /// Commands or movements that one page of movements examines. Decoding them takes some tens of
 /// milliseconds.

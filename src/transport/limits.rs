@@ -5,7 +5,7 @@ use std::time::Duration;
 // Membership
 
 /// Characters in a node's `host:port` address. A host name has at most 253.
-pub const ADDRESS_CHARS_MAX: usize = 253 + 6;
+pub(crate) const ADDRESS_CHARS_MAX: usize = 253 + 6;
 /// Characters in a cluster's name.
 pub const CLUSTER_NAME_CHARS_MAX: usize = 64;
 
@@ -27,17 +27,17 @@ pub const PEERS_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Timeout of a probe. It is far longer than any timing profile expects, so that even a very slow
 /// round trip is measured.
-pub const PEER_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const PEER_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Minimum age of a connection to the wrong node before it is replaced, which limits DNS queries.
-pub const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
+pub(crate) const PEER_RECONNECT_INTERVAL: Duration = Duration::from_millis(250);
 
 // Logging
 
 /// Shortest interval between two log lines about the same refusal of a peer's calls.
-pub const LOG_REPEAT_INTERVAL: Duration = Duration::from_secs(60);
+pub(crate) const LOG_REPEAT_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum number of distinct refusals that are logged within `LOG_REPEAT_INTERVAL`, enough for
 /// several from each member.
-pub const LOG_REPEATS_REMEMBERED_MAX: usize = 64;
+pub(crate) const LOG_REPEATS_REMEMBERED_MAX: usize = 64;
 /// How long a temporary log filter may override the configuration. At `debug` a node can write
 /// gigabytes a day.
 pub const LOG_FILTER_DURATION_MAX: Duration = Duration::from_secs(24 * 60 * 60);
@@ -134,11 +134,11 @@ const _: () = assert!(
 /// Codes generated before yielding the thread to other calls: about 0.2 ms of work.
 pub const CODES_PER_YIELD: u32 = 1_000;
 /// Values in a JSON body, nested ones included. A full batch of payments has under half as many.
-pub const JSON_VALUES_MAX: usize = 32 * stampede_domain::limits::BATCH_COMMANDS_MAX;
+pub(crate) const JSON_VALUES_MAX: usize = 32 * stampede_domain::limits::BATCH_COMMANDS_MAX;
 /// Characters of a client's own text that an error quotes.
-pub const QUOTED_CHARS_MAX: usize = 64;
+pub(crate) const QUOTED_CHARS_MAX: usize = 64;
 /// Width of one module of a QR image, in pixels. A stamp's image is then about 400 pixels wide.
-pub const QR_MODULE_PIXELS: u32 = 8;
+pub(crate) const QR_MODULE_PIXELS: u32 = 8;
 
 // Deadlines and retries
 
@@ -151,15 +151,15 @@ pub const CALL_BODY_TIMEOUT: Duration = stampede_consensus::limits::CALL_DEADLIN
 /// Retry delay suggested for a call that did not complete.
 pub const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// Retry delay for a call that was shed because of overload.
-pub const RETRY_DELAY_OVERLOADED: Duration = Duration::from_millis(250);
+pub(crate) const RETRY_DELAY_OVERLOADED: Duration = Duration::from_millis(250);
 /// Retry delay for a new order that was rejected for low disk space. It is long because space is
 /// freed slowly.
-pub const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
+pub(crate) const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
 /// Retry delays for new orders that are shed before decoding, used in rotation as jitter. The
 /// longest is twice the time needed to serve the orders in flight, and the shortest is a fraction
 /// of that time. With a single delay, portals that obey it leave the node idle for a fifth of the
 /// time (`make bench`, part `overload`).
-pub const NEW_ORDER_RETRY_DELAYS: [Duration; 8] = {
+pub(crate) const NEW_ORDER_RETRY_DELAYS: [Duration; 8] = {
     const fn ms(millis: u64) -> Duration {
         Duration::from_millis(millis)
     }
@@ -173,13 +173,13 @@ pub const NEW_ORDER_RETRY_DELAYS: [Duration; 8] = {
 
 /// Calls in flight at which payment confirmations are shed. Each call's request is buffered, which
 /// at `CALL_BYTES_MAX` totals 64 MiB.
-pub const CALLS_MAX: usize = 8_192;
+pub(crate) const CALLS_MAX: usize = 8_192;
 /// Calls in flight at which calls on existing orders are shed.
-pub const CALLS_STAMPING_MAX: usize = 6_656;
+pub(crate) const CALLS_STAMPING_MAX: usize = 6_656;
 /// Calls in flight at which reads are shed.
-pub const CALLS_READ_MAX: usize = 6_144;
+pub(crate) const CALLS_READ_MAX: usize = 6_144;
 /// Calls in flight at which new orders, batches and streams are shed.
-pub const CALLS_NEW_ORDER_MAX: usize = 4_096;
+pub(crate) const CALLS_NEW_ORDER_MAX: usize = 4_096;
 /// Maximum number of public checks of stamps in flight. They need no credentials, so the limit is
 /// low enough that a flood of them cannot get orders shed. Each takes about a millisecond.
 pub const PUBLIC_CALLS_MAX: usize = 64;
@@ -189,34 +189,34 @@ pub const PUBLIC_CALLS_MAX: usize = 64;
 pub const NEW_ORDER_CALLS_MAX: usize = 600;
 /// Lower bound of the adaptive limit on new orders (`transport::admission::adaptive_limit`). It
 /// leaves enough orders in flight to share the cost of a log entry and its sync.
-pub const NEW_ORDER_CALLS_MIN: usize = 64;
+pub(crate) const NEW_ORDER_CALLS_MIN: usize = 64;
 /// Latency of a new order above which the adaptive limit falls. The slowest orders take two or
 /// three times as long. A payment that waits that long still meets `WEBHOOK_RESPONSE_TIMEOUT`. A
 /// target of 250 ms gives smaller entries and an eighth less goodput in `overload-3x`.
-pub const NEW_ORDER_LATENCY_TARGET: Duration = Duration::from_millis(400);
+pub(crate) const NEW_ORDER_LATENCY_TARGET: Duration = Duration::from_millis(400);
 /// Lower bound of the latency target, so that one caller's short deadline cannot get other callers
 /// shed.
-pub const NEW_ORDER_LATENCY_TARGET_MIN: Duration = Duration::from_millis(100);
+pub(crate) const NEW_ORDER_LATENCY_TARGET_MIN: Duration = Duration::from_millis(100);
 /// Bytes of batch calls in flight at which further batches are shed. This allows hundreds of full
 /// batches, although a few are enough to fill the proposal queue.
 pub const BATCHES_BYTES_HIGH: usize = 128 * 1024 * 1024;
 /// Hard limit on the bytes of batch calls in flight. At this limit, even an admitted batch is shed
 /// if its body is still arriving.
-pub const BATCHES_BYTES_MAX: usize = 2 * BATCHES_BYTES_HIGH;
+pub(crate) const BATCHES_BYTES_MAX: usize = 2 * BATCHES_BYTES_HIGH;
 /// Bytes charged per command of a batch, on top of its wire size, for its decoded form and its
 /// response.
 pub const BATCH_COMMAND_BYTES: usize = 512;
 /// Open batch streams on a node. Each may hold one partly received message.
 pub const STREAM_CALLS_MAX: usize = 64;
 /// Batches in flight per stream. The next batch is read when one completes.
-pub const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 256;
+pub(crate) const STREAM_BATCHES_IN_FLIGHT_MAX: usize = 256;
 /// How long a connection is not polled after some of its calls were shed
 /// (`transport::connection::http2`). The pause also delays the connection's other calls and their
 /// responses.
-pub const SHED_CONNECTION_PAUSE: Duration = Duration::from_millis(50);
+pub(crate) const SHED_CONNECTION_PAUSE: Duration = Duration::from_millis(50);
 /// Shed calls that may wait for their request bodies before being rejected. Any others are rejected
 /// at once.
-pub const SHED_BODIES_MAX: usize = 4_096;
+pub(crate) const SHED_BODIES_MAX: usize = 4_096;
 
 // Connections
 
@@ -226,20 +226,20 @@ pub const HTTP1_CONNECTIONS_MAX: usize = 1_024;
 /// Further HTTP/1.1 connections that wait for their turn. Any others are closed.
 pub const HTTP1_CONNECTIONS_WAITING_MAX: usize = 1_024;
 /// Time that an HTTP/1.1 connection is given to send its request while others wait.
-pub const HTTP1_EVICTION_GRACE: Duration = Duration::from_millis(500);
+pub(crate) const HTTP1_EVICTION_GRACE: Duration = Duration::from_millis(500);
 /// Timeout for an idle HTTP/1.1 connection, and for its request headers. Proxies commonly keep an
 /// idle connection for 60 s, and must close it first, or a request can cross the close.
 pub const HTTP1_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 /// An HTTP/1.1 connection is closed if its client reads nothing of a response for this long.
-pub const HTTP1_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const HTTP1_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Buffer of an HTTP/1.1 connection, which limits a request's headers. Browsers send a few KiB.
-pub const HTTP1_BUFFER_BYTES_MAX: usize = 64 * 1024;
+pub(crate) const HTTP1_BUFFER_BYTES_MAX: usize = 64 * 1024;
 /// Largest size of an HTTP/2 request's headers, equal to the limit for HTTP/1.1. It is generous
 /// because a browser sends all cookies of the host.
 pub const HTTP2_HEADER_BYTES_MAX: u32 = 64 * 1024;
 /// How long the rest of a refused HTTP request is read and discarded. Closing at once would
 /// reset the connection, and a client that is still sending would not see the refusal.
-pub const HTTP1_DISCARD_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const HTTP1_DISCARD_TIMEOUT: Duration = Duration::from_secs(2);
 /// Concurrent HTTP/2 connections on the client port. Each portal keeps a few. If every connection
 /// has `PUBLIC_CONNECTION_WINDOW_BYTES` of unread data, the total is 1 GiB.
 pub const CLIENT_CONNECTIONS_MAX: usize = 256;
@@ -251,26 +251,26 @@ pub const CLIENT_CONNECTIONS_MAX: usize = 256;
 pub const CONNECTION_CALLS_MAX: u32 = 1_024;
 /// Maximum number of streams that the node resets for HTTP/2 protocol errors on one connection.
 /// After that, the node closes the connection (CVE-2019-9514).
-pub const CONNECTION_ERROR_RESETS_MAX: usize = 1_024;
+pub(crate) const CONNECTION_ERROR_RESETS_MAX: usize = 1_024;
 /// Maximum number of bytes that calls and unread responses may hold on all client connections
 /// together. Above this, the node closes a connection that exceeds its share
 /// (`transport::connection::send_buffer`). The limit is twice what `CALLS_MAX` calls and their
 /// responses need.
-pub const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
+pub(crate) const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// Minimum bytes charged for a call and for each piece of a response: the size of tonic's message
 /// buffer.
-pub const CALL_BUFFER_BYTES: usize = 8 * 1024;
+pub(crate) const CALL_BUFFER_BYTES: usize = 8 * 1024;
 /// HTTP/2 flow-control windows between peers, per stream and per connection.
-pub const HTTP2_STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
-pub const HTTP2_CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
+pub(crate) const HTTP2_STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
+pub(crate) const HTTP2_CONNECTION_WINDOW_BYTES: u32 = 16 * 1024 * 1024;
 /// HTTP/2 flow-control windows on the client and operator ports. A stream's window fits four full
 /// batches, and a connection's window fits four such streams.
 pub const PUBLIC_STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
 pub const PUBLIC_CONNECTION_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 /// Backoff after a failed `accept`.
-pub const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
+pub(crate) const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 /// A new gRPC connection is closed unless it sends the HTTP/2 preface in this time.
-pub const HTTP2_PREFACE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const HTTP2_PREFACE_TIMEOUT: Duration = Duration::from_secs(5);
 /// An idle connection is pinged after this long.
 pub const HTTP2_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// The connection is closed if the ping is not acknowledged in this time.
@@ -304,16 +304,16 @@ pub(crate) const CALLER_REQUEST_ID_CHARS_MAX: usize = 128;
 // Peers
 
 /// Timeout for connecting to a peer. On a local network it takes a millisecond.
-pub const PEER_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+pub(crate) const PEER_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// A peer connection is closed when data stays unacknowledged for this long (`TCP_USER_TIMEOUT`,
 /// RFC 5482), which allows two retransmissions on a local network. The same happens if the peer
 /// stalls for this long with a full receive buffer.
-pub const PEER_TCP_USER_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const PEER_TCP_USER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for adding one member to a new cluster, which takes a connection and a small write. It
 /// is shorter than `CLI_ATTEMPT_TIMEOUT`.
-pub const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Delay between the rounds in which a node requests an id, or asks the members for their cluster.
-pub const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
+pub(crate) const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 // Reads, lists and streaming responses
 
@@ -323,11 +323,11 @@ pub const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 pub(crate) const INLINE_READ_COMMANDS_MAX: usize = 16;
 /// Threads that serve ledger reads. A point read takes microseconds, and the second thread keeps
 /// one slow read from blocking all others.
-pub const READ_THREADS: usize = 2;
+pub(crate) const READ_THREADS: usize = 2;
 /// How many read threads may read history pages at a time, such as for watches and audit exports. A
 /// page of `AUDIT_PAGE_BYTES` takes far longer than a point read, so pages on all threads would
 /// delay every other read.
-pub const HISTORY_READ_THREADS: usize = 1;
+pub(crate) const HISTORY_READ_THREADS: usize = 1;
 const _: () =
     assert!(HISTORY_READ_THREADS < READ_THREADS, "one thread must be left for point reads");
 /// Maximum number of payments in the response to `GetOrder`. A normal order has only a few. This
@@ -337,7 +337,7 @@ pub const ORDER_PAYMENTS_SHOWN_MAX: usize = 100;
 /// Records in one page of a list. At under 512 bytes each, a page is about 500 KiB at most.
 pub const PAGE_SIZE_MAX: u32 = 1_000;
 /// Page size of a request that sets none.
-pub const PAGE_SIZE_DEFAULT: u32 = 100;
+pub(crate) const PAGE_SIZE_DEFAULT: u32 = 100;
 
 // Payment gateways
 
@@ -352,16 +352,16 @@ pub const TLS_HANDSHAKE_TIMEOUT: Duration = HTTP2_PREFACE_TIMEOUT;
 /// How long a client waits for the server's first bytes after a handshake. With TLS 1.3, only those
 /// bytes show that the server accepted the client's certificate. The wait is short because a proxy
 /// may send nothing until the client does.
-pub const TLS_ACCEPTANCE_WAIT: Duration = Duration::from_millis(500);
+pub(crate) const TLS_ACCEPTANCE_WAIT: Duration = Duration::from_millis(500);
 /// Time for the calls in flight on a connection whose certificate is no longer trusted.
-pub const TLS_DISTRUST_GRACE: Duration = Duration::from_secs(2);
+pub(crate) const TLS_DISTRUST_GRACE: Duration = Duration::from_secs(2);
 /// Interval at which the leader asks the members for their certificates. It can be long: renewals
 /// are rare, and the leader asks again just before it removes a member.
 pub(crate) const NODE_KEY_SURVEY_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a member has to report its certificate, including the time to open a connection.
 pub(crate) const NODE_KEY_SURVEY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval at which an idle stream checks whether its credentials were revoked.
-pub const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Shortest interval between two records of an API key's use. It is long because each record stays
 /// in the audit trail permanently.
 pub(crate) const KEY_USE_PRECISION_MS: u64 = 10 * 60 * 1_000;

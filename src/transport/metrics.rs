@@ -18,7 +18,7 @@ use tonic::{Code, Status};
 pub use crate::methods::CallMetrics;
 
 /// Names of the codes as go-grpc-prometheus spells them, by number.
-pub const CODE_NAMES: [&str; 17] = [
+pub(crate) const CODE_NAMES: [&str; 17] = [
     "OK",
     "Canceled",
     "Unknown",

@@ -14,7 +14,7 @@ use super::fault_names::names_of_kind;
 use super::{Evidence, Finding, Invariant};
 
 #[must_use]
-pub fn faults_took_effect(evidence: &Evidence) -> Finding {
+pub(crate) fn faults_took_effect(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::FaultCoverage);
     // This reason comes first, because it causes most of the others.
     if evidence.history_is_cut {
@@ -130,7 +130,7 @@ fn snapshot_installs(statuses: &[StatusSample]) -> Set<(u16, u64)> {
 
 /// Counts how often each kind of fault took effect.
 #[must_use]
-pub fn faults_by_kind(evidence: &Evidence) -> BTreeMap<String, u64> {
+pub(crate) fn faults_by_kind(evidence: &Evidence) -> BTreeMap<String, u64> {
     let mut kinds: BTreeMap<String, u64> = BTreeMap::new();
     for fault in effective_faults(evidence) {
         *kinds.entry(fault.kind.into()).or_default() += 1;

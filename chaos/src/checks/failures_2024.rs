@@ -163,7 +163,7 @@ impl OrderFailures {
         order_failures
     }
 
-    pub fn merge(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         self.findings.iter_mut().zip(other.findings).for_each(|(there, more)| there.merge(more));
         self.tally.merge(other.tally);
     }

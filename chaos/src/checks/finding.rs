@@ -117,7 +117,7 @@ impl Finding {
     }
 
     /// Records a safety violation that cites no call. `at_ns` is the time at which it was seen.
-    pub fn violated_at(&mut self, at_ns: u64, log_index: Option<u64>, text: String) {
+    pub(crate) fn violated_at(&mut self, at_ns: u64, log_index: Option<u64>, text: String) {
         self.seen_ns.entry(text.clone()).or_insert(at_ns);
         self.violated(&[], log_index, || text);
     }
@@ -213,7 +213,7 @@ impl Finding {
     }
 
     /// Records why an objective can be called neither met nor missed.
-    pub fn unmeasured(&mut self, why: impl Into<String>) {
+    pub(crate) fn unmeasured(&mut self, why: impl Into<String>) {
         if self.objectives.inconclusive.len() < SHOWN_MAX {
             let why = why.into();
             self.objectives.inconclusive.push(why.clone());
@@ -269,7 +269,7 @@ impl Finding {
     }
 
     /// Records that `count` items could not be checked. The reason reads "{count} {what}".
-    pub fn doubt(&mut self, count: u64, what: &str) {
+    pub(crate) fn doubt(&mut self, count: u64, what: &str) {
         if count > 0 {
             *self.doubts.entry(what.to_owned()).or_default() += count;
         }
@@ -284,7 +284,7 @@ impl Finding {
     }
 
     /// Adds the results of the same check on another part of the run.
-    pub fn merge(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         self.checked += other.checked;
         self.violations += other.violations;
         self.objectives.violations += other.objectives.violations;
@@ -310,7 +310,7 @@ impl Finding {
 
     /// Finalises the finding once the whole run has been examined.
     #[must_use]
-    pub fn conclude(mut self) -> Self {
+    pub(crate) fn conclude(mut self) -> Self {
         for (what, count) in std::mem::take(&mut self.doubts) {
             self.mark_inconclusive(format!("{count} {what}"));
         }

@@ -261,7 +261,7 @@ invariants! {
 impl Invariant {
     /// Looks up an invariant by its [id](Self::id).
     #[must_use]
-    pub fn from_id(id: &str) -> Option<Self> {
+    pub(crate) fn from_id(id: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|invariant| invariant.id() == id)
     }
 }

@@ -29,7 +29,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-pub mod case;
+mod case;
 pub mod consistency;
 pub mod coverage;
 mod documents;
@@ -37,7 +37,7 @@ pub mod evidence;
 pub mod failures_2024;
 pub mod fault_names;
 mod final_state;
-pub mod finding;
+mod finding;
 pub mod folder;
 pub mod invariant;
 pub mod ledger;
@@ -47,9 +47,9 @@ pub mod liveness;
 pub mod measurement;
 pub mod portals;
 mod provoked;
-pub mod replay;
-pub mod replication;
-pub mod sharded;
+mod replay;
+mod replication;
+mod sharded;
 pub mod slices;
 pub mod verdict;
 
@@ -88,7 +88,7 @@ use replication::replicas::replicas_agree;
 ///
 /// `watch_stream` is the replay's finding for V21. `writes` must be in acknowledgement order.
 #[must_use]
-pub fn check_all(
+pub(crate) fn check_all(
     evidence: &Evidence,
     replay: &Replay,
     watch_stream: Finding,

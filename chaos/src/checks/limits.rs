@@ -5,22 +5,22 @@ use std::time::Duration;
 /// The time within which a healthy cluster must expire an overdue order. The leader looks for such
 /// orders twice a second. Before the final scans, the tool waits longer than this for unpaid orders
 /// to expire.
-pub const EXPIRED_WITHIN_MS: u64 = 5_000;
+pub(crate) const EXPIRED_WITHIN_MS: u64 = 5_000;
 
 /// The protocol's limit on printed codes in one batch response. Once the limit is reached, further
 /// issued orders are returned without their codes.
-pub const RESPONSE_CODES_MAX: u32 = 20_000;
+pub(crate) const RESPONSE_CODES_MAX: u32 = 20_000;
 
 /// Maximum time by which the tool may lag behind its schedule when it sends a call. With more lag,
 /// a missed objective is not blamed on the cluster. The value is a hundred arrival ticks, and a
 /// tenth of the scenarios' `first_success`.
-pub const SEND_LAG_MAX: Duration = Duration::from_millis(200);
+pub(crate) const SEND_LAG_MAX: Duration = Duration::from_millis(200);
 /// Bytes that each probe writes and syncs: about what a node's log syncs for one order.
 pub const MACHINE_SYNC_BYTES: usize = 4096;
 /// The longest that the tool's probe of the disk may take. On a slower machine, a missed objective
 /// is not blamed on the cluster. A write waits for two syncs, the leader's and a follower's, and
 /// scenarios allow the write 500 ms. The value equals `SEND_LAG_MAX`.
-pub const MACHINE_SYNC_MAX: Duration = Duration::from_millis(200);
+pub(crate) const MACHINE_SYNC_MAX: Duration = Duration::from_millis(200);
 
 /// If Prometheus does not respond for longer than this, the tool may have missed an alert. The
 /// value is the usual interval at which rules are evaluated.

@@ -28,7 +28,7 @@ impl fmt::Display for Narrowed {
 
 /// Empty unless the run was a live drill.
 #[must_use]
-pub fn narrowed(evidence: &Evidence, findings: &[Finding]) -> Vec<Narrowed> {
+pub(crate) fn narrowed(evidence: &Evidence, findings: &[Finding]) -> Vec<Narrowed> {
     use Invariant::{
         DiskFaults, EarlierRuns, Expiry, Notifications, RaftSafety, RealLedger, ReplicasAgree,
         UnknownsResolve, WatchStream,
@@ -96,7 +96,7 @@ pub fn narrowed(evidence: &Evidence, findings: &[Finding]) -> Vec<Narrowed> {
 
 /// V26. `None` unless the run was a live drill.
 #[must_use]
-pub fn real_totals_move_as_they_may(evidence: &Evidence) -> Option<Finding> {
+pub(crate) fn real_totals_move_as_they_may(evidence: &Evidence) -> Option<Finding> {
     evidence.facts.live?;
     let mut finding = Finding::of(Invariant::RealLedger);
     let mut samples: Vec<&RealTotals> = evidence.real_totals.iter().collect();
@@ -223,7 +223,7 @@ fn counts(totals: &LedgerTotals) -> [(&'static str, u128, Step); 13] {
 
 /// V27. `None` unless the run was a live drill of a cluster that was drilled before.
 #[must_use]
-pub fn earlier_requests_are_replayed(evidence: &Evidence) -> Option<Finding> {
+pub(crate) fn earlier_requests_are_replayed(evidence: &Evidence) -> Option<Finding> {
     evidence.facts.live?;
     let mut finding = Finding::of(Invariant::EarlierRuns);
     let Some(runs) = &evidence.earlier_runs else {

@@ -73,7 +73,7 @@ pub use member_commands::MemberCommands;
 pub use node::{Clock, Node, NodeUnavailable};
 pub use origin::Nodes;
 pub use process_state::{Exit, UnexpectedExit};
-pub use program::{Binaries, DRILL_CONTROLS, PLANTED_BUG_VARIABLE, find_node_binary, node_version};
+pub use program::{Binaries, DRILL_CONTROLS, find_node_binary, node_version};
 pub(crate) use restore::Spare;
 pub use restore::{RestoreSource, RestoreTerms, Restored, Storage, archived_through};
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// Time for one run of `stampede reconcile`, which lists every payment.
-pub const RECONCILE_DEADLINE: Duration = Duration::from_secs(120);
+pub(crate) const RECONCILE_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Timeout of a status call. The call fails at once for a dead node, and hangs for a paused one.
 pub const STATUS_DEADLINE: Duration = Duration::from_millis(150);
@@ -12,45 +12,45 @@ pub const STATUS_DEADLINE: Duration = Duration::from_millis(150);
 pub const CONTROL_DEADLINE: Duration = Duration::from_secs(2);
 
 /// Time for one `stampede cert` command, which syncs a few small files.
-pub const CERT_COMMAND_DEADLINE: Duration = Duration::from_secs(30);
+pub(crate) const CERT_COMMAND_DEADLINE: Duration = Duration::from_secs(30);
 /// Size of a node's own disk, which is a sparse file. The longest drill writes a few hundred
 /// megabytes.
-pub const DISK_BYTES: u64 = 2 << 30;
+pub(crate) const DISK_BYTES: u64 = 2 << 30;
 /// The minimum free space that a node needs to accept new orders, as the value of
 /// `node.disk_floor`. It is far more than a drill writes while the disk is low on space.
-pub const DISK_FLOOR: &str = "256MiB";
+pub(crate) const DISK_FLOOR: &str = "256MiB";
 /// Time for a new member to catch up, from a snapshot and the entries after it.
 pub const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(30);
 /// Timeout of a membership command. The command waits for the new member to catch up, and each of
 /// its calls takes at most ten seconds.
-pub const MEMBER_COMMAND_DEADLINE: Duration = Duration::from_secs(60);
+pub(crate) const MEMBER_COMMAND_DEADLINE: Duration = Duration::from_secs(60);
 /// After a kill command, a node counts as down once it has missed this many polls in a row. A
 /// single missed poll could be just a late response.
-pub const MISSED_POLLS_UNTIL_DOWN: u32 = 3;
+pub(crate) const MISSED_POLLS_UNTIL_DOWN: u32 = 3;
 /// Time for a started node to answer its first status call. Replaying a long log takes seconds.
 pub const READY_DEADLINE: Duration = Duration::from_secs(30);
 /// Time for a node of a live cluster to answer again after a fault. A new pod must be scheduled,
 /// and DNS caches the old pod's address for half a minute.
-pub const LIVE_RESTART_DEADLINE: Duration = Duration::from_secs(120);
+pub(crate) const LIVE_RESTART_DEADLINE: Duration = Duration::from_secs(120);
 /// Interval at which the guards poll the nodes.
 pub const GUARD_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Pause before a call that prepares or concludes a live drill is sent again.
-pub const LIVE_RETRY_PAUSE: Duration = Duration::from_millis(100);
+pub(crate) const LIVE_RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How many of a cluster's most recent drills a live drill chooses from when it retries earlier
 /// requests. The number covers more than a year of weekly drills.
-pub const EARLIER_RUNS_LISTED_MAX: usize = 64;
+pub(crate) const EARLIER_RUNS_LISTED_MAX: usize = 64;
 /// Payments of an earlier drill that are retried, each with its order.
-pub const EARLIER_PAYMENTS_MAX: usize = 50;
+pub(crate) const EARLIER_PAYMENTS_MAX: usize = 50;
 
 /// Timeout of a command that backs up, restores or forms a cluster.
-pub const RESTORE_COMMAND_DEADLINE: Duration = Duration::from_secs(120);
+pub(crate) const RESTORE_COMMAND_DEADLINE: Duration = Duration::from_secs(120);
 
 /// A node that is this many entries behind is not healthy. The alert on lag has the same bound.
-pub const HEALTHY_LAG_ENTRIES_MAX: u64 = 5_000;
+pub(crate) const HEALTHY_LAG_ENTRIES_MAX: u64 = 5_000;
 /// Time for a live cluster to become healthy before a run: an election, and a round of the nodes'
 /// probes of each other.
-pub const HEALTH_WAIT: Duration = Duration::from_secs(10);
+pub(crate) const HEALTH_WAIT: Duration = Duration::from_secs(10);
 
 /// Time from the last renewal of a lease to its expiry. It is longer than an election and several
 /// failed renewals. The value must not change, because clusters store it in the lease's series.

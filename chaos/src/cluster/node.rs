@@ -124,7 +124,7 @@ impl Node {
         }
     }
 
-    pub fn commands(&self) -> Option<&Commands> {
+    pub(crate) fn commands(&self) -> Option<&Commands> {
         if let Control::Commands(commands) = &self.control { Some(commands) } else { None }
     }
 

@@ -12,7 +12,7 @@ use tokio::process::Command;
 use crate::previous::PREVIOUS_LEVEL;
 
 /// The environment variable that selects a planted bug, in a build with `planted-bugs`.
-pub const PLANTED_BUG_VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
+pub(crate) const PLANTED_BUG_VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 
 /// The binaries with which nodes are started.
 #[derive(Debug, Clone)]

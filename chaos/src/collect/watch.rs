@@ -112,7 +112,7 @@ async fn in_turn<T>(
 ///
 /// # Errors
 /// The history can no longer be written.
-pub fn record_status(
+pub(crate) fn record_status(
     node: u16,
     status: &GetStatusResponse,
     recorder: &Recorder,

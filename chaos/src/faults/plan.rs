@@ -255,7 +255,7 @@ impl PlannedFault {
     }
 
     #[must_use]
-    pub fn lasts(&self) -> Duration {
+    pub(crate) fn lasts(&self) -> Duration {
         Duration::from_millis(self.lasts_ms)
     }
 

@@ -8,7 +8,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod accounts;
-pub mod active_faults;
+mod active_faults;
 pub mod balancer;
 mod books;
 pub mod cluster;
@@ -22,14 +22,14 @@ mod live;
 pub mod observed;
 pub mod payments;
 pub mod reader;
-pub mod record;
+mod record;
 pub mod refunds;
 mod release;
 pub mod restore;
 mod values;
 pub mod wire;
-pub mod write_times;
-pub mod writer;
+mod write_times;
+mod writer;
 
 pub use accounts::{
     DocumentCall, EventSeen, Query, Report, SalesSeen, SeriesSeen, StampSeen, StockSeen,

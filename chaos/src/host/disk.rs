@@ -25,8 +25,8 @@ use crate::undo::{Journal, Undo};
 use crate::watchdog::Watchdog;
 use crate::{limits, probe};
 
-pub use crate::ioctl::thaw;
-pub use crate::undo::mount::unmount;
+pub(crate) use crate::ioctl::thaw;
+pub(crate) use crate::undo::mount::unmount;
 
 pub struct Disk {
     image: PathBuf,

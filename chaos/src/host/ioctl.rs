@@ -40,7 +40,7 @@ pub(crate) fn freeze(at: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// `at` is not a mount point, or the ioctl fails.
-pub fn thaw(at: &Path) -> io::Result<()> {
+pub(crate) fn thaw(at: &Path) -> io::Result<()> {
     let mount = File::open(at)?;
     let mut level = 0;
     // SAFETY: the descriptor is open, and the kernel takes a pointer to an integer.

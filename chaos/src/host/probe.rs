@@ -13,7 +13,7 @@ use crate::watchdog::Watchdog;
 ///
 /// # Errors
 /// The probe failed, or left something behind.
-pub fn within(
+pub(crate) fn within(
     runs: &Path,
     tool: &Path,
     probe: impl FnOnce(&Path, &Journal, &Watchdog) -> anyhow::Result<()>,

@@ -78,14 +78,14 @@ impl Watchdog {
     ///
     /// # Errors
     /// The watchdog has exited or cannot guard the mount, so it must not be frozen.
-    pub fn will_freeze(&self, at: &Path, at_most: Duration) -> io::Result<()> {
+    pub(crate) fn will_freeze(&self, at: &Path, at_most: Duration) -> io::Result<()> {
         let at_most_ms = u64::try_from(at_most.as_millis()).unwrap_or(u64::MAX);
         self.request(&Request::WillFreeze { at: at.to_owned(), at_most_ms })
     }
 
     /// # Errors
     /// The watchdog is gone.
-    pub fn thawed(&self, at: &Path) -> io::Result<()> {
+    pub(crate) fn thawed(&self, at: &Path) -> io::Result<()> {
         self.request(&Request::Thawed { at: at.to_owned() })
     }
 

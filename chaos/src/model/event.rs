@@ -78,7 +78,7 @@ pub fn events_of(request: &Request, reply: &Reply) -> impl Iterator<Item = Event
 
 /// The command's own event. `None` for a refusal and for a replay: nothing happened.
 #[must_use]
-pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
+pub(crate) fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
     if reply.replayed || !reply.answer.has_effect() {
         return None;
     }
@@ -267,7 +267,7 @@ pub fn restore_event(command: &LoggedCommand, reply: &Reply) -> Option<Event> {
 }
 
 #[must_use]
-pub fn expired(order: OrderId) -> Event {
+pub(crate) fn expired(order: OrderId) -> Event {
     Event::OrderExpired(ended(order))
 }
 

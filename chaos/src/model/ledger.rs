@@ -40,7 +40,7 @@ pub struct Series {
 impl Series {
     /// How many numbers were ever issued.
     #[must_use]
-    pub fn given_out(&self) -> u64 {
+    pub(crate) fn given_out(&self) -> u64 {
         self.issued + self.voided
     }
 

@@ -30,7 +30,7 @@ pub mod serial_code;
 pub use books::{Books, day_in_jakarta};
 pub use documents::DocumentCommand;
 pub use event::command_events;
-pub use event::{event_of, events_of, expired, restore_event};
+pub use event::{events_of, restore_event};
 pub use ledger::quotas::{
     ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, is_quota_refusal, portal_of,
 };

@@ -46,7 +46,8 @@ use tokio::task::JoinSet;
 pub use dialer::Dialer;
 pub use dialer::External;
 pub use firewall::Firewall;
-pub use link_state::{Impairment, LinkEffect, LinkMatrix, LinkState};
+pub(crate) use link_state::LinkMatrix;
+pub use link_state::{Impairment, LinkEffect, LinkState};
 pub use namespace::Namespace;
 pub use tls::{Configs, Connector, Identity, Renewal, Role, client_config, crypto_provider};
 

@@ -62,7 +62,7 @@ const EFFECT_COUNT: usize = 7;
 
 /// States and counters of all links. Clones are cheap and share them.
 #[derive(Clone)]
-pub struct LinkMatrix {
+pub(crate) struct LinkMatrix {
     states: Arc<watch::Sender<BTreeMap<Direction, LinkState>>>,
     /// Counts since the direction was last set, in the order of [`LinkEffect`].
     hits: Arc<BTreeMap<Direction, [AtomicU64; EFFECT_COUNT]>>,

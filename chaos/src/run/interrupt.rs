@@ -77,7 +77,7 @@ impl Interrupt {
 
     /// Whether a signal has arrived, or arrives within `deadline`.
     #[must_use]
-    pub fn comes_within(&self, deadline: Duration) -> bool {
+    pub(crate) fn comes_within(&self, deadline: Duration) -> bool {
         matches!(self.unless(move || thread::sleep(deadline)), Ok(None))
     }
 
@@ -85,7 +85,7 @@ impl Interrupt {
     ///
     /// # Errors
     /// The work panicked, or no thread could be started for it.
-    pub fn unless<T: Send + 'static>(
+    pub(crate) fn unless<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> anyhow::Result<Option<T>> {

@@ -120,7 +120,7 @@ impl RunEnd {
 
     /// The leftovers of clean-up.
     #[must_use]
-    pub fn left_behind(&self) -> &[String] {
+    pub(crate) fn left_behind(&self) -> &[String] {
         match self {
             Self::Complete(aftermath) => &aftermath.left_behind,
             Self::LeftBehind(left) => left,

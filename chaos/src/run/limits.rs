@@ -3,27 +3,27 @@
 use std::time::Duration;
 
 /// Open files of a run with REST: the connections to `NODES_MAX` nodes, and the run's own files.
-pub const OPEN_FILES_WANTED: u64 = 10_000;
+pub(crate) const OPEN_FILES_WANTED: u64 = 10_000;
 
 /// Interval of the fsync probe on the machine's disk.
-pub const MACHINE_SYNC_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const MACHINE_SYNC_INTERVAL: Duration = Duration::from_millis(200);
 /// How long the tool waits for a signal after an error. The error may be the death of a child from
 /// a signal to the process group, which the tool itself has not handled yet.
-pub const INTERRUPT_WAIT: Duration = Duration::from_secs(2);
+pub(crate) const INTERRUPT_WAIT: Duration = Duration::from_secs(2);
 /// Time for buyers and notifications to finish, beyond the longest stay that the scenario allows.
-pub const FINISH_DEADLINE: Duration = Duration::from_secs(60);
+pub(crate) const FINISH_DEADLINE: Duration = Duration::from_secs(60);
 /// Time for all replicas to reach the same applied index in the drain phase.
-pub const CONVERGE_DEADLINE: Duration = Duration::from_secs(60);
+pub(crate) const CONVERGE_DEADLINE: Duration = Duration::from_secs(60);
 /// Interval at which the disk guard measures the run's folder.
-pub const GUARD_INTERVAL: Duration = Duration::from_secs(2);
+pub(crate) const GUARD_INTERVAL: Duration = Duration::from_secs(2);
 /// Concurrent scrapes of the tool's own metrics.
-pub const CONCURRENT_SCRAPES_MAX: usize = 8;
+pub(crate) const CONCURRENT_SCRAPES_MAX: usize = 8;
 /// Time for a scraper to send its request headers.
-pub const SCRAPE_DEADLINE: Duration = Duration::from_secs(10);
+pub(crate) const SCRAPE_DEADLINE: Duration = Duration::from_secs(10);
 
 /// Time from the end of the old cluster until the new cluster may start. The checker tells their
 /// responses apart by time, so all responses of the old cluster must be recorded by then.
-pub const RESTORE_QUIET: Duration = Duration::from_secs(1);
+pub(crate) const RESTORE_QUIET: Duration = Duration::from_secs(1);
 /// Sales that the third cluster of a disaster makes. They are enough to show where its serials
 /// begin.
 pub(crate) const SPARE_SALES: usize = 10;
@@ -38,12 +38,12 @@ pub(crate) const SPARE_ORDER_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) const SPARE_OPEN_ORDERS_MAX: u32 = 20;
 
 /// Deadline of a call to Prometheus or a Pushgateway.
-pub const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
+pub(crate) const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
 /// The largest accepted response from Prometheus or a Pushgateway. The rules of a large Prometheus
 /// take a few megabytes.
-pub const MONITORING_BYTES_MAX: usize = 64 << 20;
+pub(crate) const MONITORING_BYTES_MAX: usize = 64 << 20;
 /// How often Prometheus is asked for its alerts.
-pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A fault that waits this long for an earlier one is noted as late. Shorter waits are common,
 /// because a node takes time to start.

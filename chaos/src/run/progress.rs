@@ -54,12 +54,12 @@ impl Progress {
     }
 
     #[must_use]
-    pub fn phase(&self) -> &'static str {
+    pub(crate) fn phase(&self) -> &'static str {
         *self.phase.lock()
     }
 
     /// Suppresses or resumes the lines.
-    pub fn is_on_screen(&self, is: bool) {
+    pub(crate) fn is_on_screen(&self, is: bool) {
         self.is_on_screen.store(is, Ordering::Relaxed);
     }
 

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::units::Share;
 
 /// Hours since 20 August 00:00 WIB, and the running total of applicants by then.
-pub const CASN2024_TOTALS: [(f64, f64); 4] = [
+pub(crate) const CASN2024_TOTALS: [(f64, f64); 4] = [
     (0.0, 0.0),
     (16.0 * 24.0 + 8.0, 2_922_336.0),
     (17.0 * 24.0 + 20.0, 3_279_427.0),
@@ -53,7 +53,7 @@ const SURGE_MEAN: f64 = SURGE_RAMP_START
 impl Arrivals {
     /// The share of all arrivals that have come when `elapsed` (0 to 1) of the time has passed.
     #[must_use]
-    pub fn share_by(self, elapsed: f64) -> f64 {
+    pub(crate) fn share_by(self, elapsed: f64) -> f64 {
         let elapsed = elapsed.clamp(0.0, 1.0);
         match self {
             Self::Steady => elapsed,
@@ -75,7 +75,7 @@ impl Arrivals {
 
 /// Applicants by `hour` after 20 August 00:00 WIB.
 #[must_use]
-pub fn applicants_by(hour: f64) -> f64 {
+pub(crate) fn applicants_by(hour: f64) -> f64 {
     let segment = CASN2024_TOTALS.windows(2).find(|pair| hour <= pair[1].0);
     match segment {
         Some(pair) => {
@@ -98,7 +98,7 @@ fn activity_by(hour: f64) -> f64 {
 
 /// The mean rate of a surge that peaks at `highest` arrivals a second.
 #[must_use]
-pub fn mean_of_surge(highest: u32) -> u32 {
+pub(crate) fn mean_of_surge(highest: u32) -> u32 {
     round_down((f64::from(highest) * SURGE_MEAN / SURGE_PEAK).round())
 }
 

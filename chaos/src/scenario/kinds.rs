@@ -358,7 +358,7 @@ impl FaultKind {
     /// A bridge and a ring do not, because they also cut links between those nodes. `GiveUpMember`
     /// and the operator mistakes do not either, because healing them needs all the other nodes.
     #[must_use]
-    pub const fn leaves_majority_alone(self) -> bool {
+    pub(crate) const fn leaves_majority_alone(self) -> bool {
         !matches!(self, Self::Bridge | Self::MajoritiesRing | Self::GiveUpMember)
             && self.mistake().is_none()
     }

@@ -30,7 +30,7 @@ mod network;
 mod parameters;
 mod refunds;
 mod traffic;
-pub mod units;
+mod units;
 mod when;
 
 use std::collections::BTreeSet;

@@ -9,13 +9,13 @@ pub const NODES_MAX: u16 = 7;
 /// Length of a scenario's name, which becomes part of a folder name.
 pub const NAME_CHARS_MAX: usize = 40;
 /// Length of one phase. A longer drill belongs on dedicated machines.
-pub const PHASE_MAX: Duration = Duration::from_secs(60 * 60);
+pub(crate) const PHASE_MAX: Duration = Duration::from_secs(60 * 60);
 /// Length of a whole run.
-pub const WALL_TIME_MAX: Duration = Duration::from_secs(4 * 60 * 60);
+pub(crate) const WALL_TIME_MAX: Duration = Duration::from_secs(4 * 60 * 60);
 /// Arrival rate of the open-loop schedule.
-pub const ORDERS_PER_S_MAX: u32 = 100_000;
+pub(crate) const ORDERS_PER_S_MAX: u32 = 100_000;
 /// Size of a surge, as a multiple of the cluster's capacity.
-pub const SURGE_FACTOR_MAX: u32 = 10;
+pub(crate) const SURGE_FACTOR_MAX: u32 = 10;
 /// Length of a surge's ramp, and of its peak. At any rate, its buyers then fit `Surge::BUYERS`.
 pub(crate) const SURGE_PART_MAX: Duration = Duration::from_secs(2 * 60);
 /// Length of the capacity probe.
@@ -24,29 +24,29 @@ pub const CAPACITY_PROBE_LENGTH: Duration = Duration::from_secs(10);
 pub const CAPACITY_PROBE_WARM_UP: Duration = Duration::from_secs(2);
 /// Set by the protocol.
 pub const STAMPS_PER_ORDER_MAX: u32 = 10_000;
-pub const ACCOUNTS_MAX: u32 = 10_000_000;
+pub(crate) const ACCOUNTS_MAX: u32 = 10_000_000;
 /// Set by the protocol: 31 days.
 pub const PAYMENT_WINDOW_MAX: Duration = Duration::from_secs(31 * 24 * 60 * 60);
 /// Set by the protocol: 366 days.
-pub const VOID_WINDOW_MAX: Duration = Duration::from_secs(366 * 24 * 60 * 60);
+pub(crate) const VOID_WINDOW_MAX: Duration = Duration::from_secs(366 * 24 * 60 * 60);
 /// Any pause, delay or deadline in a scenario.
 pub const DELAY_MAX: Duration = Duration::from_secs(10 * 60);
 /// A late payment arrives within this time after its order expired.
 pub const LATE_PAYMENT_MAX: Duration = Duration::from_secs(1);
-pub const SERIES_MAX: usize = 16;
+pub(crate) const SERIES_MAX: usize = 16;
 /// Stamps in one series, far more than a drill can sell.
-pub const SERIES_STAMPS_MAX: u64 = 1_000_000_000;
+pub(crate) const SERIES_STAMPS_MAX: u64 = 1_000_000_000;
 /// Attempts of one request.
 pub const ATTEMPTS_MAX: u32 = 10_000;
 /// Concurrent buyers. Each costs a task and a few hundred bytes.
-pub const BUYERS_IN_FLIGHT_MAX: u32 = 1_000_000;
+pub(crate) const BUYERS_IN_FLIGHT_MAX: u32 = 1_000_000;
 /// Concurrent calls on one connection. It equals a node's limit, so no call queues in HTTP/2.
 pub const CONNECTION_CALLS_MAX: u32 = 1_024;
 /// Faults of one kind.
-pub const FAULTS_MAX: u32 = 10_000;
+pub(crate) const FAULTS_MAX: u32 = 10_000;
 
 /// Number of times that a condition may fire its faults.
-pub const WHEN_TIMES_MAX: u32 = 1_000;
+pub(crate) const WHEN_TIMES_MAX: u32 = 1_000;
 /// Length of a fault that may overlap another. The other fault may have to wait for a node that
 /// this fault still affects. The limit is therefore below the timeouts of such waits
 /// (`DISK_FAILURE_EXIT_TIMEOUT`, `STOP_DEADLINE`, `READY_DEADLINE`).
@@ -58,7 +58,7 @@ pub const CLOCK_SLACK_MS: u64 = 1_000;
 
 /// A run is required to have a double payment only if at least this many are expected on average.
 /// The chance of having none is then below one in a hundred million.
-pub const DOUBLE_PAYMENTS_EXPECTED_MIN: u64 = 20;
+pub(crate) const DOUBLE_PAYMENTS_EXPECTED_MIN: u64 = 20;
 /// The fees that the provider adds. Without Midtrans' status API, a node accepts no fee above
 /// [`FEE_IDR_MAX`].
 pub const FEES_IDR: [i64; 3] = [1_500, 4_440, FEE_IDR_MAX];
@@ -69,38 +69,38 @@ pub const EXPORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Delay that can be added to a link. A cluster cannot work with more than its longest election
 /// timeout.
-pub const LINK_DELAY_MAX: Duration = Duration::from_secs(1);
+pub(crate) const LINK_DELAY_MAX: Duration = Duration::from_secs(1);
 /// Offset that can be applied to a clock.
-pub const CLOCK_OFFSET_MAX: Duration = Duration::from_secs(24 * 60 * 60);
+pub(crate) const CLOCK_OFFSET_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 /// Share of a link's packets that any one impairment may affect. Above it TCP makes no progress,
 /// which is a partition.
-pub const PACKETS_AFFECTED_MAX: Share = Share::from_percent(50);
+pub(crate) const PACKETS_AFFECTED_MAX: Share = Share::from_percent(50);
 /// Range of a link's bandwidth limit. Below it an election exceeds its timeout; above it the limit
 /// has no effect.
-pub const LINK_BYTES_PER_S_MIN: u64 = 16 << 10;
-pub const LINK_BYTES_PER_S_MAX: u64 = 1 << 30;
+pub(crate) const LINK_BYTES_PER_S_MIN: u64 = 16 << 10;
+pub(crate) const LINK_BYTES_PER_S_MAX: u64 = 1 << 30;
 /// Smallest CPU limit, as a share of one core. Any less is equivalent to a pause.
-pub const CPU_SHARE_MIN: Share = Share::from_percent(1);
+pub(crate) const CPU_SHARE_MIN: Share = Share::from_percent(1);
 /// Range of a node's memory limit. The kernel's overhead for a process already exceeds the minimum,
 /// and a limit above the maximum has no effect.
-pub const MEMORY_BYTES_MIN: u64 = 1 << 20;
-pub const MEMORY_BYTES_MAX: u64 = 1 << 40;
+pub(crate) const MEMORY_BYTES_MIN: u64 = 1 << 20;
+pub(crate) const MEMORY_BYTES_MAX: u64 = 1 << 40;
 /// Spare file descriptors that a limit may leave a node. With more spare descriptors, the fault
 /// would end before clients had used them up.
-pub const DESCRIPTORS_SPARE_MAX: u32 = 256;
+pub(crate) const DESCRIPTORS_SPARE_MAX: u32 = 256;
 
 /// Orders with which a scenario can fill the ledger.
-pub const PREFILL_ORDERS_MAX: u32 = 10_000_000;
+pub(crate) const PREFILL_ORDERS_MAX: u32 = 10_000_000;
 
 /// Orders of a bulk load. The checker keeps a few hundred bytes of each in memory.
-pub const BULK_ORDERS_MAX: u32 = 20_000_000;
+pub(crate) const BULK_ORDERS_MAX: u32 = 20_000_000;
 /// Stampings of one order in a bulk load. They are concurrent, and the cost of the search for a
 /// linearization grows exponentially with their number.
 pub(crate) const BULK_STAMPINGS_PER_ORDER_MAX: u32 = 4;
 /// Set by the protocol.
-pub const BATCH_COMMANDS_MAX: u32 = 1_000;
+pub(crate) const BATCH_COMMANDS_MAX: u32 = 1_000;
 /// Concurrent batches of a bulk load. A node sheds batches once ten full ones are queued.
-pub const BULK_SENDERS_MAX: u32 = 10;
+pub(crate) const BULK_SENDERS_MAX: u32 = 10;
 
 /// Refunds of a run. The provider keeps each charge in memory.
 pub(crate) const REFUNDS_MAX: u32 = 1_000_000;

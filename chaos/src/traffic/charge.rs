@@ -208,19 +208,19 @@ impl Charge {
     }
 
     #[must_use]
-    pub fn notice(&self) -> Request {
+    pub(crate) fn notice(&self) -> Request {
         self.report(self.payment.clone(), self.amount_idr)
     }
 
     /// The forged notification that tries to obtain this order's stamps.
     #[must_use]
-    pub fn forged_notice(&self) -> Option<Request> {
+    pub(crate) fn forged_notice(&self) -> Option<Request> {
         Some(self.report(self.forgery.clone()?, self.amount_idr))
     }
 
     /// A conflicting notification, which names the same payment with a different amount.
     #[must_use]
-    pub fn notice_with_other_body(&self) -> Request {
+    pub(crate) fn notice_with_other_body(&self) -> Request {
         self.report(self.payment.clone(), self.amount_idr + WRONG_BY_IDR)
     }
 }

@@ -39,7 +39,7 @@ impl Default for Gauges {
 }
 
 impl Gauges {
-    pub fn order_placed(&self, latency_ns: u64) {
+    pub(crate) fn order_placed(&self, latency_ns: u64) {
         self.placed.fetch_add(1, Ordering::Relaxed);
         self.latency_us.lock().saturating_record(latency_ns / 1_000);
     }

@@ -4,50 +4,50 @@ use std::time::Duration;
 
 /// Concurrent buyers of the capacity probe before a surge. At 2,000 orders a second each order
 /// takes half a second. Many more would overload the cluster and measure too low a capacity.
-pub const SURGE_PROBE_BUYERS: u32 = 1_000;
+pub(crate) const SURGE_PROBE_BUYERS: u32 = 1_000;
 /// Concurrent buyers of a capacity probe without think time: enough to saturate a fast cluster, and
 /// few enough that a cluster at 300 orders a second still answers each call within a typical
 /// deadline.
-pub const CAPACITY_PROBE_BUYERS: u32 = 200;
+pub(crate) const CAPACITY_PROBE_BUYERS: u32 = 200;
 /// Concurrent buyers of a surge, in seconds of arrivals at its peak. Further buyers stay away, so
 /// that a machine that has become busy since the capacity probe can still clear the backlog.
 pub(crate) const SURGE_BACKLOG_S_MAX: u32 = 2;
 
 /// Interval at which the refund clerk lists the refunds due.
-pub const REFUND_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const REFUND_INTERVAL: Duration = Duration::from_millis(500);
 /// Refunds per page. It is small so that a run reads many pages.
-pub const REFUND_PAGE: u32 = 50;
+pub(crate) const REFUND_PAGE: u32 = 50;
 /// Refunds that the clerk settles concurrently.
-pub const SETTLEMENTS_IN_FLIGHT_MAX: usize = 16;
+pub(crate) const SETTLEMENTS_IN_FLIGHT_MAX: usize = 16;
 
 /// Tick of the arrival schedule. Arrivals within one tick start together, and each keeps its
 /// intended time.
-pub const ARRIVAL_TICK: Duration = Duration::from_millis(2);
+pub(crate) const ARRIVAL_TICK: Duration = Duration::from_millis(2);
 /// A run gets overtime only if the heal is more than this late, because every heal is slightly
 /// late.
 pub(crate) const OVERTIME_MIN: Duration = Duration::from_secs(1);
 
 /// Records per page, and pages per list, that the auditor reads.
-pub const AUDIT_PAGE_MAX: u32 = 100;
-pub const AUDIT_PAGES_MAX: u32 = 20;
+pub(crate) const AUDIT_PAGE_MAX: u32 = 100;
+pub(crate) const AUDIT_PAGES_MAX: u32 = 20;
 
 /// Orders that are placed after the heal.
-pub const FRESH_ORDERS: u32 = 20;
+pub(crate) const FRESH_ORDERS: u32 = 20;
 /// Set by the protocol: a node's default deadline for a call, and the longest that it allows.
-pub const SERVER_DEADLINE: Duration = Duration::from_secs(5);
-pub const SERVER_DEADLINE_MAX: Duration = Duration::from_secs(60);
+pub(crate) const SERVER_DEADLINE: Duration = Duration::from_secs(5);
+pub(crate) const SERVER_DEADLINE_MAX: Duration = Duration::from_secs(60);
 /// Concurrent lookups of unknown outcomes.
-pub const LOOKUPS_IN_FLIGHT_MAX: usize = 64;
+pub(crate) const LOOKUPS_IN_FLIGHT_MAX: usize = 64;
 /// Delay after a failure to accept a scraper's connection.
 pub const SCRAPE_ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Concurrent buyers of the prefill, as in the capacity probe.
-pub const PREFILL_BUYERS: usize = 200;
+pub(crate) const PREFILL_BUYERS: usize = 200;
 /// Interval at which a prefilled order and its payment are sent again.
-pub const PREFILL_RETRY_INTERVAL: Duration = Duration::from_millis(50);
+pub(crate) const PREFILL_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Lost sales whose serials are verified after a restore.
-pub const LOST_ISSUES_VERIFIED_MAX: usize = 20;
+pub(crate) const LOST_ISSUES_VERIFIED_MAX: usize = 20;
 /// Lost orders that the portals bring up to date concurrently. More would slow down the buyers.
 pub(crate) const LOST_ORDERS_IN_FLIGHT_MAX: usize = 16;
 /// Time for the leader to apply the payments that reached a restored cluster before their orders

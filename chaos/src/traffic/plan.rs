@@ -78,7 +78,7 @@ pub enum Ending {
 /// Draws a buyer's plan. `intended_ms` is the Unix time of the arrival, which becomes part of the
 /// order id.
 #[must_use]
-pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> Buyer {
+pub(crate) fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> Buyer {
     let traffic = &scenario.traffic;
     let shares = &traffic.shares;
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -213,12 +213,12 @@ fn ending(scenario: &Scenario, rng: &mut ChaCha8Rng) -> Ending {
 impl Buyer {
     /// Whether the buyer needs its serials after the issue.
     #[must_use]
-    pub fn wants_serials(&self) -> bool {
+    pub(crate) fn wants_serials(&self) -> bool {
         self.verifies_serial || self.after_issue != AfterIssue::Keeps
     }
 
     #[must_use]
-    pub fn place(&self) -> Request {
+    pub(crate) fn place(&self) -> Request {
         Request::PlaceOrder {
             order: self.order,
             account: self.account.clone(),
@@ -229,7 +229,7 @@ impl Buyer {
 
     /// A conflicting order, which has the same id and a different quantity.
     #[must_use]
-    pub fn place_with_other_body(&self) -> Request {
+    pub(crate) fn place_with_other_body(&self) -> Request {
         let quantity = if self.quantity < STAMPS_PER_ORDER_MAX {
             self.quantity + 1
         } else {

@@ -74,7 +74,7 @@ impl Default for Provider {
 }
 
 impl Provider {
-    pub fn for_scenario(scenario: &Scenario) -> Self {
+    pub(crate) fn for_scenario(scenario: &Scenario) -> Self {
         Self {
             statement: Statement::new(
                 scenario.traffic.loses_notices() || scenario.disaster.is_some(),
@@ -95,7 +95,11 @@ impl Provider {
 
     /// Takes the money now, and notifies later. The receiver resolves when the first delivery has
     /// its final response, or is lost.
-    pub fn charge(&self, workload: &Arc<Workload>, charge: Charge) -> oneshot::Receiver<Outcome> {
+    pub(crate) fn charge(
+        &self,
+        workload: &Arc<Workload>,
+        charge: Charge,
+    ) -> oneshot::Receiver<Outcome> {
         self.charge_counting(workload, charge, Arc::default())
     }
 
@@ -157,7 +161,7 @@ impl Provider {
     }
 
     /// Waits until no notification is outstanding.
-    pub async fn wait_delivered(&self) {
+    pub(crate) async fn wait_delivered(&self) {
         self.deliveries.wait_empty().await;
     }
 

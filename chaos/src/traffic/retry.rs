@@ -23,7 +23,7 @@ const LONG_BACKOFF: Duration = Duration::from_millis(500);
 
 /// A request, and how to send it.
 #[derive(Debug, Clone)]
-pub struct RetryableCall {
+pub(crate) struct RetryableCall {
     pub session: u32,
     /// Latency counts from here, over all attempts.
     pub intended_ns: u64,
@@ -39,7 +39,7 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_known(
+    pub(crate) async fn until_known(
         &self,
         retryable: RetryableCall,
     ) -> Result<Option<Outcome>, HistoryClosed> {
@@ -74,7 +74,7 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_known_there(
+    pub(crate) async fn until_known_there(
         &self,
         retryable: RetryableCall,
         within: Duration,

@@ -8,7 +8,7 @@ use stampede_storage::{CommandBatch, codec, proto as wire};
 /// A message that no correct node could have sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{what}: {cause}")]
-pub struct WireError {
+pub(crate) struct WireError {
     what: &'static str,
     cause: String,
 }

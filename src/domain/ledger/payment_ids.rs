@@ -105,7 +105,7 @@ pub fn is_spelling_of(name: &PaymentName, id: &PaymentId) -> bool {
 ///
 /// # Errors
 /// The view could not be read.
-pub fn recorded_as<V: LedgerView>(
+pub(crate) fn recorded_as<V: LedgerView>(
     view: &V,
     name: &PaymentName,
 ) -> Result<Option<Payment>, V::Error> {

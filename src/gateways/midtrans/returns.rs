@@ -222,7 +222,7 @@ impl Returned {
     }
 
     /// Returns the returned money as one reversal, which is named by the running total.
-    pub fn as_reversal(&self, payment: Option<PaymentName>) -> ReportedReversal {
+    pub(crate) fn as_reversal(&self, payment: Option<PaymentName>) -> ReportedReversal {
         let amount = self.total.map_or(ReversedAmount::Whole, ReversedAmount::Total);
         let reference = total_reference(self.kind, self.total);
         ReportedReversal {

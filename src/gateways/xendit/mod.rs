@@ -41,7 +41,7 @@ use super::{
     constant_time_eq, malformed,
 };
 
-pub const TOKEN_HEADER: &str = "x-callback-token";
+pub(crate) const TOKEN_HEADER: &str = "x-callback-token";
 /// The reference of the reversal that a void makes. A void has no id of its own.
 pub(crate) const VOID_REFERENCE: &str = "void";
 

@@ -76,7 +76,7 @@ impl Sources {
 
 /// The source that set a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Origin {
+pub(crate) enum Origin {
     Default,
     File(PathBuf),
     Environment(String),

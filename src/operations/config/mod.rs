@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 pub(crate) use gateways::GatewayApi;
-pub use layers::{Origin, Sources};
+pub use layers::Sources;
 pub use print::{effective, reference};
 pub use profile::{Profile, Timing};
 pub use removed::removed_variables;
@@ -31,7 +31,8 @@ pub use schema::{
 };
 pub use security::Roles;
 pub use size::Size;
-pub use value::{LogFormat, LogLevel, MemberAddresses, https_url};
+pub(crate) use value::MemberAddresses;
+pub use value::{LogFormat, LogLevel, https_url};
 
 /// All problems found in a configuration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

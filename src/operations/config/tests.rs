@@ -162,7 +162,7 @@ fn section_of_a_removed_key_may_be_empty_but_has_no_other_keys() {
 #[test]
 fn no_key_is_both_present_and_removed() {
     for key in schema::KEYS {
-        assert_eq!(removed::warning(key.name, Origin::Default), None);
+        assert_eq!(removed::warning(key.name, layers::Origin::Default), None);
     }
 }
 

@@ -54,7 +54,7 @@ impl Lifecycle {
     }
 
     /// A graceful shutdown has begun: new requests should go to other nodes.
-    pub fn stopping(&self) {
+    pub(crate) fn stopping(&self) {
         self.is_stopping.store(true, Relaxed);
     }
 
@@ -71,7 +71,7 @@ impl Lifecycle {
     }
 
     /// Returns true if the list has changed.
-    pub fn set_series_of_other_keys(&self, series: Vec<String>) -> bool {
+    pub(crate) fn set_series_of_other_keys(&self, series: Vec<String>) -> bool {
         let mut known = self.series_of_other_keys();
         let is_new = *known != series;
         *known = series;
@@ -79,7 +79,7 @@ impl Lifecycle {
     }
 
     /// Returns true if the list has changed.
-    pub fn set_missing_serial_keys(&self, keys: &str) -> bool {
+    pub(crate) fn set_missing_serial_keys(&self, keys: &str) -> bool {
         std::mem::replace(&mut *self.missing_serial_keys.lock(), keys.to_owned()) != keys
     }
 

@@ -37,7 +37,8 @@ use stampede_transport::peers::PeerMetrics;
 use stampede_transport::{CallMetrics, OnStorageError};
 
 pub use self::runtimes::Runtimes;
-pub use self::security::{Reloaded, SecurityStats};
+pub(crate) use self::security::Reloaded;
+pub use self::security::SecurityStats;
 use super::health::{Check, Lifecycle, readiness};
 use super::peer_watch::SharedFindings;
 use super::status_watcher::StatusWatcher;

@@ -9,7 +9,7 @@ use stampede_transport::security::{Denials, HttpsCertificate, Tls, Validity};
 
 /// Files that a node reloads together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reloaded {
+pub(crate) enum Reloaded {
     GatewaySecrets,
     NodeCertificates,
     WebhookCertificate,
@@ -19,7 +19,7 @@ impl Reloaded {
     const ALL: [Self; 3] = [Self::GatewaySecrets, Self::NodeCertificates, Self::WebhookCertificate];
 
     #[must_use]
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::GatewaySecrets => "gateway_secrets",
             Self::NodeCertificates => "node_certificates",
@@ -44,7 +44,7 @@ impl SecurityStats {
     }
 
     #[must_use]
-    pub const fn is_reload_failing(&self, files: Reloaded) -> &AtomicBool {
+    pub(crate) const fn is_reload_failing(&self, files: Reloaded) -> &AtomicBool {
         &self.failing[files as usize]
     }
 

@@ -29,7 +29,7 @@ const UNEXPECTED: &str =
     "see the node's log for details; restart the node, and report this as a bug";
 
 #[must_use]
-pub fn of_storage(error: &StorageError) -> Failure {
+pub(crate) fn of_storage(error: &StorageError) -> Failure {
     let (code, next) = match error {
         // RocksDB reports EMFILE and ENFILE only as text.
         StorageError::Io { cause, .. } if cause.contains("Too many open files") => {
@@ -68,7 +68,7 @@ pub(super) fn from_open_error(error: OpenError) -> Failure {
 }
 
 #[must_use]
-pub fn of_start(error: &StartError) -> Failure {
+pub(crate) fn of_start(error: &StartError) -> Failure {
     match error {
         StartError::Storage(error) => of_storage(error),
         StartError::Settings(problem) => Failure::new(

@@ -88,7 +88,7 @@ fn watch_stdin() -> oneshot::Receiver<()> {
 }
 
 /// The operations that a leadership transfer needs from a node.
-pub trait LeadershipTransfer: Sync {
+pub(crate) trait LeadershipTransfer: Sync {
     fn status(&self) -> NodeStatus;
     /// Whether this leader is in contact with a majority. Without one, no node can take over.
     fn hears_a_majority(&self) -> bool;
@@ -104,7 +104,7 @@ pub trait LeadershipTransfer: Sync {
 /// `deadline` passes. Returns true if this node is not the leader.
 ///
 /// When all nodes stop at once, the last leader loses its majority and does not wait for one.
-pub async fn hand_over(node: &impl LeadershipTransfer, deadline: Instant) -> bool {
+pub(crate) async fn hand_over(node: &impl LeadershipTransfer, deadline: Instant) -> bool {
     loop {
         let status = node.status();
         if !status.leads() {

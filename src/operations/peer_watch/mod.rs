@@ -48,7 +48,7 @@ struct Peer {
     fault: Option<Fault>,
 }
 
-pub struct PeerWatch {
+pub(crate) struct PeerWatch {
     links: GrpcPeers,
     timing: Timing,
     log_times: Arc<LogLatencies>,
@@ -61,13 +61,13 @@ pub struct PeerWatch {
 
 impl PeerWatch {
     #[must_use]
-    pub fn new(links: GrpcPeers, timing: Timing, log_times: Arc<LogLatencies>) -> Self {
+    pub(crate) fn new(links: GrpcPeers, timing: Timing, log_times: Arc<LogLatencies>) -> Self {
         let (peers, sync_times, syncs) = Default::default();
         Self { links, timing, log_times, peers, sync_times, syncs, is_misfit: false }
     }
 
     /// Never completes.
-    pub async fn run(mut self, status: impl Fn() -> NodeStatus, findings: SharedFindings) {
+    pub(crate) async fn run(mut self, status: impl Fn() -> NodeStatus, findings: SharedFindings) {
         loop {
             let found = self.round(&status()).await;
             *findings.lock() = found;

@@ -24,7 +24,7 @@ use super::metrics::Metrics;
 use super::telemetry::LogControl;
 
 /// The state of a running node that the support service exposes.
-pub struct NodeInternals {
+pub(crate) struct NodeInternals {
     pub node: ClusterNode,
     pub log_store: RocksLog,
     pub data: Arc<DataDir>,

@@ -80,7 +80,7 @@ impl LogControl {
     }
 
     #[must_use]
-    pub fn recent(&self) -> &RecentLines {
+    pub(crate) fn recent(&self) -> &RecentLines {
         &self.inner.recent
     }
 

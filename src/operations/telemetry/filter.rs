@@ -39,7 +39,7 @@ pub struct LogFilter {
 
 impl LogFilter {
     #[must_use]
-    pub fn of_level(level: LogLevel) -> Self {
+    pub(crate) fn of_level(level: LogLevel) -> Self {
         let ours = match level {
             LogLevel::Error => LevelFilter::ERROR,
             LogLevel::Warn => LevelFilter::WARN,

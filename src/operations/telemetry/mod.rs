@@ -42,7 +42,7 @@ use self::notable::NotableEvents;
 pub(crate) use self::notable::notable_events;
 pub use self::panics::{last_panic, queue_panics};
 use self::queue::LineQueue;
-pub use self::recent::RecentLines;
+pub(crate) use self::recent::RecentLines;
 use super::config::{Log, LogFormat};
 use crate::limits::LOG_FLUSH_TIMEOUT;
 

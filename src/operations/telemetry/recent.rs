@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use crate::limits::{LOG_LINE_KEPT_BYTES_MAX, LOG_LINES_KEPT_BYTES};
 
 #[derive(Debug, Default)]
-pub struct RecentLines {
+pub(crate) struct RecentLines {
     kept: Mutex<Kept>,
 }
 
@@ -21,7 +21,7 @@ struct Kept {
 impl RecentLines {
     /// Appends a line, truncated if it is too long. Evicts the oldest lines when the buffer is
     /// full.
-    pub fn keep(&self, line: &[u8]) {
+    pub(crate) fn keep(&self, line: &[u8]) {
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let line: Box<[u8]> = line[..line.len().min(LOG_LINE_KEPT_BYTES_MAX)].into();
         let mut kept = self.kept.lock();
@@ -35,7 +35,7 @@ impl RecentLines {
 
     /// Oldest first, each with its line end.
     #[must_use]
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let kept = self.kept.lock();
         kept.lines.iter().map(|line| String::from_utf8_lossy(line).into_owned() + "\n").collect()
     }

@@ -114,7 +114,7 @@ impl AccessState {
     }
 
     /// The keys that are valid at `now` and will expire, with their expiries.
-    pub fn expiring_keys(
+    pub(crate) fn expiring_keys(
         &self,
         now: LedgerTime,
     ) -> impl Iterator<Item = (&KeyId, &ApiKey, LedgerTime)> {

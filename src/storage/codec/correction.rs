@@ -18,7 +18,7 @@ use crate::{StorageError, proto};
 const WHAT: &str = "correction";
 
 #[must_use]
-pub fn encode_correction(correction: &Correction) -> Vec<u8> {
+pub(crate) fn encode_correction(correction: &Correction) -> Vec<u8> {
     correction_to_proto(correction).encode_to_vec()
 }
 

@@ -61,7 +61,7 @@ pub fn entry_to_proto(position: LogPosition, body: &EntryBody) -> proto::LogEntr
 
 /// # Errors
 /// [`StorageError::Corrupt`] if a field is missing or the payload is not a valid command batch.
-pub fn entry_from_proto(entry: proto::LogEntry) -> Result<CommittedEntry, StorageError> {
+pub(crate) fn entry_from_proto(entry: proto::LogEntry) -> Result<CommittedEntry, StorageError> {
     let position = required("log entry", "position", entry.position)?;
     let body = match required("log entry", "payload", entry.payload)? {
         Payload::Blank(proto::Blank {}) => EntryBody::Blank,

@@ -49,18 +49,20 @@ pub use cluster::{
     command_from_proto as cluster_command_from_proto, command_to_proto as cluster_command_to_proto,
 };
 pub use command::{command_from_proto, command_to_proto};
-pub use correction::{decode_correction, encode_correction};
+pub use correction::decode_correction;
+pub(crate) use correction::encode_correction;
 pub(crate) use entry::{decode_commands, encode_commands};
-pub use entry::{decode_entry, entry_from_proto, entry_to_proto};
+pub use entry::{decode_entry, entry_to_proto};
 pub(crate) use payment::write_payment;
 pub use payment::{decode_payment, encode_payment};
 pub(crate) use portal::{
     decode_endpoint, decode_quota, encode_endpoint, encode_quota, write_quota,
 };
+pub(crate) use record::meta_from_proto;
 pub(crate) use record::write_order;
 pub use record::{
     decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series,
-    meta_from_proto, meta_to_proto,
+    meta_to_proto,
 };
 pub use refund::{decode_policy, decode_refund, encode_policy, encode_refund};
 pub use reply::{reply_from_proto, reply_to_proto};

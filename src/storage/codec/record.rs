@@ -248,7 +248,7 @@ pub fn meta_to_proto(meta: &LedgerMeta) -> proto::LedgerMeta {
 /// # Errors
 /// [`StorageError::Corrupt`] if the digest, the audit head or a field of a token has the wrong
 /// length.
-pub fn meta_from_proto(meta: proto::LedgerMeta) -> Result<LedgerMeta, StorageError> {
+pub(crate) fn meta_from_proto(meta: proto::LedgerMeta) -> Result<LedgerMeta, StorageError> {
     let digest = StateDigest::from_bytes(fixed_bytes("ledger meta", "digest", &meta.digest)?);
     let audit_head = AuditHash(fixed_bytes("ledger meta", "audit_head", &meta.audit_head)?);
     let cluster = super::cluster::record_from_proto(meta.cluster)?;

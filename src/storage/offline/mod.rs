@@ -16,5 +16,4 @@ pub use restored::{RestoredDir, is_restore_vote};
 pub use scratch::ScratchDir;
 pub use self_repair::{SelfRepair, Stores};
 pub use stopped::{Committed, LogCondition, StoppedNode};
-pub use verifier::failure::CHECK_STATE_DIR;
 pub use verifier::{Replayed, Verifier, VerifyError, violations_on_disk};

@@ -23,7 +23,7 @@ use tonic_types::{ErrorDetails, StatusExt};
 use crate::limits;
 
 /// The `domain` of `google.rpc.ErrorInfo`.
-pub const ERROR_DOMAIN: &str = "stampede";
+pub(crate) const ERROR_DOMAIN: &str = "stampede";
 /// The metadata key that repeats the reason, so that the request log can read it without decoding
 /// the error details.
 pub(crate) const REASON_KEY: &str = "stampede-reason";
@@ -375,7 +375,7 @@ impl Failure {
 
     /// Converts the error to the result of one command in a batch.
     #[must_use]
-    pub fn command_error(&self) -> v1::CommandError {
+    pub(crate) fn command_error(&self) -> v1::CommandError {
         let effect = match self.reason.effect() {
             Effect::None => v1::Effect::None,
             Effect::Retry => v1::Effect::Retry,

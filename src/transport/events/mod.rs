@@ -117,7 +117,7 @@ impl Reader {
     }
 
     /// Returns the start of the first entry at or after `time`, or the end of the log.
-    pub fn position_at(&self, time: LedgerTime) -> Result<FeedPosition, StorageError> {
+    pub(crate) fn position_at(&self, time: LedgerTime) -> Result<FeedPosition, StorageError> {
         Ok(FeedPosition::start_of(self.view.audit_index_at(time)?.max(FIRST_INDEX)))
     }
 

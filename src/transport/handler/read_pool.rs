@@ -23,7 +23,7 @@ type Gate = ((usize, Sharer), Weak<Semaphore>);
 
 /// Reason why a read produced no result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum ReadPoolError {
+pub(crate) enum ReadPoolError {
     #[error("too many reads are queued")]
     Overloaded,
     /// A bug, or a store in an impossible state. The node cannot continue.
@@ -42,7 +42,7 @@ pub enum Lane {
 
 /// Handle to the pool. Clones are cheap, and the threads exit when the last one is dropped.
 #[derive(Clone)]
-pub struct ReadPool {
+pub(crate) struct ReadPool {
     jobs: Arc<Sender>,
     history: Arc<Semaphore>,
     /// One semaphore for each [`Lane`], with one permit each. A read must hold its lane's permit
@@ -58,7 +58,7 @@ pub struct ReadPool {
 impl ReadPool {
     /// # Errors
     /// A thread could not be spawned.
-    pub fn start() -> std::io::Result<Self> {
+    pub(crate) fn start() -> std::io::Result<Self> {
         let jobs = Arc::new(Sender(Arc::default()));
         for number in 0..limits::READ_THREADS {
             let queue = Arc::clone(&jobs.0);
@@ -77,7 +77,7 @@ impl ReadPool {
 
     /// Returns whether the next read would be shed.
     #[must_use]
-    pub fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         self.queue_slots.available_permits() == 0
     }
 
@@ -85,7 +85,7 @@ impl ReadPool {
     ///
     /// # Errors
     /// See [`ReadPoolError`].
-    pub async fn run<T: Send + 'static>(
+    pub(crate) async fn run<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
@@ -131,7 +131,7 @@ impl ReadPool {
     ///
     /// # Errors
     /// See [`ReadPoolError`].
-    pub async fn run_page<T: Send + 'static>(
+    pub(crate) async fn run_page<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {

@@ -121,7 +121,7 @@ impl Acceptor {
 
     /// Accepts a connection to the local socket, if it comes from root or from `owner`.
     #[must_use]
-    pub fn accept_local(socket: UnixStream, owner: u32) -> Option<(Stream, Remote)> {
+    pub(crate) fn accept_local(socket: UnixStream, owner: u32) -> Option<(Stream, Remote)> {
         let user = socket
             .peer_cred()
             .ok()

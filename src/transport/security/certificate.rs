@@ -126,7 +126,7 @@ impl Certificate {
     ///
     /// # Errors
     /// Says what the certificate names instead.
-    pub fn holder_in(&self, cluster: &str) -> Result<Holder, String> {
+    pub(crate) fn holder_in(&self, cluster: &str) -> Result<Holder, String> {
         match &self.identity {
             Some(identity) if identity.cluster == cluster => Ok(identity.holder),
             Some(identity) => {
@@ -141,7 +141,7 @@ impl Certificate {
 
     /// # Errors
     /// The certificate is not that of a node of `cluster`.
-    pub fn check_node_of(&self, cluster: &str) -> Result<(), String> {
+    pub(crate) fn check_node_of(&self, cluster: &str) -> Result<(), String> {
         match self.holder_in(cluster)? {
             Holder::Node => Ok(()),
             Holder::Client(caller) => {

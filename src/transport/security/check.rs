@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use rustls::client::verify_server_name;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
 use rustls::{ClientConfig, ClientConnection, Connection, Error, ServerConfig, ServerConnection};
 
@@ -159,19 +159,4 @@ impl Findings {
         self.mistakes.extend(other.mistakes);
         self.warnings.extend(other.warnings);
     }
-}
-
-/// Checks that nodes with these CAs accept a client's certificate chain.
-///
-/// # Errors
-/// Says why they do not.
-pub fn trusts(
-    authorities: &[CertificateDer<'static>],
-    chain: &[CertificateDer<'_>],
-) -> Result<(), String> {
-    let (own, rest) = chain.split_first().ok_or("tls.crt is empty")?;
-    let verified = Authorities::new(authorities)?.verify_client(own, rest, UnixTime::now());
-    verified
-        .map(drop)
-        .map_err(|error| diagnosis::explain_refusal(&error, chain, authorities, &[Purpose::Client]))
 }

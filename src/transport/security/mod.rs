@@ -26,7 +26,7 @@ mod without_ledger;
 pub use accept::{Acceptor, Remote};
 pub use access::{Access, Guarded, bearer_key};
 pub use certificate::{Certificate, Holder, Identity};
-pub use check::{Findings, trusts};
+pub use check::Findings;
 pub use denials::{Denial, Denials, publish_denials};
 pub use diagnosis::format_time;
 pub use dial::{Connector, Dialer, HandshakeError, any_accepts_connections};

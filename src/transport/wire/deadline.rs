@@ -27,7 +27,7 @@ pub fn budget(metadata: &MetadataMap) -> Duration {
 
 /// Returns the client's timeout, if it set a valid one.
 #[must_use]
-pub fn requested(metadata: &MetadataMap) -> Option<Duration> {
+pub(crate) fn requested(metadata: &MetadataMap) -> Option<Duration> {
     requested_in(metadata.as_ref())
 }
 

@@ -67,7 +67,7 @@ pub fn payment_outcome(outcome: &PaymentOutcome) -> v1::PaymentOutcome {
 }
 
 #[must_use]
-pub fn serial_range(range: &SerialRange, codes: Vec<String>) -> v1::SerialRange {
+pub(crate) fn serial_range(range: &SerialRange, codes: Vec<String>) -> v1::SerialRange {
     v1::SerialRange {
         series_code: range.series.as_str().to_owned(),
         first_number: range.first.get(),
@@ -97,7 +97,7 @@ pub fn order_state(state: &OrderState) -> v1::OrderState {
 
 /// `refund` is the payment's refund, whether due or settled.
 #[must_use]
-pub fn payment_state(refund: Option<&Refund>) -> admin::PaymentState {
+pub(crate) fn payment_state(refund: Option<&Refund>) -> admin::PaymentState {
     match refund {
         None => admin::PaymentState::Applied,
         Some(refund) if refund.settled.is_none() => admin::PaymentState::RefundDue,
@@ -229,7 +229,7 @@ pub fn series(series: &Series) -> admin::Series {
 }
 
 #[must_use]
-pub fn series_stock(series: &Series) -> v1::SeriesStock {
+pub(crate) fn series_stock(series: &Series) -> v1::SeriesStock {
     v1::SeriesStock {
         series_code: series.code.as_str().to_owned(),
         free: series.free(),
@@ -239,7 +239,7 @@ pub fn series_stock(series: &Series) -> v1::SeriesStock {
 }
 
 #[must_use]
-pub const fn serial_gap(gap: SerialGap) -> admin::SerialGap {
+pub(crate) const fn serial_gap(gap: SerialGap) -> admin::SerialGap {
     admin::SerialGap { first_number: gap.first, end_number: gap.end }
 }
 

@@ -66,7 +66,7 @@ impl BadField {
 
     /// `path` is empty or ends with a dot.
     #[must_use]
-    pub fn under(self, path: &str) -> Failure {
+    pub(crate) fn under(self, path: &str) -> Failure {
         let field = format!("{path}{}", self.field);
         match self.limit {
             Limit::Value(limit) => Failure::invalid(field, limit),
@@ -227,7 +227,7 @@ pub fn new_document_ref(text: &str) -> Result<Option<DocumentRef>, BadField> {
 }
 
 /// Parses the optional document digest of a verification request.
-pub fn optional_document(bytes: &[u8]) -> Result<Option<DocumentDigest>, BadField> {
+pub(crate) fn optional_document(bytes: &[u8]) -> Result<Option<DocumentDigest>, BadField> {
     if bytes.is_empty() {
         return Ok(None);
     }
@@ -273,7 +273,7 @@ pub fn payment_name(gateway: &str, payment_id: &str) -> Result<PaymentName, BadF
     })
 }
 
-pub fn consistency(wire: i32) -> Result<Consistency, BadField> {
+pub(crate) fn consistency(wire: i32) -> Result<Consistency, BadField> {
     match v1::ReadConsistency::try_from(wire) {
         Ok(v1::ReadConsistency::Unspecified | v1::ReadConsistency::Linearizable) => {
             Ok(Consistency::Linearizable)
@@ -287,7 +287,7 @@ pub fn consistency(wire: i32) -> Result<Consistency, BadField> {
 }
 
 /// Checks the number of commands in a batch. [`batch_command`] validates each command separately.
-pub fn batch_size(commands: usize) -> Result<(), BadField> {
+pub(crate) fn batch_size(commands: usize) -> Result<(), BadField> {
     if (1..=stampede_domain::limits::BATCH_COMMANDS_MAX).contains(&commands) {
         return Ok(());
     }
@@ -302,7 +302,7 @@ pub fn batch_size(commands: usize) -> Result<(), BadField> {
 
 /// # Errors
 /// The failure of this command only. The rest of the batch proceeds.
-pub fn batch_command(index: usize, command: &v1::Command) -> Result<Command, Failure> {
+pub(crate) fn batch_command(index: usize, command: &v1::Command) -> Result<Command, Failure> {
     use v1::command::Command as Kind;
     let parsed = match &command.command {
         Some(Kind::PlaceOrder(request)) => place_order(request),
@@ -421,7 +421,7 @@ pub(super) fn distinct_values<T: TryFrom<i32> + Default + PartialEq>(
     Ok(values)
 }
 
-pub fn order_states(asked: &[i32]) -> Result<Vec<v1::OrderState>, BadField> {
+pub(crate) fn order_states(asked: &[i32]) -> Result<Vec<v1::OrderState>, BadField> {
     distinct_values("states", asked, "must be OrderState values other than UNSPECIFIED")
 }
 

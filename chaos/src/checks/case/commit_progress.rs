@@ -36,7 +36,7 @@ impl CommitProgress {
 
     /// The highest index reported before `at_ns`, or 0.
     #[must_use]
-    pub fn before(&self, at_ns: u64) -> u64 {
+    pub(crate) fn before(&self, at_ns: u64) -> u64 {
         let count = self.highest.partition_point(|(shown_ns, _)| *shown_ns < at_ns);
         count.checked_sub(1).map_or(0, |last| self.highest[last].1)
     }
@@ -49,7 +49,7 @@ impl CommitProgress {
 
     /// The time by which `index` was certainly committed. `None` if no response reached that index.
     #[must_use]
-    pub fn committed_by(&self, index: u64) -> Option<u64> {
+    pub(crate) fn committed_by(&self, index: u64) -> Option<u64> {
         let at = self.earliest.partition_point(|(shown, _)| *shown < index);
         self.earliest.get(at).map(|(_, at_ns)| *at_ns)
     }

@@ -63,37 +63,37 @@ impl<'a> Mistakes<'a> {
     }
 
     #[must_use]
-    pub fn includes(&self, request: &Request) -> bool {
+    pub(crate) fn includes(&self, request: &Request) -> bool {
         self.requests.contains(&request)
     }
 
     /// The id under which the calls with this request are grouped.
     #[must_use]
-    pub fn id_of<'r>(&self, request: &'r Request) -> Option<NaturalId<'r>> {
+    pub(crate) fn id_of<'r>(&self, request: &'r Request) -> Option<NaturalId<'r>> {
         NaturalId::of(request).map(|id| if self.includes(request) { id.mistaken() } else { id })
     }
 
     /// Whether a wrong entry took effect at `place`.
     #[must_use]
-    pub fn is_entry(&self, place: Place) -> bool {
+    pub(crate) fn is_entry(&self, place: Place) -> bool {
         self.entries.contains(&place)
     }
 
     /// Whether a correction took effect at `place`.
     #[must_use]
-    pub fn is_correction(&self, place: Place) -> bool {
+    pub(crate) fn is_correction(&self, place: Place) -> bool {
         self.corrections.iter().any(|(correction, _)| *correction == place)
     }
 
     /// The position of the correction that undid a wrong entry at `entry`.
     #[must_use]
-    pub fn corrected_at(&self, entry: Place) -> Option<Place> {
+    pub(crate) fn corrected_at(&self, entry: Place) -> Option<Place> {
         self.corrections.iter().find(|(_, undone)| *undone == entry).map(|(place, _)| *place)
     }
 
     /// Whether the run ended before the clerk corrected a wrong entry at `place`.
     #[must_use]
-    pub fn is_left_uncorrected(&self, place: Place) -> bool {
+    pub(crate) fn is_left_uncorrected(&self, place: Place) -> bool {
         self.is_entry(place)
             && !self.recorded_again.contains(&place)
             && self.corrections.iter().all(|(_, entry)| *entry != place)

@@ -1,17 +1,17 @@
 //! The input of a per-order check: one shard, with the indexes that several checks share.
 
-pub mod commit_progress;
+pub(crate) mod commit_progress;
 mod mistakes;
 mod natural_id;
 mod revocations;
 mod sightings;
 mod transfers;
 
-pub use commit_progress::CommitProgress;
-pub use mistakes::Mistakes;
-pub use natural_id::{Groups, NaturalId, groups};
-pub use revocations::revocations;
-pub use sightings::Sighting;
+pub(crate) use commit_progress::CommitProgress;
+pub(crate) use mistakes::Mistakes;
+pub(crate) use natural_id::{Groups, NaturalId, groups};
+pub(crate) use revocations::revocations;
+pub(crate) use sightings::Sighting;
 pub(super) use sightings::{IN_A_SCAN, op_ids};
 pub(crate) use transfers::Transfers;
 
@@ -74,7 +74,7 @@ impl<'a> Case<'a> {
     }
 
     /// The distinct final scans, each with its node and its records in this shard.
-    pub fn scans(&self) -> impl Iterator<Item = (u16, &Scan, &ScanRecords)> {
+    pub(crate) fn scans(&self) -> impl Iterator<Item = (u16, &Scan, &ScanRecords)> {
         let with_records =
             |(node, scan)| (node, scan, self.lot.scans.get(&node).unwrap_or(&self.nothing));
         self.evidence.distinct_scans().map(with_records)

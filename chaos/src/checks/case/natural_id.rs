@@ -85,10 +85,10 @@ impl<'a> NaturalId<'a> {
 }
 
 /// The writes with each id, in call order. Most ids have one or two.
-pub type Groups<'a> = Map<NaturalId<'a>, SmallVec<[&'a Op; 2]>>;
+pub(crate) type Groups<'a> = Map<NaturalId<'a>, SmallVec<[&'a Op; 2]>>;
 
 #[must_use]
-pub fn groups(ops: &[Op]) -> Groups<'_> {
+pub(crate) fn groups(ops: &[Op]) -> Groups<'_> {
     let mut groups: Groups<'_> = Map::with_capacity_and_hasher(ops.len(), Default::default());
     for op in ops {
         if let Some(id) = NaturalId::of(&op.invoke.request) {

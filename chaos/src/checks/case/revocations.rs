@@ -7,7 +7,7 @@ use crate::evidence::Op;
 
 /// Returns each reversal and correction among `ops`, with the order of the payment that it names.
 #[must_use]
-pub fn revocations(ops: &[Op]) -> Vec<(OrderId, &Op)> {
+pub(crate) fn revocations(ops: &[Op]) -> Vec<(OrderId, &Op)> {
     let calls: Vec<(&PaymentName, &Op)> =
         ops.iter().filter_map(|op| Some((taken_back(&op.invoke.request)?, op))).collect();
     if calls.is_empty() {

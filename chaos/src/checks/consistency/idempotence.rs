@@ -95,7 +95,7 @@ fn records<'a>(case: &'a Case) -> impl Iterator<Item = (&'a NaturalId<'a>, Small
 }
 
 #[must_use]
-pub fn same_id_same_response(case: &Case) -> Finding {
+pub(crate) fn same_id_same_response(case: &Case) -> Finding {
     let mut finding = same_id_finding();
     for (_, group) in records(case) {
         let group = group.as_slice();
@@ -149,7 +149,7 @@ pub fn same_id_same_response(case: &Case) -> Finding {
 }
 
 #[must_use]
-pub fn writes_were_sent(evidence: &Evidence) -> Finding {
+pub(crate) fn writes_were_sent(evidence: &Evidence) -> Finding {
     let mut finding = same_id_finding();
     if !evidence.moments.iter().any(CallSummary::is_write) {
         finding.mark_inconclusive("there was nothing to check: no write was sent");
@@ -211,7 +211,7 @@ fn is_refused_body(op: &Op, first: &Op) -> bool {
 }
 
 #[must_use]
-pub fn one_effect_per_notification(case: &Case) -> Finding {
+pub(crate) fn one_effect_per_notification(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Notifications);
     for (_, group) in records(case)
         .filter(|(id, _)| matches!(id, NaturalId::Payment(_) | NaturalId::Reversal(..)))

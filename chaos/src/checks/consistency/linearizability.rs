@@ -29,7 +29,7 @@ pub(crate) fn finding() -> Finding {
 /// Compares each response in the shard with the command at its log position.
 /// [`super::real_time_order`] checks the order in real time.
 #[must_use]
-pub fn linearizable(case: &Case) -> Finding {
+pub(crate) fn linearizable(case: &Case) -> Finding {
     let mut finding = finding();
     check_positions(case, &mut finding);
     reads_report_their_index(case, &mut finding);
@@ -41,7 +41,7 @@ pub fn linearizable(case: &Case) -> Finding {
 
 /// Reports the replay's comparison of each read with the model at the read's index.
 #[must_use]
-pub fn reads_match_model(evidence: &Evidence, replay: &Replay) -> Finding {
+pub(crate) fn reads_match_model(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
     if let Some(hole) = &evidence.log.hole {
         finding.mark_inconclusive(hole.clone());

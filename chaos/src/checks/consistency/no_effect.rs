@@ -22,7 +22,7 @@ use crate::{Case, Finding, Invariant};
 const FORGED: &str = "FORGED";
 
 #[must_use]
-pub fn refused_had_no_effect(case: &Case) -> Finding {
+pub(crate) fn refused_had_no_effect(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::NoEffect);
     let evidence = case.evidence;
     if let Some(hole) = &evidence.log.hole {

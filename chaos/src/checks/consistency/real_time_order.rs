@@ -12,7 +12,7 @@ type IndexLowerBound = (u64, u32);
 
 /// Returns the findings for V10 (within each session) and V11 (across the run).
 #[must_use]
-pub fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
+pub(crate) fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
     let mut run_finding = linearizability::finding();
     let mut sessions_finding = sessions::finding();
     let (calls, answers) = sorted_by_time(&evidence.moments);

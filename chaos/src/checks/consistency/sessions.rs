@@ -28,7 +28,7 @@ pub(crate) fn finding() -> Finding {
 /// Checks the state transitions of the shard's orders. [`super::real_time_order`] checks the reads
 /// of each session.
 #[must_use]
-pub fn transitions_are_valid(case: &Case) -> Finding {
+pub(crate) fn transitions_are_valid(case: &Case) -> Finding {
     let mut finding = finding();
     let mut observed = observations(case);
     observed.sort_unstable();

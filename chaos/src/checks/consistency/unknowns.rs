@@ -55,7 +55,7 @@ fn subject(request: &Request) -> Option<Subject<'_>> {
 }
 
 #[must_use]
-pub fn unknowns_become_known(case: &Case) -> Finding {
+pub(crate) fn unknowns_become_known(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::UnknownsResolve);
     let evidence = case.evidence;
     let Some(heal_ns) = evidence.phase_start(Phase::Heal) else {

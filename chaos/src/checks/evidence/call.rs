@@ -30,7 +30,7 @@ coded_struct! {
 impl Op {
     /// The first definite response, late ones included. `None` if the outcome is unknown.
     #[must_use]
-    pub fn known(&self) -> Option<&Answered> {
+    pub(crate) fn known(&self) -> Option<&Answered> {
         self.answers.iter().find(|answer| !matches!(answer.outcome, Outcome::Unknown { .. }))
     }
 
@@ -49,7 +49,7 @@ impl Op {
 
     /// The time at which the call returned or was abandoned.
     #[must_use]
-    pub fn ended_ns(&self) -> u64 {
+    pub(crate) fn ended_ns(&self) -> u64 {
         self.answers.first().map_or(u64::MAX, |answer| answer.at_ns)
     }
 }

@@ -10,7 +10,7 @@ const OVERLOADED: &str = "OVERLOADED";
 /// The error reason of a call that was admitted, but not served in time.
 const NOT_IN_TIME: &str = "NOT_IN_TIME";
 /// The error reason of a new order that is rejected because too few disks have space.
-pub const DISK_LOW: &str = "DISK_LOW";
+pub(crate) const DISK_LOW: &str = "DISK_LOW";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CallSummary {
@@ -113,7 +113,7 @@ impl CallSummary {
 
     /// Whether it is a write that succeeded.
     #[must_use]
-    pub const fn is_written(&self) -> bool {
+    pub(crate) const fn is_written(&self) -> bool {
         matches!(self.known, Known::Executed | Known::Issued | Known::Replayed)
     }
 }

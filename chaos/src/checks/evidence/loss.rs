@@ -90,13 +90,13 @@ impl Loss {
     }
 
     #[must_use]
-    pub const fn kept_through(&self) -> u64 {
+    pub(crate) const fn kept_through(&self) -> u64 {
         self.restore.announced.kept_through
     }
 
     /// Whether a response or a sample of this time came from the old cluster.
     #[must_use]
-    pub const fn is_old(&self, at_ns: u64) -> bool {
+    pub(crate) const fn is_old(&self, at_ns: u64) -> bool {
         at_ns < self.restore.restored_ns
     }
 
@@ -109,13 +109,13 @@ impl Loss {
 
     /// Whether this write was acknowledged, and then lost.
     #[must_use]
-    pub fn covers_write(&self, op: u64) -> bool {
+    pub(crate) fn covers_write(&self, op: u64) -> bool {
         self.responses.get(&op) == Some(&OutcomeKind::Written)
     }
 
     /// Whether the command that made this payment's refund due was lost.
     #[must_use]
-    pub fn covers_refund(&self, payment: &PaymentName) -> bool {
+    pub(crate) fn covers_refund(&self, payment: &PaymentName) -> bool {
         self.refunds.contains(payment)
     }
 
@@ -268,7 +268,7 @@ impl Loss {
 
     /// Makes the lost responses count for latency and availability, because their callers were
     /// served at the time. They take no part in the order of the log.
-    pub fn count_as_served(&self, calls: &mut [CallSummary]) {
+    pub(crate) fn count_as_served(&self, calls: &mut [CallSummary]) {
         for call in calls {
             let Some(kind) = self.responses.get(&call.op.into()) else { continue };
             // If the lost response came late, the call had already ended as unknown. Keep that

@@ -7,18 +7,18 @@
 //! treats it as empty.
 
 mod call;
-pub mod call_timing;
+pub(crate) mod call_timing;
 mod calls;
 pub mod citations;
-pub mod loss;
+pub(crate) mod loss;
 mod open_orders;
 mod prefetch;
-pub mod reads;
+pub(crate) mod reads;
 pub(crate) mod releases;
-pub mod scans;
-pub mod shard_keys;
-pub mod shards;
-pub mod spill;
+pub(crate) mod scans;
+pub(crate) mod shard_keys;
+pub(crate) mod shards;
+pub(crate) mod spill;
 mod unfinished;
 
 use std::collections::BTreeMap;
@@ -41,12 +41,14 @@ pub use call::{Answered, Op};
 pub use call_timing::{CallSummary, Known, OutcomeKind, RequestKind};
 pub use citations::Citations;
 pub use loss::Loss;
-pub use prefetch::ahead;
+pub(crate) use prefetch::ahead;
 pub use reads::Reads;
 pub use scans::{Common, Scan, ScanRecords, ScanSorter, Scanned};
 pub use shard_keys::ShardKeys;
-pub use shards::{Command, Expiry, Listed, Page, Piece, Shard, Shards};
-pub use spill::{Scratch, Sorted, Sorter};
+pub(crate) use shards::Shards;
+pub use shards::{Command, Expiry, Listed, Page, Piece, Shard};
+pub(crate) use spill::Sorter;
+pub use spill::{Scratch, Sorted};
 pub(crate) use unfinished::Exports;
 
 #[derive(Debug, Default)]
@@ -168,7 +170,7 @@ impl Evidence {
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub fn read_old_cluster(
+    pub(crate) fn read_old_cluster(
         folder: &RunFolder,
         scratch: &Scratch,
         restore: &RestoreFacts,
@@ -216,7 +218,7 @@ impl Evidence {
 
     /// One node for each distinct scan. A check of its records also holds for the nodes with
     /// identical scans.
-    pub fn distinct_scans(&self) -> impl Iterator<Item = (u16, &Scan)> {
+    pub(crate) fn distinct_scans(&self) -> impl Iterator<Item = (u16, &Scan)> {
         self.scans
             .iter()
             .filter(|(node, scan)| scan.kept_as == **node)

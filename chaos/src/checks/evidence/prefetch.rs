@@ -9,7 +9,7 @@ const WAITING_MAX: usize = 32;
 
 /// Yields `items` in order, in batches whose `size` adds up to `batch_size`. Each item counts as at
 /// least 1.
-pub fn ahead<'scope, T: Send + 'scope>(
+pub(crate) fn ahead<'scope, T: Send + 'scope>(
     scope: &'scope Scope<'scope, '_>,
     batch_size: usize,
     mut items: impl Iterator<Item = T> + Send + 'scope,

@@ -22,7 +22,7 @@ pub(crate) const AT_THE_END: u64 = u64::MAX;
 
 /// A read with its read index.
 #[derive(Debug)]
-pub struct ReadAt {
+pub(crate) struct ReadAt {
     pub index: u64,
     pub op: u64,
     pub request: Request,
@@ -43,7 +43,7 @@ pub(crate) struct FeedPage {
 }
 
 /// Sorter of reads into buckets by read index.
-pub struct IndexBuckets {
+pub(crate) struct IndexBuckets {
     sorter: Sorter<ReadAt>,
     /// Log indexes per bucket.
     width: u64,
@@ -109,7 +109,7 @@ impl IndexBuckets {
 
     /// # Errors
     /// The file cannot be written.
-    pub fn finish(self) -> io::Result<Reads> {
+    pub(crate) fn finish(self) -> io::Result<Reads> {
         Ok(Reads {
             buckets: self.sorter.finish()?,
             width: self.width,
@@ -142,7 +142,7 @@ impl Reads {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn next_below(&mut self, index: u64) -> io::Result<Option<ReadAt>> {
+    pub(crate) fn next_below(&mut self, index: u64) -> io::Result<Option<ReadAt>> {
         let last_bucket = index.saturating_sub(self.first_index + 1) / self.width;
         while self.sorted.is_empty()
             && self.next_bucket < BUCKETS
@@ -157,7 +157,7 @@ impl Reads {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn next_of_all(&mut self) -> io::Result<Option<ReadAt>> {
+    pub(crate) fn next_of_all(&mut self) -> io::Result<Option<ReadAt>> {
         while self.sorted.is_empty() && self.next_bucket < BUCKETS {
             self.open_next()?;
         }

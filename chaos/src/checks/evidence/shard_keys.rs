@@ -49,7 +49,7 @@ impl ShardKeys {
     }
 
     /// Prefetches into the CPU cache the entries that [`Self::of_payment`] is about to look up.
-    pub fn announce<'a>(&self, payments: impl Iterator<Item = &'a PaymentName>) {
+    pub(crate) fn announce<'a>(&self, payments: impl Iterator<Item = &'a PaymentName>) {
         let hashes: Vec<u64> = payments.map(hash).collect();
         std::hint::black_box(
             hashes.iter().filter(|payment| self.orders.contains_key(payment)).count(),
@@ -57,13 +57,13 @@ impl ShardKeys {
     }
 
     #[must_use]
-    pub fn of_order(&self, order: OrderId) -> usize {
+    pub(crate) fn of_order(&self, order: OrderId) -> usize {
         self.shard_for_hash(hash(&order))
     }
 
     /// The shard of a payment. If no call named the payment, `order` decides.
     #[must_use]
-    pub fn of_payment(&self, payment: &PaymentName, order: Option<OrderId>) -> usize {
+    pub(crate) fn of_payment(&self, payment: &PaymentName, order: Option<OrderId>) -> usize {
         match (self.orders.get(&hash(payment)), order) {
             (Some(linked), _) => self.shard_for_hash(*linked),
             (None, Some(order)) => self.of_order(order),
@@ -74,7 +74,7 @@ impl ShardKeys {
     /// A faster [`Self::of_request`] for a request in the history. A `RecordPayment` there is
     /// always in the shard of the order that it names, so its payment needs no look-up.
     #[must_use]
-    pub fn of_call(&self, request: &Request) -> Option<usize> {
+    pub(crate) fn of_call(&self, request: &Request) -> Option<usize> {
         if let Request::RecordPayment { order, .. } = request {
             Some(self.of_order(*order))
         } else {
@@ -84,7 +84,7 @@ impl ShardKeys {
 
     /// The shard of a provider's record. A notification is in the same shard as its call.
     #[must_use]
-    pub fn of_event(&self, event: &ProviderEvent) -> usize {
+    pub(crate) fn of_event(&self, event: &ProviderEvent) -> usize {
         match event.step {
             ProviderStep::NoticeSent { .. } | ProviderStep::NoticeAnswered { .. } => {
                 self.of_order(event.order)
@@ -95,7 +95,7 @@ impl ShardKeys {
 
     /// The shard of a request, or `None` if it names no order or payment.
     #[must_use]
-    pub fn of_request(&self, request: &Request) -> Option<usize> {
+    pub(crate) fn of_request(&self, request: &Request) -> Option<usize> {
         match request {
             Request::RecordPayment { payment, order, .. } => {
                 Some(self.of_payment(payment, Some(*order)))

@@ -22,7 +22,7 @@ const HISTORY_BYTES: u64 = 256 << 10;
 /// Maximum number of shards in a group. A whole group is loaded from the files at once.
 const GROUP_SHARDS_MAX: usize = 32;
 /// Groups that are checked concurrently, whatever the number of cores.
-pub const CONCURRENT_GROUPS: usize = 2;
+pub(crate) const CONCURRENT_GROUPS: usize = 2;
 /// Limits memory use: each shard takes four bytes for each sorted run in a file.
 const SHARDS_MAX: u64 = 16_384;
 /// A small run is sharded too, so that all runs take the same code path.
@@ -30,7 +30,7 @@ const SHARDS_MIN: u64 = 3;
 
 /// The number of shards for a history of this size.
 #[must_use]
-pub fn shard_count(history_bytes: u64) -> usize {
+pub(crate) fn shard_count(history_bytes: u64) -> usize {
     usize::try_from((history_bytes / HISTORY_BYTES).clamp(SHARDS_MIN, SHARDS_MAX)).expect("few")
 }
 
@@ -96,7 +96,7 @@ coded_enum! {
 }
 
 /// All shards, on disk.
-pub struct Shards {
+pub(crate) struct Shards {
     pub count: usize,
     /// The output of each sorter, in a file of its own.
     pub pieces: Vec<Sorted<Piece>>,
@@ -125,7 +125,7 @@ impl Shards {
     ///
     /// # Errors
     /// A file cannot be read.
-    pub fn read(&self, group: usize, mut take: impl FnMut(&Shard)) -> io::Result<()> {
+    pub(crate) fn read(&self, group: usize, mut take: impl FnMut(&Shard)) -> io::Result<()> {
         let numbers = self.shards_in(group);
         let next = self.shards_in(group + CONCURRENT_GROUPS);
         let pieces =

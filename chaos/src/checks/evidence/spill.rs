@@ -109,7 +109,7 @@ impl Unsorted {
 }
 
 /// Accepts values of one type. A background thread sorts and writes them.
-pub struct Sorter<T> {
+pub(crate) struct Sorter<T> {
     unsorted: Unsorted,
     full: SyncSender<Unsorted>,
     /// Buffers that the writer has emptied, for reuse.
@@ -120,7 +120,7 @@ pub struct Sorter<T> {
 impl<T: Coded + 'static> Sorter<T> {
     /// # Errors
     /// The file cannot be created.
-    pub fn create(scratch: &Scratch, buckets: usize) -> io::Result<Self> {
+    pub(crate) fn create(scratch: &Scratch, buckets: usize) -> io::Result<Self> {
         Ok(Self::into_file(tempfile::tempfile_in(scratch.path())?, buckets))
     }
 
@@ -143,7 +143,7 @@ impl<T: Coded + 'static> Sorter<T> {
     }
 
     /// Adds a value. [`Self::finish`] reports any write error.
-    pub fn put(&mut self, bucket: usize, value: &T) {
+    pub(crate) fn put(&mut self, bucket: usize, value: &T) {
         let Unsorted { bytes, values } = &mut self.unsorted;
         let before = bytes.len();
         value.put(bytes);
@@ -165,7 +165,7 @@ impl<T: Coded + 'static> Sorter<T> {
 
     /// # Errors
     /// A write failed.
-    pub fn finish(mut self) -> io::Result<Sorted<T>> {
+    pub(crate) fn finish(mut self) -> io::Result<Sorted<T>> {
         self.hand_over();
         drop(self.full);
         self.writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
@@ -182,7 +182,7 @@ pub struct Sorted<T> {
 
 impl<T: Coded> Sorted<T> {
     /// Asks the kernel to read these buckets ahead.
-    pub fn announce(&self, buckets: &Range<usize>) {
+    pub(crate) fn announce(&self, buckets: &Range<usize>) {
         for run in &self.runs {
             let bytes = run.byte_range(buckets);
             will_need(&self.file, run.at_byte + bytes.start as u64, bytes.len());

@@ -14,7 +14,7 @@ use crate::{Case, Finding, Invariant};
 
 /// The serials that the orders of one series hold.
 #[derive(Debug, Default)]
-pub struct SerialCounts {
+pub(crate) struct SerialCounts {
     /// First number and quantity of everything that was ever issued.
     allocated: Vec<(u64, u32)>,
     /// Serials on documents that are outside the range of their order.
@@ -39,7 +39,7 @@ impl SerialCounts {
 pub struct Accounts(BTreeMap<(u16, SeriesCode), SerialCounts>);
 
 impl Accounts {
-    pub fn merge(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         for (key, held) in other.0 {
             self.0.entry(key).or_default().add(held);
         }
@@ -52,7 +52,7 @@ fn finding() -> Finding {
 
 /// Sums the serials of the shard's orders, and checks that they match each order's state.
 #[must_use]
-pub fn accounts(case: &Case) -> (Accounts, Finding) {
+pub(crate) fn accounts(case: &Case) -> (Accounts, Finding) {
     let mut accounts = Accounts::default();
     let mut finding = finding();
     for (node, scan, records) in case.scans() {
@@ -63,7 +63,7 @@ pub fn accounts(case: &Case) -> (Accounts, Finding) {
 
 /// Checks the final scans. For earlier times, V6 compares the sampled totals with the log's.
 #[must_use]
-pub fn serial_accounting(evidence: &Evidence, mut accounts: Accounts) -> Finding {
+pub(crate) fn serial_accounting(evidence: &Evidence, mut accounts: Accounts) -> Finding {
     let mut finding = finding();
     for (node, scan) in evidence.distinct_scans() {
         for series in &scan.series {

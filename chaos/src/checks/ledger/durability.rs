@@ -20,7 +20,7 @@ fn finding() -> Finding {
 
 /// Looks up each acknowledged write of the shard in the final scans.
 #[must_use]
-pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
+pub(crate) fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
     let mut finding = finding();
     let evidence = case.evidence;
     let mut lagging = BTreeSet::new();
@@ -71,7 +71,7 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
 /// Reports the replay's comparison of the scans with the model, and any replica that was not
 /// scanned.
 #[must_use]
-pub fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Finding {
+pub(crate) fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Finding {
     let mut finding = finding();
     for node in &evidence.facts.nodes {
         if !evidence.scans.contains_key(node) {

@@ -21,7 +21,7 @@ use crate::evidence::Scan;
 use crate::{Case, Finding, Invariant, limits};
 
 #[must_use]
-pub fn orders_expire_in_time(case: &Case) -> Finding {
+pub(crate) fn orders_expire_in_time(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Expiry);
     if let Some(hole) = &case.evidence.log.hole {
         finding.mark_inconclusive(hole.clone());

@@ -295,7 +295,7 @@ fn finding() -> Finding {
 
 /// Each version of the policy, which sets the refund for a void, is stored once.
 #[must_use]
-pub fn no_policy_twice(evidence: &Evidence) -> Finding {
+pub(crate) fn no_policy_twice(evidence: &Evidence) -> Finding {
     let mut finding = finding();
     for (node, scan) in evidence.distinct_scans() {
         let mut versions: Vec<u32> = scan.policies.iter().map(|policy| policy.version).collect();
@@ -309,7 +309,7 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
 }
 
 #[must_use]
-pub fn issued_or_refunded(case: &Case) -> Finding {
+pub(crate) fn issued_or_refunded(case: &Case) -> Finding {
     let mut finding = finding();
     let outcomes = case.lot.map();
     let applied = case.lot.map();

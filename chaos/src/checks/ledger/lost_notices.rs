@@ -17,7 +17,7 @@ fn finding() -> Finding {
 
 /// The number of the shard's payments that reconciliation recorded.
 #[must_use]
-pub fn recovered(case: &Case) -> u64 {
+pub(crate) fn recovered(case: &Case) -> u64 {
     let Some(runs) = &case.evidence.facts.reconciliations else { return 0 };
     let is_recovered = |Command { place, reply, .. }: &&Command| {
         matches!(reply.answer, Answer::Recorded { .. })
@@ -28,7 +28,7 @@ pub fn recovered(case: &Case) -> u64 {
 }
 
 #[must_use]
-pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
+pub(crate) fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
     let runs = case.evidence.facts.reconciliations.as_ref()?;
     let mut finding = finding();
     // A missing payment is a violation once a reconciliation has finished, or if the scenario runs
@@ -83,7 +83,7 @@ pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
 /// Checks that each run of `stampede reconcile` ends without a difference, and that at least one
 /// payment was recovered.
 #[must_use]
-pub fn reconciliation_completes(evidence: &Evidence, recovered: u64) -> Option<Finding> {
+pub(crate) fn reconciliation_completes(evidence: &Evidence, recovered: u64) -> Option<Finding> {
     let mut finding = finding();
     for (nth, run) in (1..).zip(evidence.facts.reconciliations.as_ref()?) {
         finding.checked += 1;

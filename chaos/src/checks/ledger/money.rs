@@ -21,7 +21,7 @@ impl Sums {
         Self(case.scans().map(|(node, _, records)| (node, count(records))).collect())
     }
 
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         for (node, totals) in &other.0 {
             add_all(self.0.entry(*node).or_default(), totals);
         }
@@ -29,7 +29,7 @@ impl Sums {
 }
 
 #[must_use]
-pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Finding {
+pub(crate) fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Finding {
     let mut finding = Finding::of(Invariant::MoneyBalances);
     if let Some(hole) = &evidence.log.hole {
         finding.mark_inconclusive(hole.clone());

@@ -21,7 +21,7 @@ use crate::evidence::Op;
 use crate::{Case, Finding, Invariant};
 
 #[must_use]
-pub fn provider_and_ledger_agree(case: &Case) -> Finding {
+pub(crate) fn provider_and_ledger_agree(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Reconciliation);
     let mut charges: Map<&PaymentName, &ProviderEvent> = case.lot.map();
     for event in case.lot.provider.iter().filter(|event| event.step == ProviderStep::ChargeAccepted)

@@ -45,7 +45,7 @@ impl Claim {
 
 /// The claims of the shard's orders. A range within another claim of the same order is omitted.
 #[must_use]
-pub fn claims(case: &Case) -> Vec<Claim> {
+pub(crate) fn claims(case: &Case) -> Vec<Claim> {
     claims_of(&case.sightings)
 }
 
@@ -76,7 +76,7 @@ fn finding() -> Finding {
 
 /// Checks the claims of all shards against each other.
 #[must_use]
-pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
+pub(crate) fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
     let mut finding = finding();
     claims.sort_unstable();
     // The claim with the highest end so far. A later claim that starts before that end overlaps it.
@@ -153,7 +153,7 @@ fn serials_in(outcome: &Outcome) -> Option<&SerialsSeen> {
 
 /// Checks that each order of the shard always has the same serials, and each stamp one document.
 #[must_use]
-pub fn serials_are_stable(case: &Case) -> Finding {
+pub(crate) fn serials_are_stable(case: &Case) -> Finding {
     let mut finding = finding();
     let mut ranges: Map<OrderId, Sighting> = case.lot.map();
     for &sighting in &case.sightings {
@@ -265,7 +265,7 @@ fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
 }
 
 #[must_use]
-pub fn no_phantom_serial(case: &Case) -> Finding {
+pub(crate) fn no_phantom_serial(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::NoPhantomSerials);
     let known = Requested::from_case(case);
     let mut folded: Option<((SeriesCode, u64, u32), CodesSeen)> = None;

@@ -47,7 +47,7 @@ pub struct Goodput {
 }
 
 #[must_use]
-pub fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
+pub(crate) fn overload_is_shed_in_order(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::Overload);
     payments_are_admitted(evidence, offers_overload(evidence), &mut finding);
     check_drain(evidence, &mut finding);
@@ -65,7 +65,7 @@ pub(crate) fn offers_overload(evidence: &Evidence) -> bool {
 
 /// Returns `None` if the run has no surge or lacks one of its phases.
 #[must_use]
-pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
+pub(crate) fn goodput(evidence: &Evidence) -> Option<Goodput> {
     evidence.facts.bounds.goodput_share?;
     let surge = surge(evidence)?;
     let arrivals = evidence.phase_start(Phase::WarmUp)?..surge.end;

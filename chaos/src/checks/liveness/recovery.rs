@@ -32,7 +32,7 @@ pub(crate) const WINDOW_NS: u64 = 1_000 * MS;
 const WINDOW_WRITES_MIN: usize = 20;
 
 #[must_use]
-pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
+pub(crate) fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
     let mut finding = Finding::of(Invariant::Recovery);
     let bounds = &evidence.facts.bounds;
     let windows = windows(evidence);

@@ -82,7 +82,7 @@ fn finding() -> Finding {
 
 /// Returns `None` if the scenario has no memory bound.
 #[must_use]
-pub fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
+pub(crate) fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
     let bytes_max = evidence.facts.bounds.memory_bytes?;
     let mut finding = finding().inconclusive_if_empty("no node's memory was sampled");
     for (node, samples) in &evidence.footprints {
@@ -107,7 +107,7 @@ pub fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
 
 /// Returns `None` if the scenario has no growth bound.
 #[must_use]
-pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
+pub(crate) fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
     let allowed = 1.0 + evidence.facts.bounds.growth_share?;
     let mut finding = finding();
     let growths = growths(evidence);
@@ -132,7 +132,7 @@ pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
 
 /// The growth of every resource and node that was sampled throughout the fault phase.
 #[must_use]
-pub fn growths(evidence: &Evidence) -> Vec<Growth> {
+pub(crate) fn growths(evidence: &Evidence) -> Vec<Growth> {
     let node_growths = |resource| {
         evidence.footprints.keys().filter_map(move |node| growth(evidence, *node, resource))
     };

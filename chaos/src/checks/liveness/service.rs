@@ -78,6 +78,6 @@ pub(crate) fn traffic(evidence: &Evidence) -> Option<Range<u64>> {
 
 /// Whether the call got a definite response before its deadline.
 #[must_use]
-pub const fn is_answered(call: &CallSummary) -> bool {
+pub(crate) const fn is_answered(call: &CallSummary) -> bool {
     !matches!(call.ended, OutcomeKind::NotDone | OutcomeKind::Unknown)
 }

@@ -25,7 +25,7 @@ const SERVED_AGAIN: f64 = 0.95;
 const ASKED_MIN: usize = 50;
 
 #[must_use]
-pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
+pub(crate) fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
     let mut finding = Finding::of(Invariant::SteadyState);
     let at = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
     let Some(first_ns) = at(FaultStage::Injected).map(|event| event.at_ns).min() else {

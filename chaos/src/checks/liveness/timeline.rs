@@ -36,14 +36,14 @@ pub struct Acknowledged {
 impl Acknowledged {
     /// The latency from the time at which the write was scheduled to be sent.
     #[must_use]
-    pub fn latency_ns(&self) -> u64 {
+    pub(crate) fn latency_ns(&self) -> u64 {
         self.returned_ns.saturating_sub(self.intended_ns)
     }
 }
 
 /// Returns the writes in acknowledgement order.
 #[must_use]
-pub fn acknowledged_writes(evidence: &Evidence) -> Vec<Acknowledged> {
+pub(crate) fn acknowledged_writes(evidence: &Evidence) -> Vec<Acknowledged> {
     let acknowledged = |call: &&CallSummary| {
         matches!(call.ended, OutcomeKind::Written | OutcomeKind::RefusedThere)
     };
@@ -59,7 +59,7 @@ pub fn acknowledged_writes(evidence: &Evidence) -> Vec<Acknowledged> {
 
 /// When each order's issue was first acknowledged.
 #[must_use]
-pub fn issues(ops: &[Op]) -> Vec<u64> {
+pub(crate) fn issues(ops: &[Op]) -> Vec<u64> {
     let mut issues: Map<OrderId, u64> = Map::default();
     for op in ops {
         let Request::RecordPayment { order, .. } = op.invoke.request else { continue };
@@ -92,7 +92,7 @@ pub fn arrivals_end(evidence: &Evidence) -> u64 {
 
 /// A fault, with the time at which it fired and the time from which a majority was healthy again.
 #[derive(Debug, Clone)]
-pub struct Window {
+pub(crate) struct Window {
     pub fault: u32,
     pub kind: Text,
     /// Earlier than `fired_ns` if the fault was armed first and triggered later.
@@ -111,7 +111,7 @@ impl Window {
     /// Whether this is a SIGKILL to the leader alone. A graceful stop transfers leadership, and is
     /// another kind of fault.
     #[must_use]
-    pub fn is_leader_kill(&self) -> bool {
+    pub(crate) fn is_leader_kill(&self) -> bool {
         *self.kind == *FaultKind::KillLeader.name() && self.on_leader && self.targets == 1
     }
 
@@ -125,7 +125,7 @@ impl Window {
 /// Returns one window for each fault that took effect, in firing order. If faults overlap, nodes
 /// that an earlier fault still affects do not count as healthy.
 #[must_use]
-pub fn windows(evidence: &Evidence) -> Vec<Window> {
+pub(crate) fn windows(evidence: &Evidence) -> Vec<Window> {
     let mut windows: BTreeMap<u32, Window> = BTreeMap::new();
     let mut hit: BTreeSet<(u32, u16)> = BTreeSet::new();
     let mut effective: BTreeSet<u32> = BTreeSet::new();
@@ -178,7 +178,7 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
 
 /// The periods in which some node was down and a majority was up.
 #[must_use]
-pub fn partial_outages(evidence: &Evidence) -> Vec<Range<u64>> {
+pub(crate) fn partial_outages(evidence: &Evidence) -> Vec<Range<u64>> {
     let partial = evidence.facts.majority()..evidence.facts.nodes.len();
     Health::from_evidence(evidence).times_with(&partial, evidence.last_ns)
 }
@@ -302,7 +302,7 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
 /// The longest time without an acknowledged write around each leader kill, in nanoseconds. A kill
 /// that overlaps another fault is skipped, because the stall cannot be attributed.
 #[must_use]
-pub fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<u64> {
+pub(crate) fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<u64> {
     let windows = windows(evidence);
     let traffic_end_ns = evidence.phase_start(Phase::Heal).unwrap_or(evidence.last_ns);
     let mut pauses = Vec::new();

@@ -7,7 +7,11 @@ use stampede_chaos_model::{Answer, Ledger, Order, Payment, Policy, Refund, descr
 
 /// The first field in which the observed order differs from the model's.
 #[must_use]
-pub fn order_difference(id: OrderId, model: &Order, seen: &OrderSeen) -> Option<&'static str> {
+pub(crate) fn order_difference(
+    id: OrderId,
+    model: &Order,
+    seen: &OrderSeen,
+) -> Option<&'static str> {
     let serials = seen
         .serials
         .as_ref()
@@ -39,7 +43,7 @@ pub fn order_difference(id: OrderId, model: &Order, seen: &OrderSeen) -> Option<
 
 /// Like [`order_difference`], for a payment without its refund.
 #[must_use]
-pub fn payment_difference(
+pub(crate) fn payment_difference(
     name: &PaymentName,
     model: &Payment,
     seen: &PaymentSeen,
@@ -61,7 +65,7 @@ pub fn payment_difference(
 
 /// Like [`order_difference`], for a refund.
 #[must_use]
-pub fn refund_difference(
+pub(crate) fn refund_difference(
     name: &PaymentName,
     model: &Refund,
     seen: &RefundSeen,
@@ -132,7 +136,11 @@ pub(super) fn whole_refund_difference(
 
 /// Like [`order_difference`], for a policy.
 #[must_use]
-pub fn policy_difference(version: u32, model: &Policy, seen: &PolicySeen) -> Option<&'static str> {
+pub(crate) fn policy_difference(
+    version: u32,
+    model: &Policy,
+    seen: &PolicySeen,
+) -> Option<&'static str> {
     let fields = [
         ("version", version == seen.version),
         ("void_refund_percent", model.void_refund_percent == seen.void_refund_percent),
@@ -145,7 +153,7 @@ pub fn policy_difference(version: u32, model: &Policy, seen: &PolicySeen) -> Opt
 
 /// Describes how a response differs from the model's, if it does.
 #[must_use]
-pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String> {
+pub(crate) fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String> {
     let equal = match (expected, outcome) {
         (Answer::Refused { reason, differs }, Outcome::Refused { reason: seen, field, .. }) => {
             **seen == **reason && (differs.is_empty() || differs.contains(field))

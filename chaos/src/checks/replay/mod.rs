@@ -5,7 +5,7 @@
 //! same index. The commands and their expected responses are added to the shards.
 
 mod books;
-pub mod differences;
+pub(crate) mod differences;
 mod feed;
 pub(super) mod lists;
 mod present;
@@ -270,7 +270,7 @@ impl Replay {
     }
 
     #[must_use]
-    pub fn totals_at(&self, index: u64) -> Option<&LedgerTotals> {
+    pub(crate) fn totals_at(&self, index: u64) -> Option<&LedgerTotals> {
         self.totals.get(&index)
     }
 

@@ -31,7 +31,7 @@ const IN_FLIGHT_NS: u64 = 3_000 * MS;
 const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 
 #[must_use]
-pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
+pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     let periods_with = |effect| fault_periods(evidence, |kind| kind.effect() == effect);
     let corrupted =

@@ -69,7 +69,7 @@ impl Losses {
 }
 
 #[must_use]
-pub fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
+pub(crate) fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     let losses = Losses::from_evidence(evidence);
     for loss in &losses.0 {

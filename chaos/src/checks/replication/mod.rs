@@ -1,9 +1,9 @@
 //! Checks of the replicas: agreement, Raft safety, and damaged or lost disks (V13, V16, V19).
 
-pub mod corruption;
-pub mod lost_disks;
+pub(crate) mod corruption;
+pub(crate) mod lost_disks;
 pub(crate) mod operator_mistakes;
 mod periods;
-pub mod raft;
+pub(crate) mod raft;
 pub(crate) mod repairs;
-pub mod replicas;
+pub(crate) mod replicas;

@@ -23,7 +23,7 @@ fn finding() -> Finding {
 }
 
 #[must_use]
-pub fn raft_invariants(evidence: &Evidence) -> Finding {
+pub(crate) fn raft_invariants(evidence: &Evidence) -> Finding {
     let mut finding = finding();
     one_leader_per_term(evidence, &mut finding);
     let starts_and_exits = starts_and_exits(&evidence.processes);
@@ -219,7 +219,7 @@ pub(crate) fn is_second_vote(before: &StatusSample, after: &StatusSample) -> boo
 
 /// Checks that the term in a write's response is at least the term of the write's log entry.
 #[must_use]
-pub fn response_terms_are_current(case: &Case) -> Finding {
+pub(crate) fn response_terms_are_current(case: &Case) -> Finding {
     let mut finding = finding();
     for op in &case.lot.ops {
         for answer in &op.answers {

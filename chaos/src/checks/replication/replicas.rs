@@ -8,7 +8,7 @@ use stampede_chaos_util::plain::plain;
 use crate::{Evidence, Finding, Invariant};
 
 #[must_use]
-pub fn replicas_agree(evidence: &Evidence) -> Finding {
+pub(crate) fn replicas_agree(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::ReplicasAgree);
     let reported = evidence.digests.iter().map(|(node, index, digest)| (*node, *index, &**digest));
     let sampled =

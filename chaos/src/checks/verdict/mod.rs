@@ -36,7 +36,8 @@ use crate::portals::PortalResults;
 use crate::provoked::mark_unprovoked;
 use crate::{Evidence, Finding, Replay, ShardResults, coverage};
 
-pub use crate::liveness::service::{Latency, is_answered};
+pub use crate::liveness::service::Latency;
+pub(crate) use crate::liveness::service::is_answered;
 pub use calls::Calls;
 pub use explanation::{Explanation, FirstViolation, excerpt};
 pub use gate::{FailOn, Objectives};

@@ -18,7 +18,7 @@ const SENDERS: &str = "/spec/ingress/0/from/0/podSelector/matchExpressions/0/val
 const ATTEMPTS_MAX: usize = 16;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub enum Action {
+pub(crate) enum Action {
     Cut,
     Heal,
 }

@@ -34,7 +34,7 @@ pub const SEEDS_MAX: u64 = 6;
 pub const CLEAN_RUNS: u64 = 24;
 
 /// A deliberate defect in a build with the feature `planted-bugs`.
-pub struct PlantedBug {
+pub(crate) struct PlantedBug {
     pub number: u8,
     pub what: &'static str,
     /// The scenario that exposes the bug.

@@ -19,14 +19,14 @@ const LEADER_KILL_PAUSE: &str = "longest pause of writes, ms";
 
 /// Two runs side by side.
 #[derive(Debug)]
-pub struct Comparison {
+pub(crate) struct Comparison {
     pub differences: Vec<Difference>,
     /// Number of values that are equal.
     pub same: usize,
 }
 
 #[derive(Debug, PartialEq)]
-pub struct Difference {
+pub(crate) struct Difference {
     pub what: String,
     /// `null` if the run has no such value.
     pub a: Value,
@@ -36,7 +36,7 @@ pub struct Difference {
 }
 
 #[must_use]
-pub fn compare(a: &PastRun, b: &PastRun) -> Comparison {
+pub(crate) fn compare(a: &PastRun, b: &PastRun) -> Comparison {
     // Titles may be reworded between versions, so findings are matched by id.
     let findings =
         [a, b].into_iter().filter_map(|run| run.verdict.as_ref()).flat_map(Verdict::findings);

@@ -83,7 +83,7 @@ impl PastRun {
     }
 
     #[must_use]
-    pub fn ruling(&self) -> &'static str {
+    pub(crate) fn ruling(&self) -> &'static str {
         self.verdict.as_ref().map_or("not judged", |verdict| verdict.verdict.word())
     }
 

@@ -9,7 +9,7 @@
 
 mod lighter;
 mod pieces;
-pub mod search;
+pub(crate) mod search;
 mod trials;
 
 use std::collections::BTreeSet;

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 /// The result of testing a candidate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Trial {
+pub(crate) enum Trial {
     Fails,
     /// The candidate was not seen to fail.
     Holds,
@@ -19,7 +19,7 @@ pub enum Trial {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Found {
+pub(crate) enum Found {
     /// Even the whole list did not fail.
     Nothing,
     Smallest {
@@ -33,7 +33,7 @@ pub enum Found {
 
 /// Minimises a list of `count` elements. `fails` receives the indexes to keep, and never the same
 /// ones twice.
-pub fn smallest(count: usize, mut fails: impl FnMut(&[usize]) -> Trial) -> Found {
+pub(crate) fn smallest(count: usize, mut fails: impl FnMut(&[usize]) -> Trial) -> Found {
     let mut kept: Vec<usize> = (0..count).collect();
     if fails(&kept) != Trial::Fails {
         return Found::Nothing;
@@ -92,7 +92,7 @@ fn candidates(kept: &[usize], parts: usize) -> Vec<(Vec<usize>, usize)> {
 }
 
 /// Calls `run` up to `repeats` times. The trial fails as soon as one run fails.
-pub fn repeated(repeats: u32, mut run: impl FnMut() -> Trial) -> Trial {
+pub(crate) fn repeated(repeats: u32, mut run: impl FnMut() -> Trial) -> Trial {
     for _ in 0..repeats {
         match run() {
             Trial::Holds => {}

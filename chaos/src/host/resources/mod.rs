@@ -22,8 +22,6 @@ use crate::undo::cgroup::remove;
 use crate::undo::{Journal, Undo, name_of};
 use cgroup::Version;
 
-pub use crate::undo::cgroup::{groups_of, is_in_a_group_of, remove_of};
-
 /// Accounting period of a CPU quota, in microseconds: the default of the kernel and of containers.
 const PERIOD_US: u64 = 100_000;
 /// Quota per period of a node with a permanent CPU share, in microseconds. It is short so that the

@@ -21,7 +21,7 @@ pub(crate) fn remove(at: &Path) -> anyhow::Result<bool> {
 ///
 /// # Errors
 /// The group does not belong to that run, or a process is still in it.
-pub fn remove_of(folder: &Path, at: &Path) -> anyhow::Result<bool> {
+pub(crate) fn remove_of(folder: &Path, at: &Path) -> anyhow::Result<bool> {
     let name = at.file_name().unwrap_or_default().as_encoded_bytes();
     let is_ours = name.starts_with(prefix(folder).as_bytes()) && is_in_a_tree(at)?;
     ensure!(is_ours, "it does not belong to {}", folder.display());
@@ -32,13 +32,13 @@ pub fn remove_of(folder: &Path, at: &Path) -> anyhow::Result<bool> {
 ///
 /// # Errors
 /// The mount table cannot be read.
-pub fn groups_of(folder: &Path) -> io::Result<BTreeSet<PathBuf>> {
+pub(crate) fn groups_of(folder: &Path) -> io::Result<BTreeSet<PathBuf>> {
     groups_named(&prefix(folder))
 }
 
 /// Returns whether the process is in a group of the run in `folder`.
 #[must_use]
-pub fn is_in_a_group_of(folder: &Path, pid: u32) -> bool {
+pub(crate) fn is_in_a_group_of(folder: &Path, pid: u32) -> bool {
     // The file is unreadable once the process has exited.
     let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
     names_a_group(&groups, &prefix(folder))

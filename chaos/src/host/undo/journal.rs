@@ -151,7 +151,7 @@ pub fn pending(folder: &Path) -> anyhow::Result<BTreeSet<Undo>> {
 ///
 /// # Errors
 /// The journal cannot be read.
-pub fn unreadable(folder: &Path) -> anyhow::Result<Vec<String>> {
+pub(crate) fn unreadable(folder: &Path) -> anyhow::Result<Vec<String>> {
     Ok(lines(folder)?.unreadable)
 }
 

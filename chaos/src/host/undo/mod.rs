@@ -26,7 +26,8 @@ use stampede_chaos_util::slowdown::Deadline;
 use crate::{ioctl, limits};
 
 pub use commands::{ConfirmedCommands, UndoCommand};
-pub use journal::{Journal, has_journal, is_run_active, pending, unreadable};
+pub(crate) use journal::unreadable;
+pub use journal::{Journal, has_journal, is_run_active, pending};
 pub use process::{ProcessIdentity, is_alive};
 pub(crate) use scan::mount_table;
 pub use scan::{is_mounted, scan};

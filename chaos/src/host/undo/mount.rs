@@ -12,7 +12,7 @@ use super::is_mounted;
 ///
 /// # Errors
 /// The file system is still in use, or the mount point cannot be recreated.
-pub fn unmount(at: &Path) -> anyhow::Result<bool> {
+pub(crate) fn unmount(at: &Path) -> anyhow::Result<bool> {
     if !is_mounted(at)? {
         return Ok(false);
     }

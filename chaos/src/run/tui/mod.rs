@@ -8,7 +8,7 @@
 
 mod draw;
 mod indicators;
-pub mod model;
+pub(crate) mod model;
 mod screen;
 mod watcher;
 

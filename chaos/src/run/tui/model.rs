@@ -7,10 +7,10 @@ use stampede_chaos_history::NodeRole;
 use stampede_chaos_network::{Direction, LinkState};
 
 /// Seconds that the two sparklines cover.
-pub const CURVE_SECONDS: usize = 60;
+pub(crate) const CURVE_SECONDS: usize = 60;
 
 #[derive(Debug, Clone, Default)]
-pub struct Model {
+pub(crate) struct Model {
     /// The scenario's name and the seed.
     pub title: String,
     pub phase: &'static str,
@@ -27,7 +27,7 @@ pub struct Model {
 }
 
 #[derive(Debug, Clone)]
-pub struct NodeRow {
+pub(crate) struct NodeRow {
     pub node: u16,
     pub state: NodeState,
     /// The node's last status, which is current if the node responds.
@@ -35,7 +35,7 @@ pub struct NodeRow {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum NodeState {
+pub(crate) enum NodeState {
     Up,
     /// Isolated from all peers in at least one direction. It still responds to admin calls.
     Cut,
@@ -49,13 +49,13 @@ pub enum NodeState {
 
 impl NodeState {
     #[must_use]
-    pub fn answers(self) -> bool {
+    pub(crate) fn answers(self) -> bool {
         matches!(self, Self::Up | Self::Cut)
     }
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-pub struct NodeStatus {
+pub(crate) struct NodeStatus {
     /// The member id, which differs from the node's number after it has lost its disk.
     pub member: u64,
     pub role: NodeRole,
@@ -69,7 +69,7 @@ pub struct NodeStatus {
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct Faults {
+pub(crate) struct Faults {
     /// One line for each active fault: number, kind, targets, age, and whether it took effect.
     pub on: Vec<String>,
     pub landed: usize,
@@ -78,7 +78,7 @@ pub struct Faults {
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct Traffic {
+pub(crate) struct Traffic {
     /// Orders issued in each of the last seconds, the newest last.
     pub issued_per_s: VecDeque<u64>,
     /// The p99 of each second; `None` if no order got a response in it.
@@ -93,7 +93,7 @@ pub struct Traffic {
 
 /// Live estimate of one invariant. The checker decides later, from the history.
 #[derive(Debug, Clone)]
-pub struct Indicator {
+pub(crate) struct Indicator {
     /// The invariant's id.
     pub invariant: &'static str,
     pub what: &'static str,
@@ -101,7 +101,7 @@ pub struct Indicator {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum IndicatorState {
+pub(crate) enum IndicatorState {
     /// There is no data, for this reason.
     Nothing(String),
     /// The invariant has held so far. The text says what was checked.

@@ -6,7 +6,7 @@ use super::VerifyError;
 use crate::StorageError;
 
 /// The next step when the kept state belongs to another history.
-pub const CHECK_STATE_DIR: &str = "use a new --state-dir for another or a restored cluster; otherwise \
+pub(crate) const CHECK_STATE_DIR: &str = "use a new --state-dir for another or a restored cluster; otherwise \
                                preserve the folder, and investigate";
 
 impl From<VerifyError> for Failure {

@@ -26,7 +26,7 @@ const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];
 /// `claims` are the serials issued in the surviving history. Returns `None` if the run shows no
 /// restore.
 #[must_use]
-pub fn loss_is_as_announced(
+pub(crate) fn loss_is_as_announced(
     evidence: &Evidence,
     replay: &Replay,
     claims: &[Claim],
@@ -354,7 +354,7 @@ pub struct OldCluster {
 
 /// Adds the old cluster's safety violations to the `findings` of the surviving history. Also copies
 /// V1's violations to V24, because a missing write is a loss that the restore did not announce.
-pub fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
+pub(crate) fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
     let durability = findings
         .iter()
         .find(|finding| finding.id == Invariant::Durability.id())
