@@ -63,7 +63,8 @@ fn follower_behind_purged_log_rejoins_by_snapshot() {
     until("all hold the same", || cluster.same_digest());
     let sent = logs(&cluster).iter().any(|log| log.contains("sending a snapshot"));
     assert!(sent, "there is no other way back");
-    assert_eq!(cluster.stampede(&["status"]).status.code(), Some(0));
+    // The peers count the follower as catching up until its next fitness report.
+    until("the cluster is healthy", || cluster.stampede(&["status"]).status.success());
 
     // What it took over is its own from now on.
     cluster.kill(follower);
