@@ -31,8 +31,9 @@ pub(super) fn check_closed(client: &mut Client, series: &str) {
     assert!(String::from_utf8_lossy(&refused.stderr).contains(FINALIZE), "{refused:?}");
     assert_eq!(client.run("report"), sold);
 
-    let health = client.run_expecting(10, "health");
-    assert!(health.to_string().contains(FINALIZE), "{health}");
+    let health = client.cluster.stampede(&["health"]);
+    assert_eq!(health.status.code(), Some(10), "{health:?}");
+    assert!(String::from_utf8_lossy(&health.stderr).contains(FINALIZE), "{health:?}");
 
     let target = client.file("before-finalizing");
     client.run(&format!("backup create {target}"));
