@@ -4,23 +4,21 @@ use serde_json::{Value, json};
 
 use crate::harness::{Cluster, free_port};
 
-const UNKNOWN_ORDER: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
+const ORDER_ID: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
 const HEADER: &str = "payment,amount,reference,status";
 
-/// One node, with Rp20,000 due for each of `payments`.
+/// One node, with Rp20,000 due for each of `payments`. Each names its own unknown order, because
+/// payments of one order at different gateways put each other's refunds in doubt.
 fn start(payments: &[&str]) -> Cluster {
     let mut cluster = Cluster::new(1);
     cluster.start(1);
     cluster.until_started(1);
     cluster.form();
-    for (gateway, id) in payments.iter().map(|name| name.split_once('/').unwrap()) {
-        ok(
-            &cluster,
-            &format!(
-                "order pay {UNKNOWN_ORDER} --gateway {gateway} --payment-id {id} --amount-idr \
-                 20000"
-            ),
-        );
+    for name in payments {
+        let (gateway, id) = name.split_once('/').unwrap();
+        let order = uuid::Uuid::now_v7();
+        let pay = format!("order pay {order} --gateway {gateway} --payment-id {id}");
+        ok(&cluster, &format!("{pay} --amount-idr 20000"));
     }
     cluster
 }
@@ -197,8 +195,8 @@ fn credit_with_the_reference_of_a_settlement_is_not_a_repeat() {
 
 #[test]
 fn description_may_have_the_words_and_capitals_of_a_bank() {
-    let by_order = format!("midtrans/{UNKNOWN_ORDER}");
-    let by_wallet = format!("xendit/DANA-{UNKNOWN_ORDER}");
+    let by_order = format!("midtrans/{ORDER_ID}");
+    let by_wallet = format!("xendit/DANA-{ORDER_ID}");
     let names = [&by_order, &by_wallet, "xendit/inv-1", "xendit/INV-2"];
     let cluster = start(&names);
     let row = |number: usize, status: &str| {
