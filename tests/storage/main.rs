@@ -25,7 +25,7 @@ mod snapshot_reuse;
 mod start;
 mod strict;
 mod support;
-#[allow(dead_code, reason = "these tests use only some of the invariants")]
+#[expect(dead_code, reason = "these tests use only some of the invariants")]
 #[path = "../domain/transitions.rs"]
 mod transitions;
 mod verifier;
