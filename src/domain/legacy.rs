@@ -67,4 +67,8 @@ switches! {
     doubts_other_payments from FIVE;
     /// A refund records the position of its latest step, so that a late request can be refused.
     records_step_positions from FIVE;
+
+    /// The repeat of a reversal that was booked as a second transfer gets the first reply. Before,
+    /// it showed the `refund_part` that the correction had left.
+    repeats_reversal_as_first_reported from SIX;
 }

@@ -13,12 +13,13 @@ use crate::swarm::Swarm;
 use crate::world::{Violation, World};
 
 /// Regression seeds, each with the defect that it exposed. Any change in random draws changes what
-/// a seed does, so the first and the third also have unit tests (`proposer/tests/retries.rs`,
-/// `raft/log_store.rs`).
+/// a seed does, so the first, third and fourth also have tests of their own
+/// (`proposer/tests/retries.rs`, `raft/log_store.rs`, `tests/domain/refunds/doubts.rs`).
 const REGRESSIONS: &[(u64, &str)] = &[
     (2, "a batch that came back to a stopped node locked the proposer's queue twice, and hung"),
     (3, "a leader tried a dead peer without a pause"),
     (10, "a purge overtook the reads of replication, and stopped the leader"),
+    (25, "a reversal that was repeated after its correction got another reply"),
     (176, "a removed node kept its permit to rebuild, and so another had to wait"),
 ];
 

@@ -184,6 +184,8 @@ pub struct Ledger {
     pub(crate) wrong_entries: Map<PaymentName, Vec<(Place, WrongEntry)>>,
     /// Whether the rules of feature level 5 are in force.
     pub has_level_five: bool,
+    /// Whether the rules of feature level 6 are in force.
+    pub has_level_six: bool,
     /// Whether the run recorded a release that does not report the payouts of refunds.
     pub may_omit_payouts: bool,
     /// Version n is at index n - 1.

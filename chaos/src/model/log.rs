@@ -109,6 +109,8 @@ pub struct Log {
     pub sets_quotas: bool,
     /// The index of the first entry that shows feature level 5 or a later one.
     level_five_index: Option<u64>,
+    /// The same for feature level 6.
+    level_six_index: Option<u64>,
 }
 
 /// The part of an entry that is kept in memory.
@@ -148,6 +150,9 @@ impl Log {
             if message.feature_level >= 5 {
                 log.level_five_index = Some(log.level_five_index.map_or(index, |it| it.min(index)));
             }
+            if message.feature_level >= 6 {
+                log.level_six_index = Some(log.level_six_index.map_or(index, |it| it.min(index)));
+            }
             let entry = Entry::parse(message, live_index.is_some())?;
             log.note_recovery(index, &entry);
             log.sets_quotas |=
@@ -186,6 +191,12 @@ impl Log {
     #[must_use]
     pub fn has_level_five(&self, index: u64) -> bool {
         self.level_five_index.is_some_and(|first| first <= index)
+    }
+
+    /// Whether the rules of feature level 6 are in force at this index.
+    #[must_use]
+    pub fn has_level_six(&self, index: u64) -> bool {
+        self.level_six_index.is_some_and(|first| first <= index)
     }
 
     /// An empty log, for an export that cannot be read.

@@ -78,7 +78,7 @@ impl Ledger {
             let differs =
                 differing(&[("kind", there.effect.kind != kind), ("amount_idr", !is_same_amount)]);
             return if differs.is_empty() {
-                replay(there.place, answer(name, payment, there))
+                self.repeat_reversal(name, payment, there)
             } else {
                 refused(place, "REVERSAL_REUSED", differs)
             };
@@ -95,7 +95,7 @@ impl Ledger {
             .running_totals(links)
             .find(|(_, total_idr)| payment.stated_idr(stated, *total_idr) <= 0);
         if let Some((there, _)) = reached.filter(|_| !is_first_chargeback) {
-            return replay(there.place, answer(name, payment, there));
+            return self.repeat_reversal(name, payment, there);
         }
         let earlier_idr =
             payment.running_totals(links).last().map_or(0, |(_, total_idr)| total_idr);
@@ -116,6 +116,26 @@ impl Ledger {
         let name = name.clone();
         let reversal = self.take_back(place, &name, transfer, amount_idr);
         executed(place, answer(&name, &self.payments[&name], &reversal))
+    }
+
+    /// From feature level 6, a repeat does not show that the reversal was booked as a second
+    /// transfer, unless a transfer of the payment has failed.
+    fn repeat_reversal(
+        &self,
+        name: &PaymentName,
+        payment: &Payment,
+        there: &ReversalSeen,
+    ) -> Reply {
+        let mut reversal = there.clone();
+        if self.has_level_six
+            && self.failures(name).is_empty()
+            && let Some(correction) = self.corrections.get(&there.place)
+            && correction.is_paid_twice()
+        {
+            reversal.effect.refund_part_idr += correction.amount_idr;
+        }
+
+        replay(there.place, answer(name, payment, &reversal))
     }
 
     /// Applies a reversal. Its amount first pays the refund, then voids stamps, and then comes out

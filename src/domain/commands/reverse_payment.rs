@@ -10,7 +10,9 @@ use crate::decision::{Change, Decision, Outcome, Refusal};
 use crate::ledger::LedgerView;
 use crate::limits;
 use crate::names::{PaymentName, Rupiah, SettlementReference};
-use crate::payment::{Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
+use crate::payment::{
+    Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment, Undone,
+};
 use crate::recovery::Recovery;
 use crate::refund::Settlement;
 use crate::refund::key::attempt_of_key;
@@ -62,11 +64,13 @@ fn decide_transfer<V: LedgerView>(
     if payment.failure(transfer.reference).is_some() {
         return Ok(Decision::refused(step.place, Refusal::TransferFailed));
     }
-    if let Some(decision) = repeated_reference(step, &payment, transfer) {
-        return Ok(decision);
+    match repeated_reference(&payment, transfer) {
+        Ok(Some(known)) => return replay(view, step, &payment, known),
+        Ok(None) => {}
+        Err(refusal) => return Ok(Decision::refused(step.place, refusal)),
     }
-    if let Some(decision) = repeated_total(&payment, transfer) {
-        return Ok(decision);
+    if let Some(known) = repeated_total(&payment, transfer) {
+        return replay(view, step, &payment, known);
     }
     let amount = match checked_amount(&payment, transfer) {
         Ok(amount) => amount,
@@ -246,10 +250,15 @@ fn may_be_attempt(records: &PaidRecords, reference: &SettlementReference) -> boo
     is_key || attempt.has_reference(reference) || attempt.state == AttemptState::Abandoned
 }
 
-/// Answers a request whose reference is known.
-fn repeated_reference(step: Step, payment: &Payment, transfer: Transfer<'_>) -> Option<Decision> {
+/// Returns the reversal with the request's reference, or a refusal if the request differs from it.
+fn repeated_reference<'a>(
+    payment: &'a Payment,
+    transfer: Transfer<'_>,
+) -> Result<Option<&'a Reversal>, Refusal> {
     let mut reversals = with_running_totals(payment);
-    let (known, total) = reversals.find(|(known, _)| known.reference == *transfer.reference)?;
+    let found = reversals.find(|(known, _)| known.reference == *transfer.reference);
+    let Some((known, total)) = found else { return Ok(None) };
+
     let is_same_kind = transfer.kind == known.kind;
     let is_same_amount = match transfer.stated {
         ReversedAmount::Part(amount) => amount == known.amount,
@@ -257,14 +266,13 @@ fn repeated_reference(step: Step, payment: &Payment, transfer: Transfer<'_>) -> 
         ReversedAmount::Whole => payment.amount == total,
     };
     if let Some(field) = first_unequal([("kind", is_same_kind), ("amount_idr", is_same_amount)]) {
-        return Some(Decision::refused(step.place, Refusal::ReversalReused { field }));
+        return Err(Refusal::ReversalReused { field });
     }
-    Some(Decision::replayed(known.place, outcome(payment, known.clone())))
+    Ok(Some(known))
 }
 
-/// Answers a request that states a running total, if earlier reversals already add up to that
-/// total.
-fn repeated_total(payment: &Payment, transfer: Transfer<'_>) -> Option<Decision> {
+/// Returns the earlier reversal that reached the running total which the request states.
+fn repeated_total<'a>(payment: &'a Payment, transfer: Transfer<'_>) -> Option<&'a Reversal> {
     let stated = match transfer.stated {
         ReversedAmount::Part(_) => return None,
         ReversedAmount::Total(total) => total,
@@ -277,7 +285,29 @@ fn repeated_total(payment: &Payment, transfer: Transfer<'_>) -> Option<Decision>
         return None;
     }
     let (known, _) = with_running_totals(payment).find(|(_, total)| *total >= stated)?;
-    Some(Decision::replayed(known.place, outcome(payment, known.clone())))
+    Some(known)
+}
+
+/// Answers a repeat of the reversal `known`.
+///
+/// Booking a second transfer lowers the stored `refund_part` by the correction's amount, so the
+/// reply adds that back. A failed transfer may raise it, and leaves no record of the first value.
+fn replay<V: LedgerView>(
+    view: &V,
+    step: Step,
+    payment: &Payment,
+    known: &Reversal,
+) -> Result<Decision, V::Error> {
+    let mut reversal = known.clone();
+    if step.rules.repeats_reversal_as_first_reported()
+        && payment.failures.is_empty()
+        && let Some(correction) = view.correction(known.place)?
+        && correction.undone == Undone::SecondTransfer
+    {
+        reversal.refund_part = reversal.refund_part.plus(correction.amount);
+    }
+
+    Ok(Decision::replayed(known.place, outcome(payment, reversal)))
 }
 
 /// Returns each reversal with the total that the payment's gateway showed after it.

@@ -213,6 +213,23 @@ fn refund_that_was_paid_twice_is_shown_and_booked_from_level_four() {
 }
 
 #[test]
+fn repeat_of_a_second_transfer_gets_the_first_reply_from_level_six() {
+    let mut books = settled_and_reversed("r");
+    let repeat = reverse("p", "r", part(15_000));
+    let first = books.run(&repeat);
+
+    books.does([correct("p", 13)]);
+    assert_eq!(books.run(&repeat), first);
+
+    let at_level_five = run_at(&mut books, FeatureLevel(5), &repeat);
+    let refund_parts = [first.outcome, at_level_five].map(|outcome| {
+        let Outcome::PaymentReversed(reversed) = outcome else { panic!("{outcome:?}") };
+        reversed.reversal.refund_part
+    });
+    assert_eq!(refund_parts, [idr(15_000), idr(0)]);
+}
+
+#[test]
 fn nothing_is_due_or_lost_once_either_of_two_transfers_comes_back() {
     for transfer in ["t", "r"] {
         let mut books = settled_and_reversed("r");

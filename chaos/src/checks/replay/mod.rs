@@ -195,6 +195,7 @@ impl Replay {
             replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
             let term = entry.term;
             ledger.has_level_five = log.has_level_five(log_index);
+            ledger.has_level_six = log.has_level_six(log_index);
             let executed = execute(
                 &mut ledger,
                 log_index,
