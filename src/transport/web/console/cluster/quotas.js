@@ -61,11 +61,7 @@ function draw({ default_terms: defaults, portals, incomplete }, endpoints) {
   const rows = busiestFirst.map((quota) => row(quota, endpoints));
   const none = t("No portal has unpaid stamps or limits of its own.");
   return [
-    heading(
-      t("Portals"),
-      null,
-      t("A quota limits the stamps that unpaid orders reserve."),
-    ),
+    heading(t("Portals"), null, t("A quota limits the stamps that unpaid orders reserve.")),
     incomplete && notice("warn", t("This list is incomplete."), t("It has the first 1,000 portals by name.")),
     group(
       "stats",
