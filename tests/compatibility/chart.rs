@@ -72,7 +72,8 @@ fn alternatives(default: &Value) -> Value {
         Value::Bool(_) => json!([true, false]),
         Value::Number(_) => json!([5, 700]),
         Value::Array(_) => {
-            json!([["other"], [2], [{"key": "other"}], [{"name": "other"}], [{"ipBlock": {}}], ["192.0.2.0/24"]])
+            let recipient = format!("age1{}", "q".repeat(58));
+            json!([["other"], [recipient], [2], [{"key": "other"}], [{"name": "other"}], [{"ipBlock": {}}], ["192.0.2.0/24"]])
         }
         Value::Object(_) => json!([{"other": "other"}, {"nodeAffinity": {"other": "other"}}]),
         _ => json!([
@@ -87,6 +88,7 @@ fn alternatives(default: &Value) -> Value {
             "Local",
             "preferred",
             "region",
+            "@daily",
             false
         ]),
     }

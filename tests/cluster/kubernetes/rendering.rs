@@ -279,6 +279,25 @@ fn values_with_which_no_node_would_start_fail_in_an_upgrade_too() {
 }
 
 #[test]
+fn valid_profile_recipient_and_schedules_reach_the_objects() {
+    if !has(&["helm"]) {
+        return;
+    }
+    let recipient = format!("age1{}", "q".repeat(58));
+    let objects = render(&format!(
+        "config.raft.profile=region,backup.recipients={{{recipient}}},backup.schedule=@daily,\
+         drill.schedule=@weekly"
+    ));
+
+    let shared = &find(&objects, "ConfigMap", "ledger-config")["data"]["shared.toml"];
+    let shared: Value = toml::from_str(shared.as_str().unwrap()).unwrap();
+    assert_eq!(shared["raft"]["profile"], "region");
+    assert_eq!(strings(&shared["backup"]["recipients"]), [recipient]);
+    assert_eq!(find(&objects, "CronJob", "ledger-backup")["spec"]["schedule"], "@daily");
+    assert_eq!(find(&objects, "CronJob", "ledger-drill")["spec"]["schedule"], "@weekly");
+}
+
+#[test]
 fn removed_values_that_an_upgrade_reuses_are_accepted() {
     if !has(&["helm"]) {
         return;
