@@ -127,7 +127,7 @@ fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
         assert_eq!(demo.try_wait().unwrap(), None, "the demo exited");
         fs::read_to_string(&printed).unwrap().contains("order place")
     });
-    for (port, path) in [(base + 3, "/console/"), (base, "/verify/"), (base, "/v1/openapi.json")] {
+    for (port, path) in [(base + 3, "/console/"), (base, "/verify/"), (base, "/openapi.json")] {
         assert!(
             fs::read_to_string(&printed)
                 .unwrap()
