@@ -26,7 +26,7 @@ macro_rules! return_if_planted {
 /// Environment variable that holds the number of a [`Bug`]. Without it no bug is active.
 pub const VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
 pub const FIRST: u8 = Bug::RespondBeforeCommit as u8;
-pub const LAST: u8 = SilentBug::LeadWhileDrained as u8;
+pub const LAST: u8 = SilentBug::HandOverOnce as u8;
 
 /// A planted bug. Its number identifies it in [`VARIABLE`] and in the drill tool.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -279,6 +279,10 @@ pub enum SilentBug {
     DenyLateStamp = 59,
     /// A leader does not transfer leadership when it is drained.
     LeadWhileDrained = 60,
+    /// Once the proposer has throttled new orders, it never raises their limit again.
+    StayThrottled = 61,
+    /// An unfit leader hands over only once in the life of its process.
+    HandOverOnce = 62,
 }
 
 impl SilentBug {
