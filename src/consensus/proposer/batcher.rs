@@ -11,6 +11,7 @@ use stampede_domain::limits;
 use super::Proposer;
 use super::in_flight::{InFlightBatch, InFlightBatches, LeaderTerm};
 use super::pacer::Pacer;
+use super::planted::stay_throttled;
 use super::priority_queue::{PriorityQueue, StreamOrder, StreamSlot};
 use super::request::{Request, RequestBatch};
 use super::target::Target;
@@ -66,6 +67,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     pub(crate) fn pace(&self, throttle: Throttle) {
         let mut queue = self.queue();
         queue.pacer.refill(throttle);
+        stay_throttled(throttle, queue.last_failure, queue.lanes.waiting(), &mut queue.pacer);
         if !queue.lanes.is_empty() {
             self.changed.notify_one();
         }

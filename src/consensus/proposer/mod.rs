@@ -15,6 +15,7 @@ pub(super) mod batcher;
 pub(super) mod forward_timeout;
 pub(super) mod in_flight;
 mod pacer;
+mod planted;
 pub(super) mod priority_queue;
 pub(super) mod raft_target;
 pub(super) mod request;

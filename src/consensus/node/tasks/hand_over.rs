@@ -111,6 +111,7 @@ where
         let now = self.inner.started.elapsed();
         let hangs = self.fitness().hangs();
         match handicap {
+            _ if SilentBug::HandOverOnce.is_active() && backoff.since_last(now) <= now => false,
             Handicap::Drained => !SilentBug::LeadWhileDrained.is_active(),
             Handicap::Ledger => true,
             // A leader that sells nothing must not wait out a long backoff.
