@@ -6,11 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stampede_chaos_history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Text};
-use stampede_chaos_scenario::{FaultKind, Required};
+use stampede_chaos_scenario::{ActionKind, FaultKind, FaultTarget, Required};
 use stampede_chaos_util::hash::Set;
 use stampede_chaos_util::words::how_often;
 
-use super::fault_names::names_of_kind;
 use super::{Evidence, Finding, Invariant};
 
 #[must_use]
@@ -40,7 +39,7 @@ pub(crate) fn faults_took_effect(evidence: &Evidence) -> Finding {
             };
             finding.mark_inconclusive(format!(
                 "{} took effect {}{role}, but the scenario requires {}",
-                names_of_kind(evidence, &required.kind),
+                required.kind,
                 how_often(count),
                 required.at_least
             ));
@@ -84,9 +83,9 @@ fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
         let new = || EffectiveFault { fault, kind: event.kind.clone(), nodes: BTreeSet::new() };
         faults.entry(fault).or_insert_with(new).nodes.insert(event.node);
     }
-    let all_node_kinds = [FaultKind::KillAll, FaultKind::PowerCutAll, FaultKind::TearPageAll];
-    let wants_all =
-        |fault: &EffectiveFault| all_node_kinds.iter().any(|all| *fault.kind == *all.name());
+    let wants_all = |fault: &EffectiveFault| {
+        FaultKind::named(&fault.kind).is_some_and(|kind| kind.target == FaultTarget::All)
+    };
     let is_whole =
         |fault: &EffectiveFault| evidence.facts.nodes.iter().all(|node| fault.nodes.contains(node));
     faults.into_values().filter(|fault| !wants_all(fault) || is_whole(fault)).collect()
@@ -115,7 +114,7 @@ fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
 /// counted from the faults, because the restarted process does not report the snapshot as
 /// installed.
 fn interrupted_installs(effective: &[EffectiveFault]) -> usize {
-    effective.iter().filter(|fault| *fault.kind == *FaultKind::CrashInstallFollower.name()).count()
+    effective.iter().filter(|fault| ActionKind::CrashInstall.is_named(&fault.kind)).count()
 }
 
 /// The snapshots that nodes installed from a peer, as node and index. If two are installed between

@@ -11,7 +11,7 @@ use std::io::{self, BufRead, BufReader};
 
 use stampede_chaos_history::final_state::{Outage, ReadBack, SelfCheck};
 use stampede_chaos_history::{FaultStage, RunFolder};
-use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_scenario::FaultKind;
 
 use crate::evidence::releases::PAYOUTS_AND_INDEX_CHECKS;
 use crate::{Evidence, Finding, Invariant};
@@ -115,7 +115,7 @@ fn was_damaged(evidence: &Evidence, node: u16) -> bool {
     let own = evidence.faults.iter().filter(|event| event.node == node);
     own.filter(|event| event.stage == FaultStage::Injected)
         .filter_map(|event| FaultKind::named(&event.kind))
-        .any(|kind| kind.effect() == FaultEffect::Damages)
+        .any(|kind| kind.action.flips_bits())
 }
 
 /// Returns the cause of each rebuild of indexes or books, in any process of the node.
@@ -210,15 +210,15 @@ mod tests {
         std::fs::create_dir(folder.nodes().join("node-2")).unwrap();
         std::fs::write(folder.nodes().join("node-2/stderr.log"), lines.join("\n")).unwrap();
         for (kind, node, count) in [
-            (FaultKind::KillFollower, 2, 2),
-            (FaultKind::FlipLedgerFollower, 1, 2),
-            (FaultKind::FlipLedgerFollower, 2, 0),
+            ("kill-follower", 2, 2),
+            ("flip-ledger-follower", 1, 2),
+            ("flip-ledger-follower", 2, 0),
         ] {
             evidence.faults = vec![FaultEvent {
                 at_ns: 1,
                 fault: 1,
                 stage: FaultStage::Injected,
-                kind: kind.name().into(),
+                kind: kind.into(),
                 node,
                 role: NodeRole::Follower,
                 term: 1,

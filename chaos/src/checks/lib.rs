@@ -35,7 +35,6 @@ pub mod coverage;
 mod documents;
 pub mod evidence;
 pub mod failures_2024;
-pub mod fault_names;
 mod final_state;
 mod finding;
 pub mod folder;

@@ -6,23 +6,21 @@
 //! checks that the scenario's required faults happened.
 
 use stampede_chaos_history::FaultStage;
-use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_scenario::{ActionKind, FaultKind, Mechanism};
 
 use crate::liveness::overload::offers_overload;
 use crate::liveness::surge::SurgeResults;
 use crate::{Evidence, Finding, Invariant};
 
-/// The faults that a node must repair, report or refuse, as V19 describes.
-const DAMAGE: [FaultEffect; 8] = [
-    FaultEffect::Damages,
-    FaultEffect::FailsDisks,
-    FaultEffect::FillsDisks,
-    FaultEffect::LosesDisks,
-    FaultEffect::LosesWrites,
-    FaultEffect::MakesMistakes,
-    FaultEffect::StartsWrongly,
-    FaultEffect::TearsLogs,
-];
+/// Whether a node must repair, report or refuse what the action did, as V19 describes.
+fn is_damage(action: ActionKind) -> bool {
+    use ActionKind::{FailDisk, FillDisk, WrongDisk, WrongId};
+
+    action.mechanism() == Mechanism::Files
+        || action.loses_disk()
+        || action.is_mistake()
+        || matches!(action, FailDisk | FillDisk | WrongId | WrongDisk)
+}
 
 /// Sets `not_provoked` in each finding that would otherwise show as held without a test.
 pub(crate) fn mark_unprovoked(evidence: &Evidence, mut findings: Vec<Finding>) -> Vec<Finding> {
@@ -36,19 +34,19 @@ pub(crate) fn mark_unprovoked(evidence: &Evidence, mut findings: Vec<Finding>) -
 
 fn missing_condition(evidence: &Evidence, finding: &Finding) -> Option<&'static str> {
     let effective = || evidence.faults.iter().filter(|event| event.stage == FaultStage::Effective);
-    let has_effect = |effects: &[FaultEffect]| {
+    let has_effect = |is_wanted: fn(ActionKind) -> bool| {
         effective()
             .filter_map(|event| FaultKind::named(&event.kind))
-            .any(|kind| effects.contains(&kind.effect()))
+            .any(|kind| is_wanted(kind.action))
     };
     match Invariant::from_id(&finding.id)? {
         Invariant::Recovery | Invariant::SteadyState if effective().next().is_none() => {
             Some("no fault took effect")
         }
-        Invariant::Expiry if !has_effect(&[FaultEffect::WrongsClocks]) => {
+        Invariant::Expiry if !has_effect(|action| action.mechanism() == Mechanism::Clocks) => {
             Some("no clock was wrong")
         }
-        Invariant::DiskFaults if !has_effect(&DAMAGE) => Some("no disk was damaged or wiped"),
+        Invariant::DiskFaults if !has_effect(is_damage) => Some("no disk was damaged or wiped"),
         Invariant::Overload if !offers_overload(evidence) => {
             match SurgeResults::measure(evidence) {
                 Some(surge) => (surge.orders_shed == 0).then_some("no order was shed in the surge"),
@@ -65,8 +63,8 @@ mod tests {
 
     use super::*;
 
-    fn with_fault(kind: FaultKind, stage: FaultStage) -> Evidence {
-        let kind = kind.name().into();
+    fn with_fault(kind: &str, stage: FaultStage) -> Evidence {
+        let kind = kind.into();
         let role = NodeRole::Leader;
         let event = FaultEvent { at_ns: 1, fault: 1, stage, kind, node: 1, role, term: 1 };
         Evidence { faults: vec![event], ..Evidence::default() }
@@ -87,11 +85,11 @@ mod tests {
 
     #[test]
     fn only_its_own_condition_provokes_an_invariant() {
-        let missed = with_fault(FaultKind::ClockAheadLeader, FaultStage::Injected);
+        let missed = with_fault("clock-ahead-leader", FaultStage::Injected);
         assert_eq!(unprovoked(&missed), ["V14", "V15", "V18", "V19", "V22"]);
-        let clock = with_fault(FaultKind::ClockAheadLeader, FaultStage::Effective);
+        let clock = with_fault("clock-ahead-leader", FaultStage::Effective);
         assert_eq!(unprovoked(&clock), ["V19", "V22"]);
-        let mut damage_in_surge = with_fault(FaultKind::FlipLogFollower, FaultStage::Effective);
+        let mut damage_in_surge = with_fault("flip-log-follower", FaultStage::Effective);
         damage_in_surge.facts.bounds.goodput_share = Some(0.9);
         assert_eq!(unprovoked(&damage_in_surge), ["V18"]);
     }

@@ -104,7 +104,7 @@ impl Cluster {
         let listen = claim.ports[0];
 
         let directory = folder.nodes().canonicalize()?;
-        let input = generator_input(scenario.network.back_end, &nodes.ports, listen, &tls_dir);
+        let input = generator_input(scenario.back_end(), &nodes.ports, listen, &tls_dir);
         fs::write(directory.join("balancer.toml"), input).context("writing balancer.toml")?;
         self.operate(&["generate", "balancer", "--dir"], |command| command.arg(&directory)).await?;
 

@@ -21,7 +21,7 @@ use stampede_chaos_client::{GatewaySecrets, NodeAddress};
 use stampede_chaos_host::undo::{ConfirmedCommands, UndoCommand};
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_network::{Dialer, External, Identity, client_config};
-use stampede_chaos_scenario::{FaultEffect, FaultKind, Scenario, Share};
+use stampede_chaos_scenario::{ActionKind, FaultKind, FaultTarget, Mechanism, Scenario, Share};
 
 use super::balancer;
 use super::links::LinkCommands;
@@ -259,8 +259,9 @@ impl ClusterFile {
     pub fn resized(&self, mut scenario: Scenario) -> Scenario {
         let suits_any_size = |kind: FaultKind| {
             !kind.role().is_empty()
-                || matches!(kind, FaultKind::KillAll | FaultKind::LossyLinks)
-                || matches!(kind.effect(), FaultEffect::StopsNotices | FaultEffect::SlowsNotices)
+                || kind.target == FaultTarget::All
+                || kind.action == ActionKind::LosePackets
+                || kind.action.mechanism() == Mechanism::Provider
         };
         if scenario.cluster.nodes == 3 && scenario.faults.kinds().all(suits_any_size) {
             scenario.cluster.nodes = u16::try_from(self.nodes.len()).unwrap_or(u16::MAX).max(3);
@@ -348,31 +349,24 @@ impl ClusterFile {
                  xendit_tokens_file, or remove test_cluster for a live drill"
             );
         }
-        for (kind, parameters) in scenario.faults.with_parameters() {
-            let name = kind.name_with(&parameters);
-            ensure!(
-                name == kind.name(),
-                "{name} is supported only on nodes that the tool starts itself"
-            );
-        }
         scenario.faults.kinds().try_for_each(|kind| self.check_supported(kind))
     }
 
     fn check_supported(&self, kind: FaultKind) -> anyhow::Result<()> {
+        use ActionKind::*;
+
         let has = |command: fn(&ExternalNode) -> &Option<UndoableCommand>| {
             self.nodes.iter().all(|node| command(node).is_some())
         };
-        let (has_commands, commands) = match kind.effect() {
-            FaultEffect::Ends if kind.is_orderly() => (has(|node| &node.stop), "stop"),
-            FaultEffect::Ends => (has(|node| &node.kill), "kill and start"),
-            FaultEffect::Pauses => (has(|node| &node.pause), "pause and resume"),
-            FaultEffect::Cuts => (!self.cuts.is_empty(), "cut and heal"),
-            FaultEffect::Slows | FaultEffect::LosesPackets => {
-                (!self.impairments.is_empty(), "impair and restore")
+        let (has_commands, commands) = match kind.action {
+            Stop => (has(|node| &node.stop), "stop"),
+            Kill => (has(|node| &node.kill), "kill and start"),
+            Pause => (has(|node| &node.pause), "pause and resume"),
+            Isolate | Mute | Deafen | MuteToOne | Bridge | MajoritiesRing | Flap => {
+                (!self.cuts.is_empty(), "cut and heal")
             }
-            FaultEffect::Drains | FaultEffect::StopsNotices | FaultEffect::SlowsNotices => {
-                return Ok(());
-            }
+            Slow | LosePackets => (!self.impairments.is_empty(), "impair and restore"),
+            Drain | ProviderDown | ProviderSlow => return Ok(()),
             _ => bail!("{} is supported only on nodes that the tool starts itself", kind.name()),
         };
         ensure!(
@@ -813,7 +807,7 @@ mod tests {
             file.serves(&resized(name)).unwrap();
         }
         let (mut of_majority, _) = Scenario::load("leader-kill").unwrap();
-        of_majority.faults.random[0].kind = FaultKind::KillMajority;
+        of_majority.faults.random[0].kind = ActionKind::Kill.on(FaultTarget::Majority);
         assert_eq!(file.resized(of_majority).cluster.nodes, 3);
     }
 
@@ -827,7 +821,7 @@ mod tests {
         assert!(file.serves(&scenario).unwrap_err().to_string().contains("dead-machine"));
         assert!(scenario.drop_dead_machine());
         file.serves(&scenario).unwrap();
-        assert_eq!(scenario.required.faults[&FaultKind::IsolateLeader], 1);
+        assert!(!scenario.requires(ActionKind::DeadMachine.on(FaultTarget::Leader)));
 
         let error = read(&format!("{text}api_key_file = 'serial.key'")).unwrap_err();
         assert!(format!("{error:#}").contains("would travel to a:1 in plaintext"), "{error:#}");

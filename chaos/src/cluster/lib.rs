@@ -131,7 +131,7 @@ impl Cluster {
             Watchdog::start(&binaries.tool, &root, None).context("starting the watchdog")?;
         let member = |(ports, id)| config::Member {
             id,
-            host: network::host(scenario.network.back_end, id),
+            host: network::host(scenario.back_end(), id),
             ports,
         };
         let members: Vec<config::Member> =
@@ -538,7 +538,7 @@ async fn make_network(
 ) -> anyhow::Result<Network> {
     let balancer = scenario.balancer_program().map(|_| network::BALANCER_HOST);
     let ids: Vec<u16> = members.iter().map(|member| member.id).chain(balancer).collect();
-    let made = match scenario.network.back_end {
+    let made = match scenario.back_end() {
         BackEnd::Proxies => {
             Network::proxies(&members.iter().map(|member| (member.id, member.peer())).collect())
                 .await

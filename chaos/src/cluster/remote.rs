@@ -15,7 +15,7 @@ use stampede_chaos_history::{Recorder, RunFolder};
 use stampede_chaos_host::undo::Journal;
 use stampede_chaos_host::watchdog::Watchdog;
 use stampede_chaos_proto::admin::{GetStatusResponse, ListSeriesRequest, NodeRole as WireRole};
-use stampede_chaos_scenario::{FaultEffect, Scenario};
+use stampede_chaos_scenario::{ActionKind, Scenario};
 
 use super::commands::{Commands, Runner};
 use super::file::{ClusterFile, ExternalNode};
@@ -111,7 +111,7 @@ impl Cluster {
         for node in &self.nodes {
             node.wait_ready(limits::READY_DEADLINE).await?;
         }
-        if scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::Drains) {
+        if scenario.faults.have(ActionKind::Drain) {
             live::drain::check_undo(self).await?;
         }
         if self.live.is_some() {

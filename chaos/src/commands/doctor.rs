@@ -10,7 +10,7 @@ use stampede_chaos_history::folder::DRILLS;
 use stampede_chaos_host::disk;
 use stampede_chaos_host::resources::probe;
 use stampede_chaos_network as network;
-use stampede_chaos_scenario::{self as scenario, BUILT_IN, BalancerProgram, Scenario};
+use stampede_chaos_scenario::{self as scenario, BUILT_IN, BalancerProgram, Mechanism, Scenario};
 use stampede_chaos_util::say;
 
 /// A mechanism for injecting faults.
@@ -80,14 +80,22 @@ impl BackEnd {
         }
     }
 
+    fn used_by(scenario: &Scenario) -> impl Iterator<Item = Self> {
+        Self::ALL.into_iter().filter(|back_end| back_end.is_used_by(scenario))
+    }
+
     fn is_used_by(self, scenario: &Scenario) -> bool {
         match self {
             Self::Signals => true,
-            Self::Network(scenario::BackEnd::Nftables) if scenario.faults.need_firewall() => true,
-            Self::Network(links) => scenario.needs_network() && scenario.network.back_end == links,
+            Self::Network(scenario::BackEnd::Nftables)
+                if scenario.faults.need(Mechanism::Firewall) =>
+            {
+                true
+            }
+            Self::Network(links) => scenario.needs_network() && scenario.back_end() == links,
             Self::Disks => scenario.faults.need_disks(),
             Self::Groups => scenario.needs_groups(),
-            Self::Descriptors => scenario.faults.need_descriptors(),
+            Self::Descriptors => scenario.faults.need(Mechanism::Descriptors),
             Self::Controls => scenario.faults.need_controls(),
             Self::Sealers => scenario.documents.is_some(),
             Self::Balancer(program) => scenario.balancer_program() == Some(program),
@@ -134,11 +142,7 @@ impl Host {
 
 /// The name and description of each back end that a scenario uses.
 pub(crate) fn back_ends_of(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
-    BackEnd::ALL
-        .into_iter()
-        .filter(|back_end| back_end.is_used_by(scenario))
-        .map(|back_end| (back_end.name(), back_end.description()))
-        .collect()
+    BackEnd::used_by(scenario).map(|back_end| (back_end.name(), back_end.description())).collect()
 }
 
 fn probe_signals() -> anyhow::Result<()> {
@@ -184,12 +188,11 @@ fn probe_sealers(node: &Path) -> anyhow::Result<()> {
 /// The reason why `scenario` cannot run on this machine with this node program, if there is one.
 #[must_use]
 pub fn missing(scenario: &Scenario, node: &Path) -> Option<String> {
-    let used = BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(scenario));
     let why = |back_end: BackEnd| {
         let error = back_end.probe(node).err()?;
         Some(format!("{} ({}): {error:#}", back_end.name(), back_end.description()))
     };
-    used.into_iter().find_map(why)
+    BackEnd::used_by(scenario).find_map(why)
 }
 
 /// # Errors
@@ -207,8 +210,7 @@ pub fn examine_and_print(node: &Path) -> anyhow::Result<Exit> {
     say!("scenarios");
     for (name, text) in BUILT_IN {
         let scenario = Scenario::parse(text)?;
-        let used: Vec<_> =
-            BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(&scenario)).collect();
+        let used: Vec<_> = BackEnd::used_by(&scenario).collect();
         let can_run = used.iter().all(|back_end| !missing.contains(back_end));
         let names: Vec<_> = used.iter().map(|back_end| back_end.name()).collect();
         let availability = if can_run { "can run" } else { "CANNOT RUN HERE" };
@@ -235,11 +237,7 @@ mod tests {
     fn scenario_uses_the_back_ends_of_its_faults() {
         let used = |name: &str| -> Vec<&str> {
             let (scenario, _) = Scenario::load(name).unwrap();
-            BackEnd::ALL
-                .into_iter()
-                .filter(|back_end| back_end.is_used_by(&scenario))
-                .map(BackEnd::name)
-                .collect()
+            BackEnd::used_by(&scenario).map(BackEnd::name).collect()
         };
         assert_eq!(used("leader-kill"), ["signals"]);
         assert_eq!(used("lost-disk"), ["signals", "proxies"]);

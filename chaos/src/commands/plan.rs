@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::PlannedFault;
-use stampede_chaos_scenario::{BackEnd, Disaster, FaultEffect, FaultKind, Scenario, Span};
+use stampede_chaos_scenario::{ActionKind, BackEnd, Disaster, Mechanism, Scenario, Span};
 use stampede_chaos_util::words::how_often;
 
 use crate::doctor;
@@ -172,8 +172,8 @@ fn write_plan(
         }
     }
     scenario.disaster.iter().try_for_each(|disaster| write_disaster(text, disaster))?;
-    let faults_required =
-        scenario.required.faults.iter().map(|(kind, count)| requirement(scenario, *kind, *count));
+    let counts = scenario.required_counts().into_iter();
+    let faults_required = counts.map(|(kind, count)| format!("{count} {}", kind.name()));
     let installs = Some(scenario.required.snapshot_installs).filter(|count| *count > 0);
     let required: Vec<String> =
         faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
@@ -183,7 +183,7 @@ fn write_plan(
         if required.is_empty() { "nothing".to_owned() } else { required.join(", ") }
     )?;
     write_undo(text, scenario, subject == Subject::Local)?;
-    if scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks) {
+    if scenario.faults.kinds().any(|kind| kind.action.loses_disk()) {
         writeln!(text, "           (a lost disk is not restored: its node stays a new member)")?;
     }
     let guards = &scenario.guards;
@@ -198,22 +198,6 @@ fn write_plan(
         write!(text, ", {} IDR at risk for {}", money.above_idr, money.lasts)?;
     }
     writeln!(text)
-}
-
-/// Describes that `count` faults of this kind must take effect, by the names of those faults.
-fn requirement(scenario: &Scenario, kind: FaultKind, count: u32) -> String {
-    let planned = scenario.planned_by_name(kind);
-    if planned.is_empty() {
-        return format!("{count} {}", kind.name());
-    }
-
-    if planned.values().sum::<u32>() == count {
-        let each: Vec<_> = planned.iter().map(|(name, count)| format!("{count} {name}")).collect();
-        return each.join(", ");
-    }
-
-    let names: Vec<&str> = planned.into_keys().collect();
-    format!("{count} {}", names.join(" or "))
 }
 
 fn write_cluster(text: &mut String, scenario: &Scenario, subject: Subject<'_>) -> std::fmt::Result {
@@ -235,7 +219,7 @@ fn write_cluster(text: &mut String, scenario: &Scenario, subject: Subject<'_>) -
                 writeln!(
                     text,
                     "network    {}: peer traffic only; clients bypass it",
-                    scenario.network.back_end.name()
+                    scenario.back_end().name()
                 )?;
             }
             doctor::back_ends_of(scenario)
@@ -294,7 +278,7 @@ fn write_faults(
         }
         _ => "",
     };
-    let names = scenario.faults.with_parameters().map(|(kind, given)| kind.name_with(&given));
+    let names = scenario.faults.kinds().map(|kind| kind.name());
     let width = names.map(str::len).fold(NAME_COLUMNS_MIN, usize::max);
 
     for fault in together {
@@ -313,14 +297,15 @@ fn write_faults(
 }
 
 fn write_undo(text: &mut String, scenario: &Scenario, is_local: bool) -> std::fmt::Result {
-    let has = |effect: FaultEffect| scenario.faults.kinds().any(|kind| kind.effect() == effect);
+    let has = |action| scenario.faults.have(action);
+    let needs = |mechanism| scenario.faults.need(mechanism);
     let steps = [
-        (has(FaultEffect::Pauses), "paused nodes are resumed"),
-        (has(FaultEffect::Drains), "drained nodes are undrained"),
+        (needs(Mechanism::Pauses), "paused nodes are resumed"),
+        (has(ActionKind::Drain), "drained nodes are undrained"),
         (scenario.faults.need_network(), "links are healed"),
-        (has(FaultEffect::WrongsClocks), "clocks are reset"),
-        (scenario.faults.need_groups() || scenario.faults.need_descriptors(), "limits are lifted"),
-        (has(FaultEffect::StallsDisks) || has(FaultEffect::SlowsDisks), "frozen disks are thawed"),
+        (needs(Mechanism::Clocks), "clocks are reset"),
+        (scenario.faults.need_groups() || needs(Mechanism::Descriptors), "limits are lifted"),
+        (has(ActionKind::StallDisk) || has(ActionKind::SlowDisk), "frozen disks are thawed"),
         (!is_local, "at the end the nodes keep running, and keep all their data"),
         (
             is_local,
@@ -329,7 +314,7 @@ fn write_undo(text: &mut String, scenario: &Scenario, is_local: bool) -> std::fm
         ),
         (scenario.faults.need_disks(), "their disks are unmounted"),
         (
-            is_local && scenario.network.back_end != BackEnd::Proxies,
+            is_local && scenario.back_end() != BackEnd::Proxies,
             "their network namespaces are removed",
         ),
         (is_local && scenario.needs_groups(), "their control groups are removed"),
@@ -350,11 +335,11 @@ mod tests {
         let (mut scenario, _) = Scenario::load("paid-and-paused").unwrap();
         scenario.guards.quorum_margin = Some(0);
         for (kind, expected) in [
-            (FaultKind::MuteLeader, "unaffected: 2 of 3\n"),
-            (FaultKind::KillFollower, "unaffected: 1 of 3  (guards.quorum_margin ends"),
-            (FaultKind::KillMinority, "unaffected: 1 to 2 of 3  (guards.quorum_margin may end"),
+            ("mute-leader", "unaffected: 2 of 3\n"),
+            ("kill-follower", "unaffected: 1 of 3  (guards.quorum_margin ends"),
+            ("kill-minority", "unaffected: 1 to 2 of 3  (guards.quorum_margin may end"),
         ] {
-            scenario.faults.when[0].faults[1].kind = kind;
+            scenario.faults.when[0].faults[1].kind = kind.to_owned().try_into().unwrap();
             let text = plan(&scenario, 7);
             assert_eq!(text.matches(expected).count(), 2, "{text}");
         }
@@ -424,22 +409,6 @@ mod tests {
     }
 
     #[test]
-    fn plan_tells_the_faults_of_one_kind_apart() {
-        let (scenario, _) = Scenario::load("grey-failures").unwrap();
-        let text = plan(&scenario, 7);
-        assert!(!text.contains("isolate-") && !text.contains("pause-"), "{text}");
-        for name in ["block-ports-follower", "block-peer-port-follower", "slow-follower"] {
-            assert!(text.contains(&format!("ms  {name} ")), "{text}");
-            assert!(text.contains(&format!(" 1 {name}")), "{text}");
-        }
-
-        let (mut scenario, _) = Scenario::load("front-door").unwrap();
-        assert!(plan(&scenario, 7).contains("1 dead-machine, 1 isolate-leader"));
-        scenario.required.faults.insert(FaultKind::IsolateLeader, 1);
-        assert!(plan(&scenario, 7).contains("1 dead-machine or isolate-leader"));
-    }
-
-    #[test]
     fn plan_marks_overlapping_faults() {
         let (swarm, _) = Scenario::load("swarm").unwrap();
         let text = plan(&swarm, 7);
@@ -452,7 +421,7 @@ mod tests {
     fn plan_marks_faults_that_must_wait() {
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         assert!(!plan(&scenario, 7).contains("waits at least"));
-        scenario.faults.at[0].lasts = Span::from_millis(5_000);
+        scenario.faults.at[0].lasts = Some(Span::from_millis(5_000).into());
         let text = plan(&scenario, 7);
         assert!(text.contains("fault 2 waits at least 2700 ms"), "{text}");
         assert!(text.contains("fault 3 waits at least 700 ms"), "{text}");

@@ -4,7 +4,7 @@ use anyhow::ensure;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_cluster::{Clock, Node, NodeUnavailable};
 use stampede_chaos_history::FaultStage;
-use stampede_chaos_scenario::{FaultKind, Span};
+use stampede_chaos_scenario::{ActionKind, Span};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Injection, Target, poll_until};
@@ -12,46 +12,39 @@ use crate::limits;
 
 impl Injection<'_> {
     /// Takes effect when the node confirms the change.
-    pub(crate) async fn skew_clocks(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let wrong = self.skewed_clock();
-        let mut hit = Vec::new();
-        for target in targets {
-            // A node that does not respond now is skipped.
-            if self.cluster.node(target.node).set_clock(wrong).await.is_ok() {
-                self.record_stage(FaultStage::Injected, *target)?;
-                self.record_stage(FaultStage::Effective, *target)?;
-                hit.push(*target);
+    pub(crate) async fn skew_clock(&self, target: Target, offset: Span) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        let wrong = self.skewed_clock(offset);
+        let is_confirmed = node.set_clock(wrong).await.is_ok();
+        let end = Instant::now() + self.fault.lasts();
+
+        if is_confirmed {
+            self.record_stage(FaultStage::Injected, target)?;
+            self.record_stage(FaultStage::Effective, target)?;
+            if self.action() == ActionKind::ClockStrobe {
+                strobe(node, wrong, end).await;
             }
         }
-        let end = Instant::now() + self.fault.lasts();
-        if self.fault.kind == FaultKind::ClockStrobeLeader {
-            let nodes: Vec<&Node> =
-                hit.iter().map(|target| self.cluster.node(target.node)).collect();
-            strobe(&nodes, wrong, end).await;
-        }
         sleep_until(end).await;
-        // Reset every target: one that did not confirm the change may still have applied it.
-        for target in targets {
-            let node = self.cluster.node(target.node);
-            let is_right = || async { node.set_clock(Clock::RIGHT).await.is_ok() };
-            ensure!(
-                poll_until(READY_DEADLINE, is_right).await,
-                NodeUnavailable(format!("failed to reset the clock of node {}", node.id()))
-            );
+
+        // A node that did not confirm the change may still have applied it.
+        let is_right = || async { node.set_clock(Clock::RIGHT).await.is_ok() };
+        ensure!(
+            poll_until(READY_DEADLINE, is_right).await,
+            NodeUnavailable(format!("failed to reset the clock of node {}", node.id()))
+        );
+        if is_confirmed {
+            self.wait_healed(target).await?;
         }
-        for target in &hit {
-            self.wait_healed(*target).await?;
-        }
-        Ok(!hit.is_empty())
+        Ok(is_confirmed)
     }
 
-    fn skewed_clock(&self) -> Clock {
-        let offset_ms =
-            i64::try_from(self.fault.parameters.offset.map_or(0, Span::ms)).unwrap_or(i64::MAX);
+    fn skewed_clock(&self, offset: Span) -> Clock {
+        let offset_ms = i64::try_from(offset.ms()).unwrap_or(i64::MAX);
         let lasts_ms = i64::try_from(self.fault.lasts_ms).unwrap_or(i64::MAX).max(1);
-        match self.fault.kind {
-            FaultKind::ClockBehindLeader => Clock { ahead_ms: -offset_ms, ..Clock::RIGHT },
-            FaultKind::ClockFastLeader => {
+        match self.action() {
+            ActionKind::ClockBehind => Clock { ahead_ms: -offset_ms, ..Clock::RIGHT },
+            ActionKind::ClockFast => {
                 Clock { gain_ppm: offset_ms.saturating_mul(1_000_000) / lasts_ms, ..Clock::RIGHT }
             }
             _ => Clock { ahead_ms: offset_ms, ..Clock::RIGHT },
@@ -59,15 +52,13 @@ impl Injection<'_> {
     }
 }
 
-async fn strobe(nodes: &[&Node], wrong: Clock, end: Instant) {
+async fn strobe(node: &Node, wrong: Clock, end: Instant) {
     for clock in [Clock::RIGHT, wrong].into_iter().cycle() {
         if Instant::now() + limits::STROBE_INTERVAL >= end {
             return;
         }
         sleep(limits::STROBE_INTERVAL).await;
-        for node in nodes {
-            // A node that has exited meanwhile has the machine's clock again.
-            let _exited = node.set_clock(clock).await;
-        }
+        // A node that has exited meanwhile has the machine's clock again.
+        let _exited = node.set_clock(clock).await;
     }
 }

@@ -34,14 +34,19 @@ impl<'a> Condition<'a> {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_proto::admin::Totals;
+    use stampede_chaos_proto::admin::{Member, Totals};
     use stampede_chaos_scenario::{Measure, Threshold};
 
     use super::*;
 
-    fn leader(orders_awaiting_payment: u64, refunds_due: u64) -> GetStatusResponse {
-        let totals = Totals { orders_awaiting_payment, refunds_due, ..Totals::default() };
-        GetStatusResponse { totals: Some(totals), ..GetStatusResponse::default() }
+    fn leader(orders_awaiting_payment: u64, lagging: u64) -> GetStatusResponse {
+        let member = |node_id| Member { node_id, matched_index: 1, ..Member::default() };
+        GetStatusResponse {
+            totals: Some(Totals { orders_awaiting_payment, ..Totals::default() }),
+            members: (1..=lagging).map(member).collect(),
+            purged_index: 2,
+            ..GetStatusResponse::default()
+        }
     }
 
     fn state(bounds: &[(Measure, u64, Option<u64>)]) -> State {
@@ -54,8 +59,8 @@ mod tests {
     /// Whether the condition fires at each sample.
     fn fires<const N: usize>(state: &State, seen: [(u64, u64); N]) -> [bool; N] {
         let mut condition = Condition::new(state);
-        seen.map(|(orders, refunds)| {
-            let is_true = condition.is_true(&leader(orders, refunds));
+        seen.map(|(orders, lagging)| {
+            let is_true = condition.is_true(&leader(orders, lagging));
             if is_true {
                 condition.fire();
             }
@@ -81,7 +86,7 @@ mod tests {
     fn all_measures_must_hold_and_any_can_rearm() {
         let state = state(&[
             (Measure::OrdersAwaitingPayment, 50, Some(50)),
-            (Measure::RefundsDue, 2, Some(2)),
+            (Measure::MembersNeedSnapshot, 2, Some(2)),
         ]);
         let seen = [(60, 1), (40, 5), (50, 2), (50, 2), (50, 1), (50, 2)];
         assert_eq!(fires(&state, seen), [false, false, true, false, false, true]);

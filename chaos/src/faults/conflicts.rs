@@ -3,6 +3,7 @@
 //! Conflicts are not part of a scenario's validation, because a run can still fire each fault as
 //! soon as it can. Only `plan` refuses them.
 
+use stampede_chaos_scenario::limits::OVERLAPPING_FAULT_MAX;
 use stampede_chaos_scenario::{Scenario, Span};
 
 use crate::plan::{PlannedFault, plan};
@@ -58,8 +59,12 @@ fn fixed_overlap(scenario: &Scenario, seed: u64) -> Option<String> {
     let last = active.iter().max_by_key(|fault| fault.at_ms + fault.lasts_ms)?.name();
     let free = Span::from_millis(pair[0].end_ms());
     let host = &active[0];
-    let advice = match active.iter().find(|other| !late.kind.can_be_beside(other.kind)) {
+    let advice = match active.iter().find(|other| !late.kind().can_be_beside(other.kind())) {
         Some(other) => format!("move it later, since it cannot overlap with {}", other.name()),
+        // A scenario with such a long fault may not have `beside`.
+        None if scenario.faults.longest().get() > OVERLAPPING_FAULT_MAX => {
+            "move it later".to_owned()
+        }
         None if late.at_ms < host.at_ms + host.lasts_ms => {
             "give it beside = true, or move it later".to_owned()
         }
@@ -73,13 +78,13 @@ fn fixed_overlap(scenario: &Scenario, seed: u64) -> Option<String> {
 
 fn crowded_phase(scenario: &Scenario) -> Option<String> {
     let in_turn = scenario.faults.random.iter().filter(|faults| !faults.beside);
-    let total_ms = in_turn.map(|faults| u64::from(faults.count) * faults.lasts_min.ms()).sum();
+    let total_ms = in_turn.map(|faults| u64::from(faults.count) * faults.lasts().min.ms()).sum();
     let total = Span::from_millis(total_ms);
     let phase = scenario.phases.faults;
     (total > phase).then(|| {
         format!(
             "faults.random: these faults fire in turn and last at least {total}, but \
-             phases.faults is {phase}; lengthen the phase, or lower count or lasts_min"
+             phases.faults is {phase}; lengthen the phase, or lower count or lasts"
         )
     })
 }
@@ -154,17 +159,17 @@ mod tests {
         let cut = "{ kind = 'isolate-leader', at = '3s', lasts = '1s', beside = true }";
         let conflict = conflicts_with(&format!("faults.at = [{KILL}, {pause}, {cut}]"));
         assert!(conflict.contains("pause-follower, which lasts until 5s; move it"), "{conflict}");
+
+        let long = "{ kind = 'pause-follower', at = '1500ms', lasts = '9s' }";
+        let conflict = conflicts_with(&format!("faults.at = [{KILL}, {long}]"));
+        assert!(conflict.ends_with("until 2s; move it later"), "{conflict}");
     }
 
     #[test]
     fn random_faults_must_fit_in_the_phase() {
         let kills = |count: u32| {
             conflicts_with(&format!(
-                "[[faults.random]]
-                 kind = 'kill-leader'
-                 count = {count}
-                 lasts_min = '2s'
-                 lasts_max = '2s'"
+                "faults.random = [{{ kind = 'kill-leader', count = {count}, lasts = '2s' }}]"
             ))
         };
         assert_eq!(kills(5), "");

@@ -14,7 +14,7 @@ use stampede_chaos_history::FaultStage;
 use stampede_chaos_history::cluster::STORAGE_CORRUPT;
 use stampede_chaos_history::cluster::repair::{ListedRepair, RepairSample};
 use stampede_chaos_host::bit_flip::{BitFlips, tear};
-use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::ActionKind;
 use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::sleep;
 
@@ -24,61 +24,57 @@ use crate::limits;
 impl Injection<'_> {
     /// Kills the node, corrupts its files and restarts it. Takes effect when the node refuses the
     /// files, at start-up or on reading them. Corrupt bytes that are never read were not in use.
-    pub(crate) async fn corrupt(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
-        let mut took_effect = false;
-        for target in targets {
-            let node = self.cluster.node(target.node);
-            let Some(before) = node.status_patiently().await else { continue };
-            // Trigger a snapshot if the node has none. Until then, its ledger may have no file with
-            // orders to corrupt.
-            if self.fault.kind == FaultKind::FlipLedgerFollower && before.snapshot_index == 0 {
-                let _fault_may_miss = node.trigger_snapshot().await;
-            }
-            if !kill(node).await? {
-                continue;
-            }
-            let (database, wal_is_synced) = self.database(node)?;
-            let Some(damage) = BitFlips::draw(&database, wal_is_synced, self.fault.choice)? else {
-                node.start().await?;
-                self.wait_healed(*target).await?;
-                continue;
-            };
-            let file =
-                damage.open().with_context(|| format!("opening {}", damage.file().display()))?;
-            damage.turn_over(&file)?;
-            self.record_stage(FaultStage::Injected, *target)?;
-            match self.start_and_read_all(node, &RepairSample::from_status(&before).listed).await? {
-                Reaction::None => damage.turn_over(&file)?,
-                // The node has cut the file or set it aside, so nothing is left to restore.
-                Reaction::Repair => {
-                    self.record_stage(FaultStage::Effective, *target)?;
-                    took_effect = true;
-                }
-                Reaction::Exit(exit) => {
-                    if exit.code == Some(STORAGE_CORRUPT) {
-                        self.record_stage(FaultStage::Effective, *target)?;
-                        took_effect = true;
-                        sleep(self.fault.lasts()).await;
-                    } else {
-                        let exit = node.describe(exit);
-                        let fault = self.fault.number;
-                        let node = target.node;
-                        let wrong = format!(
-                            "exited with {exit} on corrupt data, not with {STORAGE_CORRUPT}"
-                        );
-                        problems.push(format!("fault {fault}: node {node} {wrong}"));
-                    }
-                    damage.turn_over(&file)?;
-                    node.start().await?;
-                }
-            }
-            node.will_go_on();
-            self.wait_healed(*target).await?;
+    pub(crate) async fn corrupt(&self, target: Target) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        let Some(before) = node.status_patiently().await else { return Ok(false) };
+        // Trigger a snapshot if the node has none. Until then, its ledger may have no file with
+        // orders to corrupt.
+        if self.action() == ActionKind::FlipLedger && before.snapshot_index == 0 {
+            let _fault_may_miss = node.trigger_snapshot().await;
         }
+        if !kill(node).await? {
+            return Ok(false);
+        }
+
+        let (database, wal_is_synced) = self.database(node)?;
+        let Some(damage) = BitFlips::draw(&database, wal_is_synced, self.fault.choice)? else {
+            node.start().await?;
+            return self.wait_healed(target).await.map(|()| false);
+        };
+        let file = damage.open().with_context(|| format!("opening {}", damage.file().display()))?;
+        damage.turn_over(&file)?;
+        self.record_stage(FaultStage::Injected, target)?;
+
+        let known = RepairSample::from_status(&before).listed;
+        let reaction = self.start_and_read_all(node, &known).await?;
+        let took_effect = matches!(
+            reaction,
+            Reaction::Repair | Reaction::Exit(Exit { code: Some(STORAGE_CORRUPT), .. })
+        );
+        if took_effect {
+            self.record_stage(FaultStage::Effective, target)?;
+        }
+
+        match reaction {
+            Reaction::None => damage.turn_over(&file)?,
+            // The node has cut the file or set it aside, so nothing is left to restore.
+            Reaction::Repair => {}
+            Reaction::Exit(exit) => {
+                if took_effect {
+                    sleep(self.fault.lasts()).await;
+                } else {
+                    self.report(&format!(
+                        "node {} exited with {} on corrupt data, not with {STORAGE_CORRUPT}",
+                        target.node,
+                        node.describe(exit)
+                    ));
+                }
+                damage.turn_over(&file)?;
+                node.start().await?;
+            }
+        }
+        node.will_go_on();
+        self.wait_healed(target).await?;
         Ok(took_effect)
     }
 
@@ -90,15 +86,13 @@ impl Injection<'_> {
         self.record_stage(FaultStage::Injected, target)?;
         tear(&node.data()?.join("log"), self.fault.choice)?;
         self.record_stage(FaultStage::Effective, target)?;
-        sleep(self.fault.lasts()).await;
-        node.start().await?;
-        self.wait_healed(target).await?;
+        self.restart_after_fault(target).await?;
         Ok(true)
     }
 
     /// The directory of the database to corrupt, and whether its write-ahead log is synced.
     fn database(&self, node: &Node) -> anyhow::Result<(PathBuf, bool)> {
-        if self.fault.kind == FaultKind::FlipLogFollower {
+        if self.action() == ActionKind::FlipLog {
             return Ok((node.data()?.join("log"), true));
         }
         let ledger = node.data()?.join("ledger");

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
@@ -15,7 +15,7 @@ use stampede_chaos_util::slowdown::Deadline;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-use super::{Injection, POLL_INTERVAL, Target, kill, poll_until};
+use super::{Injection, POLL_INTERVAL, Target, kill, poll_until, wait_killed};
 use crate::limits;
 
 /// The signal with which a process aborts at a crash point.
@@ -37,76 +37,61 @@ const INSTALL_CRASH_POINTS: [CrashPoint; 3] = [
 impl Injection<'_> {
     /// Takes effect when the process aborts at the crash point. A process that does not reach the
     /// point in time is killed, and the fault then has not taken effect.
-    pub(crate) async fn crash(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
-        let point =
-            self.fault.parameters.point.context("the plan has no crash point for this fault")?;
-        let mut took_effect = false;
-        for target in targets {
-            let node = self.cluster.node(target.node);
-            node.will_end();
-            // A busy node may abort at the crash point before it has answered the call that armed
-            // the point.
-            if node.arm(Some(point)).await.is_err() && !has_aborted_at(node, point).await? {
-                node.will_go_on();
-                if !node.is_running() {
-                    problems.push(format!(
-                        "node {} exited unexpectedly before its crash point could be armed",
-                        target.node
-                    ));
-                    node.start().await?;
-                }
-                continue;
+    pub(crate) async fn crash(&self, target: Target, point: CrashPoint) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        node.will_end();
+        // A busy node may abort at the crash point before it has answered the call that armed the
+        // point.
+        if node.arm(Some(point)).await.is_err() && !has_aborted_at(node, point).await? {
+            node.will_go_on();
+            if !node.is_running() {
+                self.report(&format!(
+                    "node {} exited unexpectedly before its crash point could be armed",
+                    target.node
+                ));
+                node.start().await?;
             }
-            self.record_stage(FaultStage::Injected, *target)?;
-            if point.is_of_snapshots() {
-                // The error is ignored, because the process may abort before it responds.
-                let _aborted = node.trigger_snapshot().await;
-            }
-            if wait_for_abort(node, point, limits::CRASH_POINT_TIMEOUT).await? {
-                self.record_stage(FaultStage::Effective, *target)?;
-                took_effect = true;
-            }
-            sleep(self.fault.lasts()).await;
-            node.start().await?;
-            self.wait_healed(*target).await?;
+            return Ok(false);
         }
+
+        self.record_stage(FaultStage::Injected, target)?;
+        if point.is_of_snapshots() {
+            // The error is ignored, because the process may abort before it responds.
+            let _aborted = node.trigger_snapshot().await;
+        }
+        let took_effect = wait_for_abort(node, point, limits::CRASH_POINT_TIMEOUT).await?;
+        if took_effect {
+            self.record_stage(FaultStage::Effective, target)?;
+        }
+        self.restart_after_fault(target).await?;
         Ok(took_effect)
     }
 
     /// Keeps the node down until it needs a snapshot, then aborts it at each step of the install.
     /// Takes effect when it has aborted at all of them.
-    pub(crate) async fn interrupt_install(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let mut took_effect = false;
-        for target in targets {
-            let node = self.cluster.node(target.node);
-            let Some(status) = node.status().await else { continue };
-            if !node.kill().await? {
-                continue;
-            }
-            self.record_stage(FaultStage::Injected, *target)?;
-            node.wait_down(KILL_DEADLINE)
-                .await
-                .with_context(|| format!("node {} survived SIGKILL", target.node))?;
-            sleep(self.fault.lasts()).await;
-            let mut interrupted = self.wait_purged(status.last_log_index).await;
-            for point in INSTALL_CRASH_POINTS {
-                if interrupted {
-                    node.start_armed(point)?;
-                    interrupted = wait_for_abort(node, point, limits::CRASH_POINT_TIMEOUT).await?;
-                }
-            }
-            if interrupted {
-                self.record_stage(FaultStage::Effective, *target)?;
-                took_effect = true;
-            }
-            node.start().await?;
-            self.wait_healed(*target).await?;
+    pub(crate) async fn interrupt_install(&self, target: Target) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        let Some(status) = node.status().await else { return Ok(false) };
+        if !node.kill().await? {
+            return Ok(false);
         }
-        Ok(took_effect)
+        self.record_stage(FaultStage::Injected, target)?;
+        wait_killed(node).await?;
+        sleep(self.fault.lasts()).await;
+
+        let mut interrupted = self.wait_purged(status.last_log_index).await;
+        for point in INSTALL_CRASH_POINTS {
+            if interrupted {
+                node.start_armed(point)?;
+                interrupted = wait_for_abort(node, point, limits::CRASH_POINT_TIMEOUT).await?;
+            }
+        }
+        if interrupted {
+            self.record_stage(FaultStage::Effective, target)?;
+        }
+        node.start().await?;
+        self.wait_healed(target).await?;
+        Ok(interrupted)
     }
 
     /// Waits until all other nodes have purged their logs beyond `index`, so that only a snapshot
@@ -143,15 +128,11 @@ impl Injection<'_> {
             return Ok(false);
         }
         self.record_stage(FaultStage::Injected, target)?;
-        node.wait_down(KILL_DEADLINE)
-            .await
-            .with_context(|| format!("node {} survived SIGKILL", target.node))?;
+        wait_killed(node).await?;
         if is_in_the_middle {
             self.record_stage(FaultStage::Effective, target)?;
         }
-        sleep(self.fault.lasts()).await;
-        node.start().await?;
-        self.wait_healed(target).await?;
+        self.restart_after_fault(target).await?;
         Ok(is_in_the_middle)
     }
 

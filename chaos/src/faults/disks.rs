@@ -1,26 +1,26 @@
 //! Disk faults: power cuts, stalls, I/O errors, and full or low disks.
 
+use std::time::Duration;
+
 use anyhow::Context;
 use stampede_chaos_cluster::{Exit, Node};
 use stampede_chaos_history::cluster::STORAGE_IO;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
 use stampede_chaos_host::disk::Disk;
-use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
-use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::FaultTarget;
 use stampede_chaos_scenario::limits::HAND_OVER_TIME_MAX;
 use stampede_chaos_util::slowdown::timeout;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Injection, Target, kill, poll_until};
+use super::{Injection, Target, kill, poll_until, wait_killed};
 use crate::limits;
 
-/// A leader with low disk space steps down. If all disks are low, new orders are rejected.
-fn reacted_to_low_disk(kind: FaultKind, status: &GetStatusResponse) -> bool {
+/// A single node with low disk space does not lead. If all disks are low, new orders are rejected.
+fn reacted_to_low_disk(hit: FaultTarget, status: &GetStatusResponse) -> bool {
     let leads = wire::node_role(status.role) == NodeRole::Leader;
-    status.disk_low
-        && if kind == FaultKind::LowDiskAll { status.refuses_new_orders } else { !leads }
+    status.disk_low && if hit == FaultTarget::All { status.refuses_new_orders } else { !leads }
 }
 
 impl Injection<'_> {
@@ -44,9 +44,7 @@ impl Injection<'_> {
         }
         for target in targets {
             let (node, disk) = self.node_and_disk(*target)?;
-            node.wait_down(KILL_DEADLINE)
-                .await
-                .with_context(|| format!("node {} survived SIGKILL", target.node))?;
+            wait_killed(node).await?;
             disk.cut_power()?;
             self.record_stage(FaultStage::Effective, *target)?;
         }
@@ -55,27 +53,18 @@ impl Injection<'_> {
     }
 
     /// Takes effect as soon as the kernel reports the file system frozen.
-    pub(crate) async fn stall_disks(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        for target in targets {
-            self.disk(*target)?.freeze(self.fault.lasts())?;
-            self.record_stage(FaultStage::Injected, *target)?;
-            self.record_stage(FaultStage::Effective, *target)?;
-        }
-        sleep(self.fault.lasts()).await;
-        for target in targets {
-            self.disk(*target)?.thaw()?;
-        }
-        for target in targets {
-            self.wait_healed(*target).await?;
-        }
+    pub(crate) async fn stall_disk(&self, target: Target) -> anyhow::Result<bool> {
+        let disk = self.disk(target)?;
+        disk.freeze(self.fault.lasts())?;
+        self.hold_until_end(&[target], || true).await?;
+        disk.thaw()?;
+        self.wait_healed(target).await?;
         Ok(true)
     }
 
     /// Freezes the disk again and again, with short breaks, so that nearly every write must wait
     /// for a thaw.
-    pub(crate) async fn slow_disk(&self, target: Target) -> anyhow::Result<bool> {
-        let delay =
-            self.fault.parameters.delay.context("the plan has no delay for this fault")?.get();
+    pub(crate) async fn slow_disk(&self, target: Target, delay: Duration) -> anyhow::Result<bool> {
         let disk = self.disk(target)?;
         let end = Instant::now() + self.fault.lasts();
         self.record_stage(FaultStage::Injected, target)?;
@@ -92,40 +81,21 @@ impl Injection<'_> {
     }
 
     /// The node must detect the failure and exit by itself.
-    pub(crate) async fn fail_disks(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
-        for target in targets {
-            let (node, disk) = self.node_and_disk(*target)?;
-            node.will_end();
-            disk.fail()?;
-            self.record_stage(FaultStage::Injected, *target)?;
-        }
-        let mut took_effect = false;
-        for target in targets {
-            let node = self.cluster.node(target.node);
-            let exit = node.wait_down(limits::DISK_FAILURE_EXIT_TIMEOUT).await;
-            if matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. })) {
-                self.record_stage(FaultStage::Effective, *target)?;
-                took_effect = true;
-                continue;
-            }
-            problems.push(self.unexpected_exit_message(*target, exit));
-            kill(node).await?;
-        }
-        self.remount_and_restart(targets).await?;
+    pub(crate) async fn fail_disk(&self, target: Target) -> anyhow::Result<bool> {
+        let (node, disk) = self.node_and_disk(target)?;
+        node.will_end();
+        disk.fail()?;
+        self.record_stage(FaultStage::Injected, target)?;
+
+        let exit = node.wait_down(limits::DISK_FAILURE_EXIT_TIMEOUT).await;
+        let took_effect = self.expect_io_exit(target, exit).await?;
+        self.remount_and_restart(&[target]).await?;
         Ok(took_effect)
     }
 
     /// Takes effect when the node has used up its preallocated space and exited by itself. A node
     /// that still runs halfway through the fault is asked for a snapshot, which needs more space.
-    pub(crate) async fn fill_disk(
-        &self,
-        target: Target,
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
+    pub(crate) async fn fill_disk(&self, target: Target) -> anyhow::Result<bool> {
         let (node, disk) = self.node_and_disk(target)?;
         node.will_end();
         disk.fill()?;
@@ -138,13 +108,7 @@ impl Injection<'_> {
             let _may_exit = timeout(half, node.trigger_snapshot()).await;
             exit = node.wait_down(limits::DISK_FAILURE_EXIT_TIMEOUT).await;
         }
-        let took_effect = matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. }));
-        if took_effect {
-            self.record_stage(FaultStage::Effective, target)?;
-        } else {
-            problems.push(self.unexpected_exit_message(target, exit));
-            kill(node).await?;
-        }
+        let took_effect = self.expect_io_exit(target, exit).await?;
         sleep_until(end).await;
         disk.make_room()?;
         node.start().await?;
@@ -153,17 +117,13 @@ impl Injection<'_> {
     }
 
     /// No node may exit, because the remaining space suffices for the work that continues.
-    pub(crate) async fn reduce_free_space(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
+    pub(crate) async fn reduce_free_space(&self, targets: &[Target]) -> anyhow::Result<bool> {
         for target in targets {
             self.disk(*target)?.leave(limits::LOW_DISK_BYTES)?;
             self.record_stage(FaultStage::Injected, *target)?;
         }
-        let kind = self.fault.kind;
-        let must_hand_over = kind == FaultKind::LowDiskLeader;
+        let hit = self.fault.kind().target;
+        let must_hand_over = hit == FaultTarget::Leader;
         let within =
             if must_hand_over { HAND_OVER_TIME_MAX } else { limits::LOW_DISK_REACTION_TIMEOUT };
 
@@ -171,7 +131,7 @@ impl Injection<'_> {
         for target in targets {
             let node = self.cluster.node(target.node);
             let acts = || async {
-                node.status().await.is_some_and(|status| reacted_to_low_disk(kind, &status))
+                node.status().await.is_some_and(|status| reacted_to_low_disk(hit, &status))
             };
             let has_reacted = poll_until(within, acts).await;
 
@@ -182,29 +142,26 @@ impl Injection<'_> {
                 continue;
             }
             took_effect = false;
-            let fault = self.fault.number;
-            problems.push(format!(
-                "fault {fault} ({}): node {} did not react within {within:?}",
-                kind.name(),
-                target.node
-            ));
+            self.report(&format!("node {} did not react within {within:?}", target.node));
         }
         sleep(self.fault.lasts()).await;
         for target in targets {
             self.disk(*target)?.make_room()?;
         }
-        for target in targets {
-            self.wait_healed(*target).await?;
-        }
+        self.wait_all_healed(targets).await?;
         Ok(took_effect)
     }
 
-    fn unexpected_exit_message(&self, target: Target, exit: Option<Exit>) -> String {
+    /// Returns whether the node exited with the code for an I/O error. It is down either way.
+    async fn expect_io_exit(&self, target: Target, exit: Option<Exit>) -> anyhow::Result<bool> {
+        if matches!(exit, Some(Exit { code: Some(STORAGE_IO), .. })) {
+            self.record_stage(FaultStage::Effective, target)?;
+            return Ok(true);
+        }
         let how = exit.map_or("did not exit".to_owned(), |exit| format!("exited with {exit}"));
-        let fault = self.fault.number;
-        let kind = self.fault.kind.name();
-        let node = target.node;
-        format!("fault {fault} ({kind}): node {node} {how}; expected exit code {STORAGE_IO}")
+        self.report(&format!("node {} {how}; expected exit code {STORAGE_IO}", target.node));
+        kill(self.cluster.node(target.node)).await?;
+        Ok(false)
     }
 
     /// Unmounts the disks, waits for the fault's duration, and restarts the nodes on the data that
@@ -219,10 +176,7 @@ impl Injection<'_> {
             disk.mount()?;
             node.start().await?;
         }
-        for target in targets {
-            self.wait_healed(*target).await?;
-        }
-        Ok(())
+        self.wait_all_healed(targets).await
     }
 }
 
@@ -240,15 +194,15 @@ mod tests {
             refuses_new_orders,
             ..GetStatusResponse::default()
         };
-        for (kind, status, acts) in [
-            (FaultKind::LowDiskLeader, status(WireRole::Follower, true, false), true),
-            (FaultKind::LowDiskLeader, status(WireRole::Leader, true, false), false),
-            (FaultKind::LowDiskLeader, status(WireRole::Follower, false, false), false),
-            (FaultKind::LowDiskAll, status(WireRole::Leader, true, true), true),
-            (FaultKind::LowDiskAll, status(WireRole::Follower, true, false), false),
-            (FaultKind::LowDiskAll, status(WireRole::Leader, false, true), false),
+        for (hit, status, acts) in [
+            (FaultTarget::Leader, status(WireRole::Follower, true, false), true),
+            (FaultTarget::Leader, status(WireRole::Leader, true, false), false),
+            (FaultTarget::Leader, status(WireRole::Follower, false, false), false),
+            (FaultTarget::All, status(WireRole::Leader, true, true), true),
+            (FaultTarget::All, status(WireRole::Follower, true, false), false),
+            (FaultTarget::All, status(WireRole::Leader, false, true), false),
         ] {
-            assert_eq!(reacted_to_low_disk(kind, &status), acts, "{kind:?} {status:?}");
+            assert_eq!(reacted_to_low_disk(hit, &status), acts, "{hit:?} {status:?}");
         }
     }
 }

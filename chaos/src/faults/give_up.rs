@@ -19,11 +19,7 @@ use crate::limits;
 impl Injection<'_> {
     /// Takes effect when `member give-up` has removed a member that the cluster waited for. Only
     /// the lost node is recorded as hit; the history has the exits of the others.
-    pub(crate) async fn give_up_member(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
+    pub(crate) async fn give_up_member(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let commands =
             self.cluster.member_commands().context("the tool did not start these nodes")?;
         let leaders = targets.iter().filter(|target| target.role == NodeRole::Leader);
@@ -43,9 +39,9 @@ impl Injection<'_> {
         }
         self.restart(&rest).await?;
         if !self.waits_for(self.cluster.node(torn[0].node), member).await? {
-            problems.push(format!(
-                "fault {}: node {} has a torn log, but did not wait for member {member}",
-                self.fault.number, torn[0].node
+            self.report(&format!(
+                "node {} has a torn log, but did not wait for member {member}",
+                torn[0].node
             ));
             self.restart(&[absent]).await?;
             return Ok(false);

@@ -5,32 +5,28 @@ use std::time::Duration;
 use anyhow::Context;
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_network::Firewall;
-use stampede_chaos_scenario::CrashPoint;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Injection, Target, poll_until};
+use super::{Injection, Target};
 use crate::limits;
 
 impl Injection<'_> {
-    /// Drops the packets at the node's `point`. Takes effect with the first dropped packet.
-    pub(crate) async fn block(&self, target: Target, point: &str) -> anyhow::Result<bool> {
+    /// Drops the packets to the listeners under the configuration key `listeners`, or else all of
+    /// the node's packets. Takes effect with the first dropped packet.
+    pub(crate) async fn block(
+        &self,
+        target: Target,
+        listeners: Option<&str>,
+    ) -> anyhow::Result<bool> {
         let namespace = self.cluster.network().and_then(|network| network.namespace(target.node));
         let namespace = namespace.context("this fault needs a network namespace")?;
 
-        let firewall = if point == CrashPoint::MACHINE {
-            Firewall::block_all(namespace)?
-        } else {
-            Firewall::block(namespace, &self.cluster.node(target.node).listening_ports(point)?)?
+        let node = self.cluster.node(target.node);
+        let firewall = match listeners {
+            Some(key) => Firewall::block(namespace, &node.listening_ports(key)?)?,
+            None => Firewall::block_all(namespace)?,
         };
-        let end = Instant::now() + self.fault.lasts();
-        self.record_stage(FaultStage::Injected, target)?;
-
-        let took_effect = poll_until(self.fault.lasts(), || async { firewall.has_dropped() }).await;
-        if took_effect {
-            self.record_stage(FaultStage::Effective, target)?;
-        }
-
-        sleep_until(end).await;
+        let took_effect = self.hold_until_end(&[target], || firewall.has_dropped()).await?;
         firewall.remove()?;
         self.wait_healed(target).await?;
         Ok(took_effect)

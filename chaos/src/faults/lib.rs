@@ -2,8 +2,8 @@
 //!
 //! Each fault is undone before the next one fires, so no schedule removes the majority for longer
 //! than it states. Only the faults of one condition, and those marked `beside`, may overlap
-//! (`schedule`). They belong to different exclusion groups (`scenario::ExclusionGroup`),
-//! so undoing one leaves the others in place.
+//! (`schedule`). They use different mechanisms (`scenario::Mechanism`), so undoing one leaves the
+//! others in place.
 //!
 //! A target is chosen when its fault fires (`target`). Overlapping faults choose all their targets
 //! when the first one fires. A fault that finds no target, or whose condition never becomes true,
@@ -12,7 +12,6 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod clocks;
-mod commands;
 mod condition;
 pub mod conflicts;
 mod corruption;
@@ -21,6 +20,7 @@ mod disks;
 mod give_up;
 mod grey;
 pub mod limits;
+mod links;
 mod lost_disks;
 mod lost_writes;
 mod margin;
@@ -39,13 +39,14 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures_util::future::{join, try_join_all};
+use parking_lot::Mutex;
 use stampede_chaos_cluster::limits::STATUS_DEADLINE;
 use stampede_chaos_cluster::{Cluster, Node, NodeUnavailable};
 use stampede_chaos_collect::LogFile;
 use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, Record, Recorder};
 use stampede_chaos_host::limits::{KILL_DEADLINE, STOP_DEADLINE};
-use stampede_chaos_network::{Direction, LinkEffect, LinkState};
-use stampede_chaos_scenario::{ExclusionGroup, FaultEffect, FaultKind, Guards, Span};
+use stampede_chaos_network::{LinkEffect, LinkState};
+use stampede_chaos_scenario::{Action, ActionKind, FaultKind, Guards, Limit};
 use stampede_chaos_traffic::provider::Provider;
 use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -95,11 +96,13 @@ pub async fn inject(
     let kills = plan
         .faults
         .iter()
-        .filter(|fault| needs_snapshot_install && fault.kind == FaultKind::KillFollower);
+        .filter(|fault| needs_snapshot_install && fault.kind() == FaultKind::KILL_FOLLOWER);
     let lasts_until_purged = kills.map(|fault| fault.number).next();
+    let problems = &Mutex::default();
     let injection =
-        |fault| Injection { cluster, provider, recorder, log, fault, lasts_until_purged };
-    let mut injected = InjectionReport::default();
+        |fault| Injection { cluster, provider, recorder, log, fault, lasts_until_purged, problems };
+    let report = |refused| InjectionReport { problems: problems.lock().clone(), refused };
+
     let mut schedule = Schedule::new(plan, phase_start);
     let mut end = std::pin::pin!(end);
     loop {
@@ -112,26 +115,24 @@ pub async fn inject(
         for targeted in &aimed {
             injection(targeted.fault).record_planned(&targeted.targets)?;
         }
-        injected.refused = margin::refusal(cluster, guards, &aimed).await;
-        if injected.refused.is_some() {
-            return Ok(injected);
+        if let Some(reason) = margin::refusal(cluster, guards, &aimed).await {
+            return Ok(report(Some(reason)));
         }
         let injections =
             aimed.iter().filter(|targeted| !targeted.targets.is_empty()).map(|targeted| async {
-                let mut problems = Vec::new();
                 sleep(targeted.fires_after).await;
-                if injection(targeted.fault).execute(&targeted.targets, &mut problems).await? {
-                    on_effect(targeted.fault.kind);
+                if injection(targeted.fault).execute(&targeted.targets).await? {
+                    on_effect(targeted.fault.kind());
                 }
-                anyhow::Ok(problems)
+                anyhow::Ok(())
             });
-        injected.problems.extend(try_join_all(injections).await?.concat());
+        try_join_all(injections).await?;
         schedule.undone(Instant::now());
     }
     for fault in schedule.missed() {
         injection(fault).record_planned(&[])?;
     }
-    Ok(injected)
+    Ok(report(None))
 }
 
 /// The injection of one fault.
@@ -144,6 +145,7 @@ struct Injection<'a> {
     /// The number of the kill fault that keeps its node down until the node needs a snapshot. A
     /// fixed duration would not do, because a slow machine writes too few entries in it.
     lasts_until_purged: Option<u32>,
+    problems: &'a Mutex<Vec<String>>,
 }
 
 impl Injection<'_> {
@@ -152,121 +154,109 @@ impl Injection<'_> {
             at_ns: self.recorder.now_ns(),
             fault: self.fault.number,
             stage,
-            kind: self.fault.kind.name().into(),
+            kind: self.fault.name().into(),
             node: target.node,
             role: target.role,
             term: target.term,
         }))?)
     }
 
+    fn record_for_all(&self, stage: FaultStage, targets: &[Target]) -> anyhow::Result<()> {
+        targets.iter().try_for_each(|target| self.record_stage(stage, *target))
+    }
+
+    /// Reports incorrect behaviour of a node.
+    fn report(&self, problem: &str) {
+        let number = self.fault.number;
+        self.problems.lock().push(format!("fault {number} ({}): {problem}", self.fault.name()));
+    }
+
     fn record_planned(&self, targets: &[Target]) -> anyhow::Result<()> {
         const NO_TARGET: Target = Target { node: 0, role: NodeRole::Unknown, term: 0 };
         let planned = if targets.is_empty() { &[NO_TARGET] } else { targets };
-        planned.iter().try_for_each(|target| self.record_stage(FaultStage::Planned, *target))
+        self.record_for_all(FaultStage::Planned, planned)
     }
 
     /// Fires the fault, waits for its effect and its duration, and undoes it. Returns whether it
     /// took effect.
-    async fn execute(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
-        let parameters = self.fault.parameters;
-        match parameters.effect_of(self.fault.kind) {
-            FaultEffect::Ends => self.terminate(targets, problems).await,
-            FaultEffect::Pauses => match parameters.delay {
-                Some(pause) => self.starve(single_target(targets)?, pause.get()).await,
-                None => self.pause(single_target(targets)?).await,
-            },
-            FaultEffect::CutsPower => self.cut_power(targets).await,
-            FaultEffect::StallsDisks => self.stall_disks(targets).await,
-            FaultEffect::FailsDisks => self.fail_disks(targets, problems).await,
-            FaultEffect::FillsDisks => self.fill_disk(single_target(targets)?, problems).await,
-            FaultEffect::LowersDisks => self.reduce_free_space(targets, problems).await,
-            FaultEffect::Damages => self.corrupt(targets, problems).await,
-            FaultEffect::MakesMistakes => self.make_mistake(targets).await,
-            FaultEffect::LosesDisks if self.fault.kind == FaultKind::GiveUpMember => {
-                self.give_up_member(targets, problems).await
+    async fn execute(&self, targets: &[Target]) -> anyhow::Result<bool> {
+        use Action::*;
+
+        // The only target of an action that allows no more.
+        let target = *targets.first().context("the fault has no target")?;
+        match self.fault.fault.action {
+            Kill | Stop => self.terminate(targets).await,
+            Pause => on_each(targets, |target| self.pause(target)).await,
+            Starve { delay } => self.starve(target, delay.get()).await,
+            KillHandover => self.kill_in_handover(target).await,
+            CrashLoop => self.crash_loop(target).await,
+            Drain => self.drain(target).await,
+            WrongId | WrongDisk => self.start_misconfigured(target).await,
+            KillSealer => self.kill_sealer(targets).await,
+
+            Isolate | Mute | Deafen | MuteToOne | Bridge | MajoritiesRing | Flap => {
+                self.cut_links(targets).await
             }
-            FaultEffect::LosesDisks => self.lose_disks(targets, problems).await,
-            FaultEffect::LosesWrites if self.fault.kind.is_in_outage() => {
-                self.lose_writes_in_outage(targets).await
+            Reset => self.change_network(targets, LinkState::Reset, LinkEffect::Reset).await,
+            Slow { .. } => self.impair_links(targets, LinkEffect::Late).await,
+            LosePackets { .. } => self.impair_links(targets, LinkEffect::Lost).await,
+            CorruptPackets { .. } => self.impair_links(targets, LinkEffect::Corrupted).await,
+            BlockPorts => self.block(target, Some("listen")).await,
+            BlockPeerPort => self.block(target, Some("listen.peer")).await,
+            DeadMachine => on_each(targets, |target| self.block(target, None)).await,
+
+            PowerCut => self.cut_power(targets).await,
+            StallDisk => on_each(targets, |target| self.stall_disk(target)).await,
+            SlowDisk { delay } => {
+                on_each(targets, |target| self.slow_disk(target, delay.get())).await
             }
-            FaultEffect::LosesWrites => self.lose_writes(single_target(targets)?).await,
-            FaultEffect::Crashes => self.crash(targets, problems).await,
-            FaultEffect::InterruptsInstalls => self.interrupt_install(targets).await,
-            FaultEffect::EndsHandovers => self.kill_in_handover(single_target(targets)?).await,
-            FaultEffect::SlowsDisks => self.slow_disk(single_target(targets)?).await,
-            FaultEffect::TearsLogs if self.fault.kind.tears_page() => {
-                self.tear_pages(targets).await
+            FailDisk => self.fail_disk(target).await,
+            FillDisk => self.fill_disk(target).await,
+            LowDisk => self.reduce_free_space(targets).await,
+            DeniedFolder | MissingFolder | LateMount | LostSnapshots | NoSpace | ReadOnly => {
+                self.make_mistake(targets).await
             }
-            FaultEffect::TearsLogs => self.tear_log(single_target(targets)?).await,
-            FaultEffect::EndsStarts => self.crash_loop(single_target(targets)?).await,
-            FaultEffect::Drains => self.drain(single_target(targets)?).await,
-            FaultEffect::StartsWrongly => self.start_misconfigured(single_target(targets)?).await,
-            FaultEffect::ChangesPrograms => {
-                self.change_program(single_target(targets)?, problems).await
+
+            FlipLog | FlipLedger => self.corrupt(target).await,
+            TearLog => self.tear_log(target).await,
+            TearPage => self.tear_pages(targets).await,
+            LoseTail | OldDisk => self.lose_writes(target).await,
+            LoseTailInOutage | OldDiskInOutage => self.lose_writes_in_outage(targets).await,
+            LoseDisk | InterruptReplacement => self.lose_disk(target).await,
+            GiveUpMember => self.give_up_member(targets).await,
+
+            Upgrade | RollBack => self.change_program(target).await,
+            FinalizeUpgrade => self.finalize_upgrade(target).await,
+            RotateCertificates => self.rotate_certificates(targets).await,
+
+            ClockAhead { offset }
+            | ClockBehind { offset }
+            | ClockStrobe { offset }
+            | ClockFast { offset } => self.skew_clock(target, offset).await,
+            Crash { point } => self.crash(target, point).await,
+            CrashInstall => self.interrupt_install(target).await,
+
+            LimitCpu { limit } | LimitMemory { limit } | LimitDescriptors { limit } => {
+                match limit {
+                    Limit::Cpu(share) => self.limit_cpu(target, share).await,
+                    Limit::Memory(size) => self.limit_memory(target, size.bytes()).await,
+                    Limit::Descriptors(spare) => self.limit_descriptors(target, spare).await,
+                }
             }
-            FaultEffect::RaisesLevel => self.finalize_upgrade(single_target(targets)?).await,
-            FaultEffect::ReplacesCertificates => self.rotate_certificates(targets, problems).await,
-            FaultEffect::StopsNotices | FaultEffect::SlowsNotices => {
-                self.withhold_notifications(targets).await
-            }
-            FaultEffect::EndsSealers => self.kill_sealer(targets).await,
-            FaultEffect::WrongsClocks => self.skew_clocks(targets).await,
-            FaultEffect::LimitsCpu => self.limit_cpu(targets).await,
-            FaultEffect::LimitsMemory => self.limit_memory(targets, problems).await,
-            FaultEffect::LimitsDescriptors => self.limit_descriptors(targets, problems).await,
-            FaultEffect::Cuts if self.cluster.links().is_some() => {
-                self.partition_by_commands(targets).await
-            }
-            FaultEffect::Slows | FaultEffect::LosesPackets if self.cluster.links().is_some() => {
-                self.impair_by_commands(targets).await
-            }
-            FaultEffect::Cuts => match parameters.point {
-                Some(point) => self.block(single_target(targets)?, point.name()).await,
-                None => self.change_network(targets, LinkState::Cut, LinkEffect::Cut).await,
-            },
-            FaultEffect::Resets => {
-                self.change_network(targets, LinkState::Reset, LinkEffect::Reset).await
-            }
-            FaultEffect::Slows => {
-                self.change_network(
-                    targets,
-                    LinkState::Impaired(self.fault.impairment()),
-                    LinkEffect::Late,
-                )
-                .await
-            }
-            FaultEffect::LosesPackets => {
-                self.change_network(
-                    targets,
-                    LinkState::Impaired(self.fault.impairment()),
-                    LinkEffect::Lost,
-                )
-                .await
-            }
-            FaultEffect::CorruptsPackets => {
-                self.change_network(
-                    targets,
-                    LinkState::Impaired(self.fault.impairment()),
-                    LinkEffect::Corrupted,
-                )
-                .await
-            }
+            ProviderDown => self.withhold_notifications(targets, Duration::MAX).await,
+            ProviderSlow { delay } => self.withhold_notifications(targets, delay.get()).await,
         }
     }
 
-    async fn terminate(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
+    fn action(&self) -> ActionKind {
+        self.fault.kind().action
+    }
+
+    async fn terminate(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let mut hit = Vec::new();
         for target in targets {
             let node = self.cluster.node(target.node);
-            let was_running = if self.fault.kind.is_orderly() {
+            let was_running = if self.action().is_orderly() {
                 node.stop_gracefully().await?
             } else {
                 node.kill().await?
@@ -279,14 +269,10 @@ impl Injection<'_> {
         }
         let mut took_effect = false;
         for target in &hit {
-            let Termination { by_fault, problem } =
-                wait_for_exit(self.cluster.node(target.node), self.fault.kind).await?;
-            if by_fault {
+            if self.wait_for_exit(self.cluster.node(target.node)).await? {
                 self.record_stage(FaultStage::Effective, *target)?;
+                took_effect = true;
             }
-            took_effect |= by_fault;
-            problems
-                .extend(problem.map(|problem| format!("fault {}: {problem}", self.fault.number)));
         }
 
         let end = Instant::now() + self.fault.lasts();
@@ -304,6 +290,27 @@ impl Injection<'_> {
         // An early return of the nodes must not bring the next fault forward.
         sleep_until(end).await;
         Ok(took_effect)
+    }
+
+    /// Waits for a signalled process to exit. Returns false if it had to be killed afterwards.
+    async fn wait_for_exit(&self, node: &Node) -> anyhow::Result<bool> {
+        let id = node.id();
+        let Some(exit) = node.wait_down(STOP_DEADLINE).await else {
+            // The process may have exited just now, which `kill` tolerates.
+            kill(node).await?;
+            let waited_s = STOP_DEADLINE.as_secs();
+            self.report(&format!(
+                "node {id} did not exit within {waited_s} s of its signal and was killed"
+            ));
+            return Ok(false);
+        };
+
+        // The exit code of an external node is unknown.
+        if self.action().is_orderly() && node.is_local() && !exit.is_success() {
+            let exit = node.describe(exit);
+            self.report(&format!("node {id} was stopped by SIGTERM and exited with {exit}"));
+        }
+        Ok(true)
     }
 
     /// Starts the node at `end`. If its supervisor brings it back sooner, the fault ends then.
@@ -345,71 +352,58 @@ impl Injection<'_> {
         Ok(took_effect)
     }
 
-    /// Takes effect when the network has applied the effect `hit` to traffic on one of the links.
-    async fn change_network(
+    /// Takes effect when a notification is due and not sent.
+    async fn withhold_notifications(
         &self,
         targets: &[Target],
-        link_state: LinkState,
-        hit: LinkEffect,
+        delay: Duration,
     ) -> anyhow::Result<bool> {
-        let network =
-            self.cluster.network().context("this fault needs a network that the tool controls")?;
-        let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        let directions: Vec<Direction> = partitions::directions(
-            self.fault.kind,
-            self.fault.choice,
-            &target::nodes(targets),
-            &all,
-        );
-        let begun = Instant::now();
-        network.set(directions.iter().copied(), link_state)?;
-        for target in targets {
-            self.record_stage(FaultStage::Injected, *target)?;
-        }
-        let lasts = self.fault.lasts();
-        // An error of the back end can be ignored here, because healing the links will report it.
-        let has_hit = |direction: &Direction| network.has_hit(*direction, hit).unwrap_or_default();
-        let took_effect = poll_until(lasts, || async { directions.iter().any(has_hit) }).await;
+        let trouble = self.provider.trouble(delay);
+        let took_effect = self.hold_until_end(targets, || trouble.keeps_one_back()).await?;
+        drop(trouble);
+        self.record_for_all(FaultStage::Healed, targets)?;
+        Ok(took_effect)
+    }
+
+    /// Records a fault that is now in place, and waits for its effect and for its end. Returns
+    /// whether it took effect.
+    async fn hold_until_end(
+        &self,
+        targets: &[Target],
+        has_effect: impl Fn() -> bool,
+    ) -> anyhow::Result<bool> {
+        let end = Instant::now() + self.fault.lasts();
+        let took_effect = self.wait_for_effect(targets, || async { has_effect() }).await?;
+        sleep_until(end).await;
+        Ok(took_effect)
+    }
+
+    /// Records a fault that is now in place, and waits at most its duration for its effect.
+    async fn wait_for_effect<F: Future<Output = bool>>(
+        &self,
+        targets: &[Target],
+        has_effect: impl Fn() -> F,
+    ) -> anyhow::Result<bool> {
+        self.record_for_all(FaultStage::Injected, targets)?;
+        let took_effect = poll_until(self.fault.lasts(), has_effect).await;
         if took_effect {
-            for target in targets {
-                self.record_stage(FaultStage::Effective, *target)?;
-            }
-        }
-        if self.fault.kind == FaultKind::FlapFollower {
-            let mut link_states = [LinkState::Free, link_state].into_iter().cycle();
-            while begun.elapsed() + limits::FLAP_INTERVAL < lasts {
-                sleep(limits::FLAP_INTERVAL).await;
-                network.set(
-                    directions.iter().copied(),
-                    link_states.next().expect("a cycle has no end"),
-                )?;
-            }
-        }
-        sleep_until(begun + lasts).await;
-        network.set(directions, LinkState::Free)?;
-        for target in targets {
-            self.wait_healed(*target).await?;
+            self.record_for_all(FaultStage::Effective, targets)?;
         }
         Ok(took_effect)
     }
 
-    /// Takes effect when a notification is due and not sent.
-    async fn withhold_notifications(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let record =
-            |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
-        let begun = Instant::now();
-        let lasts = self.fault.lasts();
-        let trouble =
-            self.provider.trouble(self.fault.parameters.delay.map_or(Duration::MAX, Span::get));
-        record(FaultStage::Injected)?;
-        let took_effect = poll_until(lasts, || async { trouble.keeps_one_back() }).await;
-        if took_effect {
-            record(FaultStage::Effective)?;
+    /// Keeps the node down for the fault's duration, and starts it.
+    async fn restart_after_fault(&self, target: Target) -> anyhow::Result<()> {
+        sleep(self.fault.lasts()).await;
+        self.cluster.node(target.node).start().await?;
+        self.wait_healed(target).await
+    }
+
+    async fn wait_all_healed(&self, targets: &[Target]) -> anyhow::Result<()> {
+        for target in targets {
+            self.wait_healed(*target).await?;
         }
-        sleep_until(begun + lasts).await;
-        drop(trouble);
-        record(FaultStage::Healed)?;
-        Ok(took_effect)
+        Ok(())
     }
 
     async fn wait_healed(&self, target: Target) -> anyhow::Result<()> {
@@ -424,28 +418,34 @@ impl Injection<'_> {
             NodeUnavailable(format!("after fault {fault}: node {node_id} does not respond"))
         );
         // A network fault starts no process, and an overlapping fault may be ending this one.
-        if self.fault.kind.effect().means() != ExclusionGroup::Links {
+        if !self.action().is_on_network() {
             node.wait_ready(node.restart_deadline()).await?;
         }
-        if self.fault.kind.ends() {
+        if self.fault.kind().ends() {
             self.wait_repaired(node).await?;
         }
         self.record_stage(FaultStage::Healed, target)
     }
 }
 
-fn single_target(targets: &[Target]) -> anyhow::Result<Target> {
-    let [target] = targets.try_into().context("this kind of fault needs exactly one target")?;
-    Ok(target)
+/// Injects a fault on all its targets at once. Returns whether it took effect on any.
+async fn on_each<F: Future<Output = anyhow::Result<bool>>>(
+    targets: &[Target],
+    inject: impl Fn(Target) -> F,
+) -> anyhow::Result<bool> {
+    Ok(try_join_all(targets.iter().copied().map(inject)).await?.contains(&true))
 }
 
 /// Sends SIGKILL and waits for the process to exit. Returns false if it had already exited.
 async fn kill(node: &Node) -> anyhow::Result<bool> {
     let was_running = node.kill().await?;
-    node.wait_down(KILL_DEADLINE)
-        .await
-        .with_context(|| format!("node {} survived SIGKILL", node.id()))?;
+    wait_killed(node).await?;
     Ok(was_running)
+}
+
+async fn wait_killed(node: &Node) -> anyhow::Result<()> {
+    let exit = node.wait_down(KILL_DEADLINE).await;
+    exit.map(drop).with_context(|| format!("node {} survived SIGKILL", node.id()))
 }
 
 /// Polls until `is_met` or the `deadline`, and returns whether the condition was met. A busy
@@ -459,30 +459,4 @@ async fn poll_until<F: Future<Output = bool>>(deadline: Duration, is_met: impl F
         sleep(POLL_INTERVAL).await;
     }
     true
-}
-
-/// How a signalled process exited.
-struct Termination {
-    /// False if the process had to be killed afterwards, so the fault did not take effect.
-    by_fault: bool,
-    problem: Option<String>,
-}
-
-/// Waits for a signalled process to exit, and kills it if it does not.
-async fn wait_for_exit(node: &Node, kind: FaultKind) -> anyhow::Result<Termination> {
-    let id = node.id();
-    if let Some(exit) = node.wait_down(STOP_DEADLINE).await {
-        // The exit code of an external node is unknown.
-        let is_disorderly = kind.is_orderly() && node.is_local() && !exit.is_success();
-        let problem = is_disorderly.then(|| {
-            format!("node {id} was stopped by SIGTERM and exited with {}", node.describe(exit))
-        });
-        return Ok(Termination { by_fault: true, problem });
-    }
-    // The process may have exited just now, which `kill` tolerates.
-    kill(node).await?;
-    let waited_s = STOP_DEADLINE.as_secs();
-    let problem =
-        format!("node {id} did not exit within {waited_s} s of its signal and was killed");
-    Ok(Termination { by_fault: false, problem: Some(problem) })
 }

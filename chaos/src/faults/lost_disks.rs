@@ -2,7 +2,7 @@
 //!
 //! Such a node must not take part under its old id. It is first restarted unchanged, and must
 //! refuse. It is then replaced as an operator would: it joins as a learner with a token, and takes
-//! over the old member's vote. With a crash point, the leader crashes in the middle of that change.
+//! over the old member's vote. The leader may be crashed in the middle of that change.
 //!
 //! The new member has the old one's addresses, so network faults affect it as they did the old one.
 //! Such a fault may overlap any step, and delay it until the links are healed.
@@ -10,59 +10,51 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use stampede_chaos_cluster::{Exit, MemberCommands, Node, NodeUnavailable};
 use stampede_chaos_collect as collect;
 use stampede_chaos_history::cluster::INVALID_CONFIGURATION;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
-use stampede_chaos_host::limits::KILL_DEADLINE;
 use stampede_chaos_proto::admin::GetStatusResponse;
-use stampede_chaos_scenario::CrashPoint;
 use stampede_chaos_scenario::limits::OVERLAPPING_FAULT_MAX;
+use stampede_chaos_scenario::{ActionKind, CrashPoint};
 use stampede_chaos_util::say_aside;
 use stampede_chaos_util::slowdown::{Deadline, timeout};
 use tokio::time::sleep;
 
 use super::crashes::wait_for_abort;
-use super::{Injection, POLL_INTERVAL, Target, poll_until};
+use super::{Injection, POLL_INTERVAL, Target, poll_until, wait_killed};
 use crate::limits;
+
+/// A node reaches this crash point only in the middle of a membership change.
+const JOINT: CrashPoint = CrashPoint::named("ledger.apply.joint");
 
 impl Injection<'_> {
     /// Takes effect when the node, with an empty disk and its old configuration, takes no part and
     /// logs how to rejoin.
-    pub(crate) async fn lose_disks(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
-        let mut took_effect = false;
-        for target in targets {
-            let node = self.cluster.node(target.node);
-            // A node that does not respond now is skipped, because the member id to replace is
-            // unknown.
-            let Some(old) = node.status().await.map(|status| status.node_id) else { continue };
-            if !node.kill().await? {
-                continue;
-            }
-            self.record_stage(FaultStage::Injected, *target)?;
-            node.wait_down(KILL_DEADLINE)
-                .await
-                .with_context(|| format!("node {} survived SIGKILL", target.node))?;
-            node.lose_disk()?;
-            sleep(self.fault.lasts()).await;
-            match self.restart_unchanged(node, old).await? {
-                Ok(()) => {
-                    self.record_stage(FaultStage::Effective, *target)?;
-                    took_effect = true;
-                }
-                Err(problem) => problems.push(format!("fault {}: {problem}", self.fault.number)),
-            }
-            // Wipe the disk again, to remove any files that the refused start has created.
-            node.lose_disk()?;
-            self.replace_member(node, old, problems).await?;
-            self.wait_healed(*target).await?;
+    pub(crate) async fn lose_disk(&self, target: Target) -> anyhow::Result<bool> {
+        let node = self.cluster.node(target.node);
+        // A node that does not respond now is skipped, because the member id to replace is unknown.
+        let Some(old) = node.status().await.map(|status| status.node_id) else { return Ok(false) };
+        if !node.kill().await? {
+            return Ok(false);
         }
-        Ok(took_effect)
+        self.record_stage(FaultStage::Injected, target)?;
+        wait_killed(node).await?;
+        node.lose_disk()?;
+        sleep(self.fault.lasts()).await;
+
+        let refused = self.restart_unchanged(node, old).await?;
+        match &refused {
+            Ok(()) => self.record_stage(FaultStage::Effective, target)?,
+            Err(problem) => self.report(problem),
+        }
+
+        // Wipe the disk again, to remove any files that the refused start has created.
+        node.lose_disk()?;
+        self.replace_member(node, old).await?;
+        self.wait_healed(target).await?;
+        Ok(refused.is_ok())
     }
 
     /// Restarts the node unchanged, and waits for it to refuse. The inner error says what it did
@@ -73,9 +65,7 @@ impl Injection<'_> {
         let refused = self.wait_for_refusal(node, old).await?;
         // The node may already have exited.
         let _exited = node.kill().await?;
-        node.wait_down(KILL_DEADLINE)
-            .await
-            .with_context(|| format!("node {} survived SIGKILL", node.id()))?;
+        wait_killed(node).await?;
         Ok(refused)
     }
 
@@ -114,24 +104,18 @@ impl Injection<'_> {
     }
 
     /// Joins the node as a learner with a token, then replaces the old member with it.
-    async fn replace_member(
-        &self,
-        node: &Node,
-        old: u64,
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<()> {
+    async fn replace_member(&self, node: &Node, old: u64) -> anyhow::Result<()> {
         let new = self.join_as_learner(node, old).await?;
         let replace =
             self.run_at_leader(|commands| async move { commands.replace(old, new).await });
 
-        if let Some(point) = self.fault.parameters.point {
-            self.crash_leader_during(replace, point).await?;
+        if self.action() == ActionKind::InterruptReplacement {
+            self.crash_leader_during(replace, JOINT).await?;
             let within = limits::CHANGE_FINISHED_WITHIN + self.network_delay_max();
             if !poll_until(within, || self.is_replaced(old, new)).await {
-                problems.push(format!(
-                    "fault {}: the cluster did not finish replacing member {old} with {new} after \
-                     its leader crashed",
-                    self.fault.number
+                self.report(&format!(
+                    "the cluster did not finish replacing member {old} with {new} after its \
+                     leader crashed"
                 ));
             }
         } else {

@@ -135,7 +135,7 @@ impl Injection<'_> {
     }
 
     async fn current_state(&self, node: &Node) -> anyhow::Result<Earlier> {
-        if !self.fault.kind.reverts_disk() {
+        if !self.action().reverts_disk() {
             return JournalEnd::read(&log_directory(node)?).map(Earlier::Log);
         }
         node.pause().await?;

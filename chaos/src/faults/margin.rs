@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use stampede_chaos_cluster::Cluster;
 use stampede_chaos_history::{NodeRole, wire};
 use stampede_chaos_proto::admin::GetStatusResponse;
-use stampede_chaos_scenario::{FaultKind, Guards};
+use stampede_chaos_scenario::{ActionKind, FaultKind, Guards};
 use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::sleep;
 
@@ -63,10 +63,11 @@ fn remaining_count(
     aimed: &[TargetedFault<'_>],
     is_external: bool,
 ) -> usize {
-    let impairs =
-        |kind| is_external && matches!(kind, FaultKind::SlowLeader | FaultKind::LossyLinks);
+    let impairs = |kind: FaultKind| {
+        is_external && matches!(kind.action, ActionKind::Slow | ActionKind::LosePackets)
+    };
     let takes_away =
-        aimed.iter().filter(|one| one.fault.kind.takes_away() || impairs(one.fault.kind));
+        aimed.iter().filter(|one| one.fault.kind().takes_away() || impairs(one.fault.kind()));
     let away: BTreeSet<u16> =
         takes_away.flat_map(|one| &one.targets).map(|target| target.node).collect();
     healthy.difference(&away).count()
@@ -77,7 +78,7 @@ mod tests {
     use std::time::Duration;
 
     use stampede_chaos_proto::admin::{NodeRole as WireRole, RepairStatus};
-    use stampede_chaos_scenario::Parameters;
+    use stampede_chaos_scenario::{Action, Fault, FaultTarget, Packets, Span};
 
     use super::*;
     use crate::plan::PlannedFault;
@@ -117,17 +118,18 @@ mod tests {
 
     #[test]
     fn overlapping_faults_count_each_node_once() {
-        let fault = |kind| PlannedFault {
+        // The listed nodes stand in for the target.
+        let fault = |action| PlannedFault {
             number: 1,
-            kind,
+            fault: Fault { action, target: FaultTarget::Leader },
             at_ms: 0,
             lasts_ms: 0,
-            parameters: Parameters::default(),
             choice: 0,
             beside: None,
         };
-        let left_by = |there: &[u16], faults: &[(FaultKind, &[u16])]| {
-            let planned: Vec<PlannedFault> = faults.iter().map(|(kind, _)| fault(*kind)).collect();
+        let left_by = |there: &[u16], faults: &[(Action, &[u16])]| {
+            let planned: Vec<PlannedFault> =
+                faults.iter().map(|(action, _)| fault(*action)).collect();
             let target = |node: &u16| Target { node: *node, role: NodeRole::Leader, term: 1 };
             let aimed: Vec<TargetedFault<'_>> = planned
                 .iter()
@@ -140,31 +142,21 @@ mod tests {
                 .collect();
             remaining_count(&there.iter().copied().collect(), &aimed, true)
         };
-        let pause = FaultKind::PauseLeader;
-        let mute = FaultKind::MuteLeader;
-        let kill = FaultKind::KillFollower;
+        let pause = Action::Pause;
+        let mute = Action::Mute;
+        let kill = Action::Kill;
+        let lossy = Action::LosePackets { packets: Packets::default(), delay: None };
+        let slow = Action::Slow { delay: Span::from_millis(5) };
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1])]), 2);
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (mute, &[1])]), 2, "one node, twice");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (kill, &[2])]), 1);
         assert_eq!(left_by(&[1, 2], &[(pause, &[1])]), 1, "one is already unhealthy");
-        assert_eq!(
-            left_by(&[1, 2], &[(FaultKind::LossyLinks, &[1])]),
-            1,
-            "an external node with lossy links"
-        );
+        assert_eq!(left_by(&[1, 2], &[(lossy, &[1])]), 1, "an external node with lossy links");
         assert_eq!(left_by(&[1, 2], &[(pause, &[3])]), 2, "and it is the one that is hit");
-        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::KillAll, &[1, 2, 3])]), 0);
-        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::LoseTailInOutage, &[1, 2, 3])]), 0);
-        assert_eq!(
-            left_by(&[1, 2, 3], &[(FaultKind::SlowLeader, &[1])]),
-            2,
-            "an external node with slow links"
-        );
-        assert_eq!(
-            left_by(&[1, 2, 3], &[(FaultKind::DrainLeader, &[1])]),
-            3,
-            "a drained node is available"
-        );
+        assert_eq!(left_by(&[1, 2, 3], &[(kill, &[1, 2, 3])]), 0);
+        assert_eq!(left_by(&[1, 2, 3], &[(Action::LoseTailInOutage, &[1, 2, 3])]), 0);
+        assert_eq!(left_by(&[1, 2, 3], &[(slow, &[1])]), 2, "an external node with slow links");
+        assert_eq!(left_by(&[1, 2, 3], &[(Action::Drain, &[1])]), 3, "a drained node is available");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[])]), 3, "it found no target");
     }
 }

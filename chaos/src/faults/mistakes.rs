@@ -16,7 +16,7 @@ use stampede_chaos_history::{FaultStage, NodeRole, wire};
 use stampede_chaos_host::data_folder::{DeniedFolder, HiddenFolder, destroy_snapshots};
 use stampede_chaos_host::disk::Disk;
 use stampede_chaos_proto::admin::GetStatusResponse;
-use stampede_chaos_scenario::Mistake;
+use stampede_chaos_scenario::ActionKind;
 use stampede_chaos_util::slowdown::{Deadline, timeout};
 use tokio::time::sleep;
 
@@ -79,21 +79,18 @@ impl ActiveMistake<'_> {
 impl Injection<'_> {
     /// Takes effect when every target has run into the mistake.
     pub(crate) async fn make_mistake(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let mistake = self.fault.kind.mistake().context("this fault is no operator mistake")?;
-        try_join_all(targets.iter().map(|target| self.begin_mistake(mistake, *target))).await?;
+        try_join_all(targets.iter().map(|target| self.begin_mistake(*target))).await?;
         self.kill_together(targets).await?;
         let mut hit = Vec::new();
         for target in targets {
-            hit.push((*target, self.start_with(mistake, *target).await?));
+            hit.push((*target, self.start_with(*target).await?));
         }
         let mut took_effect = true;
         for (target, active) in &hit {
             took_effect &= active.takes_effect(self.cluster.node(target.node)).await?;
         }
         if took_effect {
-            for target in targets {
-                self.record_stage(FaultStage::Effective, *target)?;
-            }
+            self.record_for_all(FaultStage::Effective, targets)?;
         }
         sleep(self.fault.lasts()).await;
         let mut corrections = Vec::new();
@@ -108,49 +105,46 @@ impl Injection<'_> {
     }
 
     /// The steps that need a running node.
-    async fn begin_mistake(&self, mistake: Mistake, target: Target) -> anyhow::Result<()> {
+    async fn begin_mistake(&self, target: Target) -> anyhow::Result<()> {
         let (node, disk) = self.node_and_disk(target)?;
-        if mistake == Mistake::LostSnapshots {
+        if self.action() == ActionKind::LostSnapshots {
             let _fault_may_miss = node.trigger_snapshot().await;
         }
         node.will_end();
         self.record_stage(FaultStage::Injected, target)?;
-        if mistake == Mistake::NoSpace {
+        if self.action() == ActionKind::NoSpace {
             exhaust_space(node, disk).await?;
         }
         Ok(())
     }
 
-    async fn start_with(
-        &self,
-        mistake: Mistake,
-        target: Target,
-    ) -> anyhow::Result<ActiveMistake<'_>> {
+    async fn start_with(&self, target: Target) -> anyhow::Result<ActiveMistake<'_>> {
         let (node, disk) = self.node_and_disk(target)?;
         let data = node.data()?;
         let choice = self.fault.choice.wrapping_add(target.node.into());
         let store = data.join(if choice.is_multiple_of(2) { "ledger" } else { "log" });
         let aside = disk.at().join("aside");
-        let active = match mistake {
-            Mistake::DeniedFolder => ActiveMistake::DeniedFolder(DeniedFolder::deny(&store)?),
-            Mistake::MissingFolder => ActiveMistake::MissingFolder {
+        let active = match self.action() {
+            ActionKind::DeniedFolder => ActiveMistake::DeniedFolder(DeniedFolder::deny(&store)?),
+            ActionKind::MissingFolder => ActiveMistake::MissingFolder {
                 folder: HiddenFolder::hide(&store, aside)?,
                 waits_logged: node.times_logged(REPAIR_WAITING)?,
             },
-            Mistake::LateMount => ActiveMistake::LateMount(HiddenFolder::hide(data, aside)?),
-            Mistake::LostSnapshots => ActiveMistake::LostSnapshots {
+            ActionKind::LateMount => ActiveMistake::LateMount(HiddenFolder::hide(data, aside)?),
+            ActionKind::LostSnapshots => ActiveMistake::LostSnapshots {
                 had_any: destroy_snapshots(data, choice).context("destroying the snapshots")?,
             },
-            Mistake::NoSpace => {
+            ActionKind::NoSpace => {
                 disk.fill()?;
                 ActiveMistake::NoSpace(disk)
             }
-            Mistake::ReadOnly => {
+            ActionKind::ReadOnly => {
                 disk.set_read_only(true)?;
                 ActiveMistake::ReadOnly(disk)
             }
+            other => bail!("{other:?} is no operator mistake"),
         };
-        if mistake == Mistake::DeniedFolder {
+        if self.action() == ActionKind::DeniedFolder {
             node.start_unprivileged().await?;
         } else {
             node.start_expecting_exit()?;
@@ -166,7 +160,7 @@ impl Injection<'_> {
         let node = self.cluster.node(target.node);
         // If the node may rebuild its store, wait for the rebuild first. The old store must not
         // reappear in the middle of a rebuild, or replace the rebuilt store.
-        let is_rebuilt = self.fault.kind.allows_rebuild() && self.rejoins(node).await?;
+        let is_rebuilt = self.fault.kind().allows_rebuild() && self.rejoins(node).await?;
         if !is_rebuilt {
             active.correct()?;
             self.supervise(node).await?;

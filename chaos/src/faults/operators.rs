@@ -3,7 +3,7 @@
 use anyhow::Context;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_history::{FaultStage, NodeRole, wire};
-use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::ActionKind;
 use stampede_chaos_scenario::limits::HAND_OVER_TIME_MAX;
 use tokio::time::sleep;
 
@@ -39,8 +39,8 @@ impl Injection<'_> {
             .iter()
             .find(|other| other.id() != node.id())
             .context("there is no other node")?;
-        let mistake = match self.fault.kind {
-            FaultKind::WrongIdFollower => format!("node.id={}", other.id()),
+        let mistake = match self.action() {
+            ActionKind::WrongId => format!("node.id={}", other.id()),
             _ => format!("node.data_dir={}", other.data()?.display()),
         };
         if !kill(node).await? {
@@ -52,9 +52,7 @@ impl Injection<'_> {
         if node.wait_down(READY_DEADLINE).await.is_none() {
             kill(node).await?;
         }
-        sleep(self.fault.lasts()).await;
-        node.start().await?;
-        self.wait_healed(target).await?;
+        self.restart_after_fault(target).await?;
         Ok(true)
     }
 }

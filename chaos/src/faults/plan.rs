@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use stampede_chaos_history::RequiredFault;
 use stampede_chaos_network::Impairment;
 use stampede_chaos_scenario::{
-    FaultKind, FaultWhen, FaultsWhen, Packets, Parameters, RandomFaults, Scenario, Span, State,
+    ActionKind, Fault, FaultKind, FaultTarget, FaultsWhen, Lasts, Packets, Parameters,
+    RandomFaults, Scenario, Span, State,
 };
 
 /// A separate random stream, so that faults and buyers draw independently.
@@ -23,8 +24,9 @@ const FAULTS_STREAM: u64 = u64::MAX;
 pub struct Plan {
     /// In time order.
     pub faults: Vec<PlannedFault>,
-    /// In the order of the scenario.
-    #[serde(default)]
+    /// In the order of the scenario. They are not read back, because an earlier release may have
+    /// had other measures.
+    #[serde(skip_deserializing)]
     pub when: Vec<PlannedWhen>,
 }
 
@@ -32,14 +34,14 @@ pub struct Plan {
 pub struct PlannedFault {
     /// Counts from 1: first the timed faults in time order, then those of each condition.
     pub number: u32,
-    pub kind: FaultKind,
+    #[serde(flatten)]
+    pub fault: Fault,
     /// Time from the start of the fault phase, or from when its condition became true. It fires
     /// later if the previous fault is not yet healed.
     pub at_ms: u64,
     /// Duration of the fault, from when it takes effect until it is undone. For a pause or a
     /// partition, the duration counts from when the fault fires.
     pub lasts_ms: u64,
-    pub parameters: Parameters,
     /// Selects among the possible targets, files or moments, modulo their number.
     pub choice: u32,
     /// The number of the fault during which this fault fires. The targets of both are chosen when
@@ -49,7 +51,7 @@ pub struct PlannedFault {
 }
 
 /// The faults of one condition.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PlannedWhen {
     pub state: State,
     /// Rounds that must take effect.
@@ -91,7 +93,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     for faults in beside {
         // A host is the fault during which a `beside` fault fires. Validation guarantees that there
         // are enough suitable hosts.
-        let suits = |host: &usize| faults.kind.can_be_beside(hosts[*host].kind);
+        let suits = |host: &usize| faults.kind.can_be_beside(hosts[*host].kind());
         let suitable: Vec<usize> = (0..hosts.len()).filter(suits).collect();
         let host = hosts.swap_remove(suitable[rng.random_range(0..suitable.len())]);
         // The fault fires after its host has taken effect, well before the host ends, and before
@@ -107,17 +109,8 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         .flat_map(|one| repeat(one).zip(one.times_ms(scenario.phases.faults)))
     {
         let choice = one.choice.unwrap_or(choice_for(one.kind, rng.random()));
-        let lasts_ms = one.lasts.ms();
-        let parameters = one.parameters();
-        let fault = PlannedFault {
-            number: 0,
-            kind: one.kind,
-            at_ms,
-            lasts_ms,
-            parameters,
-            choice,
-            beside: None,
-        };
+        let lasts_ms = draw_ms(one.lasts(), &mut rng);
+        let fault = PlannedFault::new(one.kind, one.parameters(), at_ms, lasts_ms, choice);
         drawn.push(DrawnFault { fault, may_be_beside: one.beside });
     }
     let mut numbers = 1..;
@@ -139,14 +132,17 @@ struct DrawnFault {
 
 impl DrawnFault {
     fn draw(faults: &RandomFaults, at_ms: u64, rng: &mut ChaCha8Rng) -> Self {
-        let kind = faults.kind;
-        let parameters = faults.parameters();
-        let lasts_ms = rng.random_range(faults.lasts_min.ms()..=faults.lasts_max.ms());
-        let choice = choice_for(kind, rng.random());
-        let fault =
-            PlannedFault { number: 0, kind, at_ms, lasts_ms, parameters, choice, beside: None };
+        let lasts = faults.lasts();
+        let lasts_ms = rng.random_range(lasts.min.ms()..=lasts.max.ms());
+        let choice = choice_for(faults.kind, rng.random());
+        let fault = PlannedFault::new(faults.kind, faults.parameters(), at_ms, lasts_ms, choice);
         Self { fault, may_be_beside: faults.beside }
     }
+}
+
+/// A single value draws no random number, so it leaves the choices of the other faults as they are.
+fn draw_ms(Lasts { min, max }: Lasts, rng: &mut ChaCha8Rng) -> u64 {
+    if min == max { min.ms() } else { rng.random_range(min.ms()..=max.ms()) }
 }
 
 /// Numbers the faults in time order. A `beside` fault joins the preceding group of faults if the
@@ -164,7 +160,7 @@ fn number_in_time_order(
             fault.choice = number;
         }
         let group = &faults[group_start..];
-        let suits = |other: &PlannedFault| fault.kind.can_be_beside(other.kind);
+        let suits = |other: &PlannedFault| fault.kind().can_be_beside(other.kind());
         match group.first() {
             Some(host)
                 if may_be_beside
@@ -185,7 +181,7 @@ const ROUND_ROBIN: u32 = u32::MAX;
 
 /// Followers are stopped in turn, as in a rolling upgrade. All other kinds keep the drawn choice.
 fn choice_for(kind: FaultKind, drawn: u32) -> u32 {
-    if kind == FaultKind::StopFollower { ROUND_ROBIN } else { drawn }
+    if kind == ActionKind::Stop.on(FaultTarget::Follower) { ROUND_ROBIN } else { drawn }
 }
 
 fn planned_when(
@@ -197,16 +193,13 @@ fn planned_when(
     let mut round = || -> Vec<PlannedFault> {
         // One choice for the whole round, so that two follower faults hit the same follower.
         let choice = rng.random();
-        let fault = |((at, fault), number): ((Span, &FaultWhen), u32)| PlannedFault {
-            number,
-            kind: fault.kind,
-            at_ms: at.ms(),
-            lasts_ms: fault.lasts.ms(),
-            parameters: fault.parameters(),
-            choice,
-            beside: None,
-        };
-        when.fire_after().zip(&when.faults).zip(numbers.by_ref()).map(fault).collect()
+        let mut faults = Vec::new();
+        for ((at, one), number) in when.fire_after().zip(&when.faults).zip(numbers.by_ref()) {
+            let lasts_ms = draw_ms(one.lasts(), rng);
+            let fault = PlannedFault::new(one.kind, one.parameters(), at.ms(), lasts_ms, choice);
+            faults.push(PlannedFault { number, ..fault });
+        }
+        faults
     };
     PlannedWhen {
         state: when.state.clone(),
@@ -218,14 +211,6 @@ fn planned_when(
 }
 
 impl Plan {
-    /// The name of the fault with this number.
-    #[must_use]
-    pub fn name_of(&self, number: u32) -> Option<&'static str> {
-        let conditional = self.when.iter().flat_map(|when| &when.rounds).flatten();
-        let mut faults = self.faults.iter().chain(conditional);
-        faults.find(|fault| fault.number == number).map(PlannedFault::name)
-    }
-
     /// The rounds of each condition that must take effect.
     #[must_use]
     pub fn required_by_conditions(&self) -> Vec<RequiredFault> {
@@ -244,9 +229,20 @@ impl Plan {
 }
 
 impl PlannedFault {
+    /// A fault without a number.
+    fn new(kind: FaultKind, given: Parameters, at_ms: u64, lasts_ms: u64, choice: u32) -> Self {
+        let fault = Fault::new(kind, given).expect("the scenario is valid");
+        Self { number: 0, fault, at_ms, lasts_ms, choice, beside: None }
+    }
+
+    #[must_use]
+    pub const fn kind(&self) -> FaultKind {
+        self.fault.kind()
+    }
+
     #[must_use]
     pub fn name(&self) -> &'static str {
-        self.kind.name_with(&self.parameters)
+        self.kind().name()
     }
 
     #[must_use]
@@ -261,9 +257,10 @@ impl PlannedFault {
 
     /// The impairment of links that stay connected.
     pub(crate) fn impairment(&self) -> Impairment {
-        let delay = self.parameters.delay.unwrap_or_default().get();
+        let parameters = self.fault.action.parameters();
+        let delay = parameters.delay.unwrap_or_default().get();
         let Packets { loss, reorder, duplicate, corrupt, bytes_per_s } =
-            self.parameters.packets.unwrap_or_default();
+            parameters.packets.unwrap_or_default();
         Impairment { delay, jitter: delay / 2, loss, reorder, duplicate, corrupt, bytes_per_s }
     }
 }
@@ -290,7 +287,7 @@ mod tests {
 
         for seed in 0..50 {
             let faults = plan(&scenario, seed).faults;
-            assert_eq!(faults[0].kind, FaultKind::KillLeader);
+            assert_eq!(faults[0].kind(), FaultKind::KILL_LEADER);
             assert!(peak.contains(&faults[0].at()), "seed {seed}");
             assert!(faults[1].at_ms >= surge.drained_by().ms(), "seed {seed}");
         }
@@ -335,7 +332,7 @@ mod tests {
                     host.at_ms < fault.at_ms && fault.at_ms < host.at_ms + host.lasts_ms,
                     "seed {seed}: {fault:?} {host:?}"
                 );
-                assert!(fault.kind.can_be_beside(host.kind), "seed {seed}: {fault:?} {host:?}");
+                assert!(fault.kind().can_be_beside(host.kind()), "seed {seed}: {fault:?} {host:?}");
             }
         }
     }
@@ -344,19 +341,31 @@ mod tests {
     fn incompatible_fault_waits_for_active_faults() {
         let (mut scenario, _) = Scenario::load("smoke").expect("built in");
         let [leader, follower, all] = &mut scenario.faults.at[..] else { panic!("three faults") };
-        leader.kind = FaultKind::PauseLeader;
-        leader.lasts = Span::from_millis(9_000);
-        follower.kind = FaultKind::IsolateFollower;
+        leader.kind = ActionKind::Pause.on(FaultTarget::Leader);
+        leader.lasts = Some(Span::from_millis(9_000).into());
+        follower.kind = ActionKind::Isolate.on(FaultTarget::Follower);
         follower.beside = true;
         all.beside = true;
         let beside = |scenario: &Scenario| {
             plan(scenario, 1).faults.iter().map(|fault| fault.beside).collect::<Vec<_>>()
         };
         assert_eq!(beside(&scenario), [None, Some(1), Some(1)]);
-        scenario.faults.at[2].kind = FaultKind::SlowLeader;
+        scenario.faults.at[2].kind = ActionKind::Mute.on(FaultTarget::Leader);
         assert_eq!(beside(&scenario), [None, Some(1), None], "two of links");
-        scenario.faults.at[0].lasts = Span::from_millis(1_000);
+        scenario.faults.at[0].lasts = Some(Span::from_millis(1_000).into());
         assert_eq!(beside(&scenario), [None; 3], "it is over");
+    }
+
+    #[test]
+    fn seed_chooses_a_duration_from_the_range() {
+        let (_, text) = Scenario::load("weekly").unwrap();
+        let scenario =
+            Scenario::parse(&text.replace("lasts = \"6s\"", "lasts = '1s..2s'")).unwrap();
+        let drawn: Vec<u64> =
+            (0..20).map(|seed| plan(&scenario, seed).faults[0].lasts_ms).collect();
+
+        assert!(drawn.iter().all(|ms| (1_000..=2_000).contains(ms)), "{drawn:?}");
+        assert!(drawn.iter().any(|ms| *ms != drawn[0]), "{drawn:?}");
     }
 
     #[test]
@@ -367,7 +376,7 @@ mod tests {
             assert!(faults.is_sorted_by_key(|fault| fault.at_ms));
             assert!(faults.iter().all(|fault| fault.at_ms < scenario.phases.faults.ms()));
             for (kind, required) in &scenario.required.faults {
-                let planned = faults.iter().filter(|fault| fault.kind == *kind).count();
+                let planned = faults.iter().filter(|fault| fault.kind() == *kind).count();
                 assert!(planned >= *required as usize, "seed {seed}: {planned} of {}", kind.name());
             }
         }
@@ -404,7 +413,11 @@ mod tests {
             let nodes = scenario.cluster.nodes;
             let end_ms = scenario.phases.faults.ms() + scenario.phases.settle.ms();
             let down_ms = |fault: &PlannedFault| {
-                if fault.kind.nodes_left(nodes) > nodes / 2 { 0 } else { fault.lasts_ms + START_MS }
+                if fault.kind().nodes_left(nodes) > nodes / 2 {
+                    0
+                } else {
+                    fault.lasts_ms + START_MS
+                }
             };
             for seed in 0..200 {
                 let faults = plan(&scenario, seed).faults;
@@ -427,7 +440,7 @@ mod tests {
         let faults = plan(&soak, 1).faults;
         assert_eq!((faults.len(), soak.phases.faults.get().as_secs()), (60, 60 * 30));
         assert!(
-            faults.iter().filter(|fault| fault.kind.ends()).count() < soak.cluster.nodes.into()
+            faults.iter().filter(|fault| fault.kind().ends()).count() < soak.cluster.nodes.into()
         );
         assert!(soak.checker_bounds().growth_share.is_some());
     }
@@ -437,7 +450,7 @@ mod tests {
         let faults = plan(&Scenario::load("casn2024-full").unwrap().0, 1).faults;
         let expected = (0..900_000)
             .step_by(10_000)
-            .zip([FaultKind::KillLeader, FaultKind::KillFollower].into_iter().cycle());
-        assert!(faults.iter().map(|fault| (fault.at_ms, fault.kind)).eq(expected), "{faults:?}");
+            .zip([FaultKind::KILL_LEADER, FaultKind::KILL_FOLLOWER].into_iter().cycle());
+        assert!(faults.iter().map(|fault| (fault.at_ms, fault.kind())).eq(expected), "{faults:?}");
     }
 }

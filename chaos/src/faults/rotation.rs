@@ -23,28 +23,20 @@ struct StepMissed(String);
 
 impl Injection<'_> {
     /// Takes effect when every node refuses the old CA's certificates, and no node has restarted.
-    pub(crate) async fn rotate_certificates(
-        &self,
-        targets: &[Target],
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
+    pub(crate) async fn rotate_certificates(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let certificates = self.cluster.certificates().context("this fault needs cluster.tls")?;
         let old = certificates.current();
         let new = certificates.create_authority().await?;
-        targets.iter().try_for_each(|target| self.record_stage(FaultStage::Injected, *target))?;
+        self.record_for_all(FaultStage::Injected, targets)?;
         let missed = match self.rotate(certificates, &old, &new).await {
             Ok(()) => None,
             Err(error) => Some(error.downcast::<StepMissed>()?),
         };
         match &missed {
-            Some(missed) => problems.push(format!("fault {}: {missed}", self.fault.number)),
-            None => targets
-                .iter()
-                .try_for_each(|target| self.record_stage(FaultStage::Effective, *target))?,
+            Some(missed) => self.report(&missed.to_string()),
+            None => self.record_for_all(FaultStage::Effective, targets)?,
         }
-        for target in targets {
-            self.wait_healed(*target).await?;
-        }
+        self.wait_all_healed(targets).await?;
         Ok(missed.is_none())
     }
 

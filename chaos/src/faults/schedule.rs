@@ -210,7 +210,8 @@ mod tests {
         let mut schedule = Schedule::new(&plan, start);
         assert!(schedule.fire_condition(&statuses(2, 49), start).is_none());
         let round = schedule.fire_condition(&statuses(2, 50), start).unwrap();
-        let aimed = aim_round(round, |fault| target::choose(fault, &statuses(2, 50)));
+        let aimed =
+            aim_round(round, |fault| target::choose(fault.kind(), fault.choice, &statuses(2, 50)));
         assert_eq!(aimed.iter().map(|one| one.fault.number).collect::<Vec<_>>(), [1, 2]);
         assert!(aimed.iter().all(|one| one.targets.len() == 1 && one.targets[0].node == 2));
         assert!(aimed[1].fires_after >= aimed[0].fires_after);

@@ -12,8 +12,6 @@ impl Injection<'_> {
     /// Takes effect when the kill has broken a request's connection. The seed chooses the sealer,
     /// and how far the request has come.
     pub(crate) async fn kill_sealer(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let record =
-            |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let sealers = self.cluster.sealers();
         let choice = self.fault.choice;
         let index =
@@ -24,18 +22,18 @@ impl Injection<'_> {
             return Ok(false);
         }
         let broken = sealer.client.broken();
-        record(FaultStage::Injected)?;
+        self.record_for_all(FaultStage::Injected, targets)?;
         let was_running = sealer.kill().await?;
         let has_broken_one = || async { sealer.client.broken() > broken };
         let took_effect =
             was_running && poll_until(limits::BROKEN_UPLOAD_WAIT, has_broken_one).await;
         if took_effect {
-            record(FaultStage::Effective)?;
+            self.record_for_all(FaultStage::Effective, targets)?;
         }
         sleep(self.fault.lasts()).await;
         sealer.start()?;
         sealer.wait_ready().await?;
-        record(FaultStage::Healed)?;
+        self.record_for_all(FaultStage::Healed, targets)?;
         Ok(took_effect)
     }
 }

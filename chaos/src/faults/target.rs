@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use stampede_chaos_cluster::Cluster;
 use stampede_chaos_history::{NodeRole, wire};
 use stampede_chaos_proto::admin::{GetStatusResponse, NodeRole as WireRole};
-use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_scenario::{ActionKind, FaultKind, FaultTarget};
 use stampede_chaos_util::slowdown::Deadline;
 
 use super::plan::PlannedFault;
@@ -70,13 +70,14 @@ pub(crate) fn choose_in(
     fault: &PlannedFault,
     statuses: &[(u16, GetStatusResponse)],
 ) -> Vec<Target> {
-    if fault.kind == FaultKind::LossyLinks && cluster.links().is_some() {
-        return choose(&PlannedFault { kind: FaultKind::SlowLeader, ..*fault }, statuses);
+    let kind = fault.kind();
+    if kind.action == ActionKind::LosePackets && cluster.links().is_some() {
+        return choose(ActionKind::Slow.on(FaultTarget::Leader), fault.choice, statuses);
     }
-    if fault.kind.effect() != FaultEffect::ChangesPrograms || leader(statuses).is_none() {
-        return choose(fault, statuses);
+    let is_upgrade = kind.action == ActionKind::Upgrade;
+    if !(is_upgrade || kind.action == ActionKind::RollBack) || leader(statuses).is_none() {
+        return choose(kind, fault.choice, statuses);
     }
-    let is_upgrade = fault.kind == FaultKind::UpgradeNode;
     let eligible = statuses
         .iter()
         .filter(|(node, _)| cluster.node(*node).has_previous_program() == is_upgrade);
@@ -109,19 +110,25 @@ pub(crate) fn leader(statuses: &[(u16, GetStatusResponse)]) -> Option<&GetStatus
 
 /// Chooses the fault's targets. There are none without a leader, because a fault would test nothing
 /// in a cluster that is already down.
-pub(crate) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
+pub(crate) fn choose(
+    kind: FaultKind,
+    choice: u32,
+    statuses: &[(u16, GetStatusResponse)],
+) -> Vec<Target> {
     let all: Vec<Target> = statuses.iter().map(Target::from_status).collect();
     let leads = |target: &&Target| target.role == NodeRole::Leader;
     let Some(leader) = all.iter().filter(leads).max_by_key(|target| target.term) else {
         return Vec::new();
     };
-    let among: Vec<Target> = match fault.kind.role() {
-        "leader" => return vec![*leader],
-        "follower" => all.into_iter().filter(|target| target.role == NodeRole::Follower).collect(),
+    let among: Vec<Target> = match kind.target {
+        FaultTarget::Leader => return vec![*leader],
+        FaultTarget::Follower => {
+            all.into_iter().filter(|target| target.role == NodeRole::Follower).collect()
+        }
         _ => all,
     };
-    let hit = fault.kind.nodes_hit(u16::try_from(statuses.len()).unwrap_or(u16::MAX));
-    let first = (fault.choice as usize).checked_rem(among.len()).unwrap_or_default();
+    let hit = kind.nodes_hit(u16::try_from(statuses.len()).unwrap_or(u16::MAX));
+    let first = (choice as usize).checked_rem(among.len()).unwrap_or_default();
     // Take `hit` consecutive candidates from `first` on, wrapping around at the end of the list.
     let mut targets: Vec<Target> =
         among.iter().copied().cycle().skip(first).take(hit.into()).collect();
@@ -138,9 +145,9 @@ pub fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize) {
             (node, GetStatusResponse { role: role(node).into(), ..GetStatusResponse::default() })
         };
         let statuses: Vec<_> = (1..=nodes).map(status).collect();
-        let takes_away = together.iter().filter(|fault| fault.kind.takes_away());
+        let takes_away = together.iter().filter(|fault| fault.kind().takes_away());
         let away: BTreeSet<u16> = takes_away
-            .flat_map(|fault| choose(fault, &statuses))
+            .flat_map(|fault| choose(fault.kind(), fault.choice, &statuses))
             .map(|target| target.node)
             .collect();
         statuses.len() - away.len()
@@ -152,25 +159,14 @@ pub fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize) {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_scenario::Parameters;
-
     use super::*;
 
     fn status(node: u16, role: WireRole, term: u64) -> (u16, GetStatusResponse) {
         (node, GetStatusResponse { role: role.into(), term, ..Default::default() })
     }
 
-    fn nodes_of(kind: FaultKind, statuses: &[(u16, GetStatusResponse)]) -> Vec<u16> {
-        let fault = PlannedFault {
-            number: 1,
-            kind,
-            at_ms: 0,
-            lasts_ms: 0,
-            parameters: Parameters::default(),
-            choice: 5,
-            beside: None,
-        };
-        choose(&fault, statuses).iter().map(|target| target.node).collect()
+    fn nodes_of(name: &str, statuses: &[(u16, GetStatusResponse)]) -> Vec<u16> {
+        nodes(&choose(FaultKind::named(name).unwrap(), 5, statuses))
     }
 
     #[test]
@@ -180,9 +176,9 @@ mod tests {
             status(2, WireRole::Leader, 5),
             status(3, WireRole::Follower, 5),
         ];
-        assert_eq!(nodes_of(FaultKind::KillLeader, &statuses), [2]);
-        assert_eq!(nodes_of(FaultKind::KillFollower, &statuses), [3]);
-        assert_eq!(nodes_of(FaultKind::KillAll, &statuses), [1, 2, 3]);
+        assert_eq!(nodes_of("kill-leader", &statuses), [2]);
+        assert_eq!(nodes_of("kill-follower", &statuses), [3]);
+        assert_eq!(nodes_of("kill-all", &statuses), [1, 2, 3]);
     }
 
     #[test]
@@ -193,15 +189,14 @@ mod tests {
             })
             .collect();
         for (kind, of_five, of_seven) in [
-            (FaultKind::KillMinority, vec![1, 2], vec![1, 6, 7]),
-            (FaultKind::IsolateMinority, vec![1, 2], vec![1, 6, 7]),
-            (FaultKind::KillMajority, vec![1, 2, 3], vec![1, 2, 6, 7]),
+            ("kill-minority", vec![1, 2], vec![1, 6, 7]),
+            ("isolate-minority", vec![1, 2], vec![1, 6, 7]),
+            ("kill-majority", vec![1, 2, 3], vec![1, 2, 6, 7]),
         ] {
             assert_eq!(
                 (nodes_of(kind, &statuses[..5]), nodes_of(kind, &statuses)),
                 (of_five, of_seven),
-                "{}",
-                kind.name()
+                "{kind}"
             );
         }
     }
@@ -209,8 +204,8 @@ mod tests {
     #[test]
     fn no_target_without_leader() {
         let statuses = [status(1, WireRole::Candidate, 4), status(2, WireRole::Follower, 4)];
-        for kind in FaultKind::ALL {
-            assert!(nodes_of(kind, &statuses).is_empty(), "{}", kind.name());
+        for kind in FaultKind::all() {
+            assert!(nodes_of(kind.name(), &statuses).is_empty(), "{}", kind.name());
         }
     }
 }

@@ -5,7 +5,7 @@ use stampede_chaos_client::limits::ADMIN_DEADLINE;
 use stampede_chaos_history::FaultStage;
 use stampede_chaos_proto::admin::FinalizeUpgradeRequest;
 use stampede_chaos_proto::admin::member_service_client::MemberServiceClient;
-use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::ActionKind;
 use stampede_chaos_util::slowdown::timeout;
 
 use super::{Injection, Target};
@@ -13,18 +13,14 @@ use super::{Injection, Target};
 impl Injection<'_> {
     /// Restarts the node with the other program. Has no effect if the node already runs the wanted
     /// program.
-    pub(crate) async fn change_program(
-        &self,
-        target: Target,
-        problems: &mut Vec<String>,
-    ) -> anyhow::Result<bool> {
+    pub(crate) async fn change_program(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
-        let previous = self.fault.kind == FaultKind::RollBackNode;
+        let previous = self.action() == ActionKind::RollBack;
         if node.has_previous_program() == previous {
             return Ok(false);
         }
         node.install_program(previous)?;
-        self.terminate(&[target], problems).await
+        self.terminate(&[target]).await
     }
 
     /// Takes effect if the level rises.

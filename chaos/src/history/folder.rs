@@ -333,13 +333,14 @@ impl RunFacts {
     /// # Errors
     /// The file cannot be read, is damaged, or was written by a newer tool.
     pub fn read(folder: &RunFolder) -> io::Result<Self> {
-        let facts: Self = serde_json::from_str(&std::fs::read_to_string(folder.facts())?)
+        let mut facts: Self = serde_json::from_str(&std::fs::read_to_string(folder.facts())?)
             .map_err(io::Error::other)?;
         if facts.schema > RUN_SCHEMA {
             let message =
                 format!("run.json has schema {}, this tool reads up to {RUN_SCHEMA}", facts.schema);
             return Err(io::Error::new(io::ErrorKind::Unsupported, message));
         }
+        facts.rename_planned_faults();
         Ok(facts)
     }
 

@@ -17,6 +17,7 @@ pub mod coded;
 pub mod delimited;
 pub mod final_state;
 pub mod folder;
+pub mod former_faults;
 pub mod lists;
 mod live;
 pub mod observed;

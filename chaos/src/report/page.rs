@@ -51,14 +51,14 @@ fn body(
     let all = verdict.findings();
     let proof = Proof::from_citations(citations, &all);
     let is_violated = verdict.verdict == Ruling::Violated;
-    let faults = verdict.named_fault_times();
+    let faults = &verdict.fault_times;
     let cause = verdict.explanation.as_ref().and_then(|explanation| explanation.checks.first());
     html! {
         (banner::banner(verdict))
         main {
             (summary::hypothesis(evidence))
             h2 id="over-time" { "Over time" }
-            (over_time::over_time(evidence, writes, &faults, cause.and_then(|cause| cause.at_ms)))
+            (over_time::over_time(evidence, writes, faults, cause.and_then(|cause| cause.at_ms)))
             @if is_violated {
                 @if let Some(explanation) = &verdict.explanation {
                     (banner::chronology(explanation))
@@ -71,10 +71,10 @@ fn body(
             (summary::surge(verdict))
             (summary::bounds(verdict))
             h2 { "Faults" }
-            (faults::faults(evidence, writes, &faults))
+            (faults::faults(evidence, writes, faults))
             @if let Some(spans) = &verdict.alerts {
                 h2 { "Alerts" }
-                (alerts::timeline(spans, &faults))
+                (alerts::timeline(spans, faults))
             }
             h2 { "Invariants" }
             p { "Held: " (verdict.held_text()) }

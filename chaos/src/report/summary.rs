@@ -96,7 +96,7 @@ pub(crate) fn tiles(verdict: &Verdict) -> Markup {
         ));
     }
     let names: Vec<String> =
-        verdict.faults_by_name().iter().map(|(name, count)| format!("{count} {name}")).collect();
+        verdict.faults.iter().map(|(name, count)| format!("{count} {name}")).collect();
     tiles.push(("effective faults", format!("{effective} of {planned}"), names.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let details = format!("longest of {count} leader kills, median {}", duration(median));

@@ -66,7 +66,7 @@ mod tests {
         for (fault, [fired_ms, healed_ms]) in plan.faults.iter().zip(fired_and_healed_ms) {
             times.push(FaultTimes {
                 fault: fault.number,
-                kind: fault.kind.name().to_owned(),
+                kind: fault.name().to_owned(),
                 injected_ms: Some(fired_ms),
                 healed_ms: Some(healed_ms),
                 ..FaultTimes::default()

@@ -104,7 +104,7 @@ fn page(source: &MetricsSource) -> String {
         "# HELP stampede_drill_active Faults that have been injected and not yet undone, by kind."
     ));
     line(format_args!("# TYPE stampede_drill_active gauge"));
-    for kind in FaultKind::ALL {
+    for kind in FaultKind::all() {
         let faults: BTreeSet<u32> = active
             .iter()
             .filter(|event| *event.kind == *kind.name())
@@ -116,7 +116,7 @@ fn page(source: &MetricsSource) -> String {
     // appear in the gauge.
     line(format_args!("# HELP stampede_drill_faults_total Faults injected, by kind."));
     line(format_args!("# TYPE stampede_drill_faults_total counter"));
-    for kind in FaultKind::ALL {
+    for kind in FaultKind::all() {
         let fired = source.faults.fired(kind.name());
         line(format_args!("stampede_drill_faults_total{{fault=\"{}\"}} {fired}", kind.name()));
     }
@@ -162,10 +162,10 @@ mod tests {
         let all = page(&source(faults.clone()));
         assert_eq!(
             samples(&all).filter(|sample| sample.name == "stampede_drill_active").count(),
-            FaultKind::ALL.len()
+            FaultKind::all().count()
         );
         assert_eq!(active(&all), []);
-        let [kind, ..] = FaultKind::ALL;
+        let kind = FaultKind::named("dead-machine").unwrap();
         for node in [1, 2] {
             faults.note(&step(4, node, kind, FaultStage::Injected));
             faults.note(&step(4, node, kind, FaultStage::Effective));

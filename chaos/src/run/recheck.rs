@@ -29,7 +29,7 @@ fn write_reports(
     writes: &[Acknowledged],
     verdict: &mut Verdict,
 ) -> io::Result<()> {
-    verdict.notes.extend(late_faults::note(folder.root(), &verdict.named_fault_times()));
+    verdict.notes.extend(late_faults::note(folder.root(), &verdict.fault_times));
     std::fs::write(
         folder.verdict(),
         serde_json::to_string_pretty(verdict).map_err(io::Error::other)?,

@@ -1,8 +1,8 @@
-//! Values of a fault's `point`: the crash points, which are named steps in a node's code at which a
-//! drill can abort it, and the places at which a firewall can drop packets.
+//! Crash points: named steps in a node's code at which a drill can abort it.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
+use stampede_chaos_history::former_faults::FORMER_FAULTS;
 
 /// A crash point, by the name that the node uses: `"log.append.before_done"`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -30,15 +30,6 @@ impl CrashPoint {
         "snapshot.install.after_adopt",
     ];
 
-    /// A node reaches this crash point only in the middle of a membership change.
-    pub(crate) const JOINT: &str = "ledger.apply.joint";
-    /// The point at which a firewall drops every packet, as if the machine were dead.
-    pub const MACHINE: &str = "machine";
-    pub(crate) const ALL_PORTS: &str = "listen";
-    pub(crate) const PEER_PORT: &str = "listen.peer";
-    /// The points that a firewall can block.
-    pub(crate) const FIREWALL: [&str; 3] = [Self::ALL_PORTS, Self::PEER_PORT, Self::MACHINE];
-
     pub const fn named(name: &'static str) -> Self {
         Self(name)
     }
@@ -62,14 +53,17 @@ impl CrashPoint {
 impl<'de> Deserialize<'de> for CrashPoint {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let names = [&Self::ALL[..], &[Self::JOINT], &Self::FIREWALL].concat();
-        let known = names.iter().copied().find(|name| *name == text);
-        let unknown = || {
-            D::Error::custom(format!(
-                "{text:?} is not a crash point; expected one of {}",
-                names.join(", ")
-            ))
+        if let Some(name) = Self::ALL.into_iter().find(|name| *name == text) {
+            return Ok(Self(name));
+        }
+
+        let former = FORMER_FAULTS.into_iter().filter(|(.., point)| *point == Some(&text));
+        let faults: Vec<&str> = former.map(|(name, ..)| name).collect();
+        let advice = if faults.is_empty() {
+            format!("expected one of {}", Self::ALL.join(", "))
+        } else {
+            format!("remove it, and set kind to {}", faults.join(" or "))
         };
-        known.map(Self).ok_or_else(unknown)
+        Err(D::Error::custom(format!("{text:?} is not a crash point; {advice}")))
     }
 }

@@ -6,7 +6,7 @@
 
 use std::mem::take;
 
-use crate::{CrashPoint, Scenario};
+use crate::{ActionKind, Scenario};
 
 const NAME: &str = "casn2024-leader-kill";
 const BALANCER: &str = "front-door";
@@ -31,8 +31,8 @@ impl Scenario {
     /// Fits the load balancer's drill to nodes that the tool did not start. Returns whether it
     /// changed.
     pub fn drop_dead_machine(&mut self) -> bool {
-        let point = Some(CrashPoint::named(CrashPoint::MACHINE));
-        let position = self.faults.at.iter().position(|fault| fault.point == point);
+        let position =
+            self.faults.at.iter().position(|fault| fault.kind.action == ActionKind::DeadMachine);
         let Some(position) = position.filter(|_| self.name == BALANCER) else { return false };
 
         let fault = self.faults.at.remove(position);

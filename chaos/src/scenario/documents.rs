@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Rate, Scenario, Share};
+use super::{ActionKind, FaultKind, FaultTarget, Rate, Scenario, Share};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
@@ -118,14 +118,13 @@ impl Scenario {
     /// The minimum count of each use case and mishap that makes V31 conclusive.
     pub fn required_documents(&self) -> BTreeMap<String, u64> {
         let Some(documents) = &self.documents else { return BTreeMap::new() };
+        let kill_sealer = ActionKind::KillSealer.on(FaultTarget::Cluster);
         let mishaps = [
-            (FaultKind::KillSealer, "interrupted"),
-            (FaultKind::KillSealer, "retried"),
-            (FaultKind::KillLeader, "leader_kills"),
+            (kill_sealer, "interrupted"),
+            (kill_sealer, "retried"),
+            (FaultKind::KILL_LEADER, "leader_kills"),
         ];
-        let is_required =
-            |kind: &FaultKind| self.required.faults.get(kind).is_some_and(|count| *count > 0);
-        let mishaps = mishaps.into_iter().filter(|(kind, _)| is_required(kind));
+        let mishaps = mishaps.into_iter().filter(|(kind, _)| self.requires(*kind));
         let use_cases = documents.use_cases().map(|(use_case, _)| use_case.name());
         let names = use_cases.chain(mishaps.map(|(_, name)| name));
         names.chain(["stamps"]).map(|name| (name.to_owned(), 1)).collect()

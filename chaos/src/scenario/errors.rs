@@ -105,8 +105,10 @@ fn suggest(key: &str, given: &str, expected: &str) -> String {
     // of their table is read.
     known.extend((key == "traffic").then_some("like"));
     known.extend((key == "required").then_some(Required::SNAPSHOT_INSTALLS));
-    if key == "required" || key.starts_with("faults.") && key.ends_with(".kind") {
-        known.extend(names::of_variants());
+    // A similar name may be that of a far more destructive fault, so faults have their own advice.
+    let is_similar = |name: &&str| similarity(given, name) >= limits::SUGGESTION_SIMILARITY_MIN;
+    if expected == names::EXPECTED && !known.iter().any(is_similar) {
+        return names::advise(given);
     }
 
     known.sort_by(|a, b| similarity(given, b).total_cmp(&similarity(given, a)));
@@ -204,7 +206,7 @@ mod tests {
         assert_explained(
             "'1s'",
             "1",
-            "faults.at.lasts (line 16): expected a duration such as \"400ms\" or \"5s\", but \
+            "faults.at.lasts (line 16): expected a duration such as \"400ms\" or \"1s..3s\", but \
              found 1",
         );
         assert_explained("'40/s'", "40", "traffic.orders: expected a rate such as \"2400/s\"");
@@ -249,23 +251,18 @@ mod tests {
         ] {
             assert_explained(right, wrong, &format!("`{wrong}`; did you mean `{right}`?"));
         }
-        assert_explained("kill-leader", "earthquake", "the closest are ");
+        assert_explained("kill-leader", "zone-down", "`zone-down`; see docs/drills/faults.md");
         assert_explained("settle", "cool_down", "unknown key `cool_down`; expected one of ");
     }
 
     #[test]
     fn missing_key_is_named_with_the_preset_that_has_it() {
         assert_explained("like = 'ordinary'", "", "`arrivals` is missing; add it, or add like = ");
-        assert_explained("lasts = '1s'", "", "the key `lasts` is missing");
+        assert_explained("at = '2s'", "", "the key `at` is missing");
     }
 
     #[test]
     fn syntax_error_shows_its_line() {
         assert_explained("'1s'", "'1s", "line 16");
-    }
-
-    #[test]
-    fn unsupported_fault_names_a_back_end_that_has_it() {
-        assert_explained("kill-leader", "lossy-links", "set network.back_end = \"switch\"");
     }
 }

@@ -6,8 +6,8 @@ use std::ops::Not;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    CrashPoint, ExclusionGroup, FaultEffect, FaultKind, FaultsWhen, Limit, Packets, Parameters,
-    Span,
+    ActionKind, CrashPoint, Fault, FaultKind, FaultsWhen, Lasts, Limit, Mechanism, Packets,
+    Parameters, Scenario, Span,
 };
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
@@ -28,84 +28,57 @@ impl Faults {
     /// Whether the tool must carry the traffic between the nodes.
     #[must_use]
     pub fn need_network(&self) -> bool {
-        self.kinds().any(|kind| kind.effect().means() == ExclusionGroup::Links)
+        self.need(Mechanism::Links) || self.need(Mechanism::Firewall)
     }
 
     /// Whether each node needs a disk that the tool created.
     #[must_use]
     pub fn need_disks(&self) -> bool {
-        let affects_disks = |effect| {
-            matches!(
-                effect,
-                FaultEffect::CutsPower
-                    | FaultEffect::StallsDisks
-                    | FaultEffect::SlowsDisks
-                    | FaultEffect::FailsDisks
-                    | FaultEffect::FillsDisks
-                    | FaultEffect::LowersDisks
-                    | FaultEffect::MakesMistakes
-            )
-        };
-        self.kinds().any(|kind| affects_disks(kind.effect()))
+        self.need(Mechanism::Disks)
     }
 
     /// Whether a fault needs control groups.
     #[must_use]
     pub fn need_groups(&self) -> bool {
-        self.kinds()
-            .any(|kind| matches!(kind.effect(), FaultEffect::LimitsCpu | FaultEffect::LimitsMemory))
-    }
-
-    /// Whether the tool must be able to set another process's descriptor limit.
-    #[must_use]
-    pub fn need_descriptors(&self) -> bool {
-        self.kinds().any(|kind| kind.effect() == FaultEffect::LimitsDescriptors)
+        self.need(Mechanism::Processors) || self.need(Mechanism::Memory)
     }
 
     /// Whether the node binary needs the `drill-controls` feature.
     #[must_use]
     pub fn need_controls(&self) -> bool {
-        self.with_parameters().any(|(kind, parameters)| match kind.effect() {
-            FaultEffect::WrongsClocks | FaultEffect::Crashes | FaultEffect::InterruptsInstalls => {
-                true
-            }
-            FaultEffect::LosesDisks => parameters.point.is_some(),
-            _ => false,
-        })
+        self.need(Mechanism::Clocks) || self.need(Mechanism::CrashPoints)
     }
 
-    /// Whether a fault blocks listeners, which needs `nft`.
     #[must_use]
-    pub fn need_firewall(&self) -> bool {
-        self.with_parameters().any(|(kind, parameters)| {
-            kind.effect() == FaultEffect::Cuts && parameters.point.is_some()
-        })
+    pub fn need(&self, mechanism: Mechanism) -> bool {
+        self.kinds().any(|kind| kind.action.mechanism() == mechanism)
+    }
+
+    #[must_use]
+    pub fn have(&self, action: ActionKind) -> bool {
+        self.kinds().any(|kind| kind.action == action)
     }
 
     /// Whether the nodes start with the previous program.
     #[must_use]
     pub fn upgrade(&self) -> bool {
-        self.kinds().any(|kind| kind == FaultKind::UpgradeNode)
+        self.have(ActionKind::Upgrade)
     }
 
     /// The longest time for which one of the faults lasts.
     #[must_use]
     pub fn longest(&self) -> Span {
-        let random = self.random.iter().map(|one| one.lasts_max);
-        let fixed = self.at.iter().map(|one| one.lasts);
-        let conditional = self.when.iter().flat_map(|when| &when.faults).map(|one| one.lasts);
-        random.chain(fixed).chain(conditional).max().unwrap_or_default()
+        let random = self.random.iter().map(RandomFaults::lasts);
+        let fixed = self.at.iter().map(FaultAt::lasts);
+        let conditional = self.when.iter().flat_map(|when| &when.faults).map(|one| one.lasts());
+        random.chain(fixed).chain(conditional).map(|lasts| lasts.max).max().unwrap_or_default()
     }
 
     pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
-        self.with_parameters().map(|(kind, _)| kind)
-    }
-
-    pub fn with_parameters(&self) -> impl Iterator<Item = (FaultKind, Parameters)> {
-        let random = self.random.iter().map(|one| (one.kind, one.parameters()));
-        let fixed = self.at.iter().map(|one| (one.kind, one.parameters()));
-        let conditional = self.when.iter().flat_map(|when| &when.faults);
-        random.chain(fixed).chain(conditional.map(|one| (one.kind, one.parameters())))
+        let random = self.random.iter().map(|one| one.kind);
+        let fixed = self.at.iter().map(|one| one.kind);
+        let conditional = self.when.iter().flat_map(|when| &when.faults).map(|one| one.kind);
+        random.chain(fixed).chain(conditional)
     }
 }
 
@@ -116,10 +89,12 @@ pub struct RandomFaults {
     pub kind: FaultKind,
     /// The number of faults.
     pub count: u32,
-    /// The shortest time until a fault is undone.
-    pub lasts_min: Span,
-    /// The longest time until a fault is undone.
-    pub lasts_max: Span,
+    /// The time until a fault is undone: one value, or a range such as `"1s..3s"`.
+    pub lasts: Option<Lasts>,
+    /// With `lasts_max`, another way to write the range of `lasts`.
+    pub lasts_min: Option<Span>,
+    /// The end of that range.
+    pub lasts_max: Option<Span>,
     /// See [`Parameters::delay`].
     pub delay: Option<Span>,
     /// See [`Parameters::offset`].
@@ -145,8 +120,8 @@ pub struct FaultAt {
     pub at: Span,
     /// The fault repeats at this interval until the phase ends.
     pub every: Option<Span>,
-    /// The time until the fault is undone.
-    pub lasts: Span,
+    /// The time until the fault is undone: one value, or a range such as `"1s..3s"`.
+    pub lasts: Option<Lasts>,
     /// See [`Parameters::delay`].
     pub delay: Option<Span>,
     /// See [`Parameters::packets`].
@@ -167,6 +142,15 @@ pub struct FaultAt {
 
 impl RandomFaults {
     #[must_use]
+    pub fn lasts(&self) -> Lasts {
+        self.given_lasts().unwrap_or_default()
+    }
+
+    pub(crate) fn given_lasts(&self) -> Option<Lasts> {
+        self.lasts.or_else(|| Some(Lasts { min: self.lasts_min?, max: self.lasts_max? }))
+    }
+
+    #[must_use]
     pub const fn parameters(&self) -> Parameters {
         let Self { delay, packets, offset, point, limit, .. } = *self;
         Parameters { delay, packets, offset, point, limit }
@@ -174,6 +158,30 @@ impl RandomFaults {
 }
 
 impl FaultAt {
+    /// A fault that fires once, on the node that the seed chooses.
+    #[must_use]
+    pub fn new(fault: Fault, at: Span, lasts: Span) -> Self {
+        let Parameters { delay, packets, offset, point, limit } = fault.action.parameters();
+        Self {
+            kind: fault.kind(),
+            at,
+            every: None,
+            lasts: Some(lasts.into()),
+            delay,
+            packets,
+            offset,
+            point,
+            limit,
+            choice: None,
+            beside: false,
+        }
+    }
+
+    #[must_use]
+    pub fn lasts(&self) -> Lasts {
+        self.lasts.unwrap_or_default()
+    }
+
     /// The times at which the fault fires in a fault phase of this length.
     pub fn times_ms(&self, phase: Span) -> impl Iterator<Item = u64> {
         let next = move |at_ms: &u64| {
@@ -204,4 +212,26 @@ impl Required {
     /// The [`RequiredFault::kind`](stampede_chaos_history::RequiredFault) that stands for snapshot
     /// installs.
     pub const SNAPSHOT_INSTALLS: &str = "snapshot_installs";
+}
+
+impl Scenario {
+    /// How many faults of each kind must take effect. The default is one of each kind that is sure
+    /// to fire. A conditional fault is not, nor is any fault if a bulk load may end the phase.
+    #[must_use]
+    pub fn required_counts(&self) -> BTreeMap<FaultKind, u32> {
+        let random = self.faults.random.iter().filter(|one| one.count > 0).map(|one| one.kind);
+        let timed = random.chain(self.faults.at.iter().map(|one| one.kind));
+        let certain = timed.filter(|_| self.traffic.bulk.is_none());
+
+        let mut counts: BTreeMap<FaultKind, u32> = certain.map(|kind| (kind, 1)).collect();
+        counts.extend(&self.required.faults);
+        counts.retain(|_, count| *count > 0);
+        counts
+    }
+
+    /// Whether a fault of this kind must take effect.
+    #[must_use]
+    pub fn requires(&self, kind: FaultKind) -> bool {
+        self.required_counts().contains_key(&kind)
+    }
 }

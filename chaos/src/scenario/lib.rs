@@ -8,6 +8,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod actions;
 mod alerts;
 pub mod arrivals;
 mod check;
@@ -15,16 +16,15 @@ mod crash_point;
 mod default_drill;
 mod disaster;
 mod documents;
-mod effect;
 mod errors;
 mod failure;
 mod faults;
+mod former;
 mod guards;
 mod implied;
 mod kinds;
-mod limit;
+mod lasts;
 pub mod limits;
-mod mistake;
 mod names;
 mod network;
 mod parameters;
@@ -38,27 +38,25 @@ use std::ops::Not;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::{Bounds, RequiredFault};
 
+pub use actions::{Action, ActionKind, Mechanism};
 pub use alerts::Alerts;
 pub use arrivals::Arrivals;
 pub use check::check as validate;
 pub use crash_point::CrashPoint;
 pub use disaster::{Disaster, DisasterKind};
 pub use documents::{Documents, UseCase};
-pub use effect::{ExclusionGroup, FaultEffect};
 pub use errors::invisible_cause;
 pub use failure::FailureOf2024;
 pub use faults::{FaultAt, Faults, RandomFaults, Required};
 pub use guards::{Guards, MoneyAtRisk, RealTraffic};
-pub use kinds::FaultKind;
-pub use limit::Limit;
-pub use mistake::Mistake;
-pub use names::from_toml;
+pub use kinds::{Fault, FaultKind, FaultTarget};
+pub use lasts::Lasts;
 pub use network::{BackEnd, Network, Packets};
-pub use parameters::Parameters;
+pub use parameters::{Limit, Parameters};
 pub use refunds::{Mishap, RefundTimes, Refunds};
 pub(crate) use traffic::calls::Calls;
 pub use traffic::calls::{Balancer, BalancerProgram, Purchases};
@@ -321,16 +319,26 @@ impl Scenario {
     /// As [`Self::load`].
     pub fn parse(text: &str) -> anyhow::Result<Self> {
         // The text is first read as it is, so that an error has its line number.
-        let given: Self = from_toml(text)?;
+        let given: Self =
+            toml::from_str(text).map_err(|error| anyhow!(errors::explain(text, error)))?;
 
-        let file: toml::Table = from_toml(text)?;
+        let file: toml::Table = text.parse()?;
         let mut whole = implied::settings(&file, &given);
         merge(&mut whole, &file);
 
-        let mut scenario: Self = whole.try_into()?;
+        let scenario: Self = whole.try_into()?;
         validate(&scenario)?;
-        scenario.require_variants(text)?;
         Ok(scenario)
+    }
+
+    /// Parses the scenario in a run's folder, which an earlier release may have written.
+    ///
+    /// # Errors
+    /// As [`Self::load`].
+    pub fn parse_stored(text: &str) -> anyhow::Result<Self> {
+        let mut file: toml::Table = text.parse()?;
+        former::upgrade_faults(&mut file);
+        Self::parse(&file.to_string())
     }
 
     /// Sets `cluster.tls` in a scenario's text, and returns the result as [`Self::load`] does.
@@ -347,7 +355,7 @@ impl Scenario {
     /// Whether the tool must carry the traffic between the nodes.
     #[must_use]
     pub fn needs_network(&self) -> bool {
-        self.faults.need_network() || self.network.back_end != BackEnd::default()
+        self.faults.need_network() || self.back_end() != BackEnd::Proxies
     }
 
     /// Whether each node needs its own control group.
@@ -465,11 +473,8 @@ impl Scenario {
             role: role.into(),
             ..RequiredFault::default()
         };
-        let faults = self
-            .required
-            .faults
-            .iter()
-            .map(|(kind, count)| required(kind.name(), *count, kind.role()));
+        let counts = self.required_counts().into_iter();
+        let faults = counts.map(|(kind, count)| required(kind.name(), count, kind.role()));
         let installs = self.required.snapshot_installs;
         let disaster = self.disaster.as_ref().map(|disaster| required(disaster.kind.name(), 1, ""));
         faults

@@ -1,7 +1,7 @@
 //! The manual's tables of scenario keys and fault kinds, which `make generate` writes.
 //!
-//! Each description is the doc comment of a field or a kind, so write those comments for users. A
-//! field whose comment opens with "See" is described elsewhere, and gets no row.
+//! Each description is the doc comment of a field or an action, so write those comments for users.
+//! A field whose comment opens with "See" is described elsewhere, and gets no row.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,7 +9,7 @@ use std::fs;
 use serde_json::{Value, json};
 use stampede_chaos_util::manual::assert_table_is_current;
 
-use crate::{Alerts, FaultEffect, FaultKind, Scenario};
+use crate::{ActionKind, Alerts, FaultTarget, Mechanism, Scenario};
 
 const CRATE: &str = env!("CARGO_MANIFEST_DIR");
 const KEYS_PAGE: &str = "docs/reference/scenario-keys.md";
@@ -34,9 +34,9 @@ bulk = {}
 series = [{ code = "", first_number = 1, capacity = 1, face_value_idr = 1, share = "1%" }]
 
 [faults]
-random = [{ kind = "bridge", count = 1, lasts_min = "1s", lasts_max = "1s" }]
-at = [{ kind = "bridge", at = "1s", lasts = "1s", packets = {} }]
-when = [{ times = 1, state.term.at_least = 1, faults = [{ kind = "bridge", lasts = "1s" }] }]
+random = [{ kind = "bridge", count = 1 }]
+at = [{ kind = "bridge", at = "1s", packets = {} }]
+when = [{ times = 1, state.entries_behind.at_least = 1, faults = [{ kind = "bridge" }] }]
 "#;
 
 /// The source of the modules that define a scenario's tables.
@@ -60,7 +60,7 @@ fn members<'a>(source: &'a str, item: &str) -> Vec<(&'a str, String)> {
     for line in body.take_while(|line| *line != "}").map(str::trim) {
         if let Some(text) = line.strip_prefix("///") {
             comment.push(text.trim());
-        } else if let Some(member) = line.strip_suffix([',', ';']) {
+        } else if let Some(member) = line.strip_suffix(',') {
             members.push((member, comment.join(" ")));
             comment.clear();
         }
@@ -127,9 +127,11 @@ fn generated_scenario_keys_are_current() {
     // An empty `[alerts]` is not serialised.
     parsed["alerts"] = json!(Alerts::default());
 
-    for (name, path) in
-        [("Scenario", ""), ("Parameters", "/faults/at"), ("Threshold", "/faults/when/0/state/term")]
-    {
+    for (name, path) in [
+        ("Scenario", ""),
+        ("Parameters", "/faults/at"),
+        ("Threshold", "/faults/when/0/state/entries_behind"),
+    ] {
         assert_keys(&source, name, given.pointer(path).unwrap(), parsed.pointer(path).unwrap());
     }
 }
@@ -152,37 +154,40 @@ fn generated_measures_are_current() {
     assert_table(KEYS_PAGE, "Measure", "key | default | meaning", &rows);
 }
 
-/// The table that lists the kinds with this effect.
-fn table_of(effect: FaultEffect) -> &'static str {
-    use FaultEffect::*;
-
-    match effect {
-        Ends | Pauses | EndsHandovers | EndsStarts | EndsSealers | Drains | StartsWrongly => {
-            "processes"
-        }
-        Cuts | Resets | Slows | LosesPackets | CorruptsPackets => "network",
-        CutsPower | StallsDisks | SlowsDisks | FailsDisks | FillsDisks | LowersDisks => "disks",
-        MakesMistakes => "mistakes",
-        Damages | TearsLogs | LosesWrites | LosesDisks => "corruption",
-        ChangesPrograms | RaisesLevel | ReplacesCertificates => "upgrades",
-        WrongsClocks | Crashes | InterruptsInstalls => "controls",
-        LimitsCpu | LimitsMemory | LimitsDescriptors => "limits",
-        StopsNotices | SlowsNotices => "provider",
+/// The table that lists this action.
+fn table_of(action: ActionKind) -> &'static str {
+    match action.mechanism() {
+        _ if action.is_mistake() => "mistakes",
+        _ if action.is_never_undone() => "upgrades",
+        _ if action.loses_disk() => "corruption",
+        Mechanism::Processes | Mechanism::Pauses | Mechanism::Sealers => "processes",
+        Mechanism::Links => "network",
+        Mechanism::Firewall => "firewall",
+        Mechanism::Disks => "disks",
+        Mechanism::Files => "corruption",
+        Mechanism::Clocks | Mechanism::CrashPoints => "controls",
+        Mechanism::Processors | Mechanism::Memory | Mechanism::Descriptors => "limits",
+        Mechanism::Provider => "provider",
     }
 }
 
 #[test]
-fn generated_fault_kinds_are_current() {
-    let comments = members(include_str!("kinds.rs"), "kinds!");
-    assert_eq!(comments.len(), FaultKind::ALL.len());
-
+fn generated_actions_are_current() {
     let mut tables: BTreeMap<&str, String> = BTreeMap::new();
-    for (kind, (_, comment)) in FaultKind::ALL.into_iter().zip(comments) {
-        let rows = tables.entry(table_of(kind.effect())).or_default();
-        rows.push_str(&row(kind.name(), &kind.nodes_min().to_string(), &comment));
+    for action in ActionKind::ALL {
+        let description = action.description();
+        let describe = |(target, nodes): &(FaultTarget, u16)| match nodes {
+            0 => target.name().to_owned(),
+            _ => format!("{} ({nodes})", target.name()),
+        };
+        let targets: Vec<String> = description.targets.iter().map(describe).collect();
+
+        let name = description.spelling.replace('*', "…");
+        let rows = tables.entry(table_of(*action)).or_default();
+        rows.push_str(&row(&name, &targets.join(", "), description.text.trim()));
     }
 
     for (name, rows) in tables {
-        assert_table(FAULTS_PAGE, name, "kind | fewest nodes | what it does", &rows);
+        assert_table(FAULTS_PAGE, name, "action | targets | what it does", &rows);
     }
 }

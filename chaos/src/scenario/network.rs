@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Share, Size};
+use super::{ActionKind, Mechanism, Scenario, Share, Size};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Network {
-    /// How the tool carries the traffic between nodes: `proxies`, `switch` or `nftables`.
-    pub back_end: BackEnd,
+    /// How the tool carries the traffic between nodes: `proxies`, `switch` or `nftables`. By
+    /// default, the tool chooses one that supports the faults.
+    pub back_end: Option<BackEnd>,
 }
 
 /// The mechanism that carries the traffic between nodes. The header of the `network` crate compares
@@ -30,6 +31,30 @@ impl BackEnd {
             Self::Switch => "switch",
             Self::Nftables => "nftables",
         }
+    }
+
+    pub(crate) fn supports(self, action: ActionKind) -> bool {
+        match action {
+            // The switch sees packets, not connections.
+            ActionKind::Reset => self == Self::Proxies,
+            ActionKind::Slow => self != Self::Nftables,
+            ActionKind::LosePackets | ActionKind::CorruptPackets => self == Self::Switch,
+            _ => action.mechanism() != Mechanism::Firewall || self != Self::Proxies,
+        }
+    }
+}
+
+impl Scenario {
+    #[must_use]
+    pub fn back_end(&self) -> BackEnd {
+        self.network.back_end.or_else(|| self.suitable_back_end()).unwrap_or_default()
+    }
+
+    /// Of the back ends that support all the faults, the one that needs the least from the host.
+    pub(crate) fn suitable_back_end(&self) -> Option<BackEnd> {
+        [BackEnd::Proxies, BackEnd::Nftables, BackEnd::Switch]
+            .into_iter()
+            .find(|back_end| self.faults.kinds().all(|kind| back_end.supports(kind.action)))
     }
 }
 

@@ -1,10 +1,9 @@
-//! Kind-specific parameters of a fault.
+//! The parameters of a fault, as files have them. An [`Action`](crate::Action) takes its own.
 
 use serde::{Deserialize, Serialize};
 
-use super::{CrashPoint, FaultEffect, FaultKind, Limit, Packets, Span};
+use super::{CrashPoint, Packets, Share, Size, Span};
 
-/// Each parameter applies only to some kinds, most of which then require it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Parameters {
@@ -15,7 +14,7 @@ pub struct Parameters {
     pub packets: Option<Packets>,
     /// For clock faults: the size of the error.
     pub offset: Option<Span>,
-    /// For crashes and lost disks: the crash point. For isolations: the place to block.
+    /// For crashes: the crash point.
     pub point: Option<CrashPoint>,
     /// For resource limits: a table with `cpu`, `memory` or `descriptors`, such as `{ cpu = "10%"
     /// }`.
@@ -23,11 +22,49 @@ pub struct Parameters {
 }
 
 impl Parameters {
-    /// The effect that `kind` has with these parameters. Only `slow-follower` differs from its
-    /// kind in this.
-    #[must_use]
-    pub fn effect_of(&self, kind: FaultKind) -> FaultEffect {
-        let only_delays = kind == FaultKind::IsolateFollower && self.delay.is_some();
-        if only_delays { FaultEffect::Slows } else { kind.effect() }
+    /// The first key that has a value.
+    pub(crate) fn first_key(&self) -> Option<&'static str> {
+        let keys = [
+            self.delay.and(Some("delay")),
+            self.packets.and(Some("packets")),
+            self.offset.and(Some("offset")),
+            self.point.and(Some("point")),
+            self.limit.and(Some("limit")),
+        ];
+        keys.into_iter().flatten().next()
     }
+}
+
+/// An action's parameter for a key of type `T`: a `T` is required, and an `Option<T>` is not.
+pub(crate) trait Parameter<T>: Sized {
+    fn from_key(value: Option<T>) -> Option<Self>;
+}
+
+impl<T> Parameter<T> for T {
+    fn from_key(value: Option<T>) -> Option<Self> {
+        value
+    }
+}
+
+impl<T> Parameter<T> for Option<T> {
+    fn from_key(value: Option<T>) -> Option<Self> {
+        Some(value)
+    }
+}
+
+/// Takes the value out of a key. Returns `None` if a required value is missing.
+pub(crate) fn take<T, P: Parameter<T>>(key: &mut Option<T>) -> Option<P> {
+    P::from_key(key.take())
+}
+
+/// `{ cpu = "10%" }`, `{ memory = "48MiB" }`, `{ descriptors = 4 }`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Limit {
+    /// Share of one core, in each 100 ms.
+    Cpu(Share),
+    /// Total memory, including the page cache.
+    Memory(Size),
+    /// File descriptors allowed in addition to those that are open.
+    Descriptors(u32),
 }

@@ -65,14 +65,9 @@ fn traffic_preset_fills_omitted_keys() {
 
 #[test]
 fn fault_parameters_and_cluster_size_are_validated() {
-    let with = |kind: &str, more: &str| {
-        let fault = format!(
-            "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]"
-        );
-        Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
-    };
     assert!(
-        with("slow-leader", "delay = \"5ms\"").is_ok_and(|scenario| scenario.faults.need_network())
+        with_fault("slow-leader", "delay = \"5ms\"")
+            .is_ok_and(|scenario| scenario.faults.need_network())
     );
     for (kind, more, expected) in [
         ("slow-leader", "", "needs a value for delay"),
@@ -87,74 +82,119 @@ fn fault_parameters_and_cluster_size_are_validated() {
         ("majorities-ring", "", "needs a cluster of at least 5"),
         ("kill-minority", "", "needs a cluster of at least 5"),
     ] {
-        let error = with(kind, more).expect_err(kind);
+        let error = with_fault(kind, more).expect_err(kind);
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+fn with_faults(tables: &str) -> Result<Scenario, String> {
+    let text = format!(
+        "name = 'mine'
+        hypothesis = 'it holds'
+        cluster.nodes = 3
+        phases = {{ warm_up = '2s', faults = '20s', settle = '6s' }}
+        traffic.like = 'ordinary'
+        {tables}"
+    );
+    Scenario::parse(&text).map_err(|error| format!("{error:#}"))
+}
+
+/// A scenario with one timed fault, which has the keys in `more` too.
+fn with_fault(kind: &str, more: &str) -> Result<Scenario, String> {
+    with_faults(&format!("[[faults.at]]\nkind = '{kind}'\nat = '1s'\nlasts = '1s'\n{more}"))
+}
+
+#[test]
+fn interrupted_replacement_needs_crash_points_and_takes_the_leader_down() {
+    assert!(with_fault("interrupt-replacement", "").unwrap().faults.need_controls());
+    let error = with_fault("interrupt-replacement", "[guards]\nquorum_margin = 0").unwrap_err();
+    assert!(error.contains("the leader down too"), "{error}");
+}
+
+#[test]
+fn lasts_is_one_value_or_a_range_and_optional_if_nothing_is_undone() {
+    let random = |keys: &str| {
+        let scenario = with_faults(&format!("faults.random = [{{ count = 1, kind = {keys} }}]"))?;
+        Ok::<_, String>(scenario.faults.random[0].lasts().to_string())
+    };
+    for (keys, expected) in [
+        ("'kill-leader', lasts = '2s'", "2s"),
+        ("'kill-leader', lasts = '1s..2s'", "1s..2s"),
+        ("'kill-leader', lasts_min = '1s', lasts_max = '2s'", "1s..2s"),
+        ("'finalize-upgrade'", "0s"),
+    ] {
+        assert_eq!(random(keys).unwrap(), expected);
+    }
+    for (keys, expected) in [
+        ("'kill-leader'", "kill-leader needs a value for lasts"),
+        ("'kill-leader', lasts = '2s..1s'", "put the shorter time first"),
+        ("'kill-leader', lasts = '1..2s'", "is not a duration"),
+        ("'kill-leader', lasts = '1s', lasts_max = '2s'", "give either lasts, or"),
+    ] {
+        let error = random(keys).unwrap_err();
         assert!(error.contains(expected), "{error}");
     }
 }
 
 #[test]
-fn point_must_suit_its_fault() {
-    for (name, from, to, expected) in [
-        (
-            "grey-failures",
-            "\"block-ports-leader\"",
-            "\"isolate-leader\"\npoint = \"ledger.apply.joint\"",
-            "must be one of listen,",
-        ),
-        ("grey-failures", "\"switch\"", "\"proxies\"", "needs a firewall"),
-        (
-            "replace-interrupted",
-            "\"interrupt-replacement\"",
-            "\"crash-leader\"\npoint = \"ledger.apply.joint\"",
-            "one of log.",
-        ),
-        ("replace-interrupted", "[guards]", "[guards]\nquorum_margin = 0", "the leader down too"),
-    ] {
-        let (scenario, text) = Scenario::load(name).unwrap();
-        assert_eq!(scenario.faults.need_firewall(), name == "grey-failures");
-        assert_eq!(scenario.faults.need_controls(), name == "replace-interrupted");
+fn one_of_each_timed_kind_is_required_by_default() {
+    let required = |tables: &str| -> Vec<(&str, u32)> {
+        let faults = "faults.at = [{ kind = 'kill-leader', at = '1s', lasts = '1s', every = '9s' }]
+            faults.random = [
+                { kind = 'pause-leader', count = 2, lasts = '1s' },
+                { kind = 'drain-leader', count = 0, lasts = '1s' },
+            ]";
+        let counts = with_faults(&format!("{faults}\n{tables}")).unwrap().required_counts();
+        counts.into_iter().map(|(kind, count)| (kind.name(), count)).collect()
+    };
+    assert_eq!(required(""), [("kill-leader", 1), ("pause-leader", 1)]);
+    assert_eq!(required("required.kill-leader = 3"), [("kill-leader", 3), ("pause-leader", 1)]);
+    assert_eq!(required("required.kill-leader = 0"), [("pause-leader", 1)]);
+    assert_eq!(required("traffic.bulk = {}"), []);
+    assert!(Scenario::load("paid-and-paused").unwrap().0.required_counts().is_empty());
+}
 
-        let error = error_of(&text.replace(from, to));
-        assert!(error.contains(expected), "{error}");
-    }
+#[test]
+fn faults_choose_their_back_end() {
+    let back_end = |kinds: [&str; 2]| {
+        let [first, second] = kinds.map(|kind| format!("{{ at = '1s', lasts = '1s', {kind} }}"));
+        with_faults(&format!("faults.at = [{first}, {second}]")).map(|it| it.back_end())
+    };
+    let dead = "kind = 'dead-machine'";
+    let slow = "kind = 'slow-follower', delay = '5ms'";
+
+    assert_eq!(back_end([slow, slow]), Ok(BackEnd::Proxies));
+    assert_eq!(back_end([dead, dead]), Ok(BackEnd::Nftables));
+    assert_eq!(back_end([dead, slow]), Ok(BackEnd::Switch));
+    assert!(back_end([dead, "kind = 'reset-leader'"]).unwrap_err().contains("of its own"));
 }
 
 #[test]
 fn lost_disk_can_be_combined_with_network_faults() {
-    let with = |kind: &str, network: &str| {
-        let fault = format!(
-            "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{network}\n[required]"
-        );
-        Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
-    };
-    assert!(with("lose-disk-follower", "").is_ok_and(|scenario| !scenario.faults.need_disks()));
+    assert!(
+        with_fault("lose-disk-follower", "").is_ok_and(|scenario| !scenario.faults.need_disks())
+    );
     let cut = "[[faults.at]]\nkind = \"isolate-leader\"\nat = \"9s\"\nlasts = \"1s\"\n";
     for network in [cut, "[network]\nback_end = \"switch\"\n"] {
-        assert!(with("lose-disk-follower", network).unwrap().needs_network());
+        assert!(with_fault("lose-disk-follower", network).unwrap().needs_network());
     }
-    let error = with("lose-disk-follower", "offset = \"1h\"").expect_err("it has none");
+    let error = with_fault("lose-disk-follower", "offset = \"1h\"").expect_err("it has none");
     assert!(error.contains("lose-disk-follower does not take offset"), "{error}");
 }
 
 #[test]
 fn limit_must_match_fault_kind() {
-    let with = |kind: &str, limit: &str| {
-        let fault = format!(
-            "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{limit}\n[required]"
-        );
-        Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
-    };
     let cpu = "limit = { cpu = \"10%\" }";
     let memory = "limit = { memory = \"32MiB\" }";
     let descriptors = "limit = { descriptors = 4 }";
     assert!(
-        with("limit-cpu-leader", cpu)
-            .is_ok_and(|one| one.faults.need_groups() && !one.faults.need_descriptors())
+        with_fault("limit-cpu-leader", cpu)
+            .is_ok_and(|one| one.faults.need_groups() && !one.faults.need(Mechanism::Descriptors))
     );
-    assert!(with("limit-memory-follower", memory).is_ok_and(|one| one.faults.need_groups()));
+    assert!(with_fault("limit-memory-follower", memory).is_ok_and(|one| one.faults.need_groups()));
     assert!(
-        with("limit-descriptors-leader", descriptors)
-            .is_ok_and(|one| one.faults.need_descriptors())
+        with_fault("limit-descriptors-leader", descriptors)
+            .is_ok_and(|one| one.faults.need(Mechanism::Descriptors))
     );
     for (kind, limit, expected) in [
         ("limit-cpu-leader", "", "limit-cpu-leader needs a value for limit"),
@@ -178,7 +218,7 @@ fn limit_must_match_fault_kind() {
         ),
         ("limit-cpu-leader", "limit = { disk = \"10%\" }", "unknown name `disk`"),
     ] {
-        let error = with(kind, limit).expect_err(kind);
+        let error = with_fault(kind, limit).expect_err(kind);
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -315,7 +355,7 @@ fn beside_faults_need_hosts_of_another_group() {
             "2s",
             "each of 2 faults needs its own host, but only 0 can overlap with mute-leader",
         ),
-        ("kill-follower", "9s", "faults.random.lasts_max must be 1s to 8s, but is 9s"),
+        ("kill-follower", "9s", "faults.random.lasts must be 0s to 8s, but is 9s"),
     ] {
         let error = with(kind, lasts).expect_err(kind);
         assert!(error.contains(expected), "{error}");
@@ -325,12 +365,7 @@ fn beside_faults_need_hosts_of_another_group() {
 #[test]
 fn packet_faults_need_switch_and_valid_parameters() {
     let with = |back_end: &str, kind: &str, more: &str| {
-        let fault = format!(
-            "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]"
-        );
-        let text =
-            smoke_with("[required]", &fault) + &format!("\n[network]\nback_end = \"{back_end}\"\n");
-        Scenario::parse(&text).map_err(|error| format!("{error:#}"))
+        with_fault(kind, &format!("{more}\n[network]\nback_end = '{back_end}'"))
     };
     let lossy = "packets = { loss = \"20%\" }";
     let corrupt = "packets = { corrupt = \"1%\", bytes_per_s = \"64KiB\" }";
@@ -347,6 +382,7 @@ fn packet_faults_need_switch_and_valid_parameters() {
             lossy,
             "lossy-links is not supported by network.back_end \"proxies\"",
         ),
+        ("proxies", "dead-machine", "", "on local nodes, it needs \"nftables\""),
         ("nftables", "slow-leader", "delay = \"5ms\"", "slow-leader is not supported"),
         (
             "switch",
@@ -602,7 +638,7 @@ fn document_scenario_requires_what_it_asks_for() {
             .all(|name| required[*name] == 1),
         "{required:?}"
     );
-    scenario.required.faults.clear();
+    scenario.required.faults.values_mut().for_each(|count| *count = 0);
     assert_eq!(scenario.required_documents().len(), required.len() - 3);
     assert!(Scenario::load("smoke").unwrap().0.required_documents().is_empty());
 }

@@ -9,7 +9,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use stampede_chaos_proto::admin::{GetStatusResponse, Member};
 
-use super::{CrashPoint, FaultKind, Limit, Packets, Parameters, Span};
+use super::{CrashPoint, FaultKind, Lasts, Limit, Packets, Parameters, Span};
 
 /// A condition, and the faults that fire when it is true. They may overlap with each other, but
 /// never with those of another condition.
@@ -42,8 +42,10 @@ impl FaultsWhen {
     /// Planned time from the firing until the last fault is undone.
     #[must_use]
     pub fn length(&self) -> Span {
-        let ends =
-            self.fire_after().zip(&self.faults).map(|(at, fault)| at.get() + fault.lasts.get());
+        let ends = self
+            .fire_after()
+            .zip(&self.faults)
+            .map(|(at, fault)| at.get() + fault.lasts().max.get());
         ends.max().unwrap_or_default().into()
     }
 
@@ -70,8 +72,8 @@ pub struct FaultWhen {
     /// Time since the previous fault in the list fired.
     #[serde(default)]
     pub after: Span,
-    /// The time until the fault is undone.
-    pub lasts: Span,
+    /// The time until the fault is undone: one value, or a range such as `"1s..3s"`.
+    pub lasts: Option<Lasts>,
     /// See [`Parameters::delay`].
     pub delay: Option<Span>,
     /// See [`Parameters::packets`].
@@ -85,6 +87,11 @@ pub struct FaultWhen {
 }
 
 impl FaultWhen {
+    #[must_use]
+    pub fn lasts(&self) -> Lasts {
+        self.lasts.unwrap_or_default()
+    }
+
     #[must_use]
     pub const fn parameters(&self) -> Parameters {
         let Self { delay, packets, offset, point, limit, .. } = *self;
@@ -114,26 +121,15 @@ pub struct Threshold {
 pub enum Measure {
     /// Orders that await payment.
     OrdersAwaitingPayment,
-    /// Orders that are issued.
-    OrdersIssued,
-    /// Refunds that are due and not settled.
-    RefundsDue,
-    /// Entries that are committed but not applied.
-    EntriesToApply,
-    /// Entries applied since the last snapshot.
-    EntriesSinceSnapshot,
     /// Entries that the slowest voter lacks.
     EntriesBehind,
     /// Members that lack entries which the leader has purged, and so need a snapshot.
     MembersNeedSnapshot,
-    /// The Raft term.
-    Term,
 }
 
 impl Measure {
     #[must_use]
     pub fn of(self, leader: &GetStatusResponse) -> u64 {
-        let totals = leader.totals.unwrap_or_default();
         // A new leader knows nothing about a member that has not responded yet.
         let others = || {
             leader
@@ -142,12 +138,8 @@ impl Measure {
                 .filter(|member| member.node_id != leader.node_id && member.matched_index > 0)
         };
         match self {
-            Self::OrdersAwaitingPayment => totals.orders_awaiting_payment,
-            Self::OrdersIssued => totals.orders_issued,
-            Self::RefundsDue => totals.refunds_due,
-            Self::EntriesToApply => leader.committed_index.saturating_sub(leader.applied_index),
-            Self::EntriesSinceSnapshot => {
-                leader.applied_index.saturating_sub(leader.snapshot_index)
+            Self::OrdersAwaitingPayment => {
+                leader.totals.unwrap_or_default().orders_awaiting_payment
             }
             Self::EntriesBehind => {
                 let lacks =
@@ -158,20 +150,14 @@ impl Measure {
                 .filter(|member| member.matched_index < leader.purged_index)
                 .map(|_| 1)
                 .sum(),
-            Self::Term => leader.term,
         }
     }
 
     const fn name(self) -> &'static str {
         match self {
             Self::OrdersAwaitingPayment => "orders_awaiting_payment",
-            Self::OrdersIssued => "orders_issued",
-            Self::RefundsDue => "refunds_due",
-            Self::EntriesToApply => "entries_to_apply",
-            Self::EntriesSinceSnapshot => "entries_since_snapshot",
             Self::EntriesBehind => "entries_behind",
             Self::MembersNeedSnapshot => "members_need_snapshot",
-            Self::Term => "term",
         }
     }
 }
@@ -202,11 +188,7 @@ mod tests {
         };
         let leader = GetStatusResponse {
             node_id: 1,
-            term: 7,
             last_log_index: 1_000,
-            committed_index: 990,
-            applied_index: 970,
-            snapshot_index: 900,
             purged_index: 850,
             // Node 2 lacks purged entries, node 4 is a learner, and node 5 has not responded yet.
             members: vec![
@@ -216,23 +198,13 @@ mod tests {
                 member(4, 10, false),
                 member(5, 0, true),
             ],
-            totals: Some(Totals {
-                orders_awaiting_payment: 50,
-                orders_issued: 60,
-                refunds_due: 3,
-                ..Totals::default()
-            }),
+            totals: Some(Totals { orders_awaiting_payment: 50, ..Totals::default() }),
             ..GetStatusResponse::default()
         };
         for (measure, expected) in [
             (Measure::OrdersAwaitingPayment, 50),
-            (Measure::OrdersIssued, 60),
-            (Measure::RefundsDue, 3),
-            (Measure::EntriesToApply, 20),
-            (Measure::EntriesSinceSnapshot, 70),
             (Measure::EntriesBehind, 160),
             (Measure::MembersNeedSnapshot, 2),
-            (Measure::Term, 7),
         ] {
             assert_eq!(measure.of(&leader), expected, "{}", measure.name());
             assert_eq!(
@@ -245,29 +217,19 @@ mod tests {
 
     #[test]
     fn faults_fire_in_sequence_and_last_until_all_are_undone() {
-        let fault = |after, lasts| FaultWhen {
-            kind: FaultKind::PauseLeader,
-            after: Span::from_millis(after),
-            lasts: Span::from_millis(lasts),
-            delay: None,
-            packets: None,
-            offset: None,
-            point: None,
-            limit: None,
-        };
-        let faults = vec![fault(0, 2_000), fault(300, 100), fault(300, 500)];
-        let when = FaultsWhen {
-            times: 1,
-            required: 1,
-            within: None,
-            apart: Span::default(),
-            state: State::default(),
-            faults,
-        };
+        let when: FaultsWhen = toml::from_str(
+            "times = 1
+            state = {}
+            faults = [
+                { kind = 'pause-leader', lasts = '1s..2s' },
+                { kind = 'mute-leader', after = '300ms', lasts = '100ms' },
+                { kind = 'kill-leader', after = '300ms', lasts = '500ms' },
+            ]",
+        )
+        .unwrap();
+
         assert_eq!(when.fire_after().map(Span::ms).collect::<Vec<_>>(), [0, 300, 600]);
-        assert_eq!(
-            (when.length().ms(), when.fires_within(Span::from_millis(9_000)).ms()),
-            (2_000, 7_000)
-        );
+        assert_eq!(when.length().ms(), 2_000);
+        assert_eq!(when.fires_within(Span::from_millis(9_000)).ms(), 7_000);
     }
 }

@@ -118,7 +118,7 @@ fn incomplete_scan_is_the_cause_only_if_the_ledger_is_intact() {
 }
 
 #[test]
-fn people_read_a_faults_name_and_programs_its_kind() {
+fn fault_of_an_earlier_release_gets_its_true_name_and_still_counts() {
     let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
     let mut number = 0;
@@ -130,13 +130,15 @@ fn people_read_a_faults_name_and_programs_its_kind() {
     }
     let last =
         json!({ "number": number, "kind": "isolate-leader", "parameters": { "point": "machine" } });
-    run.facts.plan = json!({ "when": [{ "rounds": [[last]] }] });
+    let first = json!({ "number": number - 1, "kind": "isolate-leader", "parameters": {} });
+    run.facts.plan = json!({ "faults": [first], "when": [{ "rounds": [[last]] }] });
+    run.facts.required_faults[0].kind = "isolate-leader".into();
+    run.facts.required_faults[0].at_least = 2;
     let folder = run.write(&drills.path().join("run"));
 
     let verdict = recheck(&folder).unwrap();
-    assert_eq!(json!(verdict.faults), json!({ "isolate-leader": 2 }));
-    assert!(verdict.fault_times.iter().all(|fault| fault.kind == "isolate-leader"));
-    assert_eq!(json!(verdict.faults_by_name()), json!({ "dead-machine": 1, "isolate-leader": 1 }));
+    assert_eq!(json!(verdict.faults), json!({ "dead-machine": 1, "isolate-leader": 1 }));
+    assert_eq!(json!(verdict.verdict), "held");
 
     let page = fs::read_to_string(folder.report()).unwrap();
     for text in [printed("recheck", &folder), printed("show", &folder), page] {

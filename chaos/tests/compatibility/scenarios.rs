@@ -5,7 +5,7 @@ use std::fs;
 
 use serde::de::value::{Error, MapDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor};
-use stampede_chaos_scenario::{self as scenario, BUILT_IN, CrashPoint};
+use stampede_chaos_scenario::{self as scenario, BUILT_IN, CrashPoint, FaultKind};
 
 use crate::support::contract::{self, Facts};
 use crate::tool;
@@ -106,7 +106,7 @@ fn released_keys_and_values_are_accepted() {
         names::<scenario::FaultWhen>("faults.when.faults."),
         names::<scenario::Measure>("faults.when.state."),
         names::<scenario::Threshold>("faults.when.state.*."),
-        names::<scenario::FaultKind>("faults.*.kind = "),
+        FaultKind::all().map(|kind| format!("faults.*.kind = {}", kind.name())).collect(),
         names::<scenario::Limit>("faults.*.limit."),
         names::<scenario::Packets>("faults.*.packets."),
         CrashPoint::ALL.iter().map(|point| format!("faults.*.point = {point}")).collect(),

@@ -40,10 +40,8 @@ fn nginx_delivers_every_notification_while_a_machine_is_dead() {
     // The fault hits a follower. On a busy machine, an election could outlast every attempt.
     let fault = r#"
         cluster.tls = true
-        network.back_end = "nftables"
         traffic.orders = "10/s"
-        faults.at = [{ kind = "isolate-follower", at = "0s", lasts = "3s", point = "machine" }]
-        required.isolate-follower = 1
+        faults.at = [{ kind = "dead-machine-follower", at = "0s", lasts = "3s" }]
     "#;
     let scenario = base().phases("1s", "4s", "2s").with(PURCHASES).with(fault);
 

@@ -24,7 +24,7 @@ use stampede_chaos_model::describe;
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_proto::admin::ScanLedgerResponse;
 use stampede_chaos_proto::v1::{SerialStatus, UsedStamp};
-use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::ActionKind;
 
 use self::label::Alphabet;
 use self::observed::{Account, Attempt, Observed, Stamp};
@@ -85,7 +85,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {
         seen.restore = Restore::read(history, loss.restore.restored_ns, loss.kept_through());
     }
     let faults = timeline::windows(evidence);
-    let finalized = faults.iter().find(|fault| *fault.kind == *FaultKind::FinalizeUpgrade.name());
+    let finalized = faults.iter().find(|fault| ActionKind::FinalizeUpgrade.is_named(&fault.kind));
     seen.level_change_ns = finalized.map_or(0..0, |fault| fault.injected_ns..fault.undone_ns);
     Ok(seen)
 }

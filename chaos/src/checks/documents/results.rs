@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::wire::uploads::{CONNECTION_BROKEN, Ending};
-use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::ActionKind;
 use stampede_chaos_util::stats::{Spread, grouped, ms};
 
 use super::observed::{Account, Attempt, Observed};
@@ -23,7 +23,7 @@ pub struct DocumentResults {
 impl DocumentResults {
     /// `faults` lists only the faults that took effect.
     pub(super) fn from_observed(seen: &Observed, faults: &[Window]) -> Self {
-        let kills = || faults.iter().filter(|fault| *fault.kind == *FaultKind::KillSealer.name());
+        let kills = || faults.iter().filter(|fault| ActionKind::KillSealer.is_named(&fault.kind));
         let is_interrupted = |Attempt { upload, .. }: &&Attempt| {
             upload.response.reason == CONNECTION_BROKEN
                 && kills().any(|kill| {

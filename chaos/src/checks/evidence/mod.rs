@@ -205,6 +205,7 @@ impl Evidence {
         let until_ns = until_ns.or_else(|| unfinished::checkable_until_ns(folder, self));
         Calls::new(self, &keys, &mut calls, &mut reads)
             .read(&folder.history(), until_ns.unwrap_or(u64::MAX));
+        self.facts.rename_fault_events(&mut self.faults);
         self.gaps.extend(self.log.hole.clone());
         let scans = ScanSorter::new(folder, Sorter::create(scratch, shard_count)?);
         Ok(Parts {

@@ -4,7 +4,7 @@
 //! same response. A run that recorded no release is judged as a current one.
 
 use stampede_chaos_history::Release;
-use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_scenario::{ActionKind, FaultTarget};
 
 use super::Evidence;
 
@@ -33,7 +33,7 @@ impl Evidence {
     /// node of a live cluster.
     pub(crate) fn may_have_begun_at_any_level(&self) -> bool {
         let mut planned = self.facts.plan["faults"].as_array().into_iter().flatten();
-        let upgrade = FaultKind::UpgradeNode.name();
+        let upgrade = ActionKind::Upgrade.on(FaultTarget::Node).name();
         let is_upgrade = planned.any(|fault| fault["kind"] == upgrade)
             || self.faults.iter().any(|fault| *fault.kind == *upgrade);
 

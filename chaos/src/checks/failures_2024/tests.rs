@@ -5,7 +5,6 @@ use stampede_chaos_history::{
     RefundReason, RefundSeen, RunFacts, StampingSeen, Written,
 };
 use stampede_chaos_model::Reply;
-use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_util::stats::MS;
 
 use super::*;
@@ -259,7 +258,7 @@ fn orders_and_payments_both_continue_during_an_outage() {
         for (fault, (stage, at_ms)) in (0..faults).flat_map(|fault| {
             [(fault, (Injected, 90)), (fault, (Effective, 91)), (fault, (Healed, 150))]
         }) {
-            let kind = FaultKind::SlowLeader.name().into();
+            let kind = "slow-leader".into();
             let role = NodeRole::Leader;
             evidence.faults.push(FaultEvent {
                 at_ns: at_ms * MS,
@@ -412,7 +411,7 @@ fn adjacent_faults_do_not_excuse_an_outage() {
     evidence.facts.bounds.first_success_ms = 10;
     for (fault, from_ms, to_ms) in [(1, 50, 100), (2, 100, 200), (3, 200, 250)] {
         for (stage, at_ms) in [(Injected, from_ms), (Effective, from_ms), (Healed, to_ms)] {
-            let kind = FaultKind::SlowLeader.name().into();
+            let kind = "slow-leader".into();
             let role = NodeRole::Leader;
             evidence.faults.push(FaultEvent {
                 at_ns: at_ms * MS,

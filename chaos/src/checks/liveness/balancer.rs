@@ -14,7 +14,6 @@ use stampede_chaos_util::stats::MS;
 use super::harness_lag::{lag_excuse, read_slowdown, share_on_time};
 use super::outages::Sales;
 use super::timeline::{Window, arrivals_start, due_ns, windows};
-use crate::fault_names::FaultNames;
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
 
@@ -77,7 +76,7 @@ fn purchases_succeed(evidence: &Evidence, bounds: Purchases, purchases: &[Attemp
         }
 
         let key = format!("purchases.{number:02}");
-        let what = format!("{succeeded} of {made} during {}", describe(evidence, &window));
+        let what = format!("{succeeded} of {made} during {}", window.kind);
         finding.checked += made as u64;
         finding.measurements.named_share((&key, &what), share_min, succeeded as f64, made as f64);
 
@@ -116,7 +115,7 @@ fn notifications_are_acknowledged(evidence: &Evidence, purchases: &[Attempt]) ->
         let lost = counted.filter(|purchase| purchase.acknowledged == Some(false)).count();
 
         let key = format!("notifications.{number:02}");
-        let what = format!("{lost} of {sent} got no 2xx around {}", describe(evidence, &window));
+        let what = format!("{lost} of {sent} got no 2xx around {}", window.kind);
         finding.checked += sent as u64;
         finding.measurements.named_share((&key, &what), 1.0, (sent - lost) as f64, sent as f64);
 
@@ -142,7 +141,7 @@ fn waits_are_short(evidence: &Evidence, bound: Span, purchases: &[Attempt]) -> F
         };
 
         let key = format!("wait_max.{number:02}");
-        let what = format!("a buyer's wait around {}", describe(evidence, &window));
+        let what = format!("a buyer's wait around {}", window.kind);
         finding.checked += 1;
         finding.measurements.named_time((&key, &what), bound.ms(), *waited_ns);
 
@@ -159,10 +158,6 @@ fn waits_are_short(evidence: &Evidence, bound: Span, purchases: &[Attempt]) -> F
         }
     }
     finding
-}
-
-fn describe(evidence: &Evidence, window: &Window) -> String {
-    FaultNames::of(&evidence.facts).get(window.fault, &window.kind).to_owned()
 }
 
 fn first_failure<'a>(mut attempts: impl Iterator<Item = &'a Attempt>) -> Option<String> {

@@ -7,10 +7,10 @@
 use std::time::Duration;
 
 use stampede_chaos_history::FaultStage;
-use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_scenario::limits::{
     DRAINED_WITHIN, HAND_OVER_TIME_MAX, LOW_DISK_REACTION_TIMEOUT,
 };
+use stampede_chaos_scenario::{ActionKind, FaultKind, FaultTarget};
 
 use super::harness_lag::lag_excuse;
 use super::timeline::Window;
@@ -18,9 +18,10 @@ use crate::{Evidence, Finding};
 
 pub(super) fn check(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
     for event in evidence.faults.iter().filter(|event| event.stage == FaultStage::Effective) {
-        let (state, bound) = match FaultKind::named(&event.kind) {
-            Some(FaultKind::DrainLeader) => ("drained", DRAINED_WITHIN),
-            Some(FaultKind::LowDiskLeader) => ("low on disk space", LOW_DISK_REACTION_TIMEOUT),
+        let kind = FaultKind::named(&event.kind).filter(|kind| kind.target == FaultTarget::Leader);
+        let (state, bound) = match kind.map(|kind| kind.action) {
+            Some(ActionKind::Drain) => ("drained", DRAINED_WITHIN),
+            Some(ActionKind::LowDisk) => ("low on disk space", LOW_DISK_REACTION_TIMEOUT),
             _ => continue,
         };
         let Some(window) = windows.iter().find(|window| window.fault == event.fault) else {

@@ -17,7 +17,7 @@ use crate::measurement::Objective;
 use crate::{Evidence, Finding};
 
 pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
-    for window in windows.iter().filter(|window| *window.kind == *FaultKind::LowDiskAll.name()) {
+    for window in windows.iter().filter(|window| *window.kind == *FaultKind::LOW_DISK_ALL.name()) {
         let Some(during) = all_disks_low(evidence, window.fault) else { continue };
         // A new leader accepts orders until it has learnt the state of the other disks.
         let sampled = evidence.statuses.iter().filter(|sample| during.contains(&sample.at_ns));

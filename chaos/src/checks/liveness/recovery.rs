@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use stampede_chaos_history::cluster::SIGKILL;
 use stampede_chaos_history::{Bounds, FaultStage, ProcessStep, Purpose};
-use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_scenario::{FaultKind, Mechanism};
 use stampede_chaos_util::stats::{MS, percentile};
 
 use super::harness_lag::lag_excuse;
@@ -298,11 +298,8 @@ fn node_cannot_respond(evidence: &Evidence, call: &CallSummary) -> bool {
         .filter(|fired| !before(FaultStage::Healed).any(|healed| healed.fault == fired.fault));
     open.filter_map(|fired| FaultKind::named(&fired.kind)).any(|kind| {
         matches!(
-            kind.effect(),
-            FaultEffect::Pauses
-                | FaultEffect::LimitsCpu
-                | FaultEffect::LimitsMemory
-                | FaultEffect::LimitsDescriptors
+            kind.action.mechanism(),
+            Mechanism::Pauses | Mechanism::Processors | Mechanism::Memory | Mechanism::Descriptors
         )
     })
 }

@@ -14,7 +14,6 @@ use super::service::{Service, service_outside_surge};
 use super::surge::SurgeResults;
 use super::timeline::{Acknowledged, arrivals_end};
 use crate::Evidence;
-use crate::fault_names::FaultNames;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RunStats {
@@ -30,9 +29,6 @@ pub struct RunStats {
     /// Present if the run had a surge, and calls outside it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside_surge: Option<Service>,
-    /// The faults whose name differs from their kind.
-    #[serde(default, skip_serializing_if = "FaultNames::is_empty")]
-    pub fault_names: FaultNames,
 }
 
 /// A time in which no write was acknowledged.
@@ -45,7 +41,7 @@ pub struct WritePause {
     pub resumed: bool,
     /// The kinds of the faults that were active during the pause.
     pub faults: Vec<String>,
-    /// The names of the same faults. Absent in verdicts of older tools.
+    /// The same list. In a verdict of release 0.6, only this one has the faults' true names.
     #[serde(default)]
     pub fault_names: Option<Vec<String>>,
 }
@@ -74,7 +70,6 @@ impl RunStats {
             slowest_restart: start_ns.and_then(|start_ns| slowest_restart(evidence, start_ns)),
             surge: SurgeResults::measure(evidence),
             outside_surge: service_outside_surge(evidence, writes),
-            fault_names: FaultNames::of(&evidence.facts),
         }
     }
 
@@ -129,17 +124,17 @@ fn longest_pause(
         .map(|(from_ns, until_ns)| from_ns..until_ns.max(from_ns))
         .take_while(|gap| gap.start < arrivals_end_ns)
         .max_by_key(|gap| gap.end - gap.start)?;
+    let faults = active_faults(evidence, &gap);
     Some(WritePause {
         at_ms: ms(gap.start),
         took_ms: ms(gap.end - gap.start),
         resumed: writes.last().is_some_and(|last| last.returned_ns >= gap.end),
-        faults: active_faults(evidence, &gap, &FaultNames::default()),
-        fault_names: Some(active_faults(evidence, &gap, &FaultNames::of(&evidence.facts))),
+        fault_names: Some(faults.clone()),
+        faults,
     })
 }
 
-/// Lists each active fault under its entry in `names`, or else under its kind.
-fn active_faults(evidence: &Evidence, during: &Range<u64>, names: &FaultNames) -> Vec<String> {
+fn active_faults(evidence: &Evidence, during: &Range<u64>) -> Vec<String> {
     let events = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
     let was_healed_before = |injected: &FaultEvent| {
         events(FaultStage::Healed)
@@ -148,7 +143,7 @@ fn active_faults(evidence: &Evidence, during: &Range<u64>, names: &FaultNames) -
     };
     let kinds: BTreeSet<String> = events(FaultStage::Injected)
         .filter(|injected| injected.at_ns < during.end && !was_healed_before(injected))
-        .map(|injected| names.get(injected.fault, &injected.kind).to_owned())
+        .map(|injected| injected.kind.to_string())
         .collect();
     kinds.into_iter().collect()
 }

@@ -72,7 +72,7 @@ pub(crate) fn low_disk_periods(evidence: &Evidence) -> Vec<Range<u64>> {
         fired.at_ns..healed.map(|event| event.at_ns).max().unwrap_or(u64::MAX)
     };
     injected(evidence)
-        .filter(|event| *event.kind == *FaultKind::LowDiskAll.name())
+        .filter(|event| *event.kind == *FaultKind::LOW_DISK_ALL.name())
         .map(until_healed)
         .collect()
 }

@@ -26,7 +26,7 @@ use stampede_chaos_model::{
 };
 use stampede_chaos_proto::admin::{ListQuotasResponse, SetQuotaRequest};
 use stampede_chaos_proto::v1::Event;
-use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_scenario::{ActionKind, FaultKind, Mechanism};
 use stampede_chaos_util::stats::MS;
 
 use self::restore::Histories;
@@ -121,7 +121,7 @@ impl Expected {
             }
         } else if evidence.may_have_begun_at_any_level() {
             let faults = timeline::windows(evidence);
-            let finalized = faults.iter().find(|it| *it.kind == *FaultKind::FinalizeUpgrade.name());
+            let finalized = faults.iter().find(|it| ActionKind::FinalizeUpgrade.is_named(&it.kind));
             let raised_before =
                 finalized.and_then(|it| first_index_after(&evidence.moments, it.undone_ns));
             let progress = CommitProgress::of(&evidence.shown);
@@ -246,8 +246,8 @@ fn wrong_clocks_ms(evidence: &Evidence) -> Vec<Range<u64>> {
     let unix_ms = |at_ns: u64| evidence.facts.started_at_ms + at_ns / MS;
     let mut periods = Vec::new();
     for fault in timeline::windows(evidence) {
-        let effect = FaultKind::named(&fault.kind).map(FaultKind::effect);
-        if effect == Some(FaultEffect::WrongsClocks) {
+        let mechanism = FaultKind::named(&fault.kind).map(|kind| kind.action.mechanism());
+        if mechanism == Some(Mechanism::Clocks) {
             let from_ms = unix_ms(fault.injected_ns).saturating_sub(SLACK_MS);
             periods.push(from_ms..unix_ms(fault.undone_ns) + SLACK_MS);
         }

@@ -13,7 +13,7 @@
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::cluster::{SIGKILL, STORAGE_CORRUPT, STORAGE_IO};
 use stampede_chaos_history::{Phase, ProcessEvent, ProcessStep, StatusSample};
-use stampede_chaos_scenario::{FaultEffect, Mistake};
+use stampede_chaos_scenario::ActionKind;
 use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
 
@@ -33,18 +33,17 @@ const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 #[must_use]
 pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
-    let periods_with = |effect| fault_periods(evidence, |kind| kind.effect() == effect);
-    let corrupted =
-        fault_periods(evidence, |kind| kind.effect() == FaultEffect::Damages || kind.tears_page());
-    let shortened = fault_periods(evidence, |kind| {
-        kind.effect() == FaultEffect::LosesWrites && !kind.reverts_disk()
-    });
+    let periods_where =
+        |is_wanted: fn(ActionKind) -> bool| fault_periods(evidence, |kind| is_wanted(kind.action));
+    let periods_with = |action| fault_periods(evidence, |kind| kind.action == action);
+
+    let corrupted = periods_where(|action| action.flips_bits() || action == ActionKind::TearPage);
+    let shortened = periods_where(|action| action.loses_writes() && !action.reverts_disk());
     let damaged = [&corrupted[..], &shortened].concat();
-    let mistaken = fault_periods(evidence, |kind| {
-        kind.effect() == FaultEffect::StartsWrongly || kind.reverts_disk()
+    let mistaken = periods_where(|action| {
+        matches!(action, ActionKind::WrongId | ActionKind::WrongDisk) || action.reverts_disk()
     });
-    let without_folder =
-        fault_periods(evidence, |kind| kind.mistake() == Some(Mistake::MissingFolder));
+    let without_folder = periods_with(ActionKind::MissingFolder);
     let scan_ns = evidence.phase_start(Phase::Scan).unwrap_or(u64::MAX);
     for event in evidence
         .processes
@@ -104,11 +103,11 @@ pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
         }
     }
     corrupted.iter().for_each(|damage| keeps_vote_and_log(evidence, damage, &mut finding));
-    for failed in periods_with(FaultEffect::FailsDisks) {
+    for failed in periods_with(ActionKind::FailDisk) {
         exits_with_io_code(evidence, &failed, &mut finding);
         stops_applying(evidence, &failed, &mut finding);
     }
-    for full in periods_with(FaultEffect::FillsDisks) {
+    for full in periods_with(ActionKind::FillDisk) {
         exits_with_io_code(evidence, &full, &mut finding);
     }
     finding

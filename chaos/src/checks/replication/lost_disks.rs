@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use stampede_chaos_history::{FaultStage, NodeRole, ProcessStep, StatusSample};
-use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_scenario::FaultKind;
 
 use crate::{Evidence, Finding, Invariant};
 
@@ -30,9 +30,8 @@ pub(crate) struct Losses(Vec<Loss>);
 impl Losses {
     /// Includes only losses after which the node was started again.
     pub(crate) fn from_evidence(evidence: &Evidence) -> Self {
-        let is_loss = |kind: &str| {
-            FaultKind::named(kind).is_some_and(|kind| kind.effect() == FaultEffect::LosesDisks)
-        };
+        let is_loss =
+            |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.action.loses_disk());
         let steps = |stage| {
             evidence.faults.iter().filter(move |event| event.stage == stage && is_loss(&event.kind))
         };
@@ -216,7 +215,7 @@ mod tests {
             at_ns,
             fault: 1,
             stage,
-            kind: FaultKind::LoseDiskFollower.name().into(),
+            kind: "lose-disk-follower".into(),
             node: 3,
             role: NodeRole::Follower,
             term: 5,

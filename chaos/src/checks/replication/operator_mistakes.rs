@@ -7,7 +7,7 @@ use stampede_chaos_history::cluster::{
     INVALID_CONFIGURATION, SIGKILL, STORAGE_CORRUPT, STORAGE_IO,
 };
 use stampede_chaos_history::{Phase, ProcessStep};
-use stampede_chaos_scenario::{FaultKind, Mistake};
+use stampede_chaos_scenario::{ActionKind, FaultKind};
 
 use super::periods::fault_periods;
 use crate::{Evidence, Finding, Invariant};
@@ -20,8 +20,7 @@ pub(crate) fn correction_is_enough(evidence: &Evidence) -> Finding {
 /// did not rejoin is then no violation.
 fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
-    for kind in FaultKind::ALL {
-        let Some(mistake) = kind.mistake() else { continue };
+    for kind in FaultKind::all().filter(|kind| kind.action.is_mistake()) {
         for (fault, node, times) in fault_periods(evidence, |other| other == kind) {
             let subject = format!("fault {fault} ({}): node {node}", kind.name());
             finding.checked += 1;
@@ -37,7 +36,7 @@ fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
             for event in own_events.filter(|event| times.contains(&event.at_ns)) {
                 let ProcessStep::Exited { code, signal } = event.step else { continue };
                 let how = match code {
-                    Some(code) if explains_exit(mistake, code) => continue,
+                    Some(code) if explains_exit(kind.action, code) => continue,
                     Some(code) => format!("exit code {code}"),
                     None if signal == Some(SIGKILL) => continue,
                     None => format!("signal {}", signal.unwrap_or(0)),
@@ -51,13 +50,13 @@ fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
     finding
 }
 
-fn explains_exit(mistake: Mistake, code: i32) -> bool {
+fn explains_exit(mistake: ActionKind, code: i32) -> bool {
     match mistake {
-        Mistake::DeniedFolder | Mistake::NoSpace | Mistake::ReadOnly => code == STORAGE_IO,
+        ActionKind::DeniedFolder | ActionKind::NoSpace | ActionKind::ReadOnly => code == STORAGE_IO,
         // A node that is not allowed to repair itself exits instead of waiting for the folder.
-        Mistake::MissingFolder => code == STORAGE_CORRUPT,
-        Mistake::LateMount => matches!(code, STORAGE_IO | INVALID_CONFIGURATION),
-        Mistake::LostSnapshots => false,
+        ActionKind::MissingFolder => code == STORAGE_CORRUPT,
+        ActionKind::LateMount => matches!(code, STORAGE_IO | INVALID_CONFIGURATION),
+        _ => false,
     }
 }
 
@@ -71,12 +70,12 @@ mod tests {
     use crate::replication::repairs::repairs_match_faults;
 
     /// Node 1 has this fault from 100 to 200.
-    fn hit_by(kind: FaultKind) -> Evidence {
+    fn hit_by(kind: &str) -> Evidence {
         let event = |at_ns, stage| FaultEvent {
             at_ns,
             fault: 1,
             stage,
-            kind: kind.name().into(),
+            kind: kind.into(),
             node: 1,
             role: NodeRole::Follower,
             term: 5,
@@ -106,7 +105,7 @@ mod tests {
         }
     }
 
-    fn raft_violations(kind: FaultKind, later: &[StatusSample]) -> u64 {
+    fn raft_violations(kind: &str, later: &[StatusSample]) -> u64 {
         let mut evidence = hit_by(kind);
         evidence.statuses.push(follower(50, 5, 0));
         evidence.statuses.extend_from_slice(later);
@@ -115,7 +114,7 @@ mod tests {
 
     #[test]
     fn node_that_never_rejoins_is_a_violation_unless_the_tool_was_stopped() {
-        let mut evidence = hit_by(FaultKind::DeniedFolderAll);
+        let mut evidence = hit_by("denied-folder-all");
         assert_eq!(check_mistakes(&evidence, true).violations, 0);
         evidence.faults.pop();
         assert_eq!(check_mistakes(&evidence, true).violations, 1);
@@ -125,11 +124,11 @@ mod tests {
     #[test]
     fn exit_code_must_fit_the_mistake() {
         for (kind, code, violations) in [
-            (FaultKind::DeniedFolderAll, STORAGE_IO, 0),
-            (FaultKind::DeniedFolderAll, STORAGE_CORRUPT, 1),
-            (FaultKind::MissingFolderAll, STORAGE_CORRUPT, 0),
-            (FaultKind::LateMountAll, STORAGE_CORRUPT, 1),
-            (FaultKind::LostSnapshotsAll, STORAGE_IO, 1),
+            ("denied-folder-all", STORAGE_IO, 0),
+            ("denied-folder-all", STORAGE_CORRUPT, 1),
+            ("missing-folder-all", STORAGE_CORRUPT, 0),
+            ("late-mount-all", STORAGE_CORRUPT, 1),
+            ("lost-snapshots-all", STORAGE_IO, 1),
         ] {
             let mut evidence = hit_by(kind);
             evidence.processes.push(exit(150, Some(code), None));
@@ -140,10 +139,11 @@ mod tests {
     #[test]
     fn only_a_single_node_without_a_folder_may_be_rebuilt() {
         for (kind, violations) in [
-            (FaultKind::MissingFolderLeader, 0),
-            (FaultKind::MissingFolderMajority, 1),
-            (FaultKind::DeniedFolderLeader, 1),
-            (FaultKind::LostSnapshotsLeader, 1),
+            ("missing-folder-leader", 0),
+            ("missing-folder-follower", 0),
+            ("missing-folder-majority", 1),
+            ("denied-folder-leader", 1),
+            ("lost-snapshots-leader", 1),
         ] {
             let mut rebuilt = follower(150, 5, 0);
             rebuilt.repair.listed.push(ListedRepair {
@@ -161,16 +161,16 @@ mod tests {
     fn node_has_its_old_term_after_a_late_mount() {
         let empty = StatusSample { role: NodeRole::Uninitialized, ..follower(150, 0, 0) };
         let back_in = |term| [empty.clone(), follower(190, term, 0)];
-        assert_eq!(raft_violations(FaultKind::LateMountAll, &back_in(5)), 0);
-        assert_eq!(raft_violations(FaultKind::LateMountAll, &back_in(4)), 1);
-        assert_eq!(raft_violations(FaultKind::MissingFolderAll, &back_in(5)), 1);
+        assert_eq!(raft_violations("late-mount-all", &back_in(5)), 0);
+        assert_eq!(raft_violations("late-mount-all", &back_in(4)), 1);
+        assert_eq!(raft_violations("missing-folder-all", &back_in(5)), 1);
     }
 
     #[test]
     fn lost_snapshots_excuse_only_the_snapshot_index() {
         let back_in = |term| [follower(60, 5, 7), follower(190, term, 0)];
-        assert_eq!(raft_violations(FaultKind::LostSnapshotsAll, &back_in(5)), 0);
-        assert_eq!(raft_violations(FaultKind::LostSnapshotsAll, &back_in(4)), 1);
-        assert_eq!(raft_violations(FaultKind::DeniedFolderAll, &back_in(5)), 1);
+        assert_eq!(raft_violations("lost-snapshots-all", &back_in(5)), 0);
+        assert_eq!(raft_violations("lost-snapshots-all", &back_in(4)), 1);
+        assert_eq!(raft_violations("denied-folder-all", &back_in(5)), 1);
     }
 }

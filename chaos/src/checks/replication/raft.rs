@@ -9,7 +9,7 @@
 
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{NodeRole, Outcome, ProcessEvent, ProcessStep, StatusSample};
-use stampede_chaos_scenario::{FaultEffect, Mistake};
+use stampede_chaos_scenario::ActionKind;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
@@ -29,10 +29,9 @@ pub(crate) fn raft_invariants(evidence: &Evidence) -> Finding {
     let starts_and_exits = starts_and_exits(&evidence.processes);
     let losses = Losses::from_evidence(evidence);
     let damaged_starts = starts_after_losses(evidence);
-    let periods_with =
-        |mistake: Mistake| fault_periods(evidence, |kind| kind.mistake() == Some(mistake));
-    let late_mounts = periods_with(Mistake::LateMount);
-    let lost_snapshots = periods_with(Mistake::LostSnapshots);
+    let periods_with = |action| fault_periods(evidence, |kind| kind.action == action);
+    let late_mounts = periods_with(ActionKind::LateMount);
+    let lost_snapshots = periods_with(ActionKind::LostSnapshots);
     let mut before: Map<u16, &StatusSample> = Map::default();
     for sample in &evidence.statuses {
         finding.checked += 1;
@@ -101,7 +100,7 @@ fn reports_loss(before: &StatusSample, after: &StatusSample) -> bool {
 
 /// The nodes and times of the starts on a disk from which a fault had removed writes.
 fn starts_after_losses(evidence: &Evidence) -> Vec<(u16, u64)> {
-    let losses = fault_periods(evidence, |kind| kind.effect() == FaultEffect::LosesWrites);
+    let losses = fault_periods(evidence, |kind| kind.action.loses_writes());
     let starts =
         evidence.processes.iter().filter(|event| matches!(event.step, ProcessStep::Started { .. }));
     let starts = starts.map(|event| (event.node, event.at_ns));
@@ -243,7 +242,6 @@ pub(crate) fn response_terms_are_current(case: &Case) -> Finding {
 #[cfg(test)]
 mod tests {
     use stampede_chaos_history::{Appended, FaultEvent, FaultStage};
-    use stampede_chaos_scenario::FaultKind;
 
     use super::*;
 
@@ -284,7 +282,7 @@ mod tests {
     fn lost_disk_resets_state_from_the_next_start() {
         let lost = 100;
         let start = 150;
-        let kind = FaultKind::LoseDiskFollower.name().into();
+        let kind = "lose-disk-follower".into();
         let stage = FaultStage::Injected;
         let role = NodeRole::Follower;
         let fault = FaultEvent { at_ns: lost, fault: 1, stage, kind, node: 2, role, term: 3 };

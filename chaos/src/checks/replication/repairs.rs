@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 use stampede_chaos_history::cluster::STORAGE_CORRUPT;
 use stampede_chaos_history::cluster::repair::ListedRepair;
 use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, ProcessStep, StatusSample};
-use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::plain::plain;
 use stampede_chaos_util::stats::MS;
@@ -43,11 +43,10 @@ pub(crate) fn repairs_match_faults(evidence: &Evidence) -> Finding {
             finding.violated_at(*sighting.times.end(), None, text);
         }
     }
-    for kind in FaultKind::ALL.into_iter().filter(|kind| kind.effect() == FaultEffect::LosesWrites)
-    {
+    for kind in FaultKind::all().filter(|kind| kind.action.loses_writes()) {
         for period in fault_periods(evidence, |other| other == kind) {
             loss_is_reported(evidence, kind, &period, &sightings, &mut finding);
-            if kind.is_in_outage() {
+            if kind.action.is_in_outage() {
                 names_the_leader(evidence, &period, &mut finding);
             }
         }
@@ -86,14 +85,12 @@ fn sightings(evidence: &Evidence) -> Vec<Sighting<'_>> {
 }
 
 fn is_explained(evidence: &Evidence, Sighting { repair, node, times }: &Sighting) -> bool {
-    let explains = |kind: FaultKind| match kind.effect() {
-        FaultEffect::Damages => true,
-        FaultEffect::MakesMistakes => kind.allows_rebuild() && repair.cause == "corruption",
-        FaultEffect::LosesWrites if kind.reverts_disk() => {
-            repair.cause == "old_copy" || repair.is_torn_write()
-        }
-        FaultEffect::LosesWrites => repair.cause != "divergence",
-        _ => repair.is_torn_write() && kind.ends() && !kind.is_orderly(),
+    let explains = |kind: FaultKind| match kind.action {
+        action if action.flips_bits() => true,
+        action if action.is_mistake() => kind.allows_rebuild() && repair.cause == "corruption",
+        action if action.reverts_disk() => repair.cause == "old_copy" || repair.is_torn_write(),
+        action if action.loses_writes() => repair.cause != "divergence",
+        _ => repair.is_torn_write() && kind.ends() && !kind.action.is_orderly(),
     };
     let overlaps = |(_, hit, period): &FaultPeriod| {
         hit == node && period.start() <= times.end() && times.start() <= period.end()
@@ -127,8 +124,8 @@ fn loss_is_reported(
     let term = events_of(evidence, *fault)
         .find(|event| event.stage == FaultStage::Injected)
         .map_or(0, |event| event.term);
-    let has_same_leader = !kind.is_in_outage() && then().all(|sample| sample.term <= term);
-    if kind.reverts_disk() && evidence.may_trust_copies() && !has_same_leader {
+    let has_same_leader = !kind.action.is_in_outage() && then().all(|sample| sample.term <= term);
+    if kind.action.reverts_disk() && evidence.may_trust_copies() && !has_same_leader {
         return;
     }
     let mut events = evidence
@@ -146,7 +143,7 @@ fn loss_is_reported(
         .any(|sighting| sighting.node == *node && times.contains(sighting.times.end()));
     // A repair whose only cause is the restart is not listed.
     if is_listed
-        || kind.reverts_disk()
+        || kind.action.reverts_disk()
             && node_samples()
                 .any(|sample| sample.repair.is_in_progress() || sample.repair.is_logged)
     {

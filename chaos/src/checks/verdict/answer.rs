@@ -43,7 +43,7 @@ impl Verdict {
     /// The faults that took effect, with the most frequent first.
     #[must_use]
     pub fn faults_text(&self) -> String {
-        let mut faults: Vec<_> = self.faults_by_name().into_iter().collect();
+        let mut faults: Vec<_> = self.faults.clone().into_iter().collect();
         faults.sort_by_key(|(_, count)| Reverse(*count));
 
         let actions: Vec<String> = faults

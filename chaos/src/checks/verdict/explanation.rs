@@ -45,7 +45,7 @@ impl Verdict {
             let period_ms = quoted_period_ms(cause.at_ms, &self.fault_times, evidence);
             let quote = quote_a_node(folder, evidence, &period_ms, &cause.finding.id);
             let load = if is_busy { "; the machine was busy, which is no excuse" } else { "" };
-            format!("{}{quote}{load}.", describe(cause, &self.named_fault_times()))
+            format!("{}{quote}{load}.", describe(cause, &self.fault_times))
         } else {
             let reason = self.doubts().into_iter().next().unwrap_or_default();
             let subject = if is_busy { "The machine was busy, and a check" } else { "A check" };

@@ -7,7 +7,6 @@ mod chronology;
 mod explanation;
 mod gate;
 mod headlines;
-mod named_faults;
 mod node_logs;
 
 use std::collections::BTreeMap;

@@ -4,9 +4,7 @@
 //! states. Either `faults` or `lasting` adds the schedule.
 
 use anyhow::Context;
-use stampede_chaos_scenario::{
-    Arrivals, BackEnd, Faults, Policy, Rate, Scenario, Share, Span, from_toml,
-};
+use stampede_chaos_scenario::{Arrivals, BackEnd, Faults, Policy, Rate, Scenario, Share, Span};
 
 use super::draft::{Draft, configure, use_deployed_profile};
 use super::faults;
@@ -36,7 +34,7 @@ pub(super) struct Generator {
 impl Generator {
     pub(super) fn new(host: Host) -> anyhow::Result<Self> {
         let parts = toml::from_str(PARTS).context("parsing the parts of explored scenarios")?;
-        let lasting = from_toml(lasting::PARTS).context("parsing the lasting faults")?;
+        let lasting = toml::from_str(lasting::PARTS).context("parsing the lasting faults")?;
         let mut disasters = Vec::new();
         for name in DISASTERS {
             let (scenario, _) = Scenario::load(name)?;
@@ -79,8 +77,11 @@ impl Generator {
         self.choose_features(&mut draft);
 
         if draft.scenario.faults.at.is_empty() {
-            faults::choose(&mut draft, &self.parts.faults.at);
+            faults::choose(&mut draft, &self.parts.faults);
         }
+        // No single kind is required, because a fault may miss in an arbitrary scenario.
+        let kinds = draft.scenario.faults.kinds();
+        draft.scenario.required.faults = kinds.map(|kind| (kind, 0)).collect();
         draft
     }
 
@@ -171,7 +172,7 @@ fn provoke_refunds(scenario: &mut Scenario) {
 
 fn choose_network(draft: &mut Draft<'_>) {
     let back_end = draft.pick(&[BackEnd::Switch, BackEnd::Switch, BackEnd::Nftables]);
-    draft.offer(back_end.name(), 12, |scenario| scenario.network.back_end = back_end);
+    draft.offer(back_end.name(), 12, |scenario| scenario.network.back_end = Some(back_end));
 }
 
 fn choose_traffic(draft: &mut Draft<'_>, has_lasting_faults: bool) {
@@ -265,7 +266,7 @@ mod tests {
         let drafts: Vec<_> = (0..SEEDS).map(|seed| generator.draw(seed)).collect();
         let kinds: BTreeSet<_> =
             drafts.iter().flat_map(|draft| draft.scenario.faults.kinds()).collect();
-        assert_eq!(kinds, BTreeSet::from(FaultKind::ALL));
+        assert_eq!(kinds, FaultKind::all().collect());
         for together in [
             "disaster calls documents refunds portals",
             "deployed calls documents refunds portals reversals corrections rest",
@@ -291,7 +292,11 @@ mod tests {
             faults.at.iter().any(|fault| FaultAt { at: part.at, ..*fault } == part)
         };
         let mut pairs = schedules().flat_map(|faults| faults.at.windows(2));
-        assert!(pairs.any(|pair| pair[0].kind == FaultKind::LoseDiskFollower && pair[1].beside));
+        assert!(pairs.any(|pair| pair[0].kind.action.loses_disk() && pair[1].beside));
+
+        for part in &generator.parts.faults.when {
+            assert!(schedules().any(|faults| faults.when.contains(part)), "{part:?}");
+        }
 
         let lasting = &generator.lasting;
         for part in lasting.grey_failures.iter().chain(&lasting.total_failures) {

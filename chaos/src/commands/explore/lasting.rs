@@ -6,7 +6,7 @@
 use rand::seq::SliceRandom;
 use serde::Deserialize;
 use stampede_chaos_scenario::{
-    BackEnd, Balancer, BalancerProgram, FaultAt, Purchases, Scenario, Share, Span,
+    ActionKind, BackEnd, Balancer, BalancerProgram, FaultAt, Purchases, Scenario, Share, Span,
 };
 
 use super::draft::{Draft, use_deployed_profile};
@@ -39,7 +39,7 @@ impl Lasting {
             // notifications, which makes the run inconclusive.
             let may_crash = draft.scenario.balancer_program().is_none();
             let mut replacements = self.replacements.clone();
-            replacements.retain(|fault| may_crash || fault.point.is_none());
+            replacements.retain(|fault| may_crash || fault.kind.action == ActionKind::LoseDisk);
             append_one(draft, &replacements, limits::REPLACEMENT_MS);
         }
 
@@ -69,7 +69,7 @@ fn choose_purchases(draft: &mut Draft<'_>) {
 
     // Only these back ends can block a node's ports.
     let back_end = draft.pick(&[BackEnd::Switch, BackEnd::Nftables]);
-    draft.offer(back_end.name(), 70, |scenario| scenario.network.back_end = back_end);
+    draft.offer(back_end.name(), 70, |scenario| scenario.network.back_end = Some(back_end));
 }
 
 fn set_balancer(scenario: &mut Scenario, balancer: Balancer) {
@@ -86,7 +86,8 @@ fn append_one(draft: &mut Draft<'_>, faults: &[FaultAt], recovery_ms: u64) {
     for fault in faults {
         let is_added = draft.try_change(|scenario| {
             scenario.faults.at.push(FaultAt { at, ..fault });
-            scenario.phases.faults = Span::from_millis(at.ms() + fault.lasts.ms() + recovery_ms);
+            scenario.phases.faults =
+                Span::from_millis(at.ms() + fault.lasts().max.ms() + recovery_ms);
         });
         if is_added {
             return;

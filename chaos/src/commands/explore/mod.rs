@@ -119,9 +119,11 @@ impl Explorer<'_> {
         busy_machine::adapt(&mut draft, busy_machine::current_slowdown()?);
         let nodes = draft.scenario.cluster.nodes;
         let faults: Vec<_> = draft.scenario.faults.kinds().map(FaultKind::name).collect();
-        let planned = draft.scenario.faults.with_parameters();
-        let names: Vec<_> = planned.map(|(kind, given)| kind.name_with(&given)).collect();
-        say_aside!("seed {seed}: {nodes} nodes; {}; {}", draft.features.join(" "), names.join(" "));
+        say_aside!(
+            "seed {seed}: {nodes} nodes; {}; {}",
+            draft.features.join(" "),
+            faults.join(" ")
+        );
 
         let start = Instant::now();
         let folder = new_folder(self.options, seed);

@@ -105,7 +105,7 @@ impl Summary {
             next_seed: first_seed,
             runs: Vec::new(),
             rare_paths: Coverage::new(rare_paths::names()),
-            faults: Coverage::new(FaultKind::ALL.into_iter().map(FaultKind::name)),
+            faults: Coverage::new(FaultKind::all().map(FaultKind::name)),
             stopped: None,
         }
     }
@@ -217,7 +217,7 @@ mod tests {
         let (reached, missed) = text.split_once("no run reached").unwrap();
         assert!(reached.contains("snapshot-install") && !missed.contains("snapshot-install"));
         assert!(missed.contains("repeat-after-flush") && !reached.contains("repeat-after-flush"));
-        let kinds = FaultKind::ALL.len();
+        let kinds = FaultKind::all().count();
         assert!(missed.contains(&format!("never took effect: {} of {kinds}\n\n", kinds - 1)));
         assert!(text.lines().all(|line| line.len() <= limits::SUMMARY_COLUMNS), "{text}");
 

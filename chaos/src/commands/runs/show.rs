@@ -71,7 +71,7 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
         Some(verdict) => {
             write_statistics(text, verdict)?;
             write_features(text, verdict)?;
-            write_faults(text, &verdict.named_fault_times())?;
+            write_faults(text, &verdict.fault_times)?;
             write_held(text, verdict)?;
             write_findings(text, verdict)?;
             writeln!(text, "\nreport    {}", run.folder.report().display())?;

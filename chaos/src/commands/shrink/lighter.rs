@@ -36,7 +36,7 @@ pub(super) fn shorter(scenario: &Scenario) -> Option<Scenario> {
     if scenario.disaster.is_some() {
         return None;
     }
-    let timed = scenario.faults.at.iter().map(|one| one.at.get() + one.lasts.get());
+    let timed = scenario.faults.at.iter().map(|one| one.at.get() + one.lasts().max.get());
     // Each condition needs the window in which it may fire, plus the length of its faults.
     let conditional = scenario
         .faults

@@ -99,7 +99,7 @@ impl FailedRun {
         let violated: Vec<String> = broken.map(|finding| finding.id).collect();
         let text = std::fs::read_to_string(run.folder.scenario())
             .context("reading the run's scenario.toml")?;
-        let scenario = Scenario::parse(&text).context("parsing the run's scenario.toml")?;
+        let scenario = Scenario::parse_stored(&text).context("parsing the run's scenario.toml")?;
         let scenario = at_the_runs_rate(scenario, run.facts.sizing);
         let plan = serde_json::from_value(run.facts.plan.clone())
             .context("parsing the plan in run.json")?;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use stampede_chaos_faults::plan::{Plan, PlannedFault};
 use stampede_chaos_scenario::limits::NAME_CHARS_MAX;
-use stampede_chaos_scenario::{FaultAt, FaultKind, FaultWhen, Faults, Parameters, Scenario, Span};
+use stampede_chaos_scenario::{FaultAt, FaultKind, FaultWhen, Faults, Scenario, Span};
 
 const SMALLEST: &str = "-smallest";
 
@@ -81,11 +81,11 @@ impl Pieces {
     #[must_use]
     pub(super) fn names(&self, places: &[usize]) -> String {
         let name = |place: &usize| match self.pieces[*place] {
-            Piece::At(one) => format!("{} at {}", one.kind.name_with(&one.parameters()), one.at),
+            Piece::At(one) => format!("{} at {}", one.kind.name(), one.at),
             Piece::When { condition, fault } => {
                 let when = &self.whole.faults.when[condition];
                 let one = &when.faults[fault];
-                format!("{} when {}", one.kind.name_with(&one.parameters()), when.state)
+                format!("{} when {}", one.kind.name(), when.state)
             }
         };
         let names: Vec<String> = places.iter().map(name).collect();
@@ -93,21 +93,10 @@ impl Pieces {
     }
 }
 
-fn fault_at(fault: &PlannedFault) -> FaultAt {
-    let Parameters { delay, packets, offset, point, limit } = fault.parameters;
-    FaultAt {
-        kind: fault.kind,
-        at: Span::from_millis(fault.at_ms),
-        every: None,
-        lasts: Span::from_millis(fault.lasts_ms),
-        delay,
-        packets,
-        offset,
-        point,
-        limit,
-        choice: Some(fault.choice),
-        beside: fault.beside.is_some(),
-    }
+fn fault_at(planned: &PlannedFault) -> FaultAt {
+    let at = Span::from_millis(planned.at_ms);
+    let fault = FaultAt::new(planned.fault, at, Span::from_millis(planned.lasts_ms));
+    FaultAt { choice: Some(planned.choice), beside: planned.beside.is_some(), ..fault }
 }
 
 /// Filters a condition's faults, and adjusts their delays so that each fires at its original time.
@@ -128,7 +117,7 @@ fn retain_with_times<'a>(
 #[cfg(test)]
 mod tests {
     use stampede_chaos_faults::plan::plan;
-    use stampede_chaos_scenario::{BUILT_IN, Parameters};
+    use stampede_chaos_scenario::{BUILT_IN, Fault};
 
     use super::*;
     use crate::quiet::to_toml;
@@ -142,12 +131,12 @@ mod tests {
             let all: Vec<usize> = (0..pieces.len()).collect();
             let kept = Scenario::parse(&to_toml(&pieces.keep(&all)).unwrap()).unwrap();
             let again = plan(&kept, 8);
-            let timings = |plan: &Plan| -> Vec<(u32, FaultKind, u64, u64, Parameters)> {
+            let timings = |plan: &Plan| -> Vec<(u32, Fault, u64, u64)> {
                 let when = plan.when.iter().flat_map(|when| when.rounds.iter().flatten());
                 plan.faults
                     .iter()
                     .chain(when)
-                    .map(|one| (one.number, one.kind, one.at_ms, one.lasts_ms, one.parameters))
+                    .map(|one| (one.number, one.fault, one.at_ms, one.lasts_ms))
                     .collect()
             };
             assert_eq!(timings(&again), timings(&planned), "{name}");
@@ -166,13 +155,10 @@ mod tests {
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let pieces = Pieces::from_plan(&scenario, &plan(&scenario, 1));
         let kept = pieces.keep(&[0, 2]);
-        let kinds: Vec<FaultKind> = kept.faults.at.iter().map(|one| one.kind).collect();
-        assert_eq!(kinds, [FaultKind::KillLeader, FaultKind::KillAll]);
+        let kinds: Vec<&str> = kept.faults.at.iter().map(|one| one.kind.name()).collect();
+        assert_eq!(kinds, ["kill-leader", "kill-all"]);
         assert_eq!(kept.faults.at[1].at, Span::from_millis(5_000));
-        assert_eq!(
-            kept.required.faults,
-            [(FaultKind::KillLeader, 1), (FaultKind::KillAll, 1)].into()
-        );
+        assert!(kept.required_counts().into_values().eq([1, 1]));
         assert_eq!(pieces.names(&[0, 2]), "kill-leader at 200ms, kill-all at 5s");
         assert_eq!(kept.name, "smoke-smallest");
         let none = pieces.keep(&[]);
@@ -190,7 +176,7 @@ mod tests {
             (when.faults.len(), when.faults[0].after),
             (1, scenario.faults.when[0].faults[1].after)
         );
-        assert_eq!(when.faults[0].kind, FaultKind::MuteLeaderToOne);
+        assert_eq!(when.faults[0].kind.name(), "mute-leader-to-one");
         assert!(pieces.keep(&[]).faults.when.is_empty());
     }
 

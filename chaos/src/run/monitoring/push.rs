@@ -58,7 +58,6 @@ fn gauge(name: &str, help: &str, value: f64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_checks::fault_names::FaultNames;
     use stampede_chaos_checks::liveness::run_stats::WritePause;
 
     use super::*;
@@ -78,7 +77,6 @@ mod tests {
             slowest_restart: None,
             surge: None,
             outside_surge: None,
-            fault_names: FaultNames::default(),
         };
         let page = timing_gauges(&stats);
         let samples: Vec<&str> = page.lines().filter(|line| !line.starts_with('#')).collect();

@@ -5,11 +5,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use stampede_chaos_cluster::Cluster;
-use stampede_chaos_faults::plan::{Plan, plan};
+use stampede_chaos_faults::plan::plan;
 use stampede_chaos_history::{FaultEvent, FaultStage, Recorder, wire};
 use stampede_chaos_network::{Direction, LinkState, Network};
 use stampede_chaos_proto::admin::GetStatusResponse;
-use stampede_chaos_scenario::{FaultKind, Scenario};
+use stampede_chaos_scenario::{FaultKind, Mechanism, Scenario};
 use stampede_chaos_traffic::Gauges;
 use stampede_chaos_util::slowdown;
 
@@ -20,7 +20,6 @@ use crate::progress::Progress;
 
 /// Phases in which buyers arrive.
 const PHASES_WITH_BUYERS: [&str; 2] = ["warm-up", "faults"];
-const PAUSES: [FaultKind; 2] = [FaultKind::PauseLeader, FaultKind::PauseFollower];
 const SECOND: Duration = Duration::from_secs(1);
 
 /// The parts of a run that the view reads.
@@ -35,7 +34,6 @@ pub struct RunHandles<'a> {
 
 pub(super) struct Watcher<'a> {
     run: &'a RunHandles<'a>,
-    plan: Plan,
     planned: usize,
     required: u32,
     last_status: BTreeMap<u16, NodeStatus>,
@@ -55,11 +53,10 @@ impl<'a> Watcher<'a> {
             .when
             .iter()
             .map(|when| rounds(when.required, when.rounds.first().map_or(0, Vec::len)));
-        let required = run.scenario.required.faults.values().copied().chain(by_conditions).sum();
+        let required = run.scenario.required_counts().into_values().chain(by_conditions).sum();
         let lights = Indicators::new(run.scenario.bounds.first_success.get());
         Self {
             run,
-            plan,
             planned,
             required,
             last_status: BTreeMap::new(),
@@ -90,7 +87,7 @@ impl<'a> Watcher<'a> {
             nodes,
             links,
             faults: Faults {
-                on: describe_faults(&self.plan, &on, at),
+                on: describe_faults(&on, at),
                 landed: self.run.recorder.faults().effective_count(),
                 planned: self.planned,
                 required: self.required,
@@ -121,7 +118,8 @@ impl<'a> Watcher<'a> {
         let row = |node: u16, is_running: bool| {
             let answers = statuses.iter().any(|(id, _)| *id == node);
             let is_paused = on.iter().any(|event| {
-                event.node == node && PAUSES.iter().any(|kind| *event.kind == *kind.name())
+                let kind = FaultKind::named(&event.kind).filter(|_| event.node == node);
+                kind.is_some_and(|kind| kind.action.mechanism() == Mechanism::Pauses)
             });
             let state = match (is_running, answers) {
                 (false, _) => NodeState::Down,
@@ -234,7 +232,7 @@ fn has_healthy_majority(
 }
 
 /// One line for each fault, with all its targets.
-fn describe_faults(plan: &Plan, on: &[FaultEvent], at: Duration) -> Vec<String> {
+fn describe_faults(on: &[FaultEvent], at: Duration) -> Vec<String> {
     let line = |events: &[FaultEvent]| {
         let first = events.first()?;
         let nodes: Vec<String> = events.iter().map(|event| event.node.to_string()).collect();
@@ -246,7 +244,7 @@ fn describe_faults(plan: &Plan, on: &[FaultEvent], at: Duration) -> Vec<String> 
             .unwrap_or_default();
         let is_effective = events.iter().any(|event| event.stage == FaultStage::Effective);
         let fault = first.fault;
-        let name = plan.name_of(fault).unwrap_or(&first.kind);
+        let name = &first.kind;
         let nodes = nodes.join(", ");
         let length = at.saturating_sub(since).as_secs_f64();
         let state = if is_effective { "effective" } else { "no effect yet" };
@@ -258,7 +256,6 @@ fn describe_faults(plan: &Plan, on: &[FaultEvent], at: Duration) -> Vec<String> 
 #[cfg(test)]
 mod tests {
     use stampede_chaos_history::NodeRole;
-    use stampede_chaos_scenario::FaultEffect;
 
     use super::*;
 
@@ -284,11 +281,6 @@ mod tests {
 
     fn rows(states: [NodeState; 3]) -> Vec<NodeRow> {
         (1..).zip(states).map(|(node, state)| NodeRow { node, state, said: None }).collect()
-    }
-
-    #[test]
-    fn pause_kinds_pause_the_process() {
-        assert!(PAUSES.iter().all(|kind| kind.effect() == FaultEffect::Pauses));
     }
 
     #[test]
@@ -319,8 +311,7 @@ mod tests {
             on(3, "kill-all", 2, FaultStage::Injected),
             on(4, "mute-leader", 2, FaultStage::Injected),
         ];
-        let plan = Plan { faults: Vec::new(), when: Vec::new() };
-        let lines = describe_faults(&plan, &events, Duration::from_millis(2_500));
+        let lines = describe_faults(&events, Duration::from_millis(2_500));
         assert_eq!(
             lines,
             ["3 kill-all on 1, 2, 1.5 s, effective", "4 mute-leader on 2, 1.5 s, no effect yet"]

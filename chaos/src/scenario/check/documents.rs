@@ -3,7 +3,7 @@
 use anyhow::{Context, ensure};
 
 use super::check_range;
-use crate::{Balancer, FaultEffect, FaultKind, Scenario, Share, limits};
+use crate::{ActionKind, Balancer, Scenario, Share, limits};
 
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(calls) = scenario.calls else { return Ok(()) };
@@ -63,13 +63,9 @@ fn check_balancer_program(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
-    let has_fault = |effect| scenario.faults.kinds().any(|kind| kind.effect() == effect);
     let Some(documents) = &scenario.documents else {
-        ensure!(
-            !has_fault(FaultEffect::EndsSealers),
-            "faults: {} needs [documents]",
-            FaultKind::KillSealer.name()
-        );
+        let kills_one = scenario.faults.have(ActionKind::KillSealer);
+        ensure!(!kills_one, "faults: kill-sealer needs [documents]");
         return Ok(());
     };
     check_range("documents.sealers", documents.sealers, 2, limits::SEALERS_MAX)?;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use anyhow::ensure;
 
-use crate::{BackEnd, CrashPoint, FaultEffect, FaultKind, Parameters, Scenario, Share};
+use crate::{ActionKind, BackEnd, FaultKind, FaultTarget, Scenario, Share};
 
 /// A feature's name in Markdown, and the test of whether a scenario uses it.
 struct Feature(&'static str, fn(&Scenario) -> bool);
@@ -185,24 +185,19 @@ const SETTLEMENTS_IN_DISASTER: Feature =
         it.disaster.is_some() && it.traffic.shares.settle_refund > Share::default()
     });
 
-const BACK_END: Feature = Feature("a `network.back_end` other than `proxies`", |it| {
-    it.network.back_end != BackEnd::Proxies
-});
+const BACK_END: Feature =
+    Feature("a `network.back_end` other than `proxies`", |it| it.back_end() != BackEnd::Proxies);
 const NETWORK_FAULTS: Feature = Feature("network faults", |it| it.faults.need_network());
 const DISK_FAULTS: Feature = Feature("disk faults", |it| it.faults.need_disks());
 const UPGRADE: Feature = Feature("an upgrade", |it| it.faults.upgrade());
-const ROTATION: Feature = Feature("`rotate-certificates`", |it| {
-    it.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates)
+const ROTATION: Feature =
+    Feature("`rotate-certificates`", |it| it.faults.have(ActionKind::RotateCertificates));
+const GIVE_UP: Feature = Feature("`give-up-member`", |it| it.faults.have(ActionKind::GiveUpMember));
+const REPLACEMENT: Feature = Feature("a fault that wipes a disk", |it| {
+    it.faults.kinds().any(|kind| kind.action.loses_disk())
 });
-const GIVE_UP: Feature =
-    Feature("`give-up-member`", |it| it.faults.kinds().any(|kind| kind == FaultKind::GiveUpMember));
-const REPLACEMENT: Feature = Feature("`lose-disk-follower` or `give-up-member`", |it| {
-    it.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks)
-});
-const INTERRUPTED_REPLACEMENT: Feature = Feature("`interrupt-replacement`", |it| {
-    let mut faults = it.faults.with_parameters();
-    faults.any(|(kind, given)| kind == FaultKind::LoseDiskFollower && given.point.is_some())
-});
+const INTERRUPTED_REPLACEMENT: Feature =
+    Feature("`interrupt-replacement`", |it| it.faults.have(ActionKind::InterruptReplacement));
 
 const GROWTH: Feature = Feature("`bounds.growth`", |it| it.bounds.growth.is_some());
 const MEMORY: Feature = Feature("`bounds.memory`", |it| it.bounds.memory.is_some());
@@ -214,7 +209,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let mut lines = conflicts(scenario);
 
     let mut on_proxies = scenario.clone();
-    on_proxies.network.back_end = BackEnd::Proxies;
+    on_proxies.network.back_end = Some(BackEnd::Proxies);
     if conflicts(&on_proxies) != lines {
         lines.extend(substitutes(scenario));
     }
@@ -241,27 +236,28 @@ fn used(features: &[Feature], scenario: &Scenario) -> Option<Vec<&'static str>> 
 
 /// Suggests a substitute for each fault that the proxies cannot inject.
 fn substitutes(scenario: &Scenario) -> BTreeSet<String> {
-    let suggest = |(kind, parameters): (FaultKind, Parameters)| {
-        let substitute = substitute(kind, &parameters)?;
-        let is_excluded = scenario.disaster.is_some() && substitute.effect() != FaultEffect::Pauses;
+    let suggest = |kind: FaultKind| {
+        let substitute = substitute(kind)?;
+        let is_excluded = scenario.disaster.is_some() && substitute.action.is_on_network();
         (!is_excluded).then(|| {
             format!(
-                "with network.back_end = \"proxies\", the nearest substitute for {} is {}",
-                kind.name_with(&parameters),
+                "{} needs such a back end; on the proxies, its nearest substitute is {}",
+                kind.name(),
                 substitute.name()
             )
         })
     };
-    scenario.faults.with_parameters().filter_map(suggest).collect()
+    scenario.faults.kinds().filter_map(suggest).collect()
 }
 
-fn substitute(kind: FaultKind, parameters: &Parameters) -> Option<FaultKind> {
-    match (kind, parameters.point.map(CrashPoint::name)) {
-        (FaultKind::LossyLinks | FaultKind::CorruptLinks, _) => Some(FaultKind::SlowLeader),
-        (_, Some(CrashPoint::PEER_PORT)) => Some(kind),
+fn substitute(kind: FaultKind) -> Option<FaultKind> {
+    match kind.action {
+        ActionKind::LosePackets | ActionKind::CorruptPackets => {
+            Some(ActionKind::Slow.on(FaultTarget::Leader))
+        }
+        ActionKind::BlockPeerPort => Some(ActionKind::Isolate.on(kind.target)),
         // A paused node also leaves its peers and its clients without an answer.
-        (FaultKind::IsolateLeader, Some(_)) => Some(FaultKind::PauseLeader),
-        (FaultKind::IsolateFollower, Some(_)) => Some(FaultKind::PauseFollower),
+        ActionKind::BlockPorts | ActionKind::DeadMachine => Some(ActionKind::Pause.on(kind.target)),
         _ => None,
     }
 }
@@ -317,7 +313,8 @@ mod tests {
             for expected in [
                 "refunds and portals.webhooks cannot be combined with a network.back_end",
                 "documents cannot be combined with a network.back_end",
-                "the nearest substitute for dead-machine is pause-leader",
+                "dead-machine needs such a back end; on the proxies, its nearest substitute is \
+                 pause-leader",
             ] {
                 assert!(error.contains(expected), "{error}");
             }
@@ -328,10 +325,10 @@ mod tests {
     #[test]
     fn member_is_replaced_on_the_switch_but_not_given_up() {
         let (mut scenario, _) = Scenario::load("lost-disk").unwrap();
-        scenario.network.back_end = BackEnd::Switch;
+        scenario.network.back_end = Some(BackEnd::Switch);
         crate::validate(&scenario).unwrap();
 
-        scenario.faults.at[0].kind = FaultKind::GiveUpMember;
+        scenario.faults.at[0].kind = ActionKind::GiveUpMember.on(FaultTarget::Cluster);
         assert_eq!(
             crate::validate(&scenario).unwrap_err().to_string(),
             "give-up-member cannot be combined with a network.back_end other than proxies: the \

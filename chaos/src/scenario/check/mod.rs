@@ -6,7 +6,7 @@
 mod disaster;
 mod documents;
 mod exclusions;
-mod parameters;
+mod faults;
 mod portals;
 mod refunds;
 mod surge;
@@ -14,9 +14,9 @@ mod surge;
 use std::fmt::Display;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 
-use super::{Arrivals, FaultKind, FaultsWhen, Parameters, RandomFaults, Scenario, Share, Span};
+use super::{Arrivals, Scenario, Share, Span};
 use crate::limits;
 
 /// Validates a scenario's values and their combinations.
@@ -27,7 +27,7 @@ pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_name(&scenario.name)?;
     scenario.alerts.check()?;
     check_range("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;
-    scenario.cluster.cpu.map_or(Ok(()), |share| parameters::check_cpu("cluster.cpu", share))?;
+    scenario.cluster.cpu.map_or(Ok(()), |share| faults::check_cpu("cluster.cpu", share))?;
     for (key, span) in
         [("phases.warm_up", scenario.phases.warm_up), ("phases.faults", scenario.phases.faults)]
     {
@@ -36,8 +36,7 @@ pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_span_range("phases.settle", scenario.phases.settle, Duration::ZERO, limits::PHASE_MAX)?;
     check_traffic(scenario)?;
     check_clients(scenario)?;
-    check_faults(scenario)?;
-    check_tls(scenario)?;
+    faults::check(scenario)?;
     check_incidents(scenario)?;
     disaster::check(scenario)?;
     documents::check(scenario)?;
@@ -249,56 +248,6 @@ fn check_clients(scenario: &Scenario) -> anyhow::Result<()> {
     )
 }
 
-fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
-    let faults = &scenario.faults;
-    let may_overlap =
-        faults.random.iter().any(|one| one.beside) || faults.at.iter().any(|one| one.beside);
-    let lasts_max = if may_overlap { limits::OVERLAPPING_FAULT_MAX } else { limits::DELAY_MAX };
-    for random in &faults.random {
-        check_range("faults.random.count", random.count, 0, limits::FAULTS_MAX)?;
-        check_span_range(
-            "faults.random.lasts_max",
-            random.lasts_max,
-            random.lasts_min.get(),
-            lasts_max,
-        )?;
-        check_kind("faults.random", scenario, random.kind, &random.parameters())?;
-    }
-    check_beside(&faults.random)?;
-    for one in &faults.at {
-        check_span_range("faults.at.at", one.at, Duration::ZERO, scenario.phases.faults.get())?;
-        check_span_range("faults.at.lasts", one.lasts, Duration::ZERO, lasts_max)?;
-        if let Some(every) = one.every {
-            check_span_range(
-                "faults.at.every",
-                every,
-                one.lasts.get().max(Duration::from_secs(1)),
-                limits::PHASE_MAX,
-            )?;
-        }
-        check_kind("faults.at", scenario, one.kind, &one.parameters())?;
-    }
-    for when in &faults.when {
-        check_when(scenario, when)?;
-    }
-    for (kind, count) in &scenario.required.faults {
-        let planned: u32 = scenario.planned_by_name(*kind).values().sum();
-        ensure!(
-            *count <= planned,
-            "required.{} is {count}, but only {planned} are planned",
-            kind.name()
-        );
-    }
-    Ok(())
-}
-
-fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
-    let has_tls = scenario.cluster.tls;
-    let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
-    ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
-    Ok(())
-}
-
 fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     let shares = &scenario.traffic.shares;
@@ -318,78 +267,6 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
     ensure!(
         !traffic.reconcile || traffic.loses_notices(),
         "traffic.reconcile needs traffic.notice_retry_max or traffic.shares.lost_notice"
-    );
-    Ok(())
-}
-
-/// Checks that every `beside` fault can get a host: a random fault of its own to overlap with. In
-/// the worst case, all `beside` faults compete for the same hosts. So each kind needs as many
-/// suitable hosts as there are `beside` faults in total.
-fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
-    let count = |faults: &dyn Fn(&&RandomFaults) -> bool| {
-        random.iter().filter(faults).map(|one| one.count).sum::<u32>()
-    };
-    let beside = count(&|one| one.beside);
-    for one in random.iter().filter(|one| one.beside) {
-        let name = one.kind.name_with(&one.parameters());
-        let suitable = count(&|host| !host.beside && one.kind.can_be_beside(host.kind));
-        ensure!(
-            suitable >= beside,
-            "faults.random.beside: each of {beside} faults needs its own host, but only \
-             {suitable} can overlap with {name}"
-        );
-    }
-    Ok(())
-}
-
-fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
-    let phase = scenario.phases.faults;
-    check_range("faults.when.times", when.times, 1, limits::WHEN_TIMES_MAX)?;
-    check_range("faults.when.required", when.required, 0, when.times)?;
-    check_span_range("faults.when.apart", when.apart, Duration::ZERO, phase.get())?;
-    ensure!(
-        !when.state.0.is_empty(),
-        "faults.when.state names no measure, so it would always be true"
-    );
-    for threshold in when.state.0.values() {
-        check_range("faults.when.state: at_least", threshold.at_least, 1, u64::MAX)?;
-        let again_below = threshold.again_below.unwrap_or(threshold.at_least);
-        check_range("faults.when.state: again_below", again_below, 1, threshold.at_least)?;
-    }
-    ensure!(!when.faults.is_empty(), "faults.when.faults is empty; add at least one fault");
-    for (at, one) in when.faults.iter().enumerate() {
-        check_span_range("faults.when.faults.after", one.after, Duration::ZERO, limits::DELAY_MAX)?;
-        check_span_range(
-            "faults.when.faults.lasts",
-            one.lasts,
-            Duration::ZERO,
-            limits::OVERLAPPING_FAULT_MAX,
-        )?;
-        check_kind("faults.when.faults", scenario, one.kind, &one.parameters())?;
-        let name = one.kind.name_with(&one.parameters());
-        let group = one.kind.effect().means();
-        let other = when.faults[..at].iter().find(|other| other.kind.effect().means() == group);
-        ensure!(
-            other.is_none(),
-            "faults.when.faults: {name} and {} overlap, and undoing one would undo the other",
-            other.map_or("", |other| other.kind.name_with(&other.parameters()))
-        );
-        ensure!(
-            one.kind.leaves_majority_alone() || when.faults.len() == 1,
-            "faults.when.faults: {name} must be the only fault, or no majority may remain"
-        );
-    }
-    let latest = phase.get().checked_sub(when.length().get());
-    let shown = humantime::format_duration;
-    let latest = latest.with_context(|| {
-        format!("faults.when.faults last {}, longer than phases.faults ({phase})", when.length())
-    })?;
-    ensure!(
-        when.fires_within(phase).get() <= latest,
-        "faults.when.within must be at most {}, so that its faults are undone before the phase \
-         ends, but is {}",
-        shown(latest),
-        when.fires_within(phase)
     );
     Ok(())
 }
@@ -414,22 +291,6 @@ fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
     }
     let lasts = guards.money_at_risk.map(|money| money.lasts).unwrap_or_default();
     check_span_range("guards.money_at_risk.lasts", lasts, Duration::ZERO, limits::WALL_TIME_MAX)
-}
-
-fn check_kind(
-    key: &str,
-    scenario: &Scenario,
-    kind: FaultKind,
-    parameters: &Parameters,
-) -> anyhow::Result<()> {
-    let nodes = scenario.cluster.nodes;
-    let least = kind.nodes_min();
-    let name = kind.name_with(parameters);
-    ensure!(
-        nodes >= least,
-        "{key}: {name} needs a cluster of at least {least} nodes, but cluster.nodes is {nodes}"
-    );
-    parameters::check(key, scenario, kind, parameters)
 }
 
 fn check_range<T: PartialOrd + Display>(key: &str, value: T, min: T, max: T) -> anyhow::Result<()> {

@@ -143,8 +143,7 @@ impl Scenario {
             ));
             let reactions =
                 [Reaction::Accepted, Reaction::Error, Reaction::LostResponse, Reaction::Silence];
-            let kills =
-                self.required.faults.get(&FaultKind::KillLeader).is_some_and(|count| *count > 0);
+            let kills = self.requires(FaultKind::KILL_LEADER);
             let names =
                 reactions.map(Reaction::name).into_iter().chain(["events", "after_rotation"]);
             required.extend(names.chain(kills.then_some("leader_kills")).map(|name| (name, 1)));
