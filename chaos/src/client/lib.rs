@@ -24,6 +24,7 @@ mod batch;
 mod channel;
 mod classify;
 mod convert;
+mod deadline;
 mod failures;
 pub mod limits;
 mod notices;
@@ -523,21 +524,6 @@ fn record_invoke(
     }))?;
     beside.map_or(Ok(()), |beside| recorder.record(beside(op, at_ns)))
 }
-
-/// Sends a message with one method of a client. `$outcome` converts the response.
-macro_rules! call {
-    ($client:expr, $method:ident, $message:expr, $is_read:expr, $deadline:expr, $outcome:expr) => {{
-        let mut message = tonic::Request::new($message);
-        if let Some(deadline) = $deadline {
-            message.set_timeout(deadline);
-        }
-        match $client.$method(message).await {
-            Ok(response) => $outcome(response.into_inner()),
-            Err(status) => $crate::outcome_of_status(&status, $is_read),
-        }
-    }};
-}
-pub(crate) use call;
 
 /// By default reads are linearizable.
 #[must_use]

@@ -1,30 +1,31 @@
 //! Calls to the admin port: series, the policy, refunds, lists, reversals and corrections.
 
-use std::time::Duration;
-
 use stampede_chaos_history::{Outcome, ReadAnswer, Request, WriteAnswer, wire};
 use stampede_chaos_proto::admin;
 use stampede_chaos_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_chaos_proto::admin::payment_service_client::PaymentServiceClient;
+use tonic::Status;
 
 use super::convert::{self, or_unknown, read, written};
-use super::{Channel, Receipts, call};
+use super::deadline::Deadline;
+use super::{Channel, Receipts};
 
 pub(crate) async fn call_admin(
     mut client: AdminServiceClient<Channel>,
     request: Request,
-    deadline: Option<Duration>,
+    deadline: Deadline,
     receipts: &Receipts,
-) -> Outcome {
-    let is_read = !request.is_write();
-    match request {
+) -> Result<Outcome, Status> {
+    Ok(match request {
         Request::OpenSeries { .. } | Request::OpenSeriesWithFloor { .. } => {
             let open = wire::open_series_request(&request).expect("matched above");
-            call!(client, open_series, open, is_read, deadline, series_opened)
+            let response = client.open_series(deadline.on(open)).await?.into_inner();
+            or_unknown(written(response.receipt, WriteAnswer::SeriesOpened), "OpenSeries")
         }
         Request::SetSeriesState { .. } => {
             let set = wire::set_series_state_request(&request).expect("matched above");
-            call!(client, set_series_state, set, is_read, deadline, series_state_set)
+            let response = client.set_series_state(deadline.on(set)).await?.into_inner();
+            or_unknown(written(response.receipt, WriteAnswer::StepTaken), "SetSeriesState")
         }
         Request::SettleRefund { payment, amount_idr, reference } => {
             let settle = admin::SettleRefundRequest {
@@ -33,75 +34,54 @@ pub(crate) async fn call_admin(
                 amount_idr,
                 reference: reference.into(),
             };
-            call!(client, settle_refund, settle, is_read, deadline, |it| refund_settled(
-                it, receipts
-            ))
+            let response = client.settle_refund(deadline.on(settle)).await?.into_inner();
+            let outcome = written(response.receipt, WriteAnswer::RefundSettled);
+            receipts.with_state(response.present, or_unknown(outcome, "SettleRefund"))
         }
         Request::SetPolicy { version, void_refund_percent, void_window_ms } => {
             let set = admin::SetPolicyRequest { version, void_refund_percent, void_window_ms };
-            call!(client, set_policy, set, is_read, deadline, policy_set)
+            let response = client.set_policy(deadline.on(set)).await?.into_inner();
+            or_unknown(written(response.receipt, WriteAnswer::PolicySet), "SetPolicy")
         }
         Request::RotateSerialKey { to, .. } => {
-            let rotated = |it: admin::RotateSerialKeyResponse| {
-                or_unknown(written(it.receipt, WriteAnswer::StepTaken), "a rotation")
-            };
-            call!(
-                client,
-                rotate_serial_key,
-                admin::RotateSerialKeyRequest { key_check: to.into() },
-                is_read,
-                deadline,
-                rotated
-            )
+            let rotate = admin::RotateSerialKeyRequest { key_check: to.into() };
+            let response = client.rotate_serial_key(deadline.on(rotate)).await?.into_inner();
+            or_unknown(written(response.receipt, WriteAnswer::StepTaken), "a rotation")
         }
         Request::GetPolicy => {
-            call!(client, get_policy, admin::GetPolicyRequest {}, is_read, deadline, policy_read)
+            let get = deadline.on(admin::GetPolicyRequest {});
+            policy_read(client.get_policy(get).await?.into_inner())
         }
         Request::ListRefundsDue { page_size, page_token, .. } => {
             let list = admin::ListRefundsDueRequest { page_size, page_token: page_token.into() };
-            call!(client, list_refunds_due, list, is_read, deadline, refunds_listed)
+            refunds_listed(client.list_refunds_due(deadline.on(list)).await?.into_inner())
         }
         Request::ListOrders(list) => {
-            call!(
-                client,
-                list_orders,
-                convert::list_orders(*list),
-                is_read,
-                deadline,
-                orders_listed
-            )
+            let list = deadline.on(convert::list_orders(*list));
+            orders_listed(client.list_orders(list).await?.into_inner())
         }
         Request::ListPayments(list) => {
-            call!(
-                client,
-                list_payments,
-                convert::list_payments(*list),
-                is_read,
-                deadline,
-                payments_listed
-            )
+            let list = deadline.on(convert::list_payments(*list));
+            payments_listed(client.list_payments(list).await?.into_inner())
         }
         other => unreachable!("not an admin request: {other:?}"),
-    }
+    })
 }
 
 pub(crate) async fn call_payments(
     mut client: PaymentServiceClient<Channel>,
     request: Request,
-    deadline: Option<Duration>,
+    deadline: Deadline,
     receipts: &Receipts,
-) -> Outcome {
-    if let Some(reverse) = wire::reverse_payment_request(&request) {
-        call!(client, reverse_payment, reverse, false, deadline, |it| payment_reversed(
-            it, receipts
-        ))
+) -> Result<Outcome, Status> {
+    Ok(if let Some(reverse) = wire::reverse_payment_request(&request) {
+        payment_reversed(client.reverse_payment(deadline.on(reverse)).await?.into_inner(), receipts)
     } else if let Some(correct) = wire::correct_entry_request(&request) {
-        call!(client, correct_entry, correct, false, deadline, entry_corrected)
+        entry_corrected(client.correct_entry(deadline.on(correct)).await?.into_inner())
     } else {
-        call!(client, void_for_seller_fault, convert::void_order(&request), false, deadline, |it| {
-            receipts.voided(it)
-        })
-    }
+        let void = deadline.on(convert::void_order(&request));
+        receipts.voided(client.void_for_seller_fault(void).await?.into_inner())
+    })
 }
 
 fn payment_reversed(response: admin::ReversePaymentResponse, receipts: &Receipts) -> Outcome {
@@ -117,25 +97,6 @@ fn entry_corrected(response: admin::CorrectEntryResponse) -> Outcome {
         correction.and_then(|seen| written(response.receipt, WriteAnswer::Corrected(seen.into()))),
         "CorrectEntry",
     )
-}
-
-fn series_opened(response: admin::OpenSeriesResponse) -> Outcome {
-    or_unknown(written(response.receipt, WriteAnswer::SeriesOpened), "OpenSeries")
-}
-
-fn series_state_set(response: admin::SetSeriesStateResponse) -> Outcome {
-    or_unknown(written(response.receipt, WriteAnswer::StepTaken), "SetSeriesState")
-}
-
-fn refund_settled(response: admin::SettleRefundResponse, receipts: &Receipts) -> Outcome {
-    receipts.with_state(
-        response.present,
-        or_unknown(written(response.receipt, WriteAnswer::RefundSettled), "SettleRefund"),
-    )
-}
-
-fn policy_set(response: admin::SetPolicyResponse) -> Outcome {
-    or_unknown(written(response.receipt, WriteAnswer::PolicySet), "SetPolicy")
 }
 
 fn policy_read(response: admin::GetPolicyResponse) -> Outcome {

@@ -7,9 +7,11 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_proto::admin::refund_service_client::RefundServiceClient;
 use stampede_chaos_proto::{admin, v1};
+use tonic::Status;
 
 use super::convert::{or_unknown, written};
-use super::{Channel, Client, call};
+use super::deadline::Deadline;
+use super::{Channel, Client};
 
 /// Time for one node to list all unpaid refunds, page by page.
 const LIST_DEADLINE: Duration = Duration::from_secs(30);
@@ -44,56 +46,56 @@ impl RefundClients {
         }
     }
 
-    pub(crate) async fn call(self, request: Request, deadline: Option<Duration>) -> Outcome {
+    pub(crate) async fn call(
+        self,
+        request: Request,
+        deadline: Deadline,
+    ) -> Result<Outcome, Status> {
         let Self { admin: mut operator, mut clerk, mut second_clerk } = self;
         let admin::RefundCommand { payment, command, read_index } =
             wire::refund_command_message(&request).expect("matched by the caller");
         let v1::PaymentName { gateway, payment_id } = payment.unwrap_or_default();
-        macro_rules! send {
-            ($client:ident, $method:ident, $message:ident { $($field:tt)* }, $outcome:expr) => {
-                call!($client, $method, admin::$message { gateway, payment_id, $($field)* }, false, deadline, $outcome)
-            };
-        }
-        match command.expect("it was made of a request") {
+
+        Ok(match command.expect("it was made of a request") {
             RefundStep::SetPolicy(policy) => {
-                call!(
-                    operator,
-                    set_refund_policy,
-                    admin::SetRefundPolicyRequest { policy: Some(policy) },
-                    false,
-                    deadline,
-                    taken
-                )
+                let set = admin::SetRefundPolicyRequest { policy: Some(policy) };
+                taken(operator.set_refund_policy(deadline.on(set)).await?.into_inner())
             }
-            RefundStep::Approve(entry) => send!(
-                second_clerk,
-                approve_entry,
-                ApproveEntryRequest { entry: Some(entry), read_index },
-                taken
-            ),
+            RefundStep::Approve(entry) => {
+                let entry = Some(entry);
+                let approve = admin::ApproveEntryRequest { gateway, payment_id, entry, read_index };
+                taken(second_clerk.approve_entry(deadline.on(approve)).await?.into_inner())
+            }
             RefundStep::Allow(entry) => {
-                send!(clerk, allow_entry, AllowEntryRequest { entry: Some(entry) }, taken)
+                let allow = admin::AllowEntryRequest { gateway, payment_id, entry: Some(entry) };
+                taken(clerk.allow_entry(deadline.on(allow)).await?.into_inner())
             }
             RefundStep::Claim(batch) => {
-                send!(clerk, claim_refund, ClaimRefundRequest { batch, read_index }, claimed)
+                let claim = admin::ClaimRefundRequest { gateway, payment_id, batch, read_index };
+                claimed(clerk.claim_refund(deadline.on(claim)).await?.into_inner())
             }
             RefundStep::Unclaim(batch) => {
-                send!(clerk, unclaim_refund, ClaimRefundRequest { batch, read_index }, taken)
+                let claim = admin::ClaimRefundRequest { gateway, payment_id, batch, read_index };
+                taken(clerk.unclaim_refund(deadline.on(claim)).await?.into_inner())
             }
             RefundStep::Retry(_) => {
-                send!(clerk, retry_refund, RetryRefundRequest { read_index }, taken)
+                let retry = admin::RetryRefundRequest { gateway, payment_id, read_index };
+                taken(clerk.retry_refund(deadline.on(retry)).await?.into_inner())
             }
             RefundStep::Abandon(number) => {
-                send!(clerk, abandon_attempt, AbandonAttemptRequest { number }, taken)
+                let abandon = admin::AbandonAttemptRequest { gateway, payment_id, number };
+                taken(clerk.abandon_attempt(deadline.on(abandon)).await?.into_inner())
             }
             RefundStep::OpenDispute(reference) => {
-                send!(clerk, open_dispute, TransferRequest { reference }, taken)
+                let transfer = admin::TransferRequest { gateway, payment_id, reference };
+                taken(clerk.open_dispute(deadline.on(transfer)).await?.into_inner())
             }
             RefundStep::FailTransfer(reference) => {
-                send!(clerk, fail_transfer, TransferRequest { reference }, failed)
+                let transfer = admin::TransferRequest { gateway, payment_id, reference };
+                failed(clerk.fail_transfer(deadline.on(transfer)).await?.into_inner())
             }
             other => unreachable!("only a node takes this step: {other:?}"),
-        }
+        })
     }
 }
 

@@ -10,11 +10,14 @@ use stampede_chaos_proto::admin::payment_service_client::PaymentServiceClient;
 use stampede_chaos_proto::v1::RedeemReceiptRequest;
 use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_chaos_proto::v1::receipt_service_client::ReceiptServiceClient;
+use tonic::Status;
 
 use super::accounts::AccountClients;
+use super::deadline::Deadline;
+use super::operators::{call_admin, call_payments};
 use super::refunds::RefundClients;
-use super::{Channel, NodeAddress, Receipts, call, channel, convert, issuance_client, operators};
-use crate::limits;
+use super::{Channel, NodeAddress, Receipts, channel, convert, issuance_client};
+use crate::{limits, outcome_of_status};
 
 /// Matches the requests that go to the admin port.
 macro_rules! operator_requests {
@@ -105,83 +108,66 @@ impl Unary {
 }
 
 pub(crate) async fn call_unary(
-    client: Unary,
+    clients: Unary,
     request: Request,
     deadline: Option<Duration>,
     receipts: Arc<Receipts>,
 ) -> Outcome {
-    let Unary {
-        mut public,
-        mut gateways,
-        mut payment_reads,
-        mut redemptions,
-        operators,
-        clerks,
-        refunds,
-        accounts,
-    } = client;
-    macro_rules! public {
-        ($method:ident, $message:expr, $outcome:expr) => {
-            call!(public, $method, $message, !request.is_write(), deadline, $outcome)
-        };
-    }
-    match &request {
+    let is_read = !request.is_write();
+    let result = send(clients, request, Deadline(deadline), &receipts).await;
+    result.unwrap_or_else(|status| outcome_of_status(&status, is_read))
+}
+
+async fn send(
+    mut clients: Unary,
+    request: Request,
+    deadline: Deadline,
+    receipts: &Receipts,
+) -> Result<Outcome, Status> {
+    Ok(match &request {
         Request::PlaceOrder { .. } => {
-            public!(place_order, convert::place_order(&request), |it| receipts.placed(it))
+            let place = deadline.on(convert::place_order(&request));
+            receipts.placed(clients.public.place_order(place).await?.into_inner())
         }
         Request::RecordPayment { .. } => {
-            call!(
-                gateways,
-                record_payment,
-                convert::record_payment(&request),
-                false,
-                deadline,
-                |it| receipts.recorded(it)
-            )
+            let record = deadline.on(convert::record_payment(&request));
+            receipts.recorded(clients.gateways.record_payment(record).await?.into_inner())
         }
         Request::CancelOrder { .. } => {
-            public!(cancel_order, convert::cancel_order(&request), |it| receipts.cancelled(it))
+            let cancel = deadline.on(convert::cancel_order(&request));
+            receipts.cancelled(clients.public.cancel_order(cancel).await?.into_inner())
         }
         Request::VoidOrder { .. } => {
-            public!(void_order, convert::void_order(&request), |it| receipts.voided(it))
+            let void = deadline.on(convert::void_order(&request));
+            receipts.voided(clients.public.void_order(void).await?.into_inner())
         }
         Request::StampDocument { .. } => {
-            public!(stamp_document, convert::stamp_document(&request), |it| receipts.stamped(it))
+            let stamp = deadline.on(convert::stamp_document(&request));
+            receipts.stamped(clients.public.stamp_document(stamp).await?.into_inner())
         }
         Request::GetOrder { order, consistency } => {
-            public!(get_order, convert::get_order(order, *consistency), |it| receipts
-                .order_read(it))
+            let get = deadline.on(convert::get_order(order, *consistency));
+            receipts.order_read(clients.public.get_order(get).await?.into_inner())
         }
         Request::GetPayment { payment, consistency } => {
-            call!(
-                payment_reads,
-                get_payment,
-                convert::get_payment(payment, *consistency),
-                true,
-                deadline,
-                convert::payment_read
-            )
+            let get = deadline.on(convert::get_payment(payment, *consistency));
+            convert::payment_read(clients.payment_reads.get_payment(get).await?.into_inner())
         }
         Request::VerifySerial { code, consistency, document } => {
-            public!(
-                verify_serial,
-                convert::verify_serial(code, *consistency, document.as_ref()),
-                convert::serial_read
-            )
+            let verify = deadline.on(convert::verify_serial(code, *consistency, document.as_ref()));
+            convert::serial_read(clients.public.verify_serial(verify).await?.into_inner())
         }
         Request::RedeemReceipt { account, receipt, .. } => {
-            let redeem = RedeemReceiptRequest {
+            let redeem = deadline.on(RedeemReceiptRequest {
                 recovery_receipt: receipt.to_string(),
                 account_id: account.to_string(),
-            };
-            call!(redemptions, redeem_receipt, redeem, false, deadline, convert::redeemed)
+            });
+            convert::redeemed(clients.redemptions.redeem_receipt(redeem).await?.into_inner())
         }
-        Request::Document(call) => accounts.write(call, deadline, &receipts).await,
-        Request::Query(query) => accounts.query((**query).clone(), deadline).await,
-        clerk_requests!() => operators::call_payments(clerks, request, deadline, &receipts).await,
-        refund_requests!() => refunds.call(request, deadline).await,
-        operator_requests!() => {
-            operators::call_admin(operators, request, deadline, &receipts).await
-        }
-    }
+        Request::Document(call) => clients.accounts.write(call, deadline, receipts).await?,
+        Request::Query(query) => clients.accounts.query((**query).clone(), deadline).await?,
+        clerk_requests!() => call_payments(clients.clerks, request, deadline, receipts).await?,
+        refund_requests!() => clients.refunds.call(request, deadline).await?,
+        operator_requests!() => call_admin(clients.operators, request, deadline, receipts).await?,
+    })
 }

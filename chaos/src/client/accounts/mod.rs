@@ -2,8 +2,6 @@
 
 mod console;
 
-use std::time::Duration;
-
 use stampede_chaos_history::wire::{self, accounts as reports};
 use stampede_chaos_history::{
     DocumentCall, OrderId, Outcome, Query, ReadAnswer, Report, WriteAnswer, order_id, order_text,
@@ -16,9 +14,11 @@ use stampede_chaos_proto::v1::event_service_client::EventServiceClient;
 use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_chaos_proto::v1::stamp_service_client::StampServiceClient;
 use stampede_chaos_proto::{admin, v1};
+use tonic::Status;
 
 use super::convert::{self, or_unknown, read, wire_consistency, written};
-use super::{Channel, Receipts, call};
+use super::deadline::Deadline;
+use super::{Channel, Receipts};
 
 const PNG_SIGNATURE: &[u8] = b"\x89PNG\r\n\x1a\n";
 
@@ -33,32 +33,24 @@ impl AccountClients {
     pub(crate) async fn write(
         self,
         request: &DocumentCall,
-        deadline: Option<Duration>,
+        deadline: Deadline,
         receipts: &Receipts,
-    ) -> Outcome {
+    ) -> Result<Outcome, Status> {
         let mut issuance = IssuanceServiceClient::new(self.portal.clone());
-        match request {
+        Ok(match request {
             DocumentCall::StampFromAccount { .. } => {
-                call!(
-                    issuance,
-                    stamp_from_account,
-                    stamp_from_account(request),
-                    false,
-                    deadline,
-                    |it| receipts.stamp_used(it)
-                )
+                let stamp = deadline.on(stamp_from_account(request));
+                receipts.stamp_used(issuance.stamp_from_account(stamp).await?.into_inner())
             }
             DocumentCall::StampDocument { order, document, reference } => {
-                let order_id = order_text(*order);
-                let document_ref = reference.to_string();
                 let stamp = v1::StampDocumentRequest {
-                    order_id,
+                    order_id: order_text(*order),
                     document_sha256: document.to_vec(),
-                    document_ref,
+                    document_ref: reference.to_string(),
                     allow_placeholder: false,
                 };
-                call!(issuance, stamp_document, stamp, false, deadline, |it| receipts
-                    .stamp_used(with_order(*order, it)))
+                let stamped = issuance.stamp_document(deadline.on(stamp)).await?.into_inner();
+                receipts.stamp_used(with_order(*order, stamped))
             }
             DocumentCall::RecordSeal { code, document, file } => {
                 let seal = v1::RecordSealRequest {
@@ -66,35 +58,28 @@ impl AccountClients {
                     document_sha256: document.to_vec(),
                     sealed_sha256: file.to_vec(),
                 };
-                call!(
-                    DocumentServiceClient::new(self.portal),
-                    record_seal,
-                    seal,
-                    false,
-                    deadline,
-                    |it| receipts.sealed(it)
-                )
+                let mut documents = DocumentServiceClient::new(self.portal);
+                receipts.sealed(documents.record_seal(deadline.on(seal)).await?.into_inner())
             }
-        }
+        })
     }
 
-    pub(crate) async fn query(self, query: Query, deadline: Option<Duration>) -> Outcome {
-        macro_rules! get {
-            ($client:ident, $port:ident, $method:ident, $message:expr, $outcome:expr) => {
-                call!($client::new(self.$port), $method, $message, true, deadline, $outcome)
-            };
-        }
-        match query {
+    pub(crate) async fn query(self, query: Query, deadline: Deadline) -> Result<Outcome, Status> {
+        let mut issuance = IssuanceServiceClient::new(self.portal.clone());
+        let mut stamps = StampServiceClient::new(self.portal.clone());
+        let mut refunds = RefundServiceClient::new(self.admin.clone());
+
+        Ok(match query {
             Query::GetBalance { account, consistency } => {
                 let get = v1::GetBalanceRequest {
                     account_id: account.into(),
                     consistency: wire_consistency(consistency),
                 };
-                get!(IssuanceServiceClient, portal, get_balance, get, balance_read)
+                balance_read(issuance.get_balance(deadline.on(get)).await?.into_inner())
             }
             Query::GetStock { consistency } => {
                 let get = v1::GetStockRequest { consistency: wire_consistency(consistency) };
-                get!(IssuanceServiceClient, portal, get_stock, get, stock_read)
+                stock_read(issuance.get_stock(deadline.on(get)).await?.into_inner())
             }
             Query::ListAccountOrders { account, states, page_size, page_token, .. } => {
                 let states = states
@@ -110,7 +95,7 @@ impl AccountClients {
                     page_token,
                     consistency: 0,
                 };
-                get!(IssuanceServiceClient, portal, list_account_orders, list, orders_listed)
+                orders_listed(issuance.list_account_orders(deadline.on(list)).await?.into_inner())
             }
             Query::ListAccountStamps {
                 account,
@@ -128,58 +113,45 @@ impl AccountClients {
                     page_token: page_token.into(),
                     consistency: 0,
                 };
-                get!(DocumentServiceClient, portal, list_account_stamps, list, stamps_listed)
+                let mut documents = DocumentServiceClient::new(self.portal);
+                stamps_listed(documents.list_account_stamps(deadline.on(list)).await?.into_inner())
             }
             Query::CheckStamp { code, document, order } => {
                 let check =
                     v1::CheckStampRequest { code: code.into(), document_sha256: document.to_vec() };
-                let with_order_id = |it| {
-                    convert::serial_read(v1::VerifySerialResponse {
-                        order_id: order_text(order),
-                        ..it
-                    })
-                };
-                get!(StampServiceClient, portal, check_stamp, check, with_order_id)
+                let checked = stamps.check_stamp(deadline.on(check)).await?.into_inner();
+                let order_id = order_text(order);
+                convert::serial_read(v1::VerifySerialResponse { order_id, ..checked })
             }
             Query::GetStampQr { code } => {
-                get!(
-                    StampServiceClient,
-                    portal,
-                    get_stamp_qr,
-                    v1::GetStampQrRequest { code: code.into(), format: 0 },
-                    qr_read
-                )
+                let get = v1::GetStampQrRequest { code: code.into(), format: 0 };
+                qr_read(stamps.get_stamp_qr(deadline.on(get)).await?.into_inner())
             }
             Query::ListEvents { start_time_ms, page_size } => {
                 let list = v1::ListEventsRequest { start_time_ms, page_size, ..Default::default() };
-                get!(EventServiceClient, portal, list_events, list, |it| report(
-                    None,
-                    reports::events(&it),
-                    "ListEvents"
-                ))
+                let mut feed = EventServiceClient::new(self.portal);
+                let page = feed.list_events(deadline.on(list)).await?.into_inner();
+                report(None, reports::events(&page), "ListEvents")
             }
-            Query::ListSeries => get!(
-                AdminServiceClient,
-                admin,
-                list_series,
-                admin::ListSeriesRequest {},
-                series_listed
-            ),
+            Query::ListSeries => {
+                let list = admin::ListSeriesRequest {};
+                let mut operator = AdminServiceClient::new(self.admin);
+                let page = operator.list_series(deadline.on(list)).await?.into_inner();
+                report(page.mark, reports::series_list(&page), "ListSeries")
+            }
             Query::GetRefundPolicy => {
-                get!(
-                    RefundServiceClient,
-                    admin,
-                    get_refund_policy,
-                    admin::GetRefundPolicyRequest {},
-                    policy_read
-                )
+                let get = admin::GetRefundPolicyRequest {};
+                let response = refunds.get_refund_policy(deadline.on(get)).await?.into_inner();
+                let policy = response.policy.map(|policy| Report::RefundPolicy { policy });
+                report(response.mark, policy, "GetRefundPolicy")
             }
             Query::ListRefunds { page_size } => {
                 let list = admin::ListRefundsRequest { page_size, ..Default::default() };
-                get!(RefundServiceClient, admin, list_refunds, list, refunds_listed)
+                let page = refunds.list_refunds(deadline.on(list)).await?.into_inner();
+                report(page.mark, reports::refund_list(&page), "ListRefunds")
             }
-            console_query => console::query(self.admin, console_query, deadline).await,
-        }
+            console_query => console::query(self.admin, console_query, deadline).await?,
+        })
     }
 }
 
@@ -202,24 +174,14 @@ pub(crate) fn with_order(
     order: OrderId,
     response: v1::StampDocumentResponse,
 ) -> v1::StampFromAccountResponse {
-    let v1::StampDocumentResponse {
-        receipt,
-        series_code,
-        number,
-        code,
-        recovery_receipt,
-        present,
-        ..
-    } = response;
-    let order_id = order_text(order);
     v1::StampFromAccountResponse {
-        receipt,
-        order_id,
-        series_code,
-        number,
-        code,
-        recovery_receipt,
-        present,
+        receipt: response.receipt,
+        order_id: order_text(order),
+        series_code: response.series_code,
+        number: response.number,
+        code: response.code,
+        recovery_receipt: response.recovery_receipt,
+        present: response.present,
         ..Default::default()
     }
 }
@@ -261,20 +223,4 @@ pub(crate) fn stamps_listed(response: v1::ListAccountStampsResponse) -> Outcome 
 fn qr_read(response: v1::GetStampQrResponse) -> Outcome {
     let is_png = response.content_type == "image/png" && response.image.starts_with(PNG_SIGNATURE);
     report(None, Some(Report::Qr { url: response.url.into(), is_png }), "GetStampQr")
-}
-
-fn series_listed(response: admin::ListSeriesResponse) -> Outcome {
-    report(response.mark, reports::series_list(&response), "ListSeries")
-}
-
-fn policy_read(response: admin::GetRefundPolicyResponse) -> Outcome {
-    report(
-        response.mark,
-        response.policy.map(|policy| Report::RefundPolicy { policy }),
-        "GetRefundPolicy",
-    )
-}
-
-fn refunds_listed(response: admin::ListRefundsResponse) -> Outcome {
-    report(response.mark, reports::refund_list(&response), "ListRefunds")
 }
