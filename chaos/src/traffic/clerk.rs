@@ -29,9 +29,9 @@ use stampede_chaos_scenario::Share;
 use stampede_chaos_util::hash::Map;
 use tokio::sync::watch;
 
-use crate::incidents::{UNARY, get_payment, index_of};
+use crate::incidents::{get_payment, index_of};
 use crate::restore::ClientRecords;
-use crate::retry::RetryableCall;
+use crate::retry::UNARY;
 use crate::{Workload, limits};
 
 /// For one refund in this many, the clerk sends extra settlements. It sends a wrong amount before
@@ -211,15 +211,8 @@ impl Clerk {
         let mut reference = reference_of(&refund);
         match stage {
             Some(Stage::Paid(amount_idr, reference)) => {
-                return self
-                    .settle(
-                        Purpose::Retry,
-                        &refund,
-                        settlement(payment, amount_idr, &reference),
-                        claims,
-                    )
-                    .await
-                    .map(drop);
+                let again = settlement(payment, amount_idr, &reference);
+                return self.settle(Purpose::Retry, &refund, again, claims).await.map(drop);
             }
             Some(Stage::Bounced) => reference.push_str("-again"),
             Some(Stage::Unpaid) => {}
@@ -250,16 +243,12 @@ impl Clerk {
         }
         self.books.lock().insert(payment.clone(), Stage::Paid(amount_idr, reference.clone()));
         pay_out(&self.workload, &refund, &reference)?;
-        let is_settled = self
-            .settle(Purpose::Traffic, &refund, settlement(payment, amount_idr, &reference), claims)
-            .await?;
+        let settle = settlement(payment, amount_idr, &reference);
+        let is_settled = self.settle(Purpose::Traffic, &refund, settle.clone(), claims).await?;
         if sends_conflicts {
-            self.send(Purpose::Duplicate, settlement(payment, amount_idr, &reference)).await?;
-            self.send(
-                Purpose::Conflict,
-                settlement(payment, amount_idr, &format!("{reference}-b")),
-            )
-            .await?;
+            self.send(Purpose::Duplicate, settle).await?;
+            let other = settlement(payment, amount_idr, &format!("{reference}-b"));
+            self.send(Purpose::Conflict, other).await?;
         }
         if is_settled && let Some(wrong) = &wrong {
             self.workload.allow(wrong).await?;
@@ -354,21 +343,14 @@ impl Clerk {
     /// Reports that the payout bounced, and then repeats its settlement. The repeat must not make
     /// the refund count as paid again.
     async fn bounce(&self, refund: &RefundSeen, reference: Text) -> Result<(), HistoryClosed> {
-        book(
-            &self.workload,
-            refund,
-            ProviderStep::TransferFailed { reference: reference.clone() },
-        )?;
-        self.workload
-            .insist_twice(Request::refund_step(
-                &refund.payment,
-                RefundStep::FailTransfer(reference.to_string()),
-            ))
-            .await?;
+        let failed = ProviderStep::TransferFailed { reference: reference.clone() };
+        book(&self.workload, refund, failed)?;
+        let fail = RefundStep::FailTransfer(reference.to_string());
+        self.workload.insist_twice(Request::refund_step(&refund.payment, fail)).await?;
         self.books.lock().insert(refund.payment.clone(), Stage::Bounced);
-        self.send(Purpose::Duplicate, settlement(&refund.payment, refund.amount_idr, &reference))
-            .await
-            .map(drop)
+
+        let again = settlement(&refund.payment, refund.amount_idr, &reference);
+        self.send(Purpose::Duplicate, again).await.map(drop)
     }
 
     async fn send(
@@ -377,18 +359,7 @@ impl Clerk {
         request: Request,
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let session = self.workload.provider.session();
-        let intended_ns = self.workload.client.recorder().now_ns();
-        let first_node = usize::try_from(session).unwrap_or_default();
-        self.workload
-            .until_known(RetryableCall {
-                session,
-                intended_ns,
-                purpose,
-                request,
-                first_node,
-                way: UNARY,
-            })
-            .await
+        self.workload.until_known(self.workload.call(session, purpose, request)).await
     }
 }
 
@@ -433,14 +404,11 @@ pub(crate) fn pay_out(
 
 fn book(workload: &Workload, refund: &RefundSeen, step: ProviderStep) -> Result<(), HistoryClosed> {
     let recorder = workload.client.recorder();
-    let payment = refund.payment.clone();
-    let order = refund.order;
-    let amount_idr = refund.amount_idr;
     recorder.record(Record::Provider(ProviderEvent {
         at_ns: recorder.now_ns(),
-        payment,
-        order,
-        amount_idr,
+        payment: refund.payment.clone(),
+        order: refund.order,
+        amount_idr: refund.amount_idr,
         step,
     }))
 }

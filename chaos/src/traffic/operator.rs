@@ -4,14 +4,13 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use stampede_chaos_client::Transport;
 use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
 use stampede_chaos_proto::admin::RefundPolicy;
 use stampede_chaos_proto::v1::SeriesState;
 use stampede_chaos_scenario::{Policy, Series, Span};
 
 use crate::Workload;
-use crate::retry::RetryableCall;
+use crate::retry::UNARY;
 
 /// The operator's session id. Buyers' session ids start at 1.
 pub(crate) const SESSION: u32 = 0;
@@ -67,7 +66,7 @@ pub async fn stop_series(
         tokio::time::sleep(traffic_length / 5).await;
         for &(purpose, state, version) in calls {
             let set = Request::SetSeriesState { series, state, version };
-            workload.insist(purpose, set, Transport::Unary { deadline_on_wire: false }).await?;
+            workload.insist(purpose, set, UNARY).await?;
         }
     }
     Ok(())
@@ -112,7 +111,7 @@ pub async fn set_refund_policy(workload: &Workload) -> Result<(), HistoryClosed>
             daily_cap_idr,
             ..RefundPolicy::default()
         });
-        workload.insist(purpose, set, Transport::Unary { deadline_on_wire: false }).await?;
+        workload.insist(purpose, set, UNARY).await?;
     }
     Ok(())
 }
@@ -130,7 +129,7 @@ pub async fn rotate_serial_key(
         (Purpose::Conflict, new, old),
     ] {
         let rotate = Request::RotateSerialKey { from: from.into(), to: to.into() };
-        workload.insist(purpose, rotate, Transport::Unary { deadline_on_wire: false }).await?;
+        workload.insist(purpose, rotate, UNARY).await?;
     }
     Ok(())
 }
@@ -140,16 +139,5 @@ pub(crate) async fn send(
     purpose: Purpose,
     request: Request,
 ) -> Result<Option<Outcome>, HistoryClosed> {
-    let intended_ns = workload.client.recorder().now_ns();
-    let way = Transport::Unary { deadline_on_wire: false };
-    workload
-        .until_known(RetryableCall {
-            session: SESSION,
-            intended_ns,
-            purpose,
-            request,
-            first_node: 0,
-            way,
-        })
-        .await
+    workload.until_known(workload.call(SESSION, purpose, request)).await
 }

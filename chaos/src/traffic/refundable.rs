@@ -11,9 +11,10 @@ use stampede_chaos_client::Transport;
 use stampede_chaos_scenario::{Share, Shares};
 
 use crate::charge::Charge;
-use crate::incidents::{Incident, UNARY};
+use crate::incidents::Incident;
 use crate::method::METHODS;
 use crate::plan::Buyer;
+use crate::retry::UNARY;
 
 /// The gateway whose refunds only a clerk can pay.
 pub(crate) const BANK: &str = "bank";

@@ -17,6 +17,8 @@ use super::Workload;
 use super::restore::ClientRecords;
 use crate::{limits, operator};
 
+pub(crate) const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
+
 /// A backoff of this length or more is skipped if only a minority of nodes seems to be down.
 /// Waiting would use up much of the recovery time that V14 allows.
 const LONG_BACKOFF: Duration = Duration::from_millis(500);
@@ -35,6 +37,13 @@ pub(crate) struct RetryableCall {
 }
 
 impl Workload {
+    /// A unary call that is due now. Its session chooses the first node, which spreads the load.
+    pub(crate) fn call(&self, session: u32, purpose: Purpose, request: Request) -> RetryableCall {
+        let intended_ns = self.client.recorder().now_ns();
+        let first_node = session as usize;
+        RetryableCall { session, intended_ns, purpose, request, first_node, way: UNARY }
+    }
+
     /// Retries until the outcome is known. Returns `None` if the buyer gives up first.
     ///
     /// # Errors
@@ -43,13 +52,8 @@ impl Workload {
         &self,
         retryable: RetryableCall,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        self.retry_until(
-            retryable,
-            self.client.node_ids().collect(),
-            self.clients.attempts_max,
-            is_known,
-        )
-        .await
+        let nodes = self.client.node_ids().collect();
+        self.retry_until(retryable, nodes, self.clients.attempts_max, is_known).await
     }
 
     /// Like [`Self::until_known`], but bypasses the retry budget. Otherwise each step of a recovery
@@ -117,13 +121,8 @@ impl Workload {
         retryable: RetryableCall,
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let is_answered = |outcome: &Outcome| !matches!(outcome, Outcome::Unknown { .. });
-        self.retry_until(
-            retryable,
-            self.client.node_ids().collect(),
-            self.clients.attempts_max,
-            is_answered,
-        )
-        .await
+        let nodes = self.client.node_ids().collect();
+        self.retry_until(retryable, nodes, self.clients.attempts_max, is_answered).await
     }
 
     /// Like [`Self::until_known`], but it never gives up.
@@ -303,19 +302,14 @@ impl<'a> PendingRequest<'a> {
         self.in_flight = true;
         let answer = self.workload.client.send_after(self.unknowns, call, beside).await;
         self.in_flight = false;
-        if let (Some(records), Some(request), Ok(CallResult::Sent(_, outcome))) =
-            (&self.workload.records, &self.request, &answer)
-        {
-            records.note_response(
-                request,
-                outcome,
-                self.workload.client.receipts.for_outcome(outcome),
-            );
-        }
-        if let (Some(old), Some(request), Ok(CallResult::Sent(_, outcome))) =
-            (&self.workload.old_requests, &self.request, &answer)
-        {
-            old.note(purpose, request, way, outcome);
+        if let (Some(request), Ok(CallResult::Sent(_, outcome))) = (&self.request, &answer) {
+            if let Some(records) = &self.workload.records {
+                let receipt = self.workload.client.receipts.for_outcome(outcome);
+                records.note_response(request, outcome, receipt);
+            }
+            if let Some(old) = &self.workload.old_requests {
+                old.note(purpose, request, way, outcome);
+            }
         }
         if matches!(answer, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))) {
             self.workload.gauges.unknown.fetch_add(1, Ordering::Relaxed);
@@ -548,14 +542,7 @@ mod tests {
 
     fn cancel_call(intended_ns: u64) -> RetryableCall {
         let request = Request::CancelOrder { order: [1; 16] };
-        let way = Transport::Unary { deadline_on_wire: false };
-        RetryableCall {
-            session: 1,
-            intended_ns,
-            purpose: Purpose::Traffic,
-            request,
-            first_node: 0,
-            way,
-        }
+        let purpose = Purpose::Traffic;
+        RetryableCall { session: 1, intended_ns, purpose, request, first_node: 0, way: UNARY }
     }
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
-use stampede_chaos_client::Transport;
 use stampede_chaos_history::{Consistency, HistoryClosed, Outcome, Purpose, Request};
 use stampede_chaos_scenario::{Clients, Scenario, Share};
 
@@ -50,20 +49,7 @@ pub fn resolve_unknowns(
             left.into_iter().filter_map(|request| lookup_for(&request)).zip(FIRST_SESSION..);
         let asking = futures_util::stream::iter(questions)
             .map(|(request, session)| async move {
-                let first_node = usize::try_from(session).unwrap_or_default();
-                let way = Transport::Unary { deadline_on_wire: false };
-                let intended_ns = workload.client.recorder().now_ns();
-                workload
-                    .until_known(RetryableCall {
-                        session,
-                        intended_ns,
-                        purpose: Purpose::Ask,
-                        request,
-                        first_node,
-                        way,
-                    })
-                    .await
-                    .map(drop)
+                workload.until_known(workload.call(session, Purpose::Ask, request)).await.map(drop)
             })
             .buffer_unordered(limits::LOOKUPS_IN_FLIGHT_MAX)
             .fold(Ok(()), |all, one| async move { all.and(one) });
@@ -128,14 +114,7 @@ pub async fn place_fresh_orders(
             number,
             epoch_ms + elapsed_ms,
         ));
-        let place = RetryableCall {
-            session: number,
-            intended_ns: workload.client.recorder().now_ns(),
-            purpose: Purpose::FreshWrite,
-            request: buyer.place(),
-            first_node: 0,
-            way: Transport::Unary { deadline_on_wire: false },
-        };
+        let place = workload.call(number, Purpose::FreshWrite, buyer.place());
         // A healthy cluster refuses the order if the series is sold out.
         if matches!(
             place_in_turn(workload, &mut turns, place, scenario.bounds.known.get()).await?,

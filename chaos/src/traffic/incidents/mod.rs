@@ -31,8 +31,7 @@ use super::charge::Charge;
 use super::clerk::{pay_out, reference_of};
 use super::plan::Buyer;
 use super::retry::RetryableCall;
-
-pub(crate) const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
+pub(crate) use super::retry::UNARY;
 
 pub(crate) fn get_payment(payment: &PaymentName) -> Request {
     Request::GetPayment { payment: payment.clone(), consistency: Consistency::Linearizable }
@@ -51,11 +50,8 @@ impl Workload {
         request: Request,
         way: Transport,
     ) -> Result<Outcome, HistoryClosed> {
-        let session = self.provider.session();
-        let intended_ns = self.client.recorder().now_ns();
-        let first_node = usize::try_from(session).unwrap_or_default();
-        self.until_final(RetryableCall { session, intended_ns, purpose, request, first_node, way })
-            .await
+        let call = self.call(self.provider.session(), purpose, request);
+        self.until_final(RetryableCall { way, ..call }).await
     }
 
     /// Like [`Self::insist`], but sends a duplicate after the first response.

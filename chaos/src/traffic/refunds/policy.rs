@@ -1,7 +1,6 @@
 //! The operator, who turns automatic refunds on and lifts their daily cap.
 
 use anyhow::bail;
-use stampede_chaos_client::Transport;
 use stampede_chaos_client::limits::{FORM_DEADLINE, STATUS_INTERVAL};
 use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
 use stampede_chaos_proto::admin::RefundPolicy;
@@ -54,18 +53,7 @@ impl RefundProvider {
             ..Default::default()
         };
         let session = self.workload.provider.session();
-        let intended_ns = self.workload.client.recorder().now_ns();
-        let request = Request::SetRefundPolicy(policy);
-        let way = Transport::Unary { deadline_on_wire: false };
-        self.workload
-            .until_known(RetryableCall {
-                session,
-                intended_ns,
-                purpose: Purpose::Traffic,
-                request,
-                first_node: 0,
-                way,
-            })
-            .await
+        let call = self.workload.call(session, Purpose::Traffic, Request::SetRefundPolicy(policy));
+        self.workload.until_known(RetryableCall { first_node: 0, ..call }).await
     }
 }

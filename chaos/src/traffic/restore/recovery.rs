@@ -17,7 +17,7 @@ use futures_util::{StreamExt, TryStreamExt};
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede_chaos_client::{Gateway, SentCall, Transport};
+use stampede_chaos_client::{Gateway, SentCall};
 use stampede_chaos_history::wire::uploads::mark_direct;
 use stampede_chaos_history::{
     Consistency, OrderId, OrderState, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request,
@@ -27,7 +27,6 @@ use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::sleep;
 
 use super::{ClientRecords, Payout};
-use crate::retry::RetryableCall;
 use crate::{Workload, limits};
 
 /// For one lost order in this many, the portal has kept no receipt.
@@ -142,17 +141,7 @@ pub(super) async fn send(
     session: u32,
     request: Request,
 ) -> anyhow::Result<Outcome> {
-    let intended_ns = workload.client.recorder().now_ns();
-    let first_node = usize::try_from(session)?;
-    let way = Transport::Unary { deadline_on_wire: false };
-    let outcome = workload.until_known_urgently(RetryableCall {
-        session,
-        intended_ns,
-        purpose: Purpose::Traffic,
-        request,
-        first_node,
-        way,
-    });
+    let outcome = workload.until_known_urgently(workload.call(session, Purpose::Traffic, request));
     outcome.await?.context("the restored cluster did not answer a portal")
 }
 
