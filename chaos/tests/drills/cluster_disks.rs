@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use nix::fcntl::{FallocateFlags, fallocate};
 use stampede_chaos_cluster::{Cluster, Node};
-use stampede_chaos_history::HistoryWriter;
 use stampede_chaos_host::disk::Disk;
 use stampede_chaos_host::undo::{ConfirmedCommands, heal, scan};
 use stampede_chaos_scenario::Scenario;
@@ -20,10 +19,19 @@ use tokio::io::AsyncReadExt;
 use crate::support::requires::has_disks;
 use crate::support::{HealedAtTheEnd, machine, stub_node};
 
-/// A cluster of stub nodes, each with a disk.
-async fn cluster_with_disks(folder: &Path) -> (Cluster, HistoryWriter) {
+/// Runs `test` on a cluster of stub nodes, each with a disk, if the machine can make disks. `test`
+/// also gets the run's folder.
+async fn with_disks(test: impl AsyncFnOnce(&Cluster, &Path)) {
+    machine::reserve();
+    if !has_disks() {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let run = folder.path().join("run");
+    let _healed = HealedAtTheEnd(run.clone());
     let (scenario, _) = Scenario::load("power-cut").unwrap();
-    stub_node::cluster(&scenario, folder).await
+    let (cluster, _writer) = stub_node::cluster(&scenario, folder.path()).await;
+    test(&cluster, &run).await;
 }
 
 fn disk(node: &Node) -> &Disk {
@@ -36,14 +44,7 @@ fn can_write(disk: &Disk) -> bool {
 
 #[tokio::test]
 async fn heal_restores_dead_and_full_disks_and_restarts_nodes() {
-    machine::reserve();
-    if !has_disks() {
-        return;
-    }
-    let folder = tempfile::tempdir().unwrap();
-    let run = folder.path().join("run");
-    let _healed = HealedAtTheEnd(run.clone());
-    let (cluster, _writer) = cluster_with_disks(folder.path()).await;
+    with_disks(async |cluster, run| {
     let dead = cluster.node(1);
     let full = cluster.node(2);
     dead.start().await.unwrap();
@@ -65,7 +66,8 @@ async fn heal_restores_dead_and_full_disks_and_restarts_nodes() {
     }
     cluster.kill(Duration::from_secs(5)).await;
     cluster.release_disks();
-    assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
+    assert_eq!(scan(run).unwrap(), Vec::<String>::new());
+}).await;
 }
 
 /// Starts a process in its own mount namespace, like a container, with `directory` as its working
@@ -85,26 +87,21 @@ async fn container(directory: &Path) -> tokio::process::Child {
 /// restarts on it.
 #[tokio::test]
 async fn foreign_mount_namespace_blocks_revival_only_if_it_uses_the_disk() {
-    machine::reserve();
-    if !has_disks() {
-        return;
-    }
-    let folder = tempfile::tempdir().unwrap();
-    let run = folder.path().join("run");
-    let _healed = HealedAtTheEnd(run.clone());
-    let (cluster, _writer) = cluster_with_disks(folder.path()).await;
-    let copied = disk(cluster.node(1));
-    let used = disk(cluster.node(2));
-    let _bystander = container(Path::new("/")).await;
-    let mut user = container(used.at()).await;
-    copied.cut_power().unwrap();
-    copied.revive().unwrap();
-    assert!(can_write(copied));
-    used.cut_power().unwrap();
-    assert!(used.revive().unwrap_err().to_string().contains("is still dead"));
-    user.kill().await.unwrap();
-    cluster.release_disks();
-    assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
+    with_disks(async |cluster, run| {
+        let copied = disk(cluster.node(1));
+        let used = disk(cluster.node(2));
+        let _bystander = container(Path::new("/")).await;
+        let mut user = container(used.at()).await;
+        copied.cut_power().unwrap();
+        copied.revive().unwrap();
+        assert!(can_write(copied));
+        used.cut_power().unwrap();
+        assert!(used.revive().unwrap_err().to_string().contains("is still dead"));
+        user.kill().await.unwrap();
+        cluster.release_disks();
+        assert_eq!(scan(run).unwrap(), Vec::<String>::new());
+    })
+    .await;
 }
 
 /// Appends and syncs records until the disk fails, and publishes the number of the last synced one.
@@ -135,59 +132,50 @@ fn record(nth: u64) -> Vec<u8> {
 /// about one time in eight. A fault that allowed this would lose acknowledged writes.
 #[tokio::test]
 async fn synced_records_survive_a_disk_failure() {
-    machine::reserve();
-    if !has_disks() {
-        return;
-    }
-    let folder = tempfile::tempdir().unwrap();
-    let run = folder.path().join("run");
-    let _healed = HealedAtTheEnd(run.clone());
-    let (cluster, _writer) = cluster_with_disks(folder.path()).await;
-    let disk = disk(cluster.node(1));
-    for round in 0..40 {
-        let path = disk.at().join("log");
-        let durable = AtomicU64::new(0);
-        std::thread::scope(|scope| {
-            let _fails = scope.spawn(|| append_until_it_fails(&path, &durable));
-            while durable.load(Ordering::SeqCst) < 5 + round {
-                std::thread::yield_now();
+    with_disks(async |cluster, run| {
+        let disk = disk(cluster.node(1));
+        for round in 0..40 {
+            let path = disk.at().join("log");
+            let durable = AtomicU64::new(0);
+            std::thread::scope(|scope| {
+                let _fails = scope.spawn(|| append_until_it_fails(&path, &durable));
+                while durable.load(Ordering::SeqCst) < 5 + round {
+                    std::thread::yield_now();
+                }
+                disk.fail().unwrap();
+            });
+            disk.revive().unwrap();
+            let kept = fs::read(&path).unwrap();
+            for nth in 1..=durable.into_inner() {
+                let place = ((nth - 1) * RECORD_BYTES) as usize..(nth * RECORD_BYTES) as usize;
+                assert_eq!(
+                    kept.get(place),
+                    Some(record(nth).as_slice()),
+                    "record {nth} of round {round}"
+                );
             }
-            disk.fail().unwrap();
-        });
-        disk.revive().unwrap();
-        let kept = fs::read(&path).unwrap();
-        for nth in 1..=durable.into_inner() {
-            let place = ((nth - 1) * RECORD_BYTES) as usize..(nth * RECORD_BYTES) as usize;
-            assert_eq!(
-                kept.get(place),
-                Some(record(nth).as_slice()),
-                "record {nth} of round {round}"
-            );
+            fs::remove_file(&path).unwrap();
         }
-        fs::remove_file(&path).unwrap();
-    }
-    cluster.release_disks();
-    assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
+        cluster.release_disks();
+        assert_eq!(scan(run).unwrap(), Vec::<String>::new());
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn busy_disk_does_not_block_unmounting_the_others() {
-    machine::reserve();
-    if !has_disks() {
-        return;
-    }
-    let folder = tempfile::tempdir().unwrap();
-    let run = folder.path().join("run");
-    let _healed = HealedAtTheEnd(run.clone());
-    let (cluster, _writer) = cluster_with_disks(folder.path()).await;
-    let open_file = File::create(disk(cluster.node(1)).at().join("file")).unwrap();
-    cluster.release_disks();
-    let mounted: Vec<bool> = cluster.nodes().iter().map(|node| disk(node).is_mounted()).collect();
-    drop(open_file);
-    assert_eq!(mounted, [true, false, false]);
-    assert_eq!(
-        heal(&run, Duration::ZERO, &ConfirmedCommands::default()).unwrap().left,
-        Vec::<String>::new(),
-        "heal unmounts the disk once the file is closed"
-    );
+    with_disks(async |cluster, run| {
+        let open_file = File::create(disk(cluster.node(1)).at().join("file")).unwrap();
+        cluster.release_disks();
+        let mounted: Vec<bool> =
+            cluster.nodes().iter().map(|node| disk(node).is_mounted()).collect();
+        drop(open_file);
+        assert_eq!(mounted, [true, false, false]);
+        assert_eq!(
+            heal(run, Duration::ZERO, &ConfirmedCommands::default()).unwrap().left,
+            Vec::<String>::new(),
+            "heal unmounts the disk once the file is closed"
+        );
+    })
+    .await;
 }

@@ -8,6 +8,7 @@ use stampede_chaos_scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::coverage::assert_covers;
+use crate::support::verdict;
 
 /// Runs the disaster of a built-in scenario with these `changes`, and returns `restore.json`.
 fn rehearse(name: &str, changes: &str) -> Value {
@@ -37,8 +38,7 @@ fn rehearse(name: &str, changes: &str) -> Value {
     let (_folder, run) = run_scenario(&scenario.phases("3s", "18s", "2s"));
     assert_covers(name, &run);
     if built_in.contains_key("documents") {
-        let verdict: Value =
-            serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+        let verdict: Value = verdict::read(&run);
         let counts = &verdict["documents"]["counts"];
         assert!(counts["put_back"].as_u64() > Some(0), "{counts}");
     }

@@ -10,11 +10,7 @@ use stampede_chaos_scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::coverage::assert_covers;
-use crate::support::{TOOL, machine};
-
-fn verdict(run: &Path) -> Value {
-    serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap()
-}
+use crate::support::{TOOL, machine, verdict};
 
 fn recheck(run: &Path) -> (Option<i32>, String) {
     let output =
@@ -40,7 +36,7 @@ fn documents_are_stamped_once_through_kills_on_a_secure_cluster() {
         .fold(scenario, |it, at| it.required_fault("kill-leader", at, "300ms"));
     let (_folder, run) = run_scenario(&scenario);
     assert_covers("stamp-documents", &run);
-    let documents = verdict(&run)["documents"].clone();
+    let documents = verdict::read::<Value>(&run)["documents"].clone();
     let count = |name: &str| documents["counts"][name].as_u64().unwrap();
     assert!(
         count("seals") > count("stamps") && count("stamps") > 20 && count("retried") > 0,
@@ -55,7 +51,7 @@ fn documents_are_stamped_once_through_kills_on_a_secure_cluster() {
     let shown = Command::new(TOOL).arg("show").arg(&run).output().unwrap();
     let sealed = format!("{} stamps on {} files", count("stamps"), count("seals"));
     assert!(String::from_utf8_lossy(&shown.stdout).contains(&sealed), "{shown:?}");
-    assert_eq!(verdict(&run)["documents"], documents);
+    assert_eq!(verdict::read::<Value>(&run)["documents"], documents);
 
     std::fs::remove_file(run.join("uploads.bin")).unwrap();
     let (exit, summary) = recheck(&run);

@@ -4,6 +4,7 @@ use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::Record;
 
 use crate::scenarios_hold::{base, history, run_scenario};
+use crate::support::verdict;
 
 #[test]
 fn no_order_is_lost_or_issued_twice_when_the_leader_is_killed() {
@@ -18,8 +19,7 @@ fn no_order_is_lost_or_issued_twice_when_the_leader_is_killed() {
     // This fails unless every safety check is conclusive and holds.
     let (_evidence, run) = run_scenario(&scenario);
 
-    let json = std::fs::read(run.join("verdict.json")).unwrap();
-    let verdict: Verdict = serde_json::from_slice(&json).unwrap();
+    let verdict: Verdict = verdict::read(&run);
     assert!(verdict.leader_kills > 0 && verdict.orders_issued > 0);
 
     // So the final comparison of the logs had to skip purged entries.

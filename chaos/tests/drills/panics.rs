@@ -5,8 +5,8 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::scenarios_hold::base;
-use crate::support::TOOL;
 use crate::support::requires::has_drill_controls;
+use crate::support::{TOOL, verdict};
 
 #[test]
 fn first_sentence_quotes_a_panic() {
@@ -28,8 +28,7 @@ fn first_sentence_quotes_a_panic() {
         .unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
 
-    let verdict = std::fs::read(folder.path().join("run/verdict.json")).unwrap();
-    let verdict: Value = serde_json::from_slice(&verdict).unwrap();
+    let verdict: Value = verdict::read(&folder.path().join("run"));
     let sentence = verdict["explanation"]["sentence"].as_str().unwrap();
     for part in ["defect", "panicked at src/storage/", "planted at snapshot.build"] {
         assert!(sentence.contains(part), "{sentence}");

@@ -3,7 +3,7 @@
 //! Timing objectives do not decide these tests; see `support::verdict`.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, read_to_string};
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -93,19 +93,27 @@ impl Drill {
         Self { tool, stderr, run, _folder: folder }
     }
 
+    /// Waits for the drill to end. Returns its exit code, standard error and standard output.
+    fn end(&mut self) -> (Option<i32>, String, String) {
+        let said = read_to_string(&mut self.stderr).unwrap();
+        let printed = read_to_string(self.tool.stdout.take().unwrap()).unwrap();
+        (self.tool.wait().unwrap().code(), said, printed)
+    }
+
     /// Waits for the drill to end, asserts that safety held, and returns its standard output.
     fn has_held(&mut self) -> String {
-        let mut said = String::new();
-        let mut printed = String::new();
-        self.stderr.read_to_string(&mut said).unwrap();
-        self.tool.stdout.take().unwrap().read_to_string(&mut printed).unwrap();
-        self.tool.wait().unwrap();
+        let (_, said, printed) = self.end();
         assert_eq!(verdict::broken(&self.run), Vec::<String>::new(), "{said}\n{printed}");
         printed
     }
 
+    #[track_caller]
+    fn assert_nodes_are_gone(&self) {
+        assert!(self.node_pids().into_iter().all(is_gone), "every node is gone when the tool is");
+    }
+
     fn verdict(&self) -> serde_json::Value {
-        serde_json::from_slice(&std::fs::read(self.run.join("verdict.json")).unwrap()).unwrap()
+        verdict::read(&self.run)
     }
 
     /// Reads the progress until the run is in `phase`.
@@ -131,13 +139,9 @@ impl Drill {
         // The last record may be incomplete.
         let pids: Vec<i32> = records
             .map_while(Result::ok)
-            .filter_map(|record| match record {
-                Record::Process(event) => Some(event.step),
-                _ => None,
-            })
-            .filter_map(|step| match step {
-                ProcessStep::Started { pid } => Some(pid as i32),
-                _ => None,
+            .filter_map(|record| {
+                let Record::Process(event) = record else { return None };
+                if let ProcessStep::Started { pid } = event.step { Some(pid as i32) } else { None }
             })
             .collect();
         assert!(pids.len() >= 3, "three nodes were started: {pids:?}");
@@ -304,8 +308,7 @@ fn prometheus_sees_the_faults_that_dashboards_mark() {
 
 #[track_caller]
 fn assert_checked_after_stop(drill: &Drill, reason: &str) {
-    let verdict = std::fs::read(drill.run.join("verdict.json")).unwrap();
-    let verdict: serde_json::Value = serde_json::from_slice(&verdict).unwrap();
+    let verdict = drill.verdict();
     assert_eq!(verdict["safety"], "inconclusive");
     assert!(verdict["calls"]["total"].as_u64().unwrap() > 0);
     assert!(verdict["notes"][0].as_str().unwrap().contains(reason), "{}", verdict["notes"]);
@@ -335,13 +338,9 @@ fn nodes_exit_when_the_tool_is_killed() {
 #[test]
 fn tripped_guard_exits_4_and_leaves_no_process() {
     let mut drill = Drill::start(&short().with("guards.disk = '1KiB'"));
-    let mut said = String::new();
-    drill.stderr.read_to_string(&mut said).unwrap();
-    assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}");
-    assert!(
-        drill.node_pids().iter().all(|pid| is_gone(*pid)),
-        "every node is gone when the tool is"
-    );
+    let (code, said, _) = drill.end();
+    assert_eq!(code, Some(4), "{said}");
+    drill.assert_nodes_are_gone();
 }
 
 #[test]
@@ -352,26 +351,19 @@ fn money_at_risk_guard_exits_4() {
         .with("phases.faults = '60s'");
     let mut drill =
         Drill::start(&owing.with("guards.money_at_risk = { above_idr = 10000, lasts = '500ms' }"));
-    let mut said = String::new();
-    drill.stderr.read_to_string(&mut said).unwrap();
-    drill.tool.stdout.take().unwrap().read_to_string(&mut said).unwrap();
-    assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}");
-    assert!(said.contains("guards.money_at_risk: "), "{said}");
+    let (code, said, printed) = drill.end();
+    let output = said + &printed;
+    assert_eq!(code, Some(4), "{output}");
+    assert!(output.contains("guards.money_at_risk: "), "{output}");
     assert_checked_after_stop(&drill, "guards.money_at_risk");
-    assert!(
-        drill.node_pids().iter().all(|pid| is_gone(*pid)),
-        "every node is gone when the tool is"
-    );
+    drill.assert_nodes_are_gone();
 }
 
 #[test]
 fn quorum_margin_guard_blocks_the_fault_and_exits_4() {
     let mut drill = Drill::start(&starting_with("kill-all").with("guards.quorum_margin = 0"));
-    let mut said = String::new();
-    drill.stderr.read_to_string(&mut said).unwrap();
-    let mut printed = String::new();
-    drill.tool.stdout.take().unwrap().read_to_string(&mut printed).unwrap();
-    assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}\n{printed}");
+    let (code, said, printed) = drill.end();
+    assert_eq!(code, Some(4), "{said}\n{printed}");
     assert!(
         printed.contains("guards.quorum_margin: kill-all would leave 0 of 3 nodes"),
         "{printed}"
@@ -405,9 +397,8 @@ fn failed_injection_exits_3_after_a_check() {
     until_mounted([2, 3], false);
     // The run is aborted, and its clean-up is retried.
     drop(looked_at);
-    let mut said = String::new();
-    drill.stderr.read_to_string(&mut said).unwrap();
-    assert_eq!(drill.tool.wait().unwrap().code(), Some(3), "{said}");
+    let (code, said, _) = drill.end();
+    assert_eq!(code, Some(3), "{said}");
     assert!(said.contains("busy"), "{said}");
     assert_checked_after_stop(&drill, "busy");
     assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new());

@@ -11,7 +11,7 @@ use stampede_chaos_scenario::Scenario;
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::coverage::assert_covers;
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, machine};
+use crate::support::{TOOL, machine, verdict};
 
 /// A built-in scenario without its faults and bounds, and with time for unoptimised nodes.
 fn shortened(name: &str) -> ScenarioBuilder {
@@ -31,8 +31,7 @@ fn shortened(name: &str) -> ScenarioBuilder {
 
 /// The `refunds` of `verdict.json`, after asserting that all were paid.
 fn all_paid(run: &Path) -> Value {
-    let verdict: Value =
-        serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let verdict: Value = verdict::read(run);
     let refunds = &verdict["refunds"];
     assert!(refunds["due"].as_u64() >= Some(60) && refunds["paid"] == refunds["due"], "{refunds}");
     assert!(refunds["last_paid_ms"].as_u64() > Some(0), "{refunds}");

@@ -8,7 +8,7 @@ use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::{HistoryReader, Invoke, Outcome, Purpose, Record, Request};
 
 use crate::scenarios_hold::{base, run_scenario};
-use crate::support::TOOL;
+use crate::support::{TOOL, verdict};
 
 /// Every kind of call is frequent, so that a few hundred buyers make each through REST.
 const REST_SHARES: &str = r#"
@@ -64,8 +64,7 @@ fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
         "retries cross both ways: {retries:?}"
     );
 
-    let verdict: Verdict =
-        serde_json::from_slice(&fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let verdict: Verdict = verdict::read(&run);
     let rest = verdict.rest_calls.unwrap();
     assert_eq!((rest.total, verdict.leader_kills), (rest_calls.len() as u64, 1));
     assert!(rest.not_done + rest.unknown > 0, "the kill hit calls through REST: {rest}");

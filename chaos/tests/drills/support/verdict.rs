@@ -3,9 +3,15 @@
 
 use std::path::Path;
 
+use serde::de::DeserializeOwned;
 use stampede_chaos_checks::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
 use stampede_chaos_history::{RunFacts, RunFolder};
 use stampede_chaos_host::undo::scan;
+
+/// A run's `verdict.json`, as a [`Verdict`] or as plain JSON.
+pub fn read<T: DeserializeOwned>(run: &Path) -> T {
+    serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap()
+}
 
 /// The reasons why safety did not hold, and the run's leftovers; empty if all is well.
 pub fn broken(run: &Path) -> Vec<String> {
@@ -18,8 +24,7 @@ pub fn broken(run: &Path) -> Vec<String> {
             exit.map_or("it did not end", Exit::meaning)
         )];
     }
-    let verdict: Verdict =
-        serde_json::from_slice(&std::fs::read(folder.verdict()).unwrap()).unwrap();
+    let verdict: Verdict = read(run);
     assert_eq!(verdict.schema, VERDICT_SCHEMA);
     let mut broken = scan(run).unwrap();
     let name = format!("{} seed {}", verdict.scenario, verdict.seed);
