@@ -364,29 +364,11 @@ pub(crate) fn refund_amount(amount_idr: i64, percent: u32) -> i64 {
 mod tests {
     use stampede_chaos_history::{LedgerTotals, Request};
 
-    use super::super::ledger::tests::{SERIES, cancel, expire, outcomes, pay, place, replayed};
+    use super::super::ledger::tests::{
+        SERIES, cancel, expect, expire, pay, place, settle, stamp, void,
+    };
     use super::super::log::LoggedCommand;
     use super::*;
-
-    fn void(order: u8) -> LoggedCommand {
-        LoggedCommand::Client(Request::VoidOrder { order: [order; 16] })
-    }
-
-    fn stamp(order: u8, document: u8) -> LoggedCommand {
-        LoggedCommand::Client(Request::StampDocument {
-            order: [order; 16],
-            document: [document; 32],
-        })
-    }
-
-    fn settle(name: &str, amount_idr: i64, reference: &str) -> LoggedCommand {
-        let payment = PaymentName { gateway: "g".into(), payment_id: name.into() };
-        LoggedCommand::Client(Request::SettleRefund {
-            payment,
-            amount_idr,
-            reference: reference.into(),
-        })
-    }
 
     fn policy(version: u32, void_refund_percent: u32, void_window_ms: i64) -> LoggedCommand {
         LoggedCommand::Client(Request::SetPolicy { version, void_refund_percent, void_window_ms })
@@ -394,35 +376,20 @@ mod tests {
 
     #[test]
     fn void_refunds_three_quarters_and_never_reuses_serials() {
-        let (ledger, replies) = replayed(&[
-            (0, void(1)),
-            (0, place(1, 2)),
-            (0, void(1)),
-            (0, pay("a", 1, 20_000)),
-            (0, void(1)),
-            (0, void(1)),
-            (0, pay("b", 1, 20_000)),
-            (0, cancel(1)),
-            (0, stamp(1, 7)),
-            (0, place(2, 3)),
-            (0, pay("c", 2, 30_000)),
-            (0, place(3, 1)),
+        let ledger = expect(&[
+            (0, void(1), "ORDER_UNKNOWN"),
+            (0, place(1, 2), "Placed"),
+            (0, void(1), "ORDER_NOT_ISSUED"),
+            (0, pay("a", 1, 20_000), "Applied"),
+            (0, void(1), "Voided { refund_idr: 15000 }"),
+            (0, void(1), "Voided { refund_idr: 15000 } again"),
+            (0, pay("b", 1, 20_000), "OrderVoided"),
+            (0, cancel(1), "ORDER_VOIDED"),
+            (0, stamp(1, 7), "ORDER_VOIDED"),
+            (0, place(2, 3), "Placed"),
+            (0, pay("c", 2, 30_000), "Applied"),
+            (0, place(3, 1), "STOCK_EXHAUSTED"),
         ]);
-        let expected = [
-            "ORDER_UNKNOWN",
-            "Placed",
-            "ORDER_NOT_ISSUED",
-            "Applied",
-            "Voided { refund_idr: 15000 }",
-            "Voided { refund_idr: 15000 } again",
-            "OrderVoided",
-            "ORDER_VOIDED",
-            "ORDER_VOIDED",
-            "Placed",
-            "Applied",
-            "STOCK_EXHAUSTED",
-        ];
-        assert_eq!(outcomes(&replies), expected);
         assert_eq!(
             ledger.orders[&[2; 16]].issued.as_ref().map(|issued| issued.first_number),
             Some(102)
@@ -437,90 +404,52 @@ mod tests {
 
     #[test]
     fn same_document_gets_the_same_stamp_and_used_order_cannot_be_voided() {
-        let (ledger, replies) = replayed(&[
-            (0, stamp(1, 7)),
-            (0, place(1, 2)),
-            (0, stamp(1, 7)),
-            (0, pay("a", 1, 20_000)),
-            (0, stamp(1, 7)),
-            (0, stamp(1, 8)),
-            (0, stamp(1, 7)),
-            (0, stamp(1, 9)),
-            (0, void(1)),
-        ]);
         let stamped = |number: u64| format!("{:?}", Answer::Stamped { series: SERIES, number });
-        let expected = [
-            "ORDER_UNKNOWN".to_owned(),
-            "Placed".into(),
-            "ORDER_NOT_ISSUED".into(),
-            "Applied".into(),
-            stamped(100),
-            stamped(101),
-            stamped(100) + " again",
-            "ORDER_EXHAUSTED".into(),
-            "ORDER_STAMPED".into(),
-        ];
-        assert_eq!(outcomes(&replies), expected);
+        let ledger = expect(&[
+            (0, stamp(1, 7), "ORDER_UNKNOWN"),
+            (0, place(1, 2), "Placed"),
+            (0, stamp(1, 7), "ORDER_NOT_ISSUED"),
+            (0, pay("a", 1, 20_000), "Applied"),
+            (0, stamp(1, 7), &stamped(100)),
+            (0, stamp(1, 8), &stamped(101)),
+            (0, stamp(1, 7), &(stamped(100) + " again")),
+            (0, stamp(1, 9), "ORDER_EXHAUSTED"),
+            (0, void(1), "ORDER_STAMPED"),
+        ]);
         assert_eq!(ledger.totals.stampings, 2);
     }
 
     #[test]
     fn void_window_includes_its_last_millisecond() {
-        let (ledger, replies) = replayed(&[
-            (0, place(1, 1)),
-            (0, place(2, 1)),
-            (5, pay("a", 1, 10_000)),
-            (5, pay("b", 2, 10_000)),
-            (6, policy(2, 33, 1_000)),
-            (6, policy(1, 33, 1_000)),
-            (7, policy(1, 33, 1_000)),
-            (7, policy(1, 34, 1_000)),
-            (1_005, void(1)),
-            (1_006, void(2)),
+        let ledger = expect(&[
+            (0, place(1, 1), "Placed"),
+            (0, place(2, 1), "Placed"),
+            (5, pay("a", 1, 10_000), "Applied"),
+            (5, pay("b", 2, 10_000), "Applied"),
+            (6, policy(2, 33, 1_000), "POLICY_VERSION_SKIPPED"),
+            (6, policy(1, 33, 1_000), "PolicySet"),
+            (7, policy(1, 33, 1_000), "PolicySet again"),
+            (7, policy(1, 34, 1_000), "POLICY_VERSION_REUSED"),
+            (1_005, void(1), "Voided { refund_idr: 3300 }"),
+            (1_006, void(2), "VOID_WINDOW_CLOSED"),
         ]);
-        let expected = [
-            "Placed",
-            "Placed",
-            "Applied",
-            "Applied",
-            "POLICY_VERSION_SKIPPED",
-            "PolicySet",
-            "PolicySet again",
-            "POLICY_VERSION_REUSED",
-            "Voided { refund_idr: 3300 }",
-            "VOID_WINDOW_CLOSED",
-        ];
-        assert_eq!(outcomes(&replies), expected);
         assert_eq!(ledger.totals.policy_version, 1);
     }
 
     #[test]
     fn refund_is_settled_once_and_in_full() {
-        let (ledger, replies) = replayed(&[
-            (0, place(1, 1)),
-            (0, pay("a", 1, 10_001)),
-            (0, pay("b", 1, 10_000)),
-            (1, settle("a", 10_000, "t-1")),
-            (1, settle("a", 10_001, "t-1")),
-            (1, settle("a", 10_001, "t-1")),
-            (1, settle("a", 10_001, "t-2")),
-            (1, settle("b", 10_000, "t-3")),
-            (1, settle("c", 10_000, "t-3")),
-            (2_000, expire(1)),
+        let ledger = expect(&[
+            (0, place(1, 1), "Placed"),
+            (0, pay("a", 1, 10_001), "WrongAmount"),
+            (0, pay("b", 1, 10_000), "Applied"),
+            (1, settle("a", 10_000, "t-1"), "REFUND_AMOUNT_WRONG"),
+            (1, settle("a", 10_001, "t-1"), "RefundSettled"),
+            (1, settle("a", 10_001, "t-1"), "RefundSettled again"),
+            (1, settle("a", 10_001, "t-2"), "REFUND_REUSED"),
+            (1, settle("b", 10_000, "t-3"), "REFUND_UNKNOWN"),
+            (1, settle("c", 10_000, "t-3"), "REFUND_UNKNOWN"),
+            (2_000, expire(1), "Expired"),
         ]);
-        let expected = [
-            "Placed",
-            "WrongAmount",
-            "Applied",
-            "REFUND_AMOUNT_WRONG",
-            "RefundSettled",
-            "RefundSettled again",
-            "REFUND_REUSED",
-            "REFUND_UNKNOWN",
-            "REFUND_UNKNOWN",
-            "Expired",
-        ];
-        assert_eq!(outcomes(&replies), expected);
         assert!(ledger.refunds_due.is_empty());
         let LedgerTotals { refunds_due, refunds_settled, refund_due_idr, refunded_idr, .. } =
             ledger.totals;

@@ -7,7 +7,7 @@ use stampede_chaos_proto::admin::{
 use stampede_chaos_proto::v1;
 
 use super::*;
-use crate::ledger::tests::{SERIES, outcomes, pay, place, replayed};
+use crate::ledger::tests::{SERIES, outcomes, pay, place, replayed, settle, stamp, void};
 use crate::{DocumentCommand, LoggedCommand, describe};
 
 fn recovery(command: Command) -> LoggedCommand {
@@ -18,25 +18,16 @@ fn begin() -> LoggedCommand {
     recovery(Command::Begin(RecoveryTerms::default()))
 }
 
+fn begin_with_hold() -> LoggedCommand {
+    recovery(Command::Begin(RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() }))
+}
+
 fn finish() -> LoggedCommand {
     recovery(Command::Finish(FinishRecoveryRequest::default()))
 }
 
 fn skip_to(floor: u64) -> LoggedCommand {
     LoggedCommand::SkipSerials { series: SERIES, floor }
-}
-
-fn stamp(order: u8, document: u8) -> LoggedCommand {
-    LoggedCommand::Client(Request::StampDocument { order: [order; 16], document: [document; 32] })
-}
-
-fn void(order: u8) -> LoggedCommand {
-    LoggedCommand::Client(Request::VoidOrder { order: [order; 16] })
-}
-
-fn settle(payment_id: &str, amount_idr: i64) -> LoggedCommand {
-    let payment = PaymentName { gateway: "g".into(), payment_id: payment_id.into() };
-    LoggedCommand::Client(Request::SettleRefund { payment, amount_idr, reference: "back".into() })
 }
 
 /// One stamp, paid with "p".
@@ -188,7 +179,7 @@ fn open_recovery_holds_money_until_the_lost_payouts_are_recorded() {
         (place(2, 2), "placed"),
         (pay("other", 2, 20_000), "applied"),
         (begin(), "done"),
-        (settle("stray", 10_000), "RECOVERY_OPEN"),
+        (settle("stray", 10_000, "back"), "RECOVERY_OPEN"),
         (void(1), "RECOVERY_OPEN"),
         (payout("missing", 1), "PAYMENT_UNKNOWN"),
         (payout("stray", 10_000), "[refund settled]"),
@@ -199,7 +190,7 @@ fn open_recovery_holds_money_until_the_lost_payouts_are_recorded() {
         (finish(), "done"),
         (finish(), "again"),
         (void(2), "refund of 5000"),
-        (settle("other", 5_000), "settled"),
+        (settle("other", 5_000, "back"), "settled"),
     ]);
 }
 
@@ -207,13 +198,7 @@ fn open_recovery_holds_money_until_the_lost_payouts_are_recorded() {
 fn hold_refuses_traffic_but_not_receipts() {
     check(&[
         (skip_to(101), "skipped"),
-        (
-            recovery(Command::Begin(RecoveryTerms {
-                holds_traffic: true,
-                ..RecoveryTerms::default()
-            })),
-            "done",
-        ),
+        (begin_with_hold(), "done"),
         (place(2, 1), "TRAFFIC_HELD"),
         (sale(1, 100), "applied"),
         (recovery(Command::Resume(ResumeTrafficRequest {})), "done"),
@@ -232,17 +217,16 @@ fn hold_refuses_traffic_but_not_receipts() {
 
 #[test]
 fn payout_during_the_hold_voids_the_stamps_before_traffic_resumes() {
-    let terms = RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() };
     check(&[
         (place(1, 1), "placed"),
         (pay("p", 1, 10_000), "applied"),
-        (recovery(Command::Begin(terms)), "done"),
+        (begin_with_hold(), "done"),
         (payout("p", 7_500), "[voided, refund of 7500 IDR due; refund settled]"),
         (finish(), "TRAFFIC_HELD"),
         (recovery(Command::Resume(ResumeTrafficRequest {})), "done"),
         (stamp(1, 1), "ORDER_VOIDED"),
         (void(1), "again"),
-        (settle("p", 7_500), "again"),
+        (settle("p", 7_500, "back"), "again"),
     ]);
 }
 
@@ -283,10 +267,10 @@ fn receipt_of_a_file_puts_back_its_reference_and_its_seal() {
         document: [7; 32],
         reference: "a".into(),
     }));
-    let held = RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() };
+
     let ledger = check(&[
         (skip_to(102), "skipped"),
-        (recovery(Command::Begin(held)), "done"),
+        (begin_with_hold(), "done"),
         (sale(1, 100), "done"),
         (seal.clone(), "RECEIPT_CONFLICT"),
         (lost, "done"),
