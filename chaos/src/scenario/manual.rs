@@ -98,8 +98,9 @@ fn assert_keys(source: &str, name: &str, given: &Value, parsed: &Value) {
 
         let (declaration, field_type) = field.split_once(": ").unwrap();
         let key = declaration.rsplit(' ').next().unwrap();
+        let is_text = field_type.contains("FaultKind") || field_type.contains("Lasts");
         let inner_type = field_type.trim_end_matches('>').rsplit('<').next().unwrap();
-        if source.contains(&format!("pub struct {inner_type} {{")) {
+        if !is_text && source.contains(&format!("pub struct {inner_type} {{")) {
             assert_keys(source, inner_type, &given[key], &parsed[key]);
             continue;
         }
