@@ -50,8 +50,10 @@ PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
-# Which verdicts make a drill fail: `safety`, or `any` for the objectives too.
-FAIL_ON ?= safety
+# Which verdicts make a drill fail: `safety`, `any-unless-busy` or `any`. `make drill` must pass on
+# any machine, so it alone defaults to `safety`.
+FAIL_ON ?=
+GATE = --fail-on $(or $(FAIL_ON),$(if $(filter drill,$@),safety,any-unless-busy))
 TEST ?=
 GROUP ?=
 CRATE ?=
@@ -84,13 +86,13 @@ help: ## Show this list
 
 # make exits with 2 whenever a recipe fails; the last line of a drill gives the drill's own code.
 drill: build ## Load three local nodes, kill their leaders and check the result (SCENARIO=file DRILL_ARGS="--seed 7" FAIL_ON=any)
-	$(BIN)/stampede-chaos run $(SCENARIO) --fail-on $(FAIL_ON) $(DRILL_ARGS)
+	$(BIN)/stampede-chaos run $(SCENARIO) $(GATE) $(DRILL_ARGS)
 
 soak: build ## Run a 30-minute soak test: normal load, with a fault every 30 seconds (DRILL_ARGS="--seed 7")
-	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml --fail-on $(FAIL_ON) $(DRILL_ARGS)
+	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml $(GATE) $(DRILL_ARGS)
 
 drills: build drill-tools ## Run every scenario except soak and casn2024-full with three seeds; under three hours on two cores (DRILL_ARGS="smoke --seeds 1")
-	$(BIN)/stampede-chaos suite --fail-on $(FAIL_ON) $(if $(FIRST_SEED),--first-seed $(FIRST_SEED)) $(DRILL_ARGS)
+	$(BIN)/stampede-chaos suite $(GATE) $(if $(FIRST_SEED),--first-seed $(FIRST_SEED)) $(DRILL_ARGS)
 
 explore: build drill-tools ## Run random combinations of features and faults with new seeds, and shrink the failures (FOR=2h DRILL_ARGS=--no-shrink)
 	$(BIN)/stampede-chaos explore --for $(FOR) $(DRILL_ARGS)
@@ -99,12 +101,12 @@ explore: build drill-tools ## Run random combinations of features and faults wit
 regression-drills: build drill-tools ## Repeat each explored scenario that once found a defect, with its seed
 	for file in $$(grep -l '^# With seed ' chaos/scenarios/explore/*.toml); do \
 	  seed=$$(sed -n 's/^# With seed \([0-9]*\).*/\1/p' "$$file"); \
-	  $(BIN)/stampede-chaos run "$$file" --seed "$$seed" --fail-on $(FAIL_ON); \
+	  $(BIN)/stampede-chaos run "$$file" --seed "$$seed" $(GATE); \
 	done
 
 upgrade-drill: build ## Upgrade three nodes under load from the previous release, which it builds from the git history (ROCKSDB=static)
 	previous=$$(.ci/build-release); \
-	$(BIN)/stampede-chaos run rolling-upgrade --previous-binary "$$previous" --fail-on $(FAIL_ON) $(DRILL_ARGS)
+	$(BIN)/stampede-chaos run rolling-upgrade --previous-binary "$$previous" $(GATE) $(DRILL_ARGS)
 
 installer-test: build ## Test the installer under load, against systemd and sshd in containers; needs root (INSTALLER_ARGS="--scenario recovery --keep")
 	@.ci/tools need installer

@@ -60,7 +60,7 @@ jobs:
         run: |
           mkdir target/unpacked
           tar --extract --strip-components 1 --file target/dist/stampede-*.tar.gz --directory target/unpacked
-          target/unpacked/bin/stampede-chaos run smoke --fail-on safety
+          target/unpacked/bin/stampede-chaos run smoke --fail-on any-unless-busy
           docker run --rm "stampede:$ARCHITECTURE" version
       - run: docker save "stampede:$ARCHITECTURE" | gzip >"target/dist/image-stampede-${GITHUB_REF_NAME#v}-$ARCHITECTURE.tar.gz"
       - name: Write the image's checksum

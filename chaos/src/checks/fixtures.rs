@@ -1,11 +1,14 @@
 //! Fixtures for the tests of the checks: calls, and orders and payments as responses and scans show
 //! them.
 
+use std::ops::Range;
+
 use smallvec::smallvec;
 use stampede_chaos_history::{
-    Invoke, OpId, OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome,
-    PaymentSeen, Place, Purpose, Read, ReadAnswer, Receipt, RefundReason, RefundSeen, Request,
-    SerialsSeen, SeriesCode, SettlementSeen, WriteAnswer, Written,
+    FaultEvent, FaultStage, Invoke, NodeRole, OpId, OrderId, OrderSeen, OrderState, Outcome,
+    PaymentName, PaymentOutcome, PaymentSeen, Place, ProcessEvent, ProcessStep, Purpose, Read,
+    ReadAnswer, Receipt, RefundReason, RefundSeen, Request, SerialsSeen, SeriesCode,
+    SettlementSeen, WriteAnswer, Written,
 };
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_model::{Answer, Ledger, LoggedCommand};
@@ -13,7 +16,7 @@ use stampede_chaos_proto::admin::ScanHeader;
 
 use super::case::{CommitProgress, log_is_short};
 use super::{Case, Evidence, Finding};
-use crate::evidence::{Answered, Op, Scan, ScanRecords, Shard};
+use crate::evidence::{Answered, CallSummary, Op, Scan, ScanRecords, Shard};
 
 pub(crate) const KEY: [u8; 32] = [0; 32];
 pub(crate) const SERIES: SeriesCode = *b"A24";
@@ -312,4 +315,39 @@ pub(crate) fn refused(reason: &str) -> Outcome {
 
 pub(crate) fn unknown() -> Outcome {
     Outcome::Unknown { why: "deadline".into() }
+}
+
+/// Three nodes that are ready from the start.
+pub(crate) fn three_nodes() -> Evidence {
+    let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
+    let mut evidence = Evidence { processes: [1, 2, 3].map(ready).to_vec(), ..Evidence::default() };
+    evidence.facts.nodes = vec![1, 2, 3];
+    evidence
+}
+
+/// One stage of a fault that found its node leading in term 1.
+pub(crate) fn stage(
+    fault: u32,
+    kind: &str,
+    node: u16,
+    stage: FaultStage,
+    at_ns: u64,
+) -> FaultEvent {
+    FaultEvent { at_ns, fault, stage, kind: kind.into(), node, role: NodeRole::Leader, term: 1 }
+}
+
+/// A fault that takes effect at once, and is healed.
+pub(crate) fn fault(number: u32, kind: &str, node: u16, time: Range<u64>) -> [FaultEvent; 3] {
+    [
+        stage(number, kind, node, FaultStage::Injected, time.start),
+        stage(number, kind, node, FaultStage::Effective, time.start),
+        stage(number, kind, node, FaultStage::Healed, time.end),
+    ]
+}
+
+/// New orders at a steady rate, which succeed at once.
+pub(crate) fn orders(time: Range<u64>, per_s: usize) -> Vec<CallSummary> {
+    let placed = written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
+    let order = |at_ns| CallSummary::of(&call(1, [at_ns; 2], place(1), placed.clone()));
+    time.step_by(1_000_000_000 / per_s).map(order).collect()
 }

@@ -130,7 +130,8 @@ invariants! {
      latency is back to normal within `p99_back`. No later stall exceeds `first_success`. While \
      every disk is low on space, the cluster rejects new orders and still accepts payments. After \
      the heal, every node accepts a fresh write. The cluster does not stay without a leader while \
-     no fault is active.";
+     no fault is active. It has no outage while a majority is healthy, and an unfit leader hands \
+     over.";
 
     SteadyState, "V15", "after the last fault, service returns to its earlier level",
     "Once the time `whole_again` has passed since the last fault, the share of orders that are \

@@ -27,6 +27,29 @@ pub const MACHINE_SYNC_BYTES: usize = 4096;
 /// scenarios allow the write 500 ms. The value equals `SEND_LAG_MAX`.
 pub(crate) const MACHINE_SYNC_MAX: Duration = Duration::from_millis(200);
 
+/// A second counts towards an outage if the tool and the machine's disk were on time for this share
+/// of it. One sync of over `MACHINE_SYNC_MAX` takes more than the rest.
+pub(crate) const ON_TIME_SHARE_MIN: f64 = 0.8;
+
+/// Service is down in a second in which a smaller share of the requests is served. Buyers who never
+/// retry still get over half with any minority down, and overload scenarios expect 80 %.
+pub(crate) const SERVED_PERCENT_MIN: u64 = 25;
+/// The same for purchases behind a load balancer. One bad node of five leaves only 80 %.
+pub(crate) const PURCHASES_PERCENT_MIN: u64 = 90;
+/// The shortest outage on a quiet machine. `grey-failures` expects a recovery in half this time.
+pub(crate) const OUTAGE_S_MIN: usize = 10;
+/// The seconds that each further fault adds to that time: the longest election timeout of any
+/// built-in scenario.
+pub(crate) const FAILOVER_S: usize = 2;
+/// The period over which the cluster's best rate is taken. A shorter one could show just a queue
+/// that drains between two flushes.
+pub(crate) const CAPACITY_PERIOD_S: usize = 5;
+/// Arrivals above this share of that rate are an overload. A steady load can equal the best rate.
+pub(crate) const OVERLOAD_PERCENT_MIN: u64 = 110;
+/// Time for an unfit leader to transfer leadership. It notices within three seconds, and may first
+/// wait for five after an earlier transfer.
+pub(crate) const UNFIT_LEADS_MAX: Duration = Duration::from_secs(8);
+
 /// If Prometheus does not respond for longer than this, the tool may have missed an alert. The
 /// value is the usual interval at which rules are evaluated.
 pub const PROMETHEUS_SILENCE_MAX: Duration = Duration::from_secs(15);

@@ -135,8 +135,8 @@ impl RunResult {
         if let Some(verdict) = &self.verdict {
             self.exit = with_residue(verdict.exit_on(fail_on), left_behind);
             if verdict.exit_on(fail_on) != verdict.exit() {
-                self.reasons
-                    .push("objectives do not affect the exit code (--fail-on safety)".to_owned());
+                let flag = fail_on.flag().trim_start();
+                self.reasons.push(format!("objectives do not affect the exit code ({flag})"));
             }
         }
         self

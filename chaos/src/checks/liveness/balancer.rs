@@ -1,6 +1,7 @@
 //! Objectives of the load balancer: purchases succeed during each fault, without a long wait or a
 //! lost notification (V14), and neither readiness nor leadership changes under overload (V22).
-//! A run with a load balancer is also searched for `outages`, which violate safety.
+//! The search for `outages` and for unfit leaders starts here too, because it uses the load
+//! balancer's log if the run has one.
 
 use std::io;
 use std::ops::Range;
@@ -11,6 +12,7 @@ use stampede_chaos_history::{Phase, RunFolder};
 use stampede_chaos_scenario::{Balancer, Purchases, Share, Span};
 use stampede_chaos_util::stats::MS;
 
+use super::hand_overs::unfit_leaders_hand_over;
 use super::harness_lag::{lag_excuse, read_slowdown, share_on_time};
 use super::outages::Sales;
 use super::timeline::{Window, arrivals_start, due_ns, windows};
@@ -27,9 +29,8 @@ pub(crate) fn check_balancer(
     evidence: &Evidence,
     findings: &mut [Finding],
 ) -> io::Result<()> {
-    let Some(balancer) = Option::<Balancer>::deserialize(&evidence.facts.plan["balancer"])? else {
-        return Ok(());
-    };
+    let balancer =
+        Option::<Balancer>::deserialize(&evidence.facts.plan["balancer"])?.unwrap_or_default();
     let log = evidence.unless_torn(BalancerLog::read(folder))?.unwrap_or_default();
 
     let wait_max = balancer.purchases.and_then(|bounds| bounds.wait_max);
@@ -37,6 +38,7 @@ pub(crate) fn check_balancer(
     let sales = Sales { evidence, balancer, purchases: &log.purchases, slowdown };
     let results = [
         Some(sales.find_outages()),
+        Some(unfit_leaders_hand_over(evidence, &log.probes, slowdown)),
         purchase_bounds(balancer).map(|bounds| purchases_succeed(evidence, bounds, &log.purchases)),
         balancer.program.map(|_| notifications_are_acknowledged(evidence, &log.purchases)),
         wait_max.map(|bound| waits_are_short(evidence, bound, &log.purchases)),

@@ -14,6 +14,7 @@ pub mod recovery;
 pub(crate) mod resource_growth;
 pub mod run_stats;
 pub mod service;
+mod shares;
 pub(super) mod shedding;
 pub(crate) mod steady_state;
 pub mod surge;

@@ -1,4 +1,4 @@
-//! Part of V14: outages, in which sales stay down although a majority is healthy (G9).
+//! Part of V14: outages, in which only a few are served although a majority is healthy (G9).
 //!
 //! An outage violates safety, so a slow machine must not cause one. The time limit therefore grows
 //! with the machine's slowdown, and seconds in which the tool or the machine's disk was late do not
@@ -10,96 +10,150 @@ use stampede_chaos_history::FaultStage;
 use stampede_chaos_history::balancer::{Attempt, FIRST_BUYER};
 use stampede_chaos_scenario::{Balancer, FaultKind};
 use stampede_chaos_util::slowdown::is_busy;
-use stampede_chaos_util::stats::MS;
+use stampede_chaos_util::stats::grouped;
 
-use super::harness_lag::lag_excuse;
-use super::surge::calm_from;
-use super::timeline::{arrivals_end, arrivals_start, windows, without_majority};
-use crate::evidence::{CallSummary, OutcomeKind, RequestKind};
-use crate::{Evidence, Finding, Invariant};
+use super::harness_lag::{busy_excuse, lag_excuse, share_on_time};
+use super::shares::{Group, Second, Shares, span};
+use super::surge::overloaded_ns;
+use super::timeline::{Window, windows, without_majority};
+use crate::evidence::{OutcomeKind, RequestKind};
+use crate::{Evidence, Finding, Invariant, limits};
 
 /// These words are in the text of every outage, even one that the machine may have caused.
-pub const SALES_DOWN: &str = "sales stayed down";
+pub const SALES_DOWN: &str = "service stayed down";
 
-const SECOND: u64 = 1_000 * MS;
-/// The shortest outage on a quiet machine. `grey-failures` expects a recovery in half this time.
-const OUTAGE_S_MIN: usize = 10;
-/// Sales are down if more purchases fail. One bad node of five fails twice as many.
-const FAILED_PURCHASES_PERCENT_MAX: usize = 10;
-
-/// The sales of a run with a load balancer.
+/// The sales of a run.
 pub(super) struct Sales<'a> {
     pub(super) evidence: &'a Evidence,
+    /// The default if the run has no load balancer.
     pub(super) balancer: Balancer,
     pub(super) purchases: &'a [Attempt],
     /// The machine's mean slowdown, which is at least 1.
     pub(super) slowdown: f64,
 }
 
+/// The seconds in which a group of buyers must be served.
+struct Promise {
+    name: String,
+    seconds: Vec<Second>,
+    served_percent_min: u64,
+    /// Whether the group is the whole load, which a machine can be too small for.
+    is_whole_load: bool,
+}
+
 impl Sales<'_> {
-    /// Searches the time from each fault to the next, so every fault restarts the count.
+    /// Reports each outage once, for the widest group that it affects.
     pub(super) fn find_outages(&self) -> Finding {
-        let evidence = self.evidence;
         let mut finding = Finding::of(Invariant::Recovery);
         // After a disaster, sales wait for the operator.
-        if evidence.loss.is_some() {
+        if self.evidence.loss.is_some() {
             return finding;
         }
 
-        let windows = windows(evidence);
-        let exempt = [without_majority(evidence), faults_on_majority(evidence)].concat();
-        let is_outage = |second: &Range<u64>| {
-            let overlaps = |time: &Range<u64>| time.start < second.end && second.start < time.end;
-            let is_in_surge = calm_from(evidence, second.start) > second.start;
-            !exempt.iter().any(overlaps) && !is_in_surge && self.are_down(second)
-        };
-        let ends = windows.iter().skip(1).map(|next| next.fired_ns).chain([arrivals_end(evidence)]);
+        let faults = windows(self.evidence);
+        let mut reported = Vec::new();
+        for promise in self.promises(&faults) {
+            let stretches =
+                promise.seconds.split(|second| !second.is_below(promise.served_percent_min));
 
-        for (window, end_ns) in windows.iter().zip(ends) {
-            let seconds: Vec<_> = seconds(window.fired_ns..end_ns).collect();
-            let stretches = seconds.split(|second| !is_outage(second));
-
-            for outage in stretches.filter(|stretch| stretch.len() >= OUTAGE_S_MIN) {
-                let text = format!("fault {}: {}", window.fault, self.describe(outage));
-                match self.excuse(outage, windows[0].injected_ns) {
-                    Some(excuse) => finding.unmeasured(format!("{text}; but {excuse}")),
-                    None => finding.violated_at(outage[0].start, None, text),
+            for outage in stretches {
+                let Some(time) = span(outage) else { continue };
+                // A fault in the middle of an outage may need a failover of its own.
+                let later = outage[0].time.end..time.end;
+                let failovers = faults.iter().filter(|fault| later.contains(&fault.fired_ns));
+                let length_s = outage.len().saturating_sub(failovers.count() * limits::FAILOVER_S);
+                if length_s < limits::OUTAGE_S_MIN || overlaps_any(&time, &reported) {
+                    continue;
                 }
+
+                let text = describe(&promise.name, outage);
+                match self.excuse(&promise, outage, length_s) {
+                    Some(excuse) => finding.unmeasured(format!("{text}; but {excuse}")),
+                    None => finding.violated_at(time.start, None, text),
+                }
+                reported.push(time);
             }
         }
         finding
     }
 
-    /// Ordinary buyers avoid a bad node, so without purchases only a total outage shows.
-    fn are_down(&self, second: &Range<u64>) -> bool {
-        let (failed, total) = self.count(second);
-        if self.balancer.purchases.is_some() {
-            100 * failed > FAILED_PURCHASES_PERCENT_MAX * total
-        } else {
-            total > 0 && failed == total
-        }
-    }
-
-    /// Returns how many sales failed, and how many began in the period. A refusal, such as that of
-    /// a sold-out series, is no failure.
-    fn count(&self, period: &Range<u64>) -> (usize, usize) {
-        let calls = &self.evidence.moments;
-        let [from, to] = [period.start, period.end]
-            .map(|at_ns| calls.partition_point(|call| call.invoked_ns < at_ns));
-        let orders = calls[from..to].iter().filter(|call| call.asked == RequestKind::NewOrder);
-        let is_refused = |call: &CallSummary| {
-            matches!(call.ended, OutcomeKind::Refused | OutcomeKind::RefusedThere)
+    /// The widest groups come first. A second that promises nothing neither counts nor ends an
+    /// outage.
+    fn promises(&self, faults: &[Window]) -> Vec<Promise> {
+        use Group::{
+            BatchedOrders, Node, Orders, OtherWrites, Payments, Reads, Rest, SingleOrders,
         };
 
-        if self.balancer.purchases.is_none() {
-            let unsold = orders.clone().filter(|call| call.ended != OutcomeKind::Written);
-            return (unsold.filter(|call| !is_refused(call)).count(), orders.count());
+        let evidence = self.evidence;
+        let shares = Shares::of(evidence);
+        let orders = shares.seconds(Orders);
+        let unhealthy = [without_majority(evidence), faults_on_majority(evidence)].concat();
+        let faulty: Vec<_> =
+            faults.iter().map(|fault| fault.injected_ns..fault.undone_ns).collect();
+
+        // An overloaded cluster may shed one class of calls entirely (G10).
+        let surge = Vec::from_iter(overloaded_ns(evidence));
+        let carried_max = shares.capacity_per_s.saturating_mul(limits::OVERLOAD_PERCENT_MIN) / 100;
+        let excess = orders.iter().filter(|second| second.arrived > carried_max);
+        let overloads: Vec<_> =
+            excess.map(|second| second.time.clone()).chain(surge.clone()).collect();
+
+        let mut promises = Vec::new();
+        if self.balancer.purchases.is_some() {
+            let calm = orders.iter().filter(|second| !overlaps_any(&second.time, &surge));
+            promises.push(Promise {
+                name: "purchases".to_owned(),
+                seconds: calm.map(|second| self.purchases_in(&second.time)).collect(),
+                served_percent_min: limits::PURCHASES_PERCENT_MIN,
+                is_whole_load: true,
+            });
         }
 
-        let purchases = self.purchases.iter().filter(|purchase| period.contains(&purchase.at_ns));
-        let failed = purchases.clone().filter(|purchase| self.has_failed(purchase)).count();
-        let refused = orders.filter(|call| call.session >= FIRST_BUYER && is_refused(call)).count();
-        (failed.saturating_sub(refused), purchases.count())
+        let kinds = [Orders, Payments, BatchedOrders, SingleOrders, OtherWrites, Reads, Rest];
+        for group in kinds.into_iter().chain(evidence.facts.nodes.iter().copied().map(Node)) {
+            let mut seconds = shares.seconds(group);
+            if !matches!(group, Orders | Payments) {
+                seconds.retain(|second| !overlaps_any(&second.time, &overloads));
+            }
+            // A fault on one node can cut off another.
+            if let Node(node) = group {
+                seconds.retain(|second| {
+                    !overlaps_any(&second.time, &faulty) && is_running(evidence, node, &second.time)
+                });
+            }
+            promises.push(Promise {
+                name: group.to_string(),
+                seconds,
+                served_percent_min: limits::SERVED_PERCENT_MIN,
+                is_whole_load: group == Orders,
+            });
+        }
+
+        for promise in &mut promises {
+            promise.seconds.retain(|second| {
+                second.due + second.served > 0 && !overlaps_any(&second.time, &unhealthy)
+            });
+        }
+        promises
+    }
+
+    /// The purchases that began in a second. A refusal, such as that of a sold-out series, is no
+    /// failure.
+    fn purchases_in(&self, time: &Range<u64>) -> Second {
+        let calls = &self.evidence.moments;
+        let [from, to] = [time.start, time.end]
+            .map(|at_ns| calls.partition_point(|call| call.invoked_ns < at_ns));
+        let refused = calls[from..to].iter().filter(|call| {
+            call.asked == RequestKind::NewOrder
+                && call.session >= FIRST_BUYER
+                && matches!(call.ended, OutcomeKind::Refused | OutcomeKind::RefusedThere)
+        });
+
+        let purchases = self.purchases.iter().filter(|purchase| time.contains(&purchase.at_ns));
+        let succeeded = purchases.clone().filter(|purchase| !self.has_failed(purchase));
+        let arrived = purchases.count() as u64;
+        let served = arrived.min((succeeded.count() + refused.count()) as u64);
+        Second { time: time.clone(), arrived, served, due: arrived }
     }
 
     /// A load balancer without active checks keeps trying a bad node, so it may delay a purchase.
@@ -108,40 +162,46 @@ impl Sales<'_> {
         if may_delay { purchase.waited_ns.is_none() } else { purchase.failure.is_some() }
     }
 
-    fn describe(&self, outage: &[Range<u64>]) -> String {
-        let length_s = outage.len();
-        let (failed, total) = self.count(&(outage[0].start..outage[length_s - 1].end));
-        let what = if self.balancer.purchases.is_some() { "purchases" } else { "order calls" };
-        format!(
-            "{SALES_DOWN} for {length_s} s although a majority was healthy: {failed} of {total} \
-             {what} failed"
-        )
-    }
-
     /// The reason, if any, why the machine may have caused the outage.
-    fn excuse(&self, outage: &[Range<u64>], first_fault_ns: u64) -> Option<String> {
+    fn excuse(&self, promise: &Promise, outage: &[Second], length_s: usize) -> Option<String> {
         let slowdown = self.slowdown;
-        let is_too_short = |length_s: usize| length_s as f64 / slowdown < OUTAGE_S_MIN as f64;
-        if is_busy(slowdown) || is_too_short(outage.len()) {
-            return Some(format!("other programs slowed the run by a factor of {slowdown:.1}"));
+        let is_too_short = |length_s| length_s as f64 / slowdown < limits::OUTAGE_S_MIN as f64;
+        if is_busy(slowdown) || is_too_short(length_s) {
+            return Some(busy_excuse(slowdown));
+        }
+        if promise.is_whole_load && promise.seconds[0].time == outage[0].time {
+            return Some("it was down from the start".to_owned());
         }
 
-        let mut warm_up = seconds(arrivals_start(self.evidence)..first_fault_ns).peekable();
-        if warm_up.peek().is_some() && warm_up.all(|second| self.are_down(&second)) {
-            return Some("sales were down before the first fault too".to_owned());
-        }
-
-        let mut lags = outage.iter().filter_map(|second| lag_excuse(self.evidence, second.clone()));
-        let on_time_s = outage.len() - lags.clone().count();
-        lags.next().filter(|_| is_too_short(on_time_s))
+        let lag = |second: &Second| {
+            let is_late = share_on_time(self.evidence, &second.time) < limits::ON_TIME_SHARE_MIN;
+            lag_excuse(self.evidence, second.time.clone()).filter(|_| is_late)
+        };
+        let lags: Vec<_> = outage.iter().filter_map(lag).collect();
+        let on_time_s = length_s.saturating_sub(lags.len());
+        lags.into_iter().next().filter(|_| is_too_short(on_time_s))
     }
 }
 
-/// The whole seconds from the start of the period.
-fn seconds(period: Range<u64>) -> impl Iterator<Item = Range<u64>> {
-    let count = period.end.saturating_sub(period.start) / SECOND;
-    let starts = (0..count).map(move |nth| period.start + nth * SECOND);
-    starts.map(|start_ns| start_ns..start_ns + SECOND)
+fn describe(name: &str, outage: &[Second]) -> String {
+    let length_s = outage.len();
+    let served = grouped(outage.iter().map(|second| second.served).sum());
+    let arrived = grouped(outage.iter().map(|second| second.arrived).sum());
+    format!(
+        "{SALES_DOWN} for {length_s} s although a majority was healthy: {arrived} {name} arrived, \
+         and {served} were served"
+    )
+}
+
+fn overlaps_any(time: &Range<u64>, periods: &[Range<u64>]) -> bool {
+    periods.iter().any(|period| period.start < time.end && time.start < period.end)
+}
+
+/// Whether the node reported its status in that time, and was not in repair.
+fn is_running(evidence: &Evidence, node: u16, time: &Range<u64>) -> bool {
+    evidence.statuses.iter().any(|sample| {
+        sample.node == node && time.contains(&sample.at_ns) && !sample.repair.is_in_progress()
+    })
 }
 
 /// The periods of faults that spare no majority, even if every node stays up: for example, low

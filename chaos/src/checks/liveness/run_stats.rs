@@ -8,9 +8,10 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::{FaultEvent, FaultStage, Phase, ProcessStep};
-use stampede_chaos_util::stats::{duration, ms, timestamp};
+use stampede_chaos_util::stats::{MS, duration, ms, timestamp};
 
 use super::service::{Service, service_outside_surge};
+use super::shares::Shares;
 use super::surge::SurgeResults;
 use super::timeline::{Acknowledged, arrivals_end};
 use crate::Evidence;
@@ -31,13 +32,13 @@ pub struct RunStats {
     pub outside_surge: Option<Service>,
 }
 
-/// A time in which no write was acknowledged.
+/// A time in which no write was acknowledged, or only a few buyers were served.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct WritePause {
     /// When the pause began, measured from the start of the run.
     pub at_ms: f64,
     pub took_ms: f64,
-    /// If writes never resumed, the pause is counted until the history ends.
+    /// Whether service resumed. If not, `took_ms` is only a lower bound.
     pub resumed: bool,
     /// The kinds of the faults that were active during the pause.
     pub faults: Vec<String>,
@@ -96,7 +97,7 @@ impl WritePause {
     pub fn circumstances(&self) -> String {
         let names = self.fault_names.as_ref().unwrap_or(&self.faults);
         let faults = if names.is_empty() { "no fault".to_owned() } else { names.join(" and ") };
-        let end = if self.resumed { "" } else { "; writes never resumed" };
+        let end = if self.resumed { "" } else { "; it outlasted the arrivals" };
         format!("at {}, under {faults}{end}", timestamp(self.at_ms))
     }
 }
@@ -108,8 +109,8 @@ impl Restart {
     }
 }
 
-/// Finds the longest gap between acknowledged writes. A gap that begins after the last buyer
-/// arrived does not count, because the cluster may be idle then.
+/// Finds the longest gap between acknowledged writes, or a longer collapse. A gap that begins after
+/// the last buyer arrived does not count, because the cluster may be idle then.
 fn longest_pause(
     evidence: &Evidence,
     writes: &[Acknowledged],
@@ -124,11 +125,20 @@ fn longest_pause(
         .map(|(from_ns, until_ns)| from_ns..until_ns.max(from_ns))
         .take_while(|gap| gap.start < arrivals_end_ns)
         .max_by_key(|gap| gap.end - gap.start)?;
-    let faults = active_faults(evidence, &gap);
+
+    // A collapse is measured in whole seconds, so it must not replace the gap that caused it.
+    let shares = Shares::of(evidence);
+    let is_longer = |time: &Range<u64>| time.end - time.start > gap.end - gap.start + 1_000 * MS;
+    let (resumed, pause) = match shares.longest_collapse().filter(is_longer) {
+        Some(collapse) => (collapse.end <= shares.last_arrival_ns, collapse),
+        None => (writes.last().is_some_and(|last| last.returned_ns >= gap.end), gap),
+    };
+
+    let faults = active_faults(evidence, &pause);
     Some(WritePause {
-        at_ms: ms(gap.start),
-        took_ms: ms(gap.end - gap.start),
-        resumed: writes.last().is_some_and(|last| last.returned_ns >= gap.end),
+        at_ms: ms(pause.start),
+        took_ms: ms(pause.end - pause.start),
+        resumed,
         fault_names: Some(faults.clone()),
         faults,
     })
@@ -171,7 +181,6 @@ fn slowest_restart(evidence: &Evidence, start_ns: u64) -> Option<Restart> {
 #[cfg(test)]
 mod tests {
     use stampede_chaos_history::{NodeRole, ProcessEvent, Purpose};
-    use stampede_chaos_util::stats::MS;
 
     use super::*;
     use crate::evidence::CallSummary;
@@ -221,7 +230,7 @@ mod tests {
     fn pause_without_an_end_lasts_until_the_history_ends() {
         assert_eq!(
             pause_text(&[10_100, 11_000]),
-            "over 30 s at 11.000 s, under kill-all; writes never resumed"
+            "over 30 s at 11.000 s, under kill-all; it outlasted the arrivals"
         );
     }
 

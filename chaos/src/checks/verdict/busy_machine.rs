@@ -8,7 +8,7 @@ use stampede_chaos_util::limits::SLOWDOWN_MIN;
 use stampede_chaos_util::slowdown::{Summary, is_busy};
 
 use super::{Objectives, Verdict, overall_ruling};
-use crate::liveness::harness_lag::read_slowdown;
+use crate::liveness::harness_lag::{blames_machine, busy_excuse, read_slowdown};
 
 /// The opening of the note on a busy machine.
 const BUSY: &str = "the machine was busy";
@@ -20,6 +20,13 @@ impl Verdict {
         self.notes.iter().find(|note| note.starts_with(BUSY))
     }
 
+    /// Whether the machine is all that keeps the run from holding.
+    pub(super) fn is_only_machine_in_doubt(&self) -> bool {
+        self.only_objectives_failed() == Some(Objectives::Inconclusive)
+            && (self.busy_machine_note().is_some()
+                || self.doubts().iter().all(|reason| blames_machine(reason)))
+    }
+
     /// Notes the run's slowdown, unless it was low, and excuses the misses of a busy machine.
     pub(crate) fn allow_for_slowdown(&mut self, folder: &RunFolder) {
         let Summary { mean, peak } = match read_slowdown(folder) {
@@ -27,7 +34,7 @@ impl Verdict {
             Err(error) => return self.notes.push(format!("slowdown.json cannot be read: {error}")),
         };
 
-        let cause = format!("other programs slowed the run by a factor of {mean:.1}");
+        let cause = busy_excuse(mean);
         if is_busy(mean) {
             self.notes.push(format!("{BUSY}: {cause}, so no objective counts as missed"));
             self.excuse_misses(&cause);

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::{Exit, Ruling, Verdict};
 use crate::finding::UNFINISHED;
 use crate::limits::SUMMARY_ROWS_MAX;
+use crate::liveness::outages::SALES_DOWN;
 use crate::{Evidence, Finding};
 
 /// The verdicts that decide the exit code.
@@ -18,6 +19,8 @@ pub enum FailOn {
     /// Safety and objectives must both hold.
     #[default]
     Any,
+    /// Like `any`, but an objective may be inconclusive because the machine was busy.
+    AnyUnlessBusy,
     /// Only safety must hold; objectives are still reported.
     Safety,
 }
@@ -28,6 +31,7 @@ impl FailOn {
     pub const fn flag(self) -> &'static str {
         match self {
             Self::Any => "",
+            Self::AnyUnlessBusy => " --fail-on any-unless-busy",
             Self::Safety => " --fail-on safety",
         }
     }
@@ -107,6 +111,7 @@ impl Verdict {
     pub fn exit_on(&self, fail_on: FailOn) -> Exit {
         match (fail_on, self.safety) {
             (FailOn::Safety, Some(safety)) => safety.exit(),
+            (FailOn::AnyUnlessBusy, _) if self.is_only_machine_in_doubt() => Exit::Held,
             _ => self.exit(),
         }
     }
@@ -136,9 +141,10 @@ impl Verdict {
     pub fn safety_text(&self) -> String {
         match self.safety {
             None => NOT_RECORDED.to_owned(),
-            Some(Ruling::Held) => {
-                "held: nothing was lost, duplicated or wrong, and service came back".to_owned()
+            Some(Ruling::Held) if self.has_service_come_back() => {
+                format!("{NOTHING_LOST}, and service came back")
             }
+            Some(Ruling::Held) => format!("{NOTHING_LOST}, but service may not have come back"),
             Some(Ruling::Violated) => {
                 self.with_ids("violated", |finding| finding.safety_violations() > 0)
             }
@@ -146,6 +152,13 @@ impl Verdict {
                 self.with_ids("inconclusive", Finding::is_safety_inconclusive)
             }
         }
+    }
+
+    /// Safety also holds after an outage that was short, or that the machine may have caused.
+    fn has_service_come_back(&self) -> bool {
+        let pause = self.stats.as_ref().and_then(|stats| stats.longest_pause.as_ref());
+        let had_outage = self.doubts().iter().any(|reason| reason.contains(SALES_DOWN));
+        pause.is_none_or(|pause| pause.resumed) && !had_outage
     }
 
     /// The objectives' verdict with the checks behind it, such as `missed: V14`.
@@ -180,6 +193,7 @@ impl Verdict {
     }
 }
 
+const NOTHING_LOST: &str = "held: nothing was lost, duplicated or wrong";
 const NOT_RECORDED: &str =
     "not recorded by the version that checked this run; `stampede-chaos recheck` adds it";
 

@@ -19,7 +19,7 @@ impl Verdict {
         if let Some(pause) = &stats.longest_pause {
             let length = pause.length_text();
             let when = pause.circumstances();
-            lines.push(("pause", format!("the longest without a write was {length}, {when}")));
+            lines.push(("pause", format!("the longest in service was {length}, {when}")));
         }
         if let Some(restart) = stats.slowest_restart {
             let length = duration(restart.took_ms);

@@ -164,7 +164,6 @@ const PLANTED_BUGS: &[PlantedBug] = &[
     PlantedBug {
         number: 16,
         what: "keeps leading while it is slow or its disk stalls",
-        // Buyers do not notice a short stall alone, because the followers' disks are a majority.
         scenario: "grey-failures",
         breaks: &[Recovery.id()],
     },
@@ -372,6 +371,18 @@ const PLANTED_BUGS: &[PlantedBug] = &[
         scenario: "maintenance",
         breaks: &[Recovery.id()],
     },
+    PlantedBug {
+        number: 61,
+        what: "keeps new orders throttled",
+        scenario: "casn2024-leader-kill",
+        breaks: &[Recovery.id()],
+    },
+    PlantedBug {
+        number: 62,
+        what: "hands over only once",
+        scenario: "grey-failures",
+        breaks: &[Recovery.id()],
+    },
 ];
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
@@ -493,11 +504,14 @@ fn search_for_bug(
         if result.exit == Exit::Interrupted {
             return Ok(SearchResult::Interrupted);
         }
+        // A correct build can miss V14's objectives too, so only its safety rules count.
+        let recovery = result.verdict.as_ref().and_then(|verdict| verdict.finding(Recovery));
+        let is_unsafe = recovery.is_some_and(|finding| finding.safety_violations() > 0);
         let named: Vec<&str> = result
             .violated
             .iter()
             .map(String::as_str)
-            .filter(|id| bug.breaks.contains(id))
+            .filter(|id| bug.breaks.contains(id) && (*id != Recovery.id() || is_unsafe))
             .collect();
         if result.exit == Exit::Violated && !named.is_empty() {
             let names = named.join(" ");

@@ -127,7 +127,7 @@ impl FailedRun {
 
 fn is_failed(finding: &Finding, fail_on: FailOn) -> bool {
     match fail_on {
-        FailOn::Any => finding.violations > 0,
+        FailOn::Any | FailOn::AnyUnlessBusy => finding.violations > 0,
         FailOn::Safety => finding.safety_violations() > 0,
     }
 }

@@ -43,7 +43,7 @@ pub async fn push_result(
 fn timing_gauges(stats: &RunStats) -> String {
     let mut page = String::new();
     for (name, help, took_ms) in [
-        ("longest_pause_seconds", "Longest pause of writes", stats.longest_pause_ms()),
+        ("longest_pause_seconds", "Longest pause in service", stats.longest_pause_ms()),
         ("slowest_restart_seconds", "Slowest restart of a node", stats.slowest_restart_ms()),
     ] {
         page.extend(took_ms.map(|took_ms| gauge(name, help, took_ms / 1_000.0)));

@@ -105,6 +105,7 @@ fn missed_objective_is_inconclusive_only_on_a_busy_machine() {
         let (code, printed) = tool("recheck", &run, &[]);
         assert_eq!((code, printed.contains("other programs")), (1, has_note), "{printed}");
         assert!(!printed.contains("busy"), "{printed}");
+        assert_eq!(tool("recheck", &run, &["--fail-on", "any-unless-busy"]).0, 1);
     }
 
     record_slowdown(&run, 2.0);
@@ -115,7 +116,9 @@ fn missed_objective_is_inconclusive_only_on_a_busy_machine() {
         printed.contains("\nThe machine was busy, and a check was inconclusive: V14: "),
         "{printed}"
     );
-    assert_eq!(tool("recheck", &run, &["--fail-on", "safety"]).0, 0);
+    for fail_on in ["safety", "any-unless-busy"] {
+        assert_eq!(tool("recheck", &run, &["--fail-on", fail_on]).0, 0);
+    }
 }
 
 #[test]

@@ -1,10 +1,15 @@
 //! Tests of outages, on a run of 40 s whose fault lasts from 5 s to 35 s.
 
-use stampede_chaos_history::{FaultEvent, MachineSync, NodeRole, ProcessEvent, ProcessStep};
+use stampede_chaos_history::{MachineSync, Phase, Purpose, StatusSample};
 use stampede_chaos_scenario::{BalancerProgram, Scenario};
 
 use super::*;
-use crate::fixtures::{call, place, unknown};
+use crate::evidence::CallSummary;
+use crate::fixtures::{fault, orders, three_nodes};
+use crate::liveness::run_stats::RunStats;
+use crate::liveness::timeline::acknowledged_writes;
+
+const SECOND: u64 = 1_000_000_000;
 
 struct Run {
     evidence: Evidence,
@@ -14,44 +19,43 @@ struct Run {
 }
 
 impl Run {
-    /// Ten sales begin in each second, and `failures` of them fail in each of the seconds `down`.
+    /// A hundred orders arrive in each second, and `change` gets each with that second and its
+    /// number in it. There is no fault and no load balancer.
+    fn plain(change: impl Fn(&mut CallSummary, u64, u64)) -> Self {
+        let mut evidence = three_nodes();
+        evidence.phases = vec![(0, Phase::WarmUp)];
+        evidence.last_ns = 40 * SECOND;
+        evidence.moments = orders(0..evidence.last_ns, 100);
+        (0..).zip(&mut evidence.moments).for_each(|(nth, call)| change(call, nth / 100, nth % 100));
+
+        let status = |at_s| StatusSample { at_ns: at_s * SECOND, node: 2, ..Default::default() };
+        evidence.statuses = (0..40).map(status).collect();
+        Self { evidence, balancer: Balancer::default(), purchases: Vec::new(), slowdown: 1.0 }
+    }
+
+    /// Only `served` percent of the orders are served in the seconds `down`.
+    fn serving(served: u64, down: Range<u64>) -> Self {
+        Self::plain(|call, second, nth| {
+            if down.contains(&second) && nth >= served {
+                call.ended = OutcomeKind::NotDone;
+            }
+        })
+    }
+
+    /// Ten purchases begin in each second, and `failures` of them fail in the seconds `down`.
     fn new(down: Range<u64>, failures: u64) -> Self {
-        let mut evidence = Evidence::default();
-        let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
-        evidence.facts.nodes = vec![1, 2, 3];
-        evidence.processes = [1, 2, 3].map(ready).to_vec();
-
-        let mut purchases = Vec::new();
-        for nth in 0..400 {
-            let at_ns = nth * 100 * MS;
+        let purchase = |nth| {
             let fails = down.contains(&(nth / 10)) && nth % 10 < failures;
-            let ended = if fails { OutcomeKind::Unknown } else { OutcomeKind::Written };
-            let order = CallSummary::of(&call(nth, [at_ns, at_ns + MS], place(1), unknown()));
-            evidence.moments.push(CallSummary { ended, ..order });
-
             let failure = fails.then(|| "it took too long".to_owned());
-            purchases.push(Attempt { at_ns, failure, waited_ns: Some(MS), ..Attempt::default() });
-        }
-
+            Attempt { at_ns: nth * SECOND / 10, failure, waited_ns: Some(1), ..Attempt::default() }
+        };
+        let purchases = (0..400).map(purchase).collect();
         let balancer = Scenario::load("grey-failures").unwrap().0.balancer().unwrap();
-        Self { evidence, balancer, purchases, slowdown: 1.0 }.with_fault(1, "pause-leader", 5)
+        Self { balancer, purchases, ..Self::plain(|_, _, _| ()) }.with_fault(1, "pause-leader", 5)
     }
 
     fn with_fault(mut self, node: u16, kind: &str, from_s: u64) -> Self {
-        let stages = [
-            (FaultStage::Injected, from_s),
-            (FaultStage::Effective, from_s),
-            (FaultStage::Healed, 35),
-        ];
-        self.evidence.faults.extend(stages.map(|(stage, at_s)| FaultEvent {
-            at_ns: at_s * SECOND,
-            fault: node.into(),
-            stage,
-            kind: kind.into(),
-            node,
-            role: NodeRole::Leader,
-            term: 1,
-        }));
+        self.evidence.faults.extend(fault(node.into(), kind, node, from_s * SECOND..35 * SECOND));
         self
     }
 
@@ -76,8 +80,8 @@ fn one_bad_node_of_five_in_rotation_for_ten_seconds_violates_safety() {
     assert!(run.is_violated());
     assert_eq!(
         run.check().shown[0].text,
-        "fault 1: sales stayed down for 10 s although a majority was healthy: 20 of 100 purchases \
-         failed"
+        "service stayed down for 10 s although a majority was healthy: 100 purchases arrived, and \
+         80 were served"
     );
 
     assert_eq!(Run::new(5..14, 10).check().state(), "held");
@@ -97,8 +101,9 @@ fn no_sales_are_promised_without_a_healthy_majority() {
 }
 
 #[test]
-fn next_fault_restarts_the_count() {
-    assert!(!Run::new(5..20, 10).with_fault(2, "drain-leader", 12).is_violated());
+fn next_fault_adds_the_time_for_a_failover() {
+    let is_violated = |down| Run::new(down, 10).with_fault(2, "drain-leader", 12).is_violated();
+    assert_eq!([5..16, 5..17].map(is_violated), [false, true]);
 }
 
 #[test]
@@ -149,9 +154,61 @@ fn only_nginx_may_keep_delaying_purchases() {
 }
 
 #[test]
-fn without_purchases_every_order_must_fail() {
-    for (failures, expected) in [(9, false), (10, true)] {
-        let run = Run { balancer: Balancer::default(), ..Run::new(5..15, failures) };
-        assert_eq!(run.is_violated(), expected);
+fn serving_under_a_quarter_is_an_outage_and_the_longest_pause() {
+    assert_eq!(Run::serving(25, 5..35).check().state(), "held");
+    assert_eq!(Run::serving(24, 5..35).check().safety_violations(), 1);
+
+    let pause = |down| {
+        let evidence = Run::serving(24, down).evidence;
+        let stats = RunStats::measure(&evidence, &acknowledged_writes(&evidence), 0);
+        stats.longest_pause.unwrap().length_text()
+    };
+    assert_eq!([5..6, 5..35, 5..40].map(pause), ["770 ms", "30 s", "over 35 s"]);
+}
+
+#[test]
+fn buyers_who_wait_after_the_last_arrival_prolong_an_outage() {
+    let mut run = Run::serving(0, 35..40);
+    assert!(!run.is_violated());
+
+    run.evidence.last_ns = 45 * SECOND;
+    let last = run.evidence.moments[3_999];
+    let retry = CallSummary { purpose: Purpose::Retry, ended_ns: 45 * SECOND, ..last };
+    run.evidence.moments.push(retry);
+    assert!(run.is_violated());
+}
+
+#[test]
+fn overload_is_an_outage_only_if_goodput_collapses() {
+    for (served, expected) in [(100, false), (25, false), (24, true)] {
+        let mut run = Run::serving(served, 5..35);
+        let shed = |call| CallSummary { ended: OutcomeKind::NotDone, in_batch: true, ..call };
+        run.evidence.moments.extend(orders(5 * SECOND..35 * SECOND, 1_000).into_iter().map(shed));
+        assert_eq!(run.is_violated(), expected, "{served}");
     }
+}
+
+#[test]
+fn one_kind_of_call_or_one_node_can_have_an_outage() {
+    let starving = |join: fn(&mut CallSummary)| {
+        Run::plain(|call, second, nth| {
+            if nth < 20 {
+                join(call);
+                call.ended = if second < 5 || nth == 0 { call.ended } else { OutcomeKind::Unknown };
+            }
+        })
+    };
+    for (name, run) in [
+        ("payments", starving(|call| call.asked = RequestKind::Payment)),
+        ("other writes", starving(|call| call.asked = RequestKind::OtherWrite)),
+        ("reads", starving(|call| call.asked = RequestKind::Read)),
+        ("orders in batches", starving(|call| call.in_batch = true)),
+        ("REST calls", starving(|call| call.through_rest = true)),
+        ("writes at node 2", starving(|call| call.node = 2)),
+    ] {
+        let [outage] = &run.check().shown[..] else { panic!("{name}") };
+        assert!(outage.text.ends_with(&format!("700 {name} arrived, and 35 were served")));
+    }
+
+    assert!(!starving(|call| call.node = 2).with_fault(1, "bridge", 5).is_violated());
 }
