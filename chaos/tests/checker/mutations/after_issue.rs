@@ -414,12 +414,7 @@ fn v9_refused_stamp_took_effect() {
     flags(&["V9"], |run| {
         let answer = answer(run, 20, is_stamp);
         let place = written(answer).receipt.place;
-        answer.outcome = Outcome::Refused {
-            reason: "ORDER_EXHAUSTED".into(),
-            field: "".into(),
-            place: Some(place),
-            term: 1,
-        };
+        answer.outcome = refused("ORDER_EXHAUSTED", Some(place));
         Some(answer.op)
     });
 }
@@ -436,16 +431,18 @@ fn v10_voided_order_issued_again() {
 
 #[test]
 fn v11_refund_page_omits_the_oldest() {
-    flags(&["V11"], |run| {
-        let answer = answer(run, 5, is_page);
-        let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) =
-            &mut answer.outcome
-        else {
-            unreachable!()
-        };
-        refunds.remove(0);
-        Some(answer.op)
-    });
+    flags(&["V11"], |run| Some(omit_the_oldest_refund(run)));
+}
+
+pub(super) fn omit_the_oldest_refund(run: &mut Run) -> OpId {
+    let answer = answer(run, 5, is_page);
+    let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) =
+        &mut answer.outcome
+    else {
+        unreachable!()
+    };
+    refunds.remove(0);
+    answer.op
 }
 
 #[test]

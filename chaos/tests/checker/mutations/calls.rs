@@ -34,12 +34,7 @@ fn v8_v17_accepted_notification_refused_on_repeat() {
 fn v9_refused_call_took_effect() {
     flags(&["V9"], |run| {
         let answer = answer(run, 500, is_issue);
-        answer.outcome = Outcome::Refused {
-            reason: "STOCK_EXHAUSTED".into(),
-            field: "".into(),
-            place: None,
-            term: 1,
-        };
+        answer.outcome = refused("STOCK_EXHAUSTED", None);
         Some(answer.op)
     });
 }
@@ -58,11 +53,7 @@ fn reject_with_disk_low(run: &mut Run, asked: Request) -> OpId {
     let answer = answer(run, 0, |outcome| matches!(outcome, Outcome::NotDone { .. }));
     answer.outcome = Outcome::NotDone { reason: "DISK_LOW".into() };
     let op = answer.op;
-    let requests = run.records.iter_mut().filter_map(|record| match record {
-        Record::Invoke(invoke) if invoke.op == op => Some(&mut invoke.request),
-        _ => None,
-    });
-    requests.for_each(|request| *request = asked.clone());
+    invoke_of(run, op).request = asked;
     op
 }
 
@@ -296,12 +287,7 @@ fn v11_reused_id_without_differing_field() {
 fn v9_refused_read() {
     flags(&["V9"], |run| {
         let answer = answer(run, 200, is_issued_order);
-        answer.outcome = Outcome::Refused {
-            reason: "ORDER_EXPIRED".into(),
-            field: "".into(),
-            place: None,
-            term: 1,
-        };
+        answer.outcome = refused("ORDER_EXPIRED", None);
         Some(answer.op)
     });
 }
@@ -309,12 +295,8 @@ fn v9_refused_read() {
 #[test]
 fn v11_only_unanswered_reads_is_inconclusive() {
     cannot_confirm("V11", |run| {
-        for record in &mut run.records {
-            if let Record::Return(answer) = record
-                && matches!(answer.outcome, Outcome::Read(_))
-            {
-                answer.outcome = unknown();
-            }
+        for answer in answers(run).filter(|answer| matches!(answer.outcome, Outcome::Read(_))) {
+            answer.outcome = unknown();
         }
     });
 }
@@ -340,17 +322,10 @@ fn v11_read_without_index() {
             let op = answer.op;
             let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
             read.read_index = None;
-            for record in &mut run.records {
-                if let Record::Invoke(Invoke {
-                    op: other,
-                    request: Request::GetOrder { consistency, .. },
-                    ..
-                }) = record
-                    && *other == op
-                    && is_stale
-                {
-                    *consistency = Consistency::Stale;
-                }
+            if let Request::GetOrder { consistency, .. } = &mut invoke_of(run, op).request
+                && is_stale
+            {
+                *consistency = Consistency::Stale;
             }
             Some(op)
         });
@@ -535,14 +510,8 @@ fn v22_surge_with_low_goodput_or_no_shedding() {
 fn v11_logged_order_has_another_account() {
     flags(&["V11"], |run| {
         let wanted = answer(run, 500, is_placed).op;
-        for record in &mut run.records {
-            if let Record::Invoke(Invoke {
-                op, request: Request::PlaceOrder { account, .. }, ..
-            }) = record
-                && *op == wanted
-            {
-                *account = "another-account".into();
-            }
+        if let Request::PlaceOrder { account, .. } = &mut invoke_of(run, wanted).request {
+            *account = "another-account".into();
         }
         Some(wanted)
     });

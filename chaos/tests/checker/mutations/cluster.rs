@@ -149,11 +149,7 @@ fn v20_kill_all_must_hit_every_node() {
             at_least: 1,
             ..RequiredFault::default()
         }];
-        for record in &mut run.records {
-            if let Record::Fault(event) = record {
-                event.kind = "kill-all".into();
-            }
-        }
+        faults(run).for_each(|event| event.kind = "kill-all".into());
     });
 }
 
@@ -188,11 +184,7 @@ fn v20_required_snapshot_install() {
 fn graceful_stop_is_no_leader_kill() {
     let verdict = holds(|run| {
         run.facts.required_faults[0].kind = "stop-leader".into();
-        for record in &mut run.records {
-            if let Record::Fault(event) = record {
-                event.kind = "stop-leader".into();
-            }
-        }
+        faults(run).for_each(|event| event.kind = "stop-leader".into());
     });
     assert_eq!(verdict.leader_kills, 0);
     let pause = serde_json::to_value(verdict.write_pause_ms).unwrap();
@@ -263,12 +255,8 @@ fn set_exit_code(run: &mut Run, wanted: i32) -> u16 {
 
 /// Turns that node's faults into corruption of its files.
 fn mark_corrupted(run: &mut Run, node: u16) {
-    for record in &mut run.records {
-        if let Record::Fault(event) = record
-            && event.node == node
-        {
-            event.kind = "flip-log-follower".into();
-        }
+    for event in faults(run).filter(|event| event.node == node) {
+        event.kind = "flip-log-follower".into();
     }
     run.facts.required_faults.clear();
 }

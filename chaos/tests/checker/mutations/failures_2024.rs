@@ -5,8 +5,9 @@ use stampede_chaos_checks::failures_2024::Failure2024;
 use stampede_chaos_proto::v1;
 use stampede_chaos_scenario::FailureOf2024;
 
-use super::after_issue::{is_page, is_repeated_stamp, scanned_refund};
+use super::after_issue::{is_repeated_stamp, omit_the_oldest_refund, scanned_refund};
 use super::ledger::{in_scans, is_payment};
+use super::recovery::resume_too_late;
 use super::*;
 
 /// A run whose scenario provokes all five.
@@ -76,25 +77,23 @@ fn paid_twice_partial_refund() {
 
 #[test]
 fn burned_stamp_retry_gets_another_serial() {
-    happens(FailureOf2024::BurnedStamp, |run| {
-        let repeated = answer(run, 10, is_repeated_stamp);
-        let op = repeated.op;
-        let WriteAnswer::Stamped { number, .. } = &mut written(repeated).answer else {
-            unreachable!()
-        };
-        *number += 1;
-        let request = request_of(run, op);
-        lose_the_first_answer(run, &request);
-    });
+    happens(FailureOf2024::BurnedStamp, |run| drop(give_a_retry_the_next_serial(run)));
+}
+
+fn give_a_retry_the_next_serial(run: &mut Run) -> Request {
+    let repeated = answer(run, 10, is_repeated_stamp);
+    let op = repeated.op;
+    let WriteAnswer::Stamped { number, .. } = &mut written(repeated).answer else { unreachable!() };
+    *number += 1;
+    let request = request_of(run, op);
+    lose_the_first_answer(run, &request);
+    request
 }
 
 /// Makes the outcome of the first call with this request unknown.
 fn lose_the_first_answer(run: &mut Run, request: &Request) {
-    let first = run.records.iter().find_map(|record| match record {
-        Record::Invoke(invoke) if invoke.request == *request => Some(invoke.op),
-        _ => None,
-    });
-    answer_of(run, first.unwrap()).outcome = unknown();
+    let first = invokes(run).find(|invoke| invoke.request == *request).unwrap().op;
+    answer_of(run, first).outcome = unknown();
 }
 
 #[test]
@@ -143,14 +142,7 @@ fn paid_twice_second_payment_lost() {
 fn burned_stamp_lost_call_used_a_serial() {
     happens(FailureOf2024::BurnedStamp, |run| {
         // The retry gets the next serial, and the replicas hold that one.
-        let repeated = answer(run, 10, is_repeated_stamp);
-        let op = repeated.op;
-        let WriteAnswer::Stamped { number, .. } = &mut written(repeated).answer else {
-            unreachable!()
-        };
-        *number += 1;
-        let request = request_of(run, op);
-        lose_the_first_answer(run, &request);
+        let request = give_a_retry_the_next_serial(run);
         let Request::StampDocument { document, .. } = request else { unreachable!() };
         in_scans(run, |items| {
             for item in items {
@@ -166,35 +158,13 @@ fn burned_stamp_lost_call_used_a_serial() {
 
 #[test]
 fn unreachable_no_write_within_the_bound() {
-    happens(FailureOf2024::Unreachable, |run| {
-        run.facts.bounds.first_success_ms = 100;
-        let killed_ns = run.records.iter().rev().find_map(|record| match record {
-            Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns),
-            _ => None,
-        });
-        // Calls that completed 300 ms after the kill now appear to have been sent before it.
-        let waited = killed_ns.unwrap()..killed_ns.unwrap() + 350_000_000;
-        for record in &mut run.records {
-            if let Record::Invoke(invoke) = record
-                && waited.contains(&invoke.at_ns)
-            {
-                invoke.at_ns -= 290_000_000;
-                invoke.intended_ns = invoke.at_ns;
-            }
-        }
-    });
+    happens(FailureOf2024::Unreachable, resume_too_late);
 }
 
 #[test]
 fn unknown_refund_page_omits_the_oldest() {
     happens(FailureOf2024::Unknown, |run| {
-        let answer = answer(run, 5, is_page);
-        let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) =
-            &mut answer.outcome
-        else {
-            unreachable!()
-        };
-        refunds.remove(0);
+        omit_the_oldest_refund(run);
     });
 }
 

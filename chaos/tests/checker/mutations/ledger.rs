@@ -5,20 +5,22 @@ use stampede_chaos_proto::admin::logged_command::Command as Logged;
 
 use super::*;
 
+fn delete_order(run: &mut Run, first_number: u64) {
+    in_scans(run, |items| {
+        items.retain(|item| {
+            let Some(Item::Order(order)) = &item.item else { return true };
+            order.serials.as_ref().is_none_or(|serials| serials.first_number != first_number)
+        });
+    });
+}
+
 #[test]
 fn v1_acknowledged_order_lost_everywhere() {
     flags(&["V1"], |run| {
         let answer = answer(run, 600, is_issue);
         let op = answer.op;
         let first = serials(answer).first_number;
-        for scan in run.scans.values_mut() {
-            scan.retain(|item| match &item.item {
-                Some(Item::Order(order)) => {
-                    order.serials.as_ref().is_none_or(|serials| serials.first_number != first)
-                }
-                _ => true,
-            });
-        }
+        delete_order(run, first);
         Some(op)
     });
 }
@@ -37,13 +39,8 @@ fn mutations_are_found_among_200_000_calls() {
     let [mut deleted, mut one, mut other] =
         [8_000, 16_000, 24_000].map(|nth| answer(&mut run, nth, is_issue).clone());
     let first = serials(&mut deleted).first_number;
-    let is_deleted = |order: &stampede_chaos_proto::v1::Order| {
-        order.serials.as_ref().is_some_and(|its| its.first_number == first)
-    };
-    in_scans(&mut run, |items| {
-        items.retain(|item| !matches!(&item.item, Some(Item::Order(order)) if is_deleted(order)));
-        items.push(items[10_000].clone());
-    });
+    delete_order(&mut run, first);
+    in_scans(&mut run, |items| items.push(items[10_000].clone()));
     *serials(answer_of(&mut run, one.op)) = serials(&mut other).clone();
     *serials(answer_of(&mut run, other.op)) = serials(&mut one).clone();
     let altered = answer(&mut run, 32_000, is_issue);
@@ -94,14 +91,7 @@ fn v2_serial_for_two_orders() {
 #[test]
 fn v2_duplicate_serial_in_a_late_response() {
     flags(&["V2"], |run| {
-        let at_ns =
-            run.records
-                .iter()
-                .filter_map(|record| {
-                    if let Record::Return(answer) = record { Some(answer.at_ns) } else { None }
-                })
-                .max()
-                .unwrap();
+        let at_ns = answers(run).map(|answer| answer.at_ns).max().unwrap();
         let mut late = answer(run, 10, is_issue).clone();
         let other = answer(run, 400, is_issue);
         late.op = other.op;
@@ -144,14 +134,7 @@ fn batch_without_codes(orders: u32) -> Run {
 fn v3_v8_v17_batch_may_omit_codes_only_beyond_its_budget() {
     let verdict = verdict_of(&batch_without_codes(12_000));
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
-    let verdict = verdict_of(&batch_without_codes(3_000));
-    let broken: Vec<&str> = verdict
-        .invariants
-        .iter()
-        .filter(|finding| finding.violations > 0)
-        .map(|finding| finding.id.as_str())
-        .collect();
-    assert_eq!(broken, ["V3"], "{}", summary(&verdict));
+    violates_only("V3", &batch_without_codes(3_000));
 }
 
 #[test]
@@ -200,15 +183,25 @@ fn v5_payment_both_issued_and_refunded() {
 }
 
 #[test]
-fn v6_totals_off_by_one_rupiah() {
-    flags(&["V6"], |run| {
-        let sample = run.records.iter_mut().rev().find_map(|record| match record {
-            Record::Status(sample) => sample.totals.as_mut(),
-            _ => None,
+fn v6_totals_do_not_balance_or_differ_from_the_log() {
+    let changes: [fn(&mut LedgerTotals); 2] =
+        [|totals| totals.refund_due_idr += 1, |totals| totals.orders_cancelled += 1];
+    for change in changes {
+        flags(&["V6"], |run| {
+            let sample = run.records.iter_mut().rev().find_map(|record| match record {
+                Record::Status(sample) => sample.totals.as_mut(),
+                _ => None,
+            });
+            change(sample.unwrap());
+            None
         });
-        sample.unwrap().refund_due_idr += 1;
-        None
-    });
+    }
+}
+
+fn violates_only(id: &str, run: &Run) {
+    let verdict = verdict_of(run);
+    let broken = verdict.invariants.iter().filter(|finding| finding.violations > 0);
+    assert!(broken.map(|finding| &finding.id).eq([id]), "{}", summary(&verdict));
 }
 
 pub(super) fn in_scans(run: &mut Run, alter: impl Fn(&mut Vec<admin::ScanLedgerResponse>)) {
@@ -241,52 +234,23 @@ fn v1_record_differs_from_the_log() {
 
 #[test]
 fn v1_each_kind_of_record_is_compared_with_the_log() {
-    let changes: [fn(&mut Item) -> bool; 5] = [
-        |item| {
-            if let Item::Payment(seen) = item {
-                seen.recorded_at_ms += 1;
-                true
-            } else {
-                false
-            }
-        },
-        |item| {
-            if let Item::Refund(seen) = item {
-                seen.due_at_ms += 1;
-                true
-            } else {
-                false
-            }
-        },
-        |item| {
-            if let Item::Stamping(seen) = item {
-                seen.stamped_at_ms += 1;
-                true
-            } else {
-                false
-            }
-        },
-        |item| {
-            if let Item::Policy(seen) = item {
-                seen.set_at_ms += 1;
-                true
-            } else {
-                false
-            }
-        },
-        |item| {
-            if let Item::Series(seen) = item {
-                seen.face_value_idr += 1;
-                true
-            } else {
-                false
-            }
-        },
-    ];
-    for change in changes {
+    fn time_or_value(item: &mut Item) -> Option<(&'static str, &mut i64)> {
+        match item {
+            Item::Payment(seen) => Some(("payment", &mut seen.recorded_at_ms)),
+            Item::Refund(seen) => Some(("refund", &mut seen.due_at_ms)),
+            Item::Stamping(seen) => Some(("stamping", &mut seen.stamped_at_ms)),
+            Item::Policy(seen) => Some(("policy", &mut seen.set_at_ms)),
+            Item::Series(seen) => Some(("series", &mut seen.face_value_idr)),
+            _ => None,
+        }
+    }
+
+    for wanted in ["payment", "refund", "stamping", "policy", "series"] {
         flags(&["V1"], |run| {
             in_scans(run, |items| {
-                assert!(items.iter_mut().filter_map(|item| item.item.as_mut()).any(change))
+                let mut fields =
+                    items.iter_mut().filter_map(|item| time_or_value(item.item.as_mut()?));
+                *fields.find(|(kind, _)| *kind == wanted).unwrap().1 += 1;
             });
             None
         });
@@ -325,25 +289,8 @@ fn v1_unacknowledged_payment_lost() {
         // No response reports it. Only the log has it.
         let op = answer(run, 600, is_issue).op;
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
-        for record in &mut run.records {
-            if let Record::Return(answer) = record
-                && matches!(
-                    &answer.outcome,
-                    Outcome::Written(Written { receipt: Receipt { .. }, .. })
-                )
-                && answer.op == op
-            {
-                answer.outcome = unknown();
-            }
-        }
-        in_scans(run, |items| {
-            items.retain(|item| match &item.item {
-                Some(Item::Payment(kept)) => {
-                    kept.name.as_ref().unwrap().payment_id != *payment.payment_id
-                }
-                _ => true,
-            });
-        });
+        answer_of(run, op).outcome = unknown();
+        in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
         None
     });
 }
@@ -416,14 +363,7 @@ fn v7_accepted_charge_missing_from_the_ledger() {
     flags(&["V7", "V1"], |run| {
         let op = answer(run, 600, is_issue).op;
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
-        in_scans(run, |items| {
-            items.retain(|item| match &item.item {
-                Some(Item::Payment(kept)) => {
-                    kept.name.as_ref().unwrap().payment_id != *payment.payment_id
-                }
-                _ => true,
-            });
-        });
+        in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
         Some(op)
     });
 }
@@ -443,12 +383,7 @@ fn v7_charge_with_refused_notification() {
         let answer = answer(run, 600, is_issue);
         let op = answer.op;
         let place = Some(written(answer).receipt.place);
-        answer.outcome = Outcome::Refused {
-            reason: "PAYMENT_ID_REUSED".into(),
-            field: "".into(),
-            place,
-            term: 1,
-        };
+        answer.outcome = refused("PAYMENT_ID_REUSED", place);
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
         Some(op)
@@ -573,26 +508,7 @@ fn v18_overdue_order_keeps_its_stamps() {
             *at_ns += 10_000_000_000;
         }
     }
-    let verdict = verdict_of(&run);
-    let broken: Vec<&str> = verdict
-        .invariants
-        .iter()
-        .filter(|finding| finding.violations > 0)
-        .map(|finding| finding.id.as_str())
-        .collect();
-    assert_eq!(broken, ["V18"], "{}", summary(&verdict));
-}
-
-#[test]
-fn v6_balanced_totals_differ_from_the_log() {
-    flags(&["V6"], |run| {
-        let sample = run.records.iter_mut().rev().find_map(|record| match record {
-            Record::Status(sample) => sample.totals.as_mut(),
-            _ => None,
-        });
-        sample.unwrap().orders_cancelled += 1;
-        None
-    });
+    violates_only("V18", &run);
 }
 
 #[test]

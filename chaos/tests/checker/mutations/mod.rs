@@ -120,21 +120,42 @@ fn inconclusive(id: &str, alter: impl FnOnce(&mut Run)) -> Verdict {
     verdict
 }
 
+fn invokes(run: &mut Run) -> impl Iterator<Item = &mut Invoke> {
+    run.records.iter_mut().filter_map(|record| match record {
+        Record::Invoke(invoke) => Some(invoke),
+        _ => None,
+    })
+}
+
+fn answers(run: &mut Run) -> impl Iterator<Item = &mut Return> {
+    run.records.iter_mut().filter_map(|record| match record {
+        Record::Return(answer) => Some(answer),
+        _ => None,
+    })
+}
+
+fn faults(run: &mut Run) -> impl Iterator<Item = &mut FaultEvent> {
+    run.records.iter_mut().filter_map(|record| match record {
+        Record::Fault(event) => Some(event),
+        _ => None,
+    })
+}
+
 /// The n-th answer that `wanted` picks.
 fn answer(run: &mut Run, n: usize, wanted: impl Fn(&Outcome) -> bool) -> &mut Return {
-    let answers = run.records.iter_mut().filter_map(|record| match record {
-        Record::Return(answer) if wanted(&answer.outcome) => Some(answer),
-        _ => None,
-    });
-    answers.into_iter().nth(n).unwrap()
+    answers(run).filter(|answer| wanted(&answer.outcome)).nth(n).unwrap()
 }
 
 fn answer_of(run: &mut Run, op: OpId) -> &mut Return {
-    let answers = run.records.iter_mut().filter_map(|record| match record {
-        Record::Return(answer) if answer.op == op => Some(answer),
-        _ => None,
-    });
-    answers.into_iter().next().unwrap()
+    answers(run).find(|answer| answer.op == op).unwrap()
+}
+
+fn invoke_of(run: &mut Run, op: OpId) -> &mut Invoke {
+    invokes(run).find(|invoke| invoke.op == op).unwrap()
+}
+
+fn refused(reason: &str, place: Option<Place>) -> Outcome {
+    Outcome::Refused { reason: reason.into(), field: "".into(), place, term: 1 }
 }
 
 fn is_issue(outcome: &Outcome) -> bool {

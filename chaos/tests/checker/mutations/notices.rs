@@ -33,12 +33,7 @@ fn v9_forged_notification_processed() {
     flags(&["V9"], |run| {
         let answer = answer(run, 3, is_forged);
         let place = Some(Place { log_index: 7, offset: 0 });
-        answer.outcome = Outcome::Refused {
-            reason: "PAYMENT_ID_REUSED".into(),
-            field: "".into(),
-            place,
-            term: 1,
-        };
+        answer.outcome = refused("PAYMENT_ID_REUSED", place);
         Some(answer.op)
     });
 }

@@ -5,21 +5,23 @@ use super::*;
 #[test]
 fn v14_writes_resume_too_late() {
     misses(&["V14"], |run| {
-        run.facts.bounds.first_success_ms = 100;
-        // Calls that completed 300 ms after the kill now appear to have been sent before it.
-        let killed_ns = last_kill_ns(run);
-        for record in &mut run.records {
-            if let Record::Invoke(invoke) = record
-                // A retry has to stay behind the end of the call that it repeats.
-                && invoke.purpose != Purpose::Retry
-                && (killed_ns..killed_ns + 350_000_000).contains(&invoke.at_ns)
-            {
-                invoke.at_ns -= 290_000_000;
-                invoke.intended_ns = invoke.at_ns;
-            }
-        }
+        resume_too_late(run);
         None
     });
+}
+
+/// Calls that completed 300 ms after the kill now appear to have been sent before it.
+pub(super) fn resume_too_late(run: &mut Run) {
+    run.facts.bounds.first_success_ms = 100;
+    let killed_ns = last_kill_ns(run);
+    let waited = killed_ns..killed_ns + 350_000_000;
+
+    // A retry has to stay behind the end of the call that it repeats.
+    let firsts = invokes(run).filter(|invoke| invoke.purpose != Purpose::Retry);
+    for invoke in firsts.filter(|invoke| waited.contains(&invoke.at_ns)) {
+        invoke.at_ns -= 290_000_000;
+        invoke.intended_ns = invoke.at_ns;
+    }
 }
 
 #[test]
@@ -35,12 +37,8 @@ fn v14_writes_stall_after_recovery() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.facts.bounds.first_success_ms = 500;
     let gone_ns = last_kill_ns(&run) + 800_000_000;
-    for record in &mut run.records {
-        if let Record::Return(answer) = record
-            && answer.at_ns > gone_ns
-        {
-            answer.at_ns = answer.at_ns.max(gone_ns + 700_000_000);
-        }
+    for answer in answers(&mut run).filter(|answer| answer.at_ns > gone_ns) {
+        answer.at_ns = answer.at_ns.max(gone_ns + 700_000_000);
     }
     let verdict = verdict_of(&run);
     let mut shown = verdict
@@ -102,12 +100,8 @@ fn v14_fast_machine_disk_excuses_nothing() {
 fn v14_late_tool_is_inconclusive() {
     cannot_measure("V14", |run| {
         let killed_ns = last_kill_ns(run);
-        for record in &mut run.records {
-            if let Record::Invoke(invoke) = record
-                && invoke.at_ns > killed_ns
-            {
-                invoke.intended_ns = invoke.at_ns - 400_000_000;
-            }
+        for invoke in invokes(run).filter(|invoke| invoke.at_ns > killed_ns) {
+            invoke.intended_ns = invoke.at_ns - 400_000_000;
         }
     });
 }
@@ -142,18 +136,9 @@ fn last_kill_ns(run: &Run) -> u64 {
 #[test]
 fn v14_no_fresh_write_succeeds() {
     flags(&["V14"], |run| {
-        let fresh = run.records.iter().find_map(|record| match record {
-            Record::Invoke(Invoke { op, purpose: Purpose::FreshWrite, .. }) => Some(*op),
-            _ => None,
-        });
-        for record in &mut run.records {
-            if let Record::Return(answer) = record
-                && Some(answer.op) == fresh
-            {
-                answer.outcome = Outcome::NotDone { reason: "NO_LEADER".into() };
-            }
-        }
-        fresh
+        let fresh = invokes(run).find(|invoke| invoke.purpose == Purpose::FreshWrite)?.op;
+        answer_of(run, fresh).outcome = Outcome::NotDone { reason: "NO_LEADER".into() };
+        Some(fresh)
     });
 }
 
@@ -226,12 +211,8 @@ fn v15_service_stays_slow() {
     misses(&["V15"], |run| {
         let from_ns = enable_v15(run);
         // Every response from then on is late, as if it waited behind a backlog.
-        for record in &mut run.records {
-            if let Record::Return(answer) = record
-                && answer.at_ns > from_ns
-            {
-                answer.at_ns += 600_000_000;
-            }
+        for answer in answers(run).filter(|answer| answer.at_ns > from_ns) {
+            answer.at_ns += 600_000_000;
         }
         None
     });

@@ -173,16 +173,8 @@ fn v24_stale_read_may_lack_the_gap_only_before_the_restore() {
                 read.ledger_time_ms = 0;
             }
             let op = *op;
-            for record in &mut run.records {
-                if let Record::Invoke(Invoke {
-                    op: its,
-                    request: Request::VerifySerial { consistency, .. },
-                    ..
-                }) = record
-                    && *its == op
-                {
-                    *consistency = Consistency::Stale;
-                }
+            if let Request::VerifySerial { consistency, .. } = &mut invoke_of(run, op).request {
+                *consistency = Consistency::Stale;
             }
         })
     };
