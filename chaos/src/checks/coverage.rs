@@ -142,18 +142,11 @@ mod tests {
     use stampede_chaos_history::{Appended, FaultEvent, NodeRole};
 
     use super::*;
+    use crate::fixtures;
 
     #[test]
     fn condition_that_fired_too_rarely_is_inconclusive() {
-        let event = |fault, stage| FaultEvent {
-            at_ns: 1,
-            fault,
-            stage,
-            kind: "pause-leader".into(),
-            node: 1,
-            role: NodeRole::Leader,
-            term: 1,
-        };
+        let event = |fault, stage| fixtures::stage(fault, "pause-leader", 1, stage, 1);
         let inconclusive = |effective: &[u32], at_least| {
             let rounds = vec![vec![4, 5], vec![6, 7]];
             let kind = "what fires when term >= 2".to_owned();
@@ -187,13 +180,8 @@ mod tests {
     /// Events of several faults. The first killed the leader, which was node 1.
     fn killed(required: RequiredFault) -> Finding {
         let event = |fault, stage, kind: &str, node, role| FaultEvent {
-            at_ns: 1,
-            fault,
-            stage,
-            kind: kind.into(),
-            node,
             role,
-            term: 1,
+            ..fixtures::stage(fault, kind, node, stage, 1)
         };
         let leader = NodeRole::Leader;
         let follower = NodeRole::Follower;
@@ -258,17 +246,7 @@ mod tests {
         evidence.statuses.pop();
         assert_eq!(faults_took_effect(&evidence).inconclusive.len(), 1);
         for (kind, inconclusive) in [("kill-follower", 1), ("crash-install-follower", 0)] {
-            let stage = FaultStage::Effective;
-            let role = NodeRole::Follower;
-            evidence.faults = vec![FaultEvent {
-                at_ns: 1,
-                fault: 1,
-                stage,
-                kind: kind.into(),
-                node: 2,
-                role,
-                term: 1,
-            }];
+            evidence.faults = vec![fixtures::stage(1, kind, 2, FaultStage::Effective, 1)];
             assert_eq!(faults_took_effect(&evidence).inconclusive.len(), inconclusive, "{kind}");
         }
     }

@@ -214,15 +214,7 @@ mod tests {
             ("flip-ledger-follower", 1, 2),
             ("flip-ledger-follower", 2, 0),
         ] {
-            evidence.faults = vec![FaultEvent {
-                at_ns: 1,
-                fault: 1,
-                stage: FaultStage::Injected,
-                kind: kind.into(),
-                node,
-                role: NodeRole::Follower,
-                term: 1,
-            }];
+            evidence.faults = vec![crate::fixtures::stage(1, kind, node, FaultStage::Injected, 1)];
             let expected = "V19 node 2 rebuilt data that no fault had damaged: why";
             assert_eq!(violations(&folder, &evidence), vec![expected; count]);
         }

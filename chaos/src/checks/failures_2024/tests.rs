@@ -1,8 +1,8 @@
 //! Tests of the checks for the five failures of 2024.
 
 use stampede_chaos_history::{
-    FaultEvent, FaultStage, NodeRole, OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt,
-    RefundReason, RefundSeen, RunFacts, StampingSeen, Written,
+    OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt, RefundReason, RefundSeen,
+    StampingSeen, Written,
 };
 use stampede_chaos_model::Reply;
 use stampede_chaos_util::stats::MS;
@@ -217,18 +217,11 @@ fn shard_results_add_up() {
 
 /// Node 3 is down from 100 to 200 ms.
 fn an_outage() -> Evidence {
-    let step = |at_ms: u64, node, step| ProcessEvent { at_ns: at_ms * MS, node, step };
+    let step = |at_ms: u64, step| ProcessEvent { at_ns: at_ms * MS, node: 3, step };
     let exited = ProcessStep::Exited { code: None, signal: Some(9) };
-    let ready = ProcessStep::Ready;
-    let processes = vec![
-        step(0, 1, ready),
-        step(0, 2, ready),
-        step(0, 3, ready),
-        step(100, 3, exited),
-        step(200, 3, ready),
-    ];
-    let facts = RunFacts { nodes: vec![1, 2, 3], ..RunFacts::default() };
-    Evidence { processes, facts, last_ns: 300 * MS, ..Evidence::default() }
+    let mut evidence = Evidence { last_ns: 300 * MS, ..crate::fixtures::three_nodes() };
+    evidence.processes.extend([step(100, exited), step(200, ProcessStep::Ready)]);
+    evidence
 }
 
 #[test]
@@ -250,26 +243,12 @@ fn only_writes_within_an_outage_are_counted() {
 
 #[test]
 fn orders_and_payments_both_continue_during_an_outage() {
-    use FaultStage::{Effective, Healed, Injected};
     // `orders` and `payments` count the accepted and the failed calls. `faults` is the number of
     // faults at that time.
     let happens_beside = |faults: u32, orders: [usize; 2], payments: [usize; 2]| {
         let mut evidence = an_outage();
-        for (fault, (stage, at_ms)) in (0..faults).flat_map(|fault| {
-            [(fault, (Injected, 90)), (fault, (Effective, 91)), (fault, (Healed, 150))]
-        }) {
-            let kind = "slow-leader".into();
-            let role = NodeRole::Leader;
-            evidence.faults.push(FaultEvent {
-                at_ns: at_ms * MS,
-                fault,
-                stage,
-                kind,
-                node: 1,
-                role,
-                term: 1,
-            });
-        }
+        let slow = |number| crate::fixtures::fault(number, "slow-leader", 1, 90 * MS..150 * MS);
+        evidence.faults.extend((0..faults).flat_map(slow));
         evidence.facts.bounds.first_success_ms = 10;
         for (request, [accepted, not]) in
             [(crate::fixtures::place(3), orders), (pay("one"), payments)]
@@ -406,23 +385,15 @@ fn lost_payment_is_reported_with_its_name_and_calls() {
 
 #[test]
 fn adjacent_faults_do_not_excuse_an_outage() {
-    use FaultStage::{Effective, Healed, Injected};
     let mut evidence = an_outage();
     evidence.facts.bounds.first_success_ms = 10;
     for (fault, from_ms, to_ms) in [(1, 50, 100), (2, 100, 200), (3, 200, 250)] {
-        for (stage, at_ms) in [(Injected, from_ms), (Effective, from_ms), (Healed, to_ms)] {
-            let kind = "slow-leader".into();
-            let role = NodeRole::Leader;
-            evidence.faults.push(FaultEvent {
-                at_ns: at_ms * MS,
-                fault,
-                stage,
-                kind,
-                node: 1,
-                role,
-                term: 1,
-            });
-        }
+        evidence.faults.extend(crate::fixtures::fault(
+            fault,
+            "slow-leader",
+            1,
+            from_ms * MS..to_ms * MS,
+        ));
     }
     let unanswered = call(1, [120 * MS, 130 * MS], pay("one"), unknown());
     evidence.moments.resize_with(TRIED_MIN, || CallSummary::of(&unanswered));

@@ -207,10 +207,11 @@ fn all_pass(objective: Objective, samples: usize, failed: usize, miss: Option<St
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, StatusSample};
+    use stampede_chaos_history::StatusSample;
     use stampede_chaos_scenario::Scenario;
 
     use super::*;
+    use crate::fixtures::fault;
 
     const SECOND: u64 = 1_000 * MS;
 
@@ -227,21 +228,11 @@ mod tests {
     }
 
     fn three_faults() -> Evidence {
-        let mut evidence = Evidence::default();
-        for (fault, start) in [(1, 0), (2, 200), (3, 400)] {
-            let stages =
-                [(FaultStage::Injected, 0), (FaultStage::Effective, 0), (FaultStage::Healed, 105)];
-            evidence.faults.extend(stages.map(|(stage, after)| FaultEvent {
-                at_ns: (start + after) * SECOND,
-                fault,
-                stage,
-                kind: "slow-leader".into(),
-                node: 1,
-                role: NodeRole::Leader,
-                term: 1,
-            }));
-        }
-        evidence
+        let slow = |(number, start): (u32, u64)| {
+            fault(number, "slow-leader", 1, start * SECOND..(start + 105) * SECOND)
+        };
+        let faults = [(1, 0), (2, 200), (3, 400)].map(slow).concat();
+        Evidence { faults, ..Evidence::default() }
     }
 
     fn worst(finding: &Finding) -> Vec<Option<f64>> {

@@ -115,7 +115,7 @@ fn check_calls(
 #[cfg(test)]
 mod tests {
     use stampede_chaos_history::{
-        Bounds, FaultEvent, NodeRole, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer,
+        Bounds, FaultEvent, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer,
     };
     use stampede_chaos_util::stats::MS;
 
@@ -144,15 +144,7 @@ mod tests {
 
     fn fault(fault: u32, kind: &str) -> Vec<FaultEvent> {
         use FaultStage::{Effective, Healed, Injected};
-        let event = |(stage, at_ms): (_, u64)| FaultEvent {
-            at_ns: at_ms * MS,
-            fault,
-            stage,
-            kind: kind.into(),
-            node: 1,
-            role: NodeRole::Leader,
-            term: 1,
-        };
+        let event = |(stage, at_ms): (_, u64)| fixtures::stage(fault, kind, 1, stage, at_ms * MS);
         [(Injected, 0), (Effective, 900), (Effective, 1_000), (Healed, 4_000), (Healed, 4_100)]
             .map(event)
             .to_vec()

@@ -180,16 +180,11 @@ fn slowest_restart(evidence: &Evidence, start_ns: u64) -> Option<Restart> {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{NodeRole, ProcessEvent, Purpose};
+    use stampede_chaos_history::{ProcessEvent, Purpose};
 
     use super::*;
     use crate::evidence::CallSummary;
-    use crate::fixtures::{call, place, unknown};
-
-    fn fault(fault: u32, kind: &str, stage: FaultStage, at_ms: u64) -> FaultEvent {
-        let role = NodeRole::Leader;
-        FaultEvent { at_ns: at_ms * MS, fault, stage, kind: kind.into(), node: 1, role, term: 1 }
-    }
+    use crate::fixtures::{call, fault, place, unknown};
 
     /// Buyers arrive from 10 s to 15 s. The leader is killed at 10.1 s, and every node at 11 s.
     fn two_kills() -> Evidence {
@@ -198,12 +193,11 @@ mod tests {
         Evidence {
             phases: vec![(10_000 * MS, Phase::WarmUp)],
             moments: vec![CallSummary::of(&last_arrival)],
-            faults: vec![
-                fault(1, "kill-leader", FaultStage::Injected, 10_100),
-                fault(1, "kill-leader", FaultStage::Healed, 10_500),
-                fault(2, "kill-all", FaultStage::Injected, 11_000),
-                fault(2, "kill-all", FaultStage::Healed, 14_000),
-            ],
+            faults: [
+                fault(1, "kill-leader", 1, 10_100 * MS..10_500 * MS),
+                fault(2, "kill-all", 1, 11_000 * MS..14_000 * MS),
+            ]
+            .concat(),
             last_ns: 41_000 * MS,
             ..Evidence::default()
         }

@@ -334,17 +334,10 @@ pub(crate) fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<
 #[cfg(test)]
 mod tests {
     use stampede_chaos_history::cluster::repair::RepairSample;
-    use stampede_chaos_history::{FaultEvent, ProcessEvent, RunFacts, StatusSample};
+    use stampede_chaos_history::{FaultEvent, ProcessEvent, StatusSample};
 
     use super::*;
-
-    fn fault(at_ns: u64, stage: FaultStage, kind: &str, node: u16) -> FaultEvent {
-        numbered(1, at_ns, stage, kind, node)
-    }
-
-    fn numbered(fault: u32, at_ns: u64, stage: FaultStage, kind: &str, node: u16) -> FaultEvent {
-        FaultEvent { at_ns, fault, stage, kind: kind.into(), node, role: NodeRole::Leader, term: 1 }
-    }
+    use crate::fixtures::{fault, three_nodes};
 
     fn ready(at_ns: u64, node: u16) -> ProcessEvent {
         ProcessEvent { at_ns, node, step: ProcessStep::Ready }
@@ -352,22 +345,14 @@ mod tests {
 
     /// Three nodes that are ready from the start, and again at the given events.
     fn evidence(faults: Vec<FaultEvent>, ready_again: &[ProcessEvent]) -> Evidence {
-        let facts = RunFacts { nodes: vec![1, 2, 3], ..RunFacts::default() };
-        let processes = [1, 2, 3]
-            .map(|node| ready(0, node))
-            .into_iter()
-            .chain(ready_again.iter().copied())
-            .collect();
-        Evidence { faults, processes, last_ns: 300, facts, ..Evidence::default() }
+        let mut evidence = Evidence { faults, last_ns: 300, ..three_nodes() };
+        evidence.processes.extend(ready_again);
+        evidence
     }
 
     #[test]
     fn majority_is_healthy_when_two_of_three_are_back() {
-        let hits = (1..=3).flat_map(|node| {
-            let at_ns = 100 + u64::from(node);
-            [FaultStage::Injected, FaultStage::Effective]
-                .map(|stage| fault(at_ns, stage, "kill-all", node))
-        });
+        let hits = (1..=3).flat_map(|node| fault(1, "kill-all", node, 100 + u64::from(node)..220));
         let evidence = evidence(hits.collect(), &[ready(200, 1), ready(210, 3), ready(220, 2)]);
         let window = &windows(&evidence)[0];
         assert_eq!((window.fired_ns, window.healthy_ns, window.targets), (103, Some(210), 3));
@@ -381,7 +366,7 @@ mod tests {
             step: ProcessStep::Exited { code: None, signal: Some(9) },
         };
         let healthy_ns = |causes: [&str; 2]| {
-            let faults = hit(1, "lose-tail-in-outage", 2, [100, 290]).to_vec();
+            let faults = fault(1, "lose-tail-in-outage", 2, 100..290).to_vec();
             let mut evidence = evidence(
                 faults,
                 &[exit(1), exit(2), exit(3), ready(110, 2), ready(120, 3), ready(250, 1)],
@@ -406,41 +391,23 @@ mod tests {
     #[test]
     fn minority_fault_keeps_the_majority_healthy() {
         for kind in FaultKind::all().filter(|kind| kind.nodes_left(3) >= 2) {
-            let hit = [FaultStage::Injected, FaultStage::Effective]
-                .map(|stage| fault(100, stage, kind.name(), 1));
-            assert_eq!(
-                windows(&evidence(hit.to_vec(), &[]))[0].healthy_ns,
-                Some(100),
-                "{}",
-                kind.name()
-            );
+            let evidence = evidence(fault(1, kind.name(), 1, 100..200).to_vec(), &[]);
+            assert_eq!(windows(&evidence)[0].healthy_ns, Some(100), "{}", kind.name());
         }
     }
 
     #[test]
     fn isolated_node_is_back_when_the_partition_heals() {
-        let stages =
-            [(100, FaultStage::Injected), (100, FaultStage::Effective), (150, FaultStage::Healed)];
-        let cut = stages.map(|(at_ns, stage)| fault(at_ns, stage, "isolate-leader", 1));
+        let cut = fault(1, "isolate-leader", 1, 100..150);
         let evidence = evidence(cut.to_vec(), &[]);
         let outage = partial_outages(&evidence).pop();
         assert_eq!(outage, Some(100..150));
     }
 
-    /// The events of a fault that is injected, takes effect and is healed.
-    fn hit(fault: u32, kind: &str, node: u16, [at_ns, healed_ns]: [u64; 2]) -> [FaultEvent; 3] {
-        let stages = [
-            (at_ns, FaultStage::Injected),
-            (at_ns, FaultStage::Effective),
-            (healed_ns, FaultStage::Healed),
-        ];
-        stages.map(|(at_ns, stage)| numbered(fault, at_ns, stage, kind, node))
-    }
-
     #[test]
     fn node_under_two_faults_is_back_when_both_heal() {
-        let pause = hit(1, "pause-leader", 1, [100, 150]);
-        let mute = hit(2, "mute-leader", 1, [110, 200]);
+        let pause = fault(1, "pause-leader", 1, 100..150);
+        let mute = fault(2, "mute-leader", 1, 110..200);
         let evidence = evidence([pause, mute].concat(), &[]);
         let after_start =
             partial_outages(&evidence).into_iter().filter(|outage| outage.start >= 100);
@@ -453,8 +420,8 @@ mod tests {
     fn majority_returns_when_enough_overlapping_faults_heal() {
         // The leader is paused and one follower is dead, so two of three are down until the leader
         // resumes.
-        let pause = hit(1, "pause-leader", 1, [100, 150]);
-        let kill = hit(2, "kill-follower", 2, [120, 190]);
+        let pause = fault(1, "pause-leader", 1, 100..150);
+        let kill = fault(2, "kill-follower", 2, 120..190);
         let evidence = evidence([pause, kill].concat(), &[ready(190, 2)]);
         let healthy: Vec<_> =
             windows(&evidence).iter().map(|window| (window.fault, window.healthy_ns)).collect();
@@ -463,9 +430,9 @@ mod tests {
 
     #[test]
     fn node_restarted_while_isolated_is_still_down() {
-        let isolate = hit(1, "isolate-follower", 2, [100, 250]);
-        let kill = hit(2, "kill-follower", 2, [120, 190]);
-        let other = hit(3, "kill-leader", 1, [195, 260]);
+        let isolate = fault(1, "isolate-follower", 2, 100..250);
+        let kill = fault(2, "kill-follower", 2, 120..190);
+        let other = fault(3, "kill-leader", 1, 195..260);
         let evidence = evidence([isolate, kill, other].concat(), &[ready(190, 2), ready(260, 1)]);
         assert_eq!(windows(&evidence)[2].healthy_ns, Some(250));
     }
@@ -473,8 +440,8 @@ mod tests {
     #[test]
     fn windows_are_in_firing_order() {
         // Conditional faults have the higher numbers, whenever they fire.
-        let by_condition = hit(7, "pause-leader", 1, [100, 110]);
-        let timed = hit(1, "pause-leader", 1, [200, 210]);
+        let by_condition = fault(7, "pause-leader", 1, 100..110);
+        let timed = fault(1, "pause-leader", 1, 200..210);
         let evidence = evidence([timed, by_condition].concat(), &[]);
         assert_eq!(
             windows(&evidence).iter().map(|window| window.fault).collect::<Vec<_>>(),
@@ -484,11 +451,11 @@ mod tests {
 
     #[test]
     fn overlapped_leader_kill_has_no_write_pause() {
-        let kill = hit(1, "kill-leader", 1, [100, 150]);
+        let kill = fault(1, "kill-leader", 1, 100..150);
         let write =
             |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
         let pauses = |other_ns: [u64; 2]| {
-            let other = hit(2, "pause-follower", 2, other_ns);
+            let other = fault(2, "pause-follower", 2, other_ns[0]..other_ns[1]);
             let evidence = evidence([kill.clone(), other].concat(), &[ready(150, 1)]);
             write_pauses(&evidence, &[90, 130, 135, 140, 180].map(write))
         };
@@ -498,15 +465,15 @@ mod tests {
 
     #[test]
     fn slow_node_counts_as_healthy() {
-        let slow = hit(1, "slow-leader", 1, [100, 150]);
-        let kill = hit(2, "kill-follower", 2, [120, 190]);
+        let slow = fault(1, "slow-leader", 1, 100..150);
+        let kill = fault(2, "kill-follower", 2, 120..190);
         let evidence = evidence([slow, kill].concat(), &[ready(190, 2)]);
         assert_eq!(windows(&evidence)[1].healthy_ns, Some(120));
     }
 
     #[test]
     fn killed_node_is_down_until_it_responds() {
-        let kill = hit(1, "kill-follower", 2, [100, 130]);
+        let kill = fault(1, "kill-follower", 2, 100..130);
         let outages: Vec<_> = partial_outages(&evidence(kill.to_vec(), &[ready(150, 2)]));
         let mut late = outages.into_iter().filter(|outage| outage.start >= 100);
         assert_eq!((late.next(), late.next()), (Some(100..150), None));
@@ -514,7 +481,7 @@ mod tests {
 
     #[test]
     fn pause_lasts_until_the_next_write_or_the_end() {
-        let kill = hit(1, "kill-leader", 1, [100, 150]);
+        let kill = fault(1, "kill-leader", 1, 100..150);
         let evidence = evidence(kill.to_vec(), &[ready(150, 1)]);
         let write =
             |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
@@ -583,7 +550,7 @@ mod tests {
 
     #[test]
     fn endless_pause_counts_as_ten_seconds() {
-        let kill = hit(1, "kill-leader", 1, [100, 150]);
+        let kill = fault(1, "kill-leader", 1, 100..150);
         let evidence =
             Evidence { last_ns: 60_000 * MS, ..evidence(kill.to_vec(), &[ready(150, 1)]) };
         let last = Acknowledged { intended_ns: 100, invoked_ns: 100, returned_ns: 100 };

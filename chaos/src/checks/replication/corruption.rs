@@ -232,17 +232,10 @@ mod tests {
     use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole};
 
     use super::*;
+    use crate::fixtures;
 
     fn event(fault: u32, stage: FaultStage, kind: &str, node: u16, at_ns: u64) -> FaultEvent {
-        FaultEvent {
-            at_ns,
-            fault,
-            stage,
-            kind: kind.into(),
-            node,
-            role: NodeRole::Follower,
-            term: 1,
-        }
+        FaultEvent { role: NodeRole::Follower, ..fixtures::stage(fault, kind, node, stage, at_ns) }
     }
 
     /// Counts violations and inconclusive reasons when node 2 is corrupted from 10 to 20 and `node`
@@ -257,12 +250,18 @@ mod tests {
             event(3, FaultStage::Effective, FLIP, 2, 11),
             event(3, FaultStage::Healed, FLIP, 2, 20),
         ];
-        let processes =
-            vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code, signal } }];
-        let finding =
-            corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
+        let processes = exit(node, at_ns, code, signal);
+        let finding = check_run(faults, processes);
         assert_eq!(finding.checked, 1);
         (finding.violations, finding.inconclusive.len())
+    }
+
+    fn exit(node: u16, at_ns: u64, code: Option<i32>, signal: Option<i32>) -> Vec<ProcessEvent> {
+        vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code, signal } }]
+    }
+
+    fn check_run(faults: Vec<FaultEvent>, processes: Vec<ProcessEvent>) -> Finding {
+        corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() })
     }
 
     fn check_stopped_run(faults: Vec<FaultEvent>, processes: Vec<ProcessEvent>) -> Finding {
@@ -280,16 +279,8 @@ mod tests {
             [(Some(UNUSABLE), None, 0), (Some(STORAGE_CORRUPT), None, 1), (None, Some(SIGKILL), 1)]
         {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
-            let processes = vec![ProcessEvent {
-                at_ns: 15,
-                node: 2,
-                step: ProcessStep::Exited { code, signal },
-            }];
-            assert_eq!(
-                corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() })
-                    .violations,
-                violations
-            );
+            let processes = exit(2, 15, code, signal);
+            assert_eq!(check_run(faults, processes).violations, violations);
         }
     }
 
@@ -365,11 +356,7 @@ mod tests {
             ("kill-follower", Some(STORAGE_CORRUPT), None, 1),
         ] {
             let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
-            let processes = vec![ProcessEvent {
-                at_ns: 15,
-                node: 2,
-                step: ProcessStep::Exited { code, signal },
-            }];
+            let processes = exit(2, 15, code, signal);
             assert_eq!(check_stopped_run(faults, processes).violations, violations, "{kind}");
         }
     }
@@ -382,11 +369,7 @@ mod tests {
             {
                 let mut faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
                 faults.extend(is_healed.then(|| event(1, FaultStage::Healed, kind, 2, 20)));
-                let processes = vec![ProcessEvent {
-                    at_ns: 15,
-                    node: 2,
-                    step: ProcessStep::Exited { code: Some(0), signal: None },
-                }];
+                let processes = exit(2, 15, Some(0), None);
                 let finding = corruption_is_reported(&Evidence {
                     faults,
                     processes,
@@ -412,11 +395,7 @@ mod tests {
     fn open_wrong_start_excuses_no_other_node_or_earlier_exit() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
-            let processes = vec![ProcessEvent {
-                at_ns,
-                node,
-                step: ProcessStep::Exited { code: Some(STORAGE_CORRUPT), signal: None },
-            }];
+            let processes = exit(node, at_ns, Some(STORAGE_CORRUPT), None);
             assert_eq!(check_stopped_run(faults, processes).violations, 1, "{node} {at_ns}");
         }
     }
@@ -432,13 +411,8 @@ mod tests {
                 (Some(STORAGE_CORRUPT), 1),
             ] {
                 let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
-                let processes = vec![ProcessEvent {
-                    at_ns: 15,
-                    node: 2,
-                    step: ProcessStep::Exited { code, signal: None },
-                }];
-                let finding =
-                    corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
+                let processes = exit(2, 15, code, None);
+                let finding = check_run(faults, processes);
                 assert_eq!(finding.violations, violations, "{kind} {code:?}");
             }
         }
@@ -448,17 +422,8 @@ mod tests {
     fn failed_disk_is_not_blamed_for_unrelated_exits() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
             let faults = vec![event(1, FaultStage::Injected, "fail-disk-follower", 2, 10)];
-            let processes = vec![ProcessEvent {
-                at_ns,
-                node,
-                step: ProcessStep::Exited { code: Some(101), signal: None },
-            }];
-            assert_eq!(
-                corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() })
-                    .violations,
-                0,
-                "{node} {at_ns}"
-            );
+            let processes = exit(node, at_ns, Some(101), None);
+            assert_eq!(check_run(faults, processes).violations, 0, "{node} {at_ns}");
         }
     }
 

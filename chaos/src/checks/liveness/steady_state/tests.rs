@@ -1,6 +1,6 @@
 //! Tests of the check for lasting degradation (V15).
 
-use stampede_chaos_history::{Bounds, FaultEvent, NodeRole, Outcome, RunFacts, WriteAnswer};
+use stampede_chaos_history::{Bounds, Outcome, RunFacts, WriteAnswer};
 
 use super::*;
 use crate::evidence::Op;
@@ -112,15 +112,8 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
         op
     });
     let ops: Vec<Op> = orders.chain(payments).collect();
-    let event = |stage, node, at_ms| FaultEvent {
-        at_ns: at_ms * MS,
-        fault: 1,
-        stage,
-        kind: "kill-leader".into(),
-        node,
-        role: NodeRole::Leader,
-        term: 1,
-    };
+    let event =
+        |stage, node, at_ms| crate::fixtures::stage(1, "kill-leader", node, stage, at_ms * MS);
     let mut faults = vec![event(FaultStage::Planned, 1, 0), event(FaultStage::Injected, 1, 1_000)];
     faults.extend(healed_at.iter().map(|node| event(FaultStage::Healed, *node, 1_100)));
     let bounds = Bounds {
