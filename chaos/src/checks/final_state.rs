@@ -147,7 +147,6 @@ fn one_line(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{FaultEvent, NodeRole};
     use stampede_chaos_proto::admin::{IndexCheck, ScanHeader};
     use tempfile::TempDir;
 

@@ -112,7 +112,7 @@ impl<'a> Shares<'a> {
     /// After the last arrival, every request that still waits is due.
     fn whole_history(&self, group: Group) -> Vec<Second> {
         let number = |at_ns: u64| (at_ns.min(self.evidence.last_ns) / SECOND) as usize;
-        let starts = (0..=self.evidence.last_ns).step_by(SECOND as usize);
+        let starts = (0..=self.evidence.last_ns / SECOND).map(|nth| nth * SECOND);
         let mut seconds: Vec<_> = starts
             .map(|start| Second { time: start..start + SECOND, ..Second::default() })
             .collect();

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::recovery::answer_late_after_the_last_kill;
+use super::recovery::{answer_late_after_the_last_kill, last_kill_ns};
 use super::*;
 
 /// The exit code and standard output.
@@ -164,4 +164,34 @@ fn older_verdict_without_the_two_parts_counts_as_a_whole() {
         (Exit::Violated, "violated")
     );
     assert!(older.safety_text().contains("recheck"));
+}
+
+/// After the last kill, all but a few calls wait for 15 s.
+fn serve_only_a_few(run: &mut Run) {
+    const WAIT_NS: u64 = 15_000_000_000;
+    let killed_ns = last_kill_ns(run);
+    let late = answers(run).filter(|answer| {
+        answer.at_ns > killed_ns && !matches!(answer.outcome, Outcome::Unknown { .. })
+    });
+    late.filter(|answer| answer.op.0 % 50 != 0).for_each(|answer| answer.at_ns += WAIT_NS);
+
+    for record in &mut run.records {
+        if let Record::Phase { at_ns, phase } = record
+            && *phase >= Phase::Ask
+        {
+            *at_ns += WAIT_NS;
+        }
+    }
+}
+
+#[test]
+fn collapse_opens_the_summary_and_fails_safety_unless_the_machine_was_busy() {
+    let (_folder, run) = written_run(serve_only_a_few);
+    let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
+    let opening = printed.split("\n\n").nth(1).and_then(|part| part.lines().next()).unwrap();
+    assert!(code == 1 && opening.contains("violated: service stayed down"), "{printed}");
+
+    record_slowdown(&run, 2.0);
+    let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
+    assert!(code == 0 && printed.contains("but service may not have come back"), "{printed}");
 }

@@ -125,7 +125,7 @@ fn v14_idle_tool_is_inconclusive() {
     });
 }
 
-fn last_kill_ns(run: &Run) -> u64 {
+pub(super) fn last_kill_ns(run: &Run) -> u64 {
     let killed = run.records.iter().rev().find_map(|record| match record {
         Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns),
         _ => None,
