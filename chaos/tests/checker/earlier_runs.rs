@@ -239,16 +239,18 @@ fn delay(run: &mut Run, by_ns: u64) {
 #[test]
 fn diff_of_folders_fails_only_beyond_the_spread() {
     let drills = tempfile::tempdir().unwrap();
-    let side = |name: &str, delays_ms: &[u64]| {
+    let altered_side = |name: &str, delays_ms: &[u64], alter: fn(&mut Run)| {
         let folder = drills.path().join(name);
         fs::create_dir(&folder).unwrap();
         for delay_ms in delays_ms {
             let mut run = clean(7, 600, 12);
             delay(&mut run, delay_ms * 1_000_000);
+            alter(&mut run);
             write(&run, &folder.join(delay_ms.to_string()));
         }
         folder.to_str().unwrap().to_owned()
     };
+    let side = |name: &str, delays_ms: &[u64]| altered_side(name, delays_ms, |_| {});
     let old = side("old", &[0, 4, 8]);
     let diff = |new: String| {
         let output = tool(&["diff", &old, &new]);
@@ -265,7 +267,14 @@ fn diff_of_folders_fails_only_beyond_the_spread() {
 
     let (exit, few) = diff(side("few", &[30, 33]));
     assert_eq!(exit, 2, "{few}");
-    assert!(few.contains("at least 3 checked runs"), "{few}");
+    assert!(few.contains("at least 3 runs each"), "{few}");
+
+    let crash = |run: &mut Run| run.facts.problems.push("node 1 exited".into());
+    assert_eq!(diff(altered_side("crashing", &[0, 4, 8], crash)).0, 2);
+
+    let strict = |run: &mut Run| run.facts.bounds.first_success_ms = 1;
+    let (_, missed) = diff(altered_side("missing", &[0, 4, 8], strict));
+    assert!(missed.contains("b is worse than a: first_success beyond its bound"), "{missed}");
 
     let mixed = side("mixed", &[1, 2]);
     let mut other_build = clean(7, 600, 12);

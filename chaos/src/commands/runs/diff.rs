@@ -70,6 +70,11 @@ impl Side {
         self.runs.iter().filter_map(|run| run.verdict.as_ref())
     }
 
+    /// The runs with a ruling on safety. In the others, a node may have crashed.
+    fn conclusive_runs(&self) -> usize {
+        self.verdicts().filter(|it| it.safety.unwrap_or(it.verdict) != Ruling::Inconclusive).count()
+    }
+
     fn has_violation(&self) -> bool {
         self.verdicts().any(|it| it.safety.unwrap_or(it.verdict) == Ruling::Violated)
     }
@@ -177,10 +182,10 @@ impl<'a> Comparison<'a> {
     /// Returns why the sides cannot be judged, if they cannot.
     fn why_not_judged(&self) -> Option<String> {
         let runs = limits::DIFF_RUNS_MIN;
-        if self.a.verdicts().count().min(self.b.verdicts().count()) < runs {
+        if self.a.conclusive_runs().min(self.b.conclusive_runs()) < runs {
             return Some(format!(
                 "a build also differs from itself; to see by how much, pass two folders with at \
-                 least {runs} checked runs each"
+                 least {runs} runs each whose safety is not inconclusive"
             ));
         }
         let [a, b] = [self.a, self.b].map(|side| facts::fingerprint(&side.runs[0]));

@@ -114,7 +114,7 @@ fn measurements(verdict: &Verdict) -> Vec<Fact> {
             verdict.machine_sync_ms.map(|sync| sync.max),
         ),
         Fact::indicator(
-            Better::Higher,
+            Better::NearerWhole,
             "answered at once, %",
             verdict.availability.map(|availability| availability.answered_percent),
         ),
@@ -134,9 +134,12 @@ fn measurements(verdict: &Verdict) -> Vec<Fact> {
     ];
     for (key, measurement) in verdict.measurements() {
         let unit = measurement.unit.symbol();
-        let better = if measurement.unit == Unit::Ms { Better::Lower } else { Better::Higher };
+        let better = if measurement.unit == Unit::Ms { Better::Lower } else { Better::NearerWhole };
         facts.push(Fact::measurement(format!("{key} bound, {unit}"), measurement.bound));
         facts.push(Fact::indicator(better, format!("{key} worst, {unit}"), measurement.worst));
+        // A bound that was missed by an unknown amount has no worst value.
+        let misses = u8::from(!measurement.is_within_bound());
+        facts.push(Fact::indicator(Better::Lower, format!("{key} beyond its bound"), misses));
     }
     for kind in by_kind(&verdict.fault_times) {
         facts.push(Fact::measurement(format!("{} landed", kind.kind), kind.landed));

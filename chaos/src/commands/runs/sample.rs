@@ -7,6 +7,8 @@ use crate::limits;
 pub(super) enum Better {
     Higher,
     Lower,
+    /// A percentage. What counts is its distance from 100: 99 is ten times as bad as 99.9.
+    NearerWhole,
 }
 
 /// How a second build compares with the first.
@@ -64,16 +66,19 @@ impl Sample {
             return None;
         }
 
-        let least_change = self.median().abs() * limits::DIFF_CHANGE_MIN;
-        let noise = self.spread().max(later.spread()).max(least_change);
-        let direction = if later.min() - self.max() > noise {
-            Better::Higher
-        } else if self.min() - later.max() > noise {
-            Better::Lower
-        } else {
-            return Some(Change::WithinSpread);
+        let base = match better {
+            Better::NearerWhole => (100.0 - self.median()).max(1.0),
+            Better::Higher | Better::Lower => self.median().abs(),
         };
-        Some(if direction == better { Change::Better } else { Change::Worse })
+        let noise = self.spread().max(later.spread()).max(base * limits::DIFF_CHANGE_MIN);
+        let has_risen = later.min() - self.max() > noise;
+        let has_fallen = self.min() - later.max() > noise;
+
+        Some(match (has_risen || has_fallen, has_fallen == (better == Better::Lower)) {
+            (false, _) => Change::WithinSpread,
+            (true, true) => Change::Better,
+            (true, false) => Change::Worse,
+        })
     }
 }
 
@@ -101,6 +106,7 @@ mod tests {
             assert_eq!(change(&pauses, &near, Better::Lower), Some(Change::WithinSpread));
         }
         assert_eq!(change(&[500.0; 3], &[499.0; 3], Better::Higher), Some(Change::WithinSpread));
+        assert_eq!(change(&[99.9; 3], &[95.0; 3], Better::NearerWhole), Some(Change::Worse));
         assert_eq!(change(&[200.0], &[606.0], Better::Lower), None);
     }
 
