@@ -5,6 +5,8 @@ use maud::{Markup, html};
 use stampede_chaos_checks::verdict::{Explanation, Ruling, Verdict, excerpt};
 use stampede_chaos_util::stats::timestamp;
 
+use super::faults::blamed_ms;
+
 pub(crate) fn banner(verdict: &Verdict) -> Markup {
     // Red is reserved for safety. A missed objective has the colour of an inconclusive run.
     let class = match (verdict.verdict, verdict.safety) {
@@ -21,7 +23,8 @@ pub(crate) fn banner(verdict: &Verdict) -> Markup {
             p id="orders" { "Orders: " (verdict.orders_text()) }
             @if let Some(explanation) = &verdict.explanation {
                 @let at_ms = explanation.checks.first().and_then(|cause| cause.at_ms);
-                p id="explanation" data-at-ms=[at_ms] { (explanation.sentence) }
+                @let (from_ms, to_ms) = blamed_ms(explanation, &verdict.fault_times).map(|shown| (shown.start, shown.end)).unzip();
+                p id="explanation" data-at-ms=[at_ms] data-from-ms=[from_ms] data-to-ms=[to_ms] { (explanation.sentence) }
             }
             @if verdict.only_objectives_failed().is_some() { p { "Only timing is in question." } }
             (results(verdict))

@@ -1,15 +1,20 @@
 //! Fault tables of the report: the impact of each kind of fault, and of each single fault.
 
+use std::ops::Range;
+
 use maud::{Markup, html};
 use stampede_chaos_checks::Evidence;
 use stampede_chaos_checks::liveness::fault_times::{FaultTimes, KindTimes, by_kind};
 use stampede_chaos_checks::liveness::recovery::{LatencyRecovery, latency_recoveries};
 use stampede_chaos_checks::liveness::surge::overloaded_ns;
 use stampede_chaos_checks::liveness::timeline::Acknowledged;
+use stampede_chaos_checks::verdict::Explanation;
 use stampede_chaos_util::stats::{Spread, duration, ms, timestamp};
 
 /// Time shown before and after a fault when its link zooms to it.
 const MARGIN_MS: f64 = 2_000.0;
+/// Time shown before and after the first violation when the report opens.
+const AROUND_VIOLATION_MS: f64 = 5_000.0;
 
 pub(crate) fn faults(
     evidence: &Evidence,
@@ -25,7 +30,7 @@ pub(crate) fn faults(
             p class="hint" {
                 "Times are p50 / p95 / max, from when the fault hit its targets. Detected: the first call without a definite response, or the first "
                 "sign of a new leader. Writes: the first write that was sent after the fault and acknowledged by a healthy majority. "
-                "Recovered: the first second in which writes are as fast as V14 requires. Anything that did not happen before the next fault is omitted."
+                "Recovered: from then on, writes are as fast as V14 requires for as long as the fault lasts. Anything that did not happen before the next fault is omitted."
             }
             (detail_table(&faults, &latency_recoveries(evidence, writes)))
         }
@@ -121,10 +126,27 @@ fn p99_back(fault: &FaultTimes, recoveries: &[LatencyRecovery]) -> String {
 
 /// Links to the plots. With JavaScript enabled, the link also zooms to the fault.
 fn link(fault: &FaultTimes) -> Markup {
-    let Some(injected) = fault.injected_ms else { return html! { (fault.fault) } };
+    let Some(shown) = shown_ms(fault) else { return html! { (fault.fault) } };
+    html! {
+        a href="#over-time" data-from-ms=(shown.start) data-to-ms=(shown.end) title="show in the plots" { (fault.fault) }
+    }
+}
+
+/// The time range that shows a fault and the recovery from it.
+fn shown_ms(fault: &FaultTimes) -> Option<Range<f64>> {
+    let injected = fault.injected_ms?;
     let recovered = fault.recovered_after_ms.map(|after| injected + after);
     let last = [fault.healed_ms, recovered].into_iter().flatten().fold(injected, f64::max);
-    html! {
-        a href="#over-time" data-from-ms=(injected - MARGIN_MS) data-to-ms=(last + MARGIN_MS) title="show in the plots" { (fault.fault) }
-    }
+    Some(injected - MARGIN_MS..last + MARGIN_MS)
+}
+
+/// The time range that shows the first violation, and each fault that its explanation names.
+pub(crate) fn blamed_ms(explanation: &Explanation, faults: &[FaultTimes]) -> Option<Range<f64>> {
+    let at_ms = explanation.checks.first()?.at_ms?;
+    let violation = at_ms - AROUND_VIOLATION_MS..at_ms + AROUND_VIOLATION_MS;
+
+    let is_named =
+        |fault: &&FaultTimes| explanation.sentence.contains(&format!("fault {} (", fault.fault));
+    let named = faults.iter().filter(is_named).filter_map(shown_ms);
+    Some(named.fold(violation, |all, one| all.start.min(one.start)..all.end.max(one.end)))
 }

@@ -47,7 +47,7 @@ pub(crate) fn lanes(evidence: &Evidence, faults: &[FaultTimes], length_ms: u64) 
             span class="swatch down" { "fault target" }
         }
         (row(&html! { "phases" }, &html! {}, &phases(evidence, length)))
-        @if let Some(bar) = bar_of_surge(evidence) { (lane("deliberate surge", &[bar], length_ms)) }
+        @if let Some(bar) = bar_of_surge(evidence) { (lane("surge", &[bar], length_ms)) }
         @for kind in kinds {
             @let bars: Vec<Bar> =
                 faults.iter().filter(|fault| fault.kind == kind).flat_map(|fault| bars_of_fault(fault, length)).collect();
@@ -105,7 +105,7 @@ const fn phase_name(phase: Phase) -> &'static str {
 
 fn bar_of_surge(evidence: &Evidence) -> Option<Bar> {
     let period = overloaded_ns(evidence)?;
-    let title = "the deliberate overload, until its queue had drained".to_owned();
+    let title = "the surge, until its queue had drained".to_owned();
     Some(Bar { from_ms: ms(period.start), to_ms: ms(period.end), class: "surge", title })
 }
 

@@ -21,12 +21,13 @@ const FINER: u64 = 4;
 /// A plot switches to fine slices when it is zoomed in to at most this many coarse slices.
 const FINE_BELOW_SLICES: u64 = 30;
 
-/// One line of a plot. `value` computes a point from a slice and the slice's width in milliseconds.
-struct Curve {
-    name: &'static str,
-    /// The CSS class that sets the line's colour.
-    colour: &'static str,
-    value: fn(&Slice, u64) -> Option<f64>,
+/// One line of a plot: its name, the CSS class that sets its colour, and its value in a slice.
+struct Curve(&'static str, &'static str, Value);
+
+enum Value {
+    /// A count, which is plotted per second.
+    Rate(fn(&Slice) -> u64),
+    Level(fn(&Slice) -> Option<f64>),
 }
 
 struct Plot {
@@ -42,85 +43,52 @@ const PLOTS: [Plot; 6] = [
         unit: "orders/s",
         scale: Scale::Linear,
         curves: &[
-            Curve {
-                name: "offered",
-                colour: "second",
-                value: |slice, width_ms| rate(slice.orders_offered, width_ms),
-            },
-            Curve {
-                name: "sold",
-                colour: "good",
-                value: |slice, width_ms| rate(slice.orders_sold, width_ms),
-            },
-            Curve {
-                name: "shed",
-                colour: "third",
-                value: |slice, width_ms| rate(slice.orders_shed, width_ms),
-            },
+            Curve("offered", "second", Value::Rate(|slice| slice.orders_offered)),
+            Curve("sold", "good", Value::Rate(|slice| slice.orders_sold)),
+            Curve("shed", "third", Value::Rate(|slice| slice.orders_shed)),
         ],
     },
     Plot {
         title: "Throughput",
         unit: "writes/s",
         scale: Scale::Linear,
-        curves: &[Curve {
-            name: "acknowledged",
-            colour: "first",
-            value: |slice, width_ms| rate(slice.acknowledged, width_ms),
-        }],
+        curves: &[Curve("acknowledged", "first", Value::Rate(|slice| slice.acknowledged))],
     },
     Plot {
         title: "Latency",
         unit: "ms, writes",
         scale: Scale::Logarithmic,
         curves: &[
-            Curve { name: "p50", colour: "first", value: |slice, _| slice.p50_ms },
-            Curve { name: "p99", colour: "second", value: |slice, _| slice.p99_ms },
+            Curve("p50", "first", Value::Level(|slice| slice.p50_ms)),
+            Curve("p99", "second", Value::Level(|slice| slice.p99_ms)),
         ],
     },
     Plot {
         title: "Availability",
         unit: "% of calls",
         scale: Scale::Percent,
-        curves: &[Curve {
-            name: "answered first try",
-            colour: "good",
-            value: |slice, _| percent(slice.answered, slice.ended),
-        }],
+        curves: &[Curve(
+            "answered first try",
+            "good",
+            Value::Level(|slice| percent(slice.answered, slice.ended)),
+        )],
     },
     Plot {
         title: "Errors",
         unit: "calls/s",
         scale: Scale::Linear,
         curves: &[
-            Curve {
-                name: "refused",
-                colour: "first",
-                value: |slice, width_ms| rate(slice.refused, width_ms),
-            },
-            Curve {
-                name: "not done",
-                colour: "third",
-                value: |slice, width_ms| rate(slice.not_done, width_ms),
-            },
+            Curve("refused", "first", Value::Rate(|slice| slice.refused)),
+            Curve("not done", "third", Value::Rate(|slice| slice.not_done)),
         ],
     },
     Plot {
         title: "Unknown",
         unit: "calls/s",
         scale: Scale::Linear,
-        curves: &[Curve {
-            name: "unknown",
-            colour: "bad",
-            value: |slice, width_ms| rate(slice.unknown, width_ms),
-        }],
+        curves: &[Curve("unknown", "bad", Value::Rate(|slice| slice.unknown))],
     },
 ];
-
-#[expect(clippy::unnecessary_wraps, reason = "a point of a line may be absent, a rate never is")]
-fn rate(count: u64, width_ms: u64) -> Option<f64> {
-    Some(float(count) * 1_000.0 / float(width_ms))
-}
 
 /// The time at which the plots end. They leave out the tool's checks after the traffic, which would
 /// look like an outage, unless the first violation was seen then.
@@ -177,7 +145,7 @@ pub(crate) fn row(caption: &Markup, scale: &Markup, drawing: &Markup) -> Markup 
 fn chart(plot: &Plot, coarse: &Slices, fine: &Slices, bands: &Markup, length_ms: u64) -> Markup {
     let caption = html! {
         b { (plot.title) } " " small { (plot.unit) }
-        @for curve in plot.curves { span class={ "key " (curve.colour) } { (curve.name) " " output {} } }
+        @for Curve(name, colour, _) in plot.curves { span class={ "key " (colour) } { (name) " " output {} } }
     };
     let (coarse_scale, coarse_lines) = plot::curves(plot.scale, &curves(coarse, plot, "coarse"));
     let (fine_scale, fine_lines) = plot::curves(plot.scale, &curves(fine, plot, "fine"));
@@ -187,13 +155,13 @@ fn chart(plot: &Plot, coarse: &Slices, fine: &Slices, bands: &Markup, length_ms:
 }
 
 fn curves(slices: &Slices, plot: &Plot, detail: &'static str) -> Curves {
-    let points = |curve: &Curve| {
-        slices.slices.iter().map(|slice| (curve.value)(slice, slices.width_ms)).collect()
+    let line = |Curve(_, colour, value): &Curve| {
+        let point = |slice| match value {
+            Value::Rate(count) => Some(float(count(slice)) * 1_000.0 / float(slices.width_ms)),
+            Value::Level(level) => level(slice),
+        };
+        Line { colour, points: slices.slices.iter().map(point).collect() }
     };
-    let lines = plot
-        .curves
-        .iter()
-        .map(|curve| Line { colour: curve.colour, points: points(curve) })
-        .collect();
+    let lines = plot.curves.iter().map(line).collect();
     Curves { detail, slice_ms: slices.width_ms, lines }
 }

@@ -1,10 +1,10 @@
 // Zoom for the plots. All drawings show the same time range, which is the x part of their view box,
 // in milliseconds since the start of the run. This script draws only the labels of the time axis.
-// Without it the plots show the whole range. With it, a failed run opens on its first violation.
+// Without it the plots show the whole range. With it, a failed run opens on its first violation,
+// and on the fault that it blames.
 "use strict";
 (() => {
   const SPAN_MIN_MS = 100;
-  const AROUND_VIOLATION_MS = 5000;
   const DRAG_MIN_PX = 5;
   const TICK_PX = 90;
   const PHASE_ROW_PX = 20;
@@ -20,7 +20,8 @@
   const reset = document.querySelector(".reset");
   const lengthMs = Number(stack.dataset.lengthMs);
   const fineBelowMs = Number(stack.dataset.fineBelowMs);
-  const violationMs = Number(document.querySelector("#explanation")?.dataset.atMs);
+  const explanation = document.querySelector("#explanation");
+  const violationMs = Number(explanation?.dataset.atMs);
   const marker = stack.appendChild(document.createElement("div"));
   marker.className = "marker";
   marker.textContent = "first violation";
@@ -149,9 +150,10 @@
   stack.addEventListener("dblclick", () => show(0, lengthMs));
   reset.addEventListener("click", () => show(0, lengthMs));
   window.addEventListener("resize", () => show(shown.from, shown.to));
+  const zoomTo = ({ dataset }) => show(Number(dataset.fromMs), Number(dataset.toMs));
   for (const link of document.querySelectorAll("a[data-from-ms]")) {
-    link.addEventListener("click", () => show(Number(link.dataset.fromMs), Number(link.dataset.toMs)));
+    link.addEventListener("click", () => zoomTo(link));
   }
-  if (!Number.isFinite(violationMs)) show(0, lengthMs);
-  else show(violationMs - AROUND_VIOLATION_MS, violationMs + AROUND_VIOLATION_MS);
+  if (Number.isFinite(violationMs)) zoomTo(explanation);
+  else show(0, lengthMs);
 })();

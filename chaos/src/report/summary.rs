@@ -12,7 +12,7 @@ fn headline_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {
     let Some(stats) = &verdict.stats else { return tiles };
 
     if let Some(pause) = &stats.longest_pause {
-        tiles.push(("longest pause of writes", pause.length_text(), pause.circumstances()));
+        tiles.push(("longest pause in service", pause.length_text(), pause.circumstances()));
     }
     if let Some(restart) = stats.slowest_restart {
         tiles.push(("slowest restart", duration(restart.took_ms), restart.circumstances()));
@@ -20,7 +20,7 @@ fn headline_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {
     tiles
 }
 
-/// The latency and the availability. As in the banner, their values leave out a surge.
+/// The latency and the availability. As in the banner, they leave out a deliberate overload.
 fn service_tiles(verdict: &Verdict) -> Vec<(&'static str, String, String)> {
     let outside = verdict.outside_surge();
     let mut tiles = Vec::new();

@@ -43,8 +43,9 @@ const point = (type, share) => document.querySelector('.plot .drawing').dispatch
   new PointerEvent(type, { bubbles: true, button: 0, clientX: box.left + box.width * share }));
 const drag = (from, to) => { point('pointerdown', from); point('pointermove', to); point('pointerup', to); };
 const marked = isShown('.marker');
+const opening = views();
 document.querySelector('.reset').click();
-const observed = { failures, marked, overflow: document.documentElement.scrollWidth - innerWidth, whole: views() };
+const observed = { failures, marked, opening, overflow: document.documentElement.scrollWidth - innerWidth, whole: views() };
 point('pointermove', 0.5);
 observed.readout = document.querySelector('.plot output').textContent;
 drag(0.75, 0.25);
@@ -182,6 +183,8 @@ fn report_renders_and_zooms_in_a_browser() {
             assert_eq!(observed["marked"], name == "violated", "{window}: the first violation");
             let (start, end) = time_range(&observed, "whole");
             assert_eq!(start, 0.0);
+            let (from, to) = time_range(&observed, "opening");
+            assert!(from < to && (name == "violated" || (from, to) == (start, end)), "{window}");
             let near = |at: f64, expected: f64| (at - expected).abs() <= end / 100.0;
             let (from, to) = time_range(&observed, "half");
             assert!(near(from, end / 4.0) && near(to, end * 3.0 / 4.0), "{window}: {observed:#}");

@@ -167,11 +167,19 @@ fn plots_end_with_the_traffic_unless_a_violation_was_seen_later() {
         let digest = Record::Digest { at_ns, node, log_index: 5, digest: digest.into() };
         run.records.insert(run.records.len() - 1, digest);
     }
-    assert_eq!(plotted_ms(&page_of(&run)), end_ms);
+    let page = page_of(&run);
+    assert_eq!(plotted_ms(&page), end_ms);
+
+    // The page opens on the range from the last kill, which the explanation names, to the violation.
+    let opening = page.split("id=\"explanation\"").nth(1).unwrap();
+    let last_kill = page.split("id=\"fault-2\"").nth(1).unwrap();
+    let from_ms = |html: &str| html.split("data-from-ms=").nth(1).unwrap()[..6].to_owned();
+    assert_eq!(from_ms(opening), from_ms(last_kill));
+    assert!(opening.contains(&format!("data-to-ms=\"{}\"", end_ms + 5_000)));
 }
 
 #[test]
-fn surge_is_named_and_kept_out_of_the_figures_for_buyers() {
+fn only_a_deliberate_overload_is_kept_out_of_the_figures_for_buyers() {
     let mut run = clean(7, 600, 12);
     assert!(!page_of(&run).contains("the surge"));
 
@@ -187,10 +195,20 @@ fn surge_is_named_and_kept_out_of_the_figures_for_buyers() {
 
     let page = page_of(&run);
     let (banner, rest) = page.split_once("</header>").unwrap();
-    assert!(banner.contains("<dt>Surge</dt><dd>a deliberate overload of "));
-    assert_eq!(banner.matches("<p>outside the surge, ").count(), 2);
+    assert!(banner.contains("<dt>Surge</dt><dd>a peak of ") && !page.contains("outside the surge"));
     assert_eq!(rest.matches(">kill-leader in the surge<").count(), 2, "once in each table");
     assert!(rest.contains("<rect class=\"surge\""));
+
+    let folder = tempfile::tempdir().unwrap();
+    let mut verdict = recheck(&run.write(&folder.path().join("run"))).unwrap();
+    let mut is_kept_out = |capacity_per_s, orders_shed| {
+        verdict.sizing = Some(Sizing { capacity_per_s, orders_per_s: 1, orders_per_s_max: 1 });
+        verdict.stats.as_mut().unwrap().surge.as_mut().unwrap().orders_shed = orders_shed;
+        let is_kept_out = verdict.buyer_impact().concat().contains("outside the surge, ");
+        assert_eq!(verdict.surge_text().unwrap().starts_with("a deliberate overload"), is_kept_out);
+        is_kept_out
+    };
+    assert!(is_kept_out(1, 1) && !is_kept_out(1, 0) && !is_kept_out(1_000_000, 1));
 }
 
 #[test]

@@ -53,32 +53,49 @@ impl Verdict {
         if actions.is_empty() { "none took effect".to_owned() } else { actions.join(", ") }
     }
 
-    /// The deliberate overload, if the run had one.
+    /// The surge, if the run had one.
     #[must_use]
     pub fn surge_text(&self) -> Option<String> {
         let surge = self.stats.as_ref()?.surge.as_ref()?;
-        let multiple = self.sizing.map_or_else(String::new, |sizing| {
-            let times = surge.offered_per_s / f64::from(sizing.capacity_per_s.max(1));
-            format!(", {times:.1} times the measured capacity")
-        });
+        let name = if self.has_deliberate_overload() { "a deliberate overload" } else { "a peak" };
+        let multiple = self
+            .surge_by_capacity()
+            .map(|times| format!(", {times:.1} times the measured capacity"));
+        let shed = match surge.orders_shed {
+            0 => "no order".to_owned(),
+            count => format!("{} attempts to order", grouped(count)),
+        };
 
         Some(format!(
-            "a deliberate overload of {:.0} orders/s for {}{multiple}; the cluster sold {:.0} a \
-             second",
+            "{name} of {:.0} orders/s for {}{}; the cluster sold {:.0} a second, and shed {shed}",
             surge.offered_per_s,
             duration(surge.peak_ms),
+            multiple.unwrap_or_default(),
             surge.sold_per_s
         ))
     }
 
-    /// Returns `None` if the run had no surge, or was checked by an older tool.
+    fn surge_by_capacity(&self) -> Option<f64> {
+        let surge = self.stats.as_ref()?.surge.as_ref()?;
+        Some(surge.offered_per_s / f64::from(self.sizing?.capacity_per_s.max(1)))
+    }
+
+    /// Whether the surge was set above the measured capacity, and the cluster shed orders. Any
+    /// other surge is a peak that the cluster is expected to serve.
+    fn has_deliberate_overload(&self) -> bool {
+        let surge = self.stats.as_ref().and_then(|stats| stats.surge.as_ref());
+        let has_shed = surge.is_some_and(|surge| surge.orders_shed > 0);
+        has_shed && self.surge_by_capacity().is_some_and(|times| times > 1.0)
+    }
+
+    /// Returns `None` if the run had no deliberate overload, or was checked by an older tool.
     #[must_use]
     pub fn outside_surge(&self) -> Option<Service> {
-        self.stats.as_ref()?.outside_surge
+        self.stats.as_ref()?.outside_surge.filter(|_| self.has_deliberate_overload())
     }
 
     /// The longest outage, the share of calls that needed no retry, and the latency. The last two
-    /// leave out a surge, in which the cluster is meant to shed calls.
+    /// leave out a deliberate overload, in which the cluster is meant to shed calls.
     #[must_use]
     pub fn buyer_impact(&self) -> Vec<String> {
         let mut lines = Vec::new();
