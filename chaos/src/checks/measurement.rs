@@ -13,6 +13,7 @@ use stampede_chaos_util::stats::{MS, duration, float, tenths};
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Objective {
     FirstSuccess,
+    P99,
     P99Back,
     WholeAgain,
     Known,
@@ -30,6 +31,7 @@ impl Objective {
     const fn describe(self) -> (&'static str, &'static str) {
         match self {
             Self::FirstSuccess => ("first_success", "from a healthy majority to a write"),
+            Self::P99 => ("p99", "p99 latency during a fault, or overall"),
             Self::P99Back => ("p99_back", "from a healthy majority to normal latency"),
             Self::WholeAgain => ("whole_again", "service after the faults, against before"),
             Self::Known => ("known", "time to resolve an unknown outcome"),

@@ -110,7 +110,16 @@ fn drill(
         }
         admit(arguments, file, &health, &mut scenario, seed)?;
     }
-    let command = command_line(arguments, &nodes, seed);
+    let out = arguments
+        .out
+        .clone()
+        .unwrap_or_else(|| run::default_folder(&scenario.name, seed, run::wall_clock()));
+    // The folder's copy of the scenario has the curve, whose own file may change or go.
+    let source = match scenario.curve {
+        Some(_) => out.join("scenario.toml").display().to_string(),
+        None => arguments.scenario.clone(),
+    };
+    let command = command_line(&source, arguments, &nodes, seed);
     let live = if !arguments.plain && tui::is_interactive() {
         ProgressMode::Screen
     } else {
@@ -120,7 +129,7 @@ fn drill(
         scenario,
         text,
         seed,
-        out: arguments.out.clone(),
+        out: Some(out),
         nodes,
         live,
         metrics: arguments.metrics,
@@ -255,7 +264,7 @@ fn local_binaries(
 
 /// The command that repeats the run. It leaves out the flags that give the user's consent, because
 /// consent applies to one run only.
-fn command_line(arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
+fn command_line(scenario: &str, arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
     let call = match nodes {
         Nodes::Started(binaries) => binaries.tool_call(),
         Nodes::Found { .. } => "stampede-chaos".to_owned(),
@@ -273,10 +282,7 @@ fn command_line(arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
     let target = arguments.target.flags();
     let monitoring = arguments.monitoring.flags();
     let fail_on = arguments.gate.fail_on.flag();
-    format!(
-        "{call} run {} --seed {seed}{tls}{paths}{target}{monitoring}{fail_on}",
-        arguments.scenario
-    )
+    format!("{call} run {scenario} --seed {seed}{tls}{paths}{target}{monitoring}{fail_on}")
 }
 
 /// Picks a seed that is short enough to read aloud.

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::PlannedFault;
 use stampede_chaos_scenario::{ActionKind, BackEnd, Disaster, Mechanism, Scenario, Span};
+use stampede_chaos_util::stats::tenths;
 use stampede_chaos_util::words::how_often;
 
 use crate::doctor;
@@ -62,6 +63,13 @@ pub fn plan_on_live_cluster(
 }
 
 fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
+    if let Some((rate, at)) = scenario.curve_peak() {
+        let when = match at.checked_sub(scenario.phases.warm_up.get()) {
+            Some(at) => format!("{:.1} s after the start of the fault phase", at.as_secs_f64()),
+            None => "in the warm-up".to_owned(),
+        };
+        writeln!(text, "           the peak is {}/s, {when}", tenths(rate))?;
+    }
     if let Some(surge) = scenario.surge() {
         writeln!(
             text,

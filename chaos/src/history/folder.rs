@@ -373,6 +373,13 @@ pub struct Bounds {
     pub p99_factor: f64,
     /// Latency below this value always counts as back at the baseline.
     pub p99_floor_ms: u64,
+    /// Latency is back only if it stays normal while the fault lasts, for the calls to every node.
+    /// `false` in runs of 0.6.0 and earlier, which keep their verdicts.
+    #[serde(default)]
+    pub p99_must_stay: bool,
+    /// The limit on the p99 latency during each fault, and over all of the traffic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub p99_ms: Option<u64>,
     /// From the heal until every unknown outcome is resolved.
     pub known_within_ms: u64,
     /// The time allowed after the last fault until service is as good as it was before the faults.
@@ -398,6 +405,8 @@ impl Default for Bounds {
             p99_recovery_ms: 10_000,
             p99_factor: 3.0,
             p99_floor_ms: 250,
+            p99_must_stay: true,
+            p99_ms: None,
             known_within_ms: 30_000,
             whole_again_ms: None,
             goodput_share: None,

@@ -9,9 +9,11 @@
 //! night and busiest in the evening (`DAY_SWING`, `DAY_PEAK_HOURS`), scaled to meet every published
 //! total.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
-use super::units::Share;
+use super::{Curve, Scenario, Share};
 
 /// Hours since 20 August 00:00 WIB, and the running total of applicants by then.
 pub(crate) const CASN2024_TOTALS: [(f64, f64); 4] = [
@@ -39,6 +41,8 @@ const SURGE_PEAK: f64 = 3.0;
 pub enum Arrivals {
     /// The published totals of the 2024 registration.
     Casn2024,
+    /// The scenario's [`Curve`].
+    Curve,
     /// The same rate throughout.
     Steady,
     /// A base rate, a ramp, and three times the base rate for the last three fifths of the time.
@@ -56,7 +60,7 @@ impl Arrivals {
     pub(crate) fn share_by(self, elapsed: f64) -> f64 {
         let elapsed = elapsed.clamp(0.0, 1.0);
         match self {
-            Self::Steady => elapsed,
+            Self::Steady | Self::Curve => elapsed,
             Self::Surge => {
                 let before = elapsed.min(SURGE_RAMP_START);
                 let during = (elapsed - SURGE_RAMP_END).max(0.0);
@@ -102,16 +106,25 @@ pub(crate) fn mean_of_surge(highest: u32) -> u32 {
     round_down((f64::from(highest) * SURGE_MEAN / SURGE_PEAK).round())
 }
 
-/// How many of `total` buyers have arrived when `elapsed_ms` of `length_ms` have passed.
-#[must_use]
-pub fn arrived_by(arrivals: Arrivals, total: u32, elapsed_ms: u64, length_ms: u64) -> u32 {
-    if elapsed_ms >= length_ms {
-        return total;
+impl Scenario {
+    /// Returns a function from the time since the start of the warm-up to the buyers by then.
+    pub fn arrived_by(&self) -> impl Fn(Duration) -> u32 {
+        let total = self.buyers();
+        let length = self.traffic_length();
+        let recorded = self.curve.as_ref().map(Curve::share_by);
+
+        move |elapsed| {
+            if elapsed >= length {
+                return total;
+            }
+            let elapsed = elapsed.div_duration_f64(length);
+            let share = match &recorded {
+                Some(share_by) => share_by(elapsed),
+                None => self.traffic.arrivals.share_by(elapsed),
+            };
+            round_down(f64::from(total) * share).min(total)
+        }
     }
-    let elapsed = f64::from(u32::try_from(elapsed_ms).unwrap_or(u32::MAX));
-    let length = f64::from(u32::try_from(length_ms).unwrap_or(u32::MAX));
-    let share = arrivals.share_by(elapsed / length);
-    round_down(f64::from(total) * share).min(total)
 }
 
 #[expect(
@@ -119,7 +132,7 @@ pub fn arrived_by(arrivals: Arrivals, total: u32, elapsed_ms: u64, length_ms: u6
     clippy::cast_sign_loss,
     reason = "a share of a u32, checked to be within it"
 )]
-fn round_down(value: f64) -> u32 {
+pub(crate) fn round_down(value: f64) -> u32 {
     assert!((0.0..=f64::from(u32::MAX)).contains(&value));
     value as u32
 }
@@ -147,12 +160,12 @@ mod tests {
     #[test]
     fn arrivals_are_monotonic_and_complete() {
         for arrivals in [Arrivals::Casn2024, Arrivals::Steady, Arrivals::Surge] {
-            let counts: Vec<u32> = (0..=60_000)
-                .step_by(7)
-                .map(|ms| arrived_by(arrivals, 144_000, ms, 60_000))
-                .collect();
+            let (mut scenario, _) = Scenario::load("smoke").unwrap();
+            scenario.traffic.arrivals = arrivals;
+            let times = (0..=10_000).map(|step| scenario.traffic_length() * step / 10_000);
+            let counts: Vec<u32> = times.map(scenario.arrived_by()).collect();
             assert!(counts.is_sorted());
-            assert_eq!(arrived_by(arrivals, 144_000, 60_000, 60_000), 144_000);
+            assert_eq!(counts[10_000], scenario.buyers());
             assert_eq!(counts[0], 0);
         }
     }

@@ -13,6 +13,7 @@ mod alerts;
 pub mod arrivals;
 mod check;
 mod crash_point;
+mod curve;
 mod default_drill;
 mod disaster;
 mod documents;
@@ -47,6 +48,7 @@ pub use alerts::Alerts;
 pub use arrivals::Arrivals;
 pub use check::check as validate;
 pub use crash_point::CrashPoint;
+pub use curve::Curve;
 pub use disaster::{Disaster, DisasterKind};
 pub use documents::{Documents, UseCase};
 pub use errors::invisible_cause;
@@ -152,6 +154,9 @@ pub struct Scenario {
     pub phases: Phases,
     #[serde(deserialize_with = "traffic::with_preset")]
     pub traffic: Traffic,
+    /// See "A recorded curve" in the manual.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub curve: Option<Curve>,
     #[serde(default)]
     pub clients: Clients,
     #[serde(default)]
@@ -223,7 +228,8 @@ pub struct Phases {
     /// The time before the first fault. The latency in this phase is the baseline.
     pub warm_up: Span,
     /// The length of the fault phase. With a bulk load, the phase ends earlier if the load
-    /// finishes.
+    /// finishes. With a recorded curve, the default is what the other phases leave of its length.
+    #[serde(default)]
     pub faults: Span,
     /// The time for which buyers keep arriving after the heal.
     pub settle: Span,
@@ -235,6 +241,10 @@ pub struct Phases {
 pub struct TimeBounds {
     /// Once a majority is healthy, a write must succeed within this time (V14).
     pub first_success: Span,
+    /// The highest p99 latency of writes during each fault, and over all of the traffic. It
+    /// includes retries (V14).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub p99: Option<Span>,
     /// Once a majority is healthy, the p99 latency must be normal within this time (V14).
     pub p99_back: Span,
     /// A p99 of up to this multiple of the warm-up's p99 is normal.
@@ -272,6 +282,7 @@ impl Default for TimeBounds {
     fn default() -> Self {
         Self {
             first_success: Span::from_millis(5_000),
+            p99: None,
             p99_back: Span::from_millis(10_000),
             p99_factor: 3.0,
             p99_floor: Span::from_millis(250),
@@ -302,7 +313,9 @@ impl Scenario {
         let path = Path::new(path_or_name);
         let text = match BUILT_IN.iter().find(|(name, _)| *name == path_or_name) {
             _ if path.is_file() => {
-                std::fs::read_to_string(path).with_context(|| format!("reading {path_or_name}"))?
+                let text = std::fs::read_to_string(path)
+                    .with_context(|| format!("reading {path_or_name}"))?;
+                curve::embed(text, path).with_context(|| format!("scenario {path_or_name}"))?
             }
             Some((_, text)) => (*text).to_owned(),
             None => bail!(
@@ -324,9 +337,11 @@ impl Scenario {
 
         let file: toml::Table = text.parse()?;
         let mut whole = implied::settings(&file, &given);
+        merge(&mut whole, &curve::defaults(&given)?);
         merge(&mut whole, &file);
 
-        let scenario: Self = whole.try_into()?;
+        let mut scenario: Self = whole.try_into()?;
+        scenario.apply_curve_factors()?;
         validate(&scenario)?;
         Ok(scenario)
     }
@@ -402,10 +417,7 @@ impl Scenario {
     /// The total number of buyers.
     #[must_use]
     pub fn buyers(&self) -> u32 {
-        let buyers = self.traffic_length().as_millis()
-            * u128::from(self.traffic.orders.per_second())
-            / 1_000;
-        u32::try_from(buyers).expect("checked: rate and length are bounded")
+        arrivals::round_down((self.traffic_length().as_secs_f64() * self.mean_per_s()).round())
     }
 
     /// The longest time that a buyer and its payment notifications take, not counting waits for
@@ -433,6 +445,8 @@ impl Scenario {
             p99_recovery_ms: bounds.p99_back.ms(),
             p99_factor: bounds.p99_factor,
             p99_floor_ms: bounds.p99_floor.ms(),
+            p99_must_stay: true,
+            p99_ms: bounds.p99.map(Span::ms),
             known_within_ms: bounds.known.ms(),
             whole_again_ms: Some(bounds.whole_again.ms()),
             goodput_share: bounds.goodput_share,

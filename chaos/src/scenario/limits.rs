@@ -10,6 +10,14 @@ pub const NODES_MAX: u16 = 7;
 pub const NAME_CHARS_MAX: usize = 40;
 /// Length of one phase. A longer drill belongs on dedicated machines.
 pub(crate) const PHASE_MAX: Duration = Duration::from_secs(60 * 60);
+/// Length of a curve as it is played. It leaves an hour of [`WALL_TIME_MAX`] for the rest of a run.
+pub(crate) const CURVE_LENGTH_MAX: Duration = Duration::from_secs(3 * 60 * 60);
+/// Lines of a curve's file: a day with a sample for each second fits.
+pub(crate) const CURVE_POINTS_MAX: usize = 100_000;
+/// Size of a curve's file, which leaves room for a dozen series.
+pub(crate) const CURVE_FILE_BYTES_MAX: u64 = 16 << 20;
+/// Characters of a cell that an error quotes. Any time or rate is shorter.
+pub(crate) const CURVE_CELL_CHARS_SHOWN: usize = 40;
 /// Length of a whole run.
 pub(crate) const WALL_TIME_MAX: Duration = Duration::from_secs(4 * 60 * 60);
 /// Arrival rate of the open-loop schedule.

@@ -41,7 +41,6 @@ use futures_util::future::BoxFuture;
 use stampede_chaos_client::Client;
 use stampede_chaos_history::{HistoryClosed, Request};
 use stampede_chaos_model::serial_code::SerialCodes;
-use stampede_chaos_scenario::arrivals::arrived_by;
 use stampede_chaos_scenario::{Clients, Scenario};
 use stampede_chaos_util::slowdown;
 use stampede_chaos_util::task_group::TaskGroup;
@@ -152,35 +151,27 @@ pub fn run_arrivals<'a>(
     epoch_ms: u64,
 ) -> BoxFuture<'a, ()> {
     let ordinary = async move {
-        let buyers = scenario.buyers();
+        let arrived_by = scenario.arrived_by();
         let length = scenario.traffic_length();
         let length_ms = u64::try_from(length.as_millis()).expect("bounded by the scenario's check");
         let start = Instant::now();
         let scenario = Arc::new(scenario.clone());
         let mut ticks = tokio::time::interval(limits::ARRIVAL_TICK);
         let mut arrived = 0;
-        let mut last_arrival = Duration::ZERO;
-        while arrived < buyers && !workload.history_is_closed() {
+        let mut last_tick = Duration::ZERO;
+        while last_tick < length && !workload.history_is_closed() {
             ticks.tick().await;
             let now = start.elapsed();
-            let due = arrived_by(
-                scenario.traffic.arrivals,
-                buyers,
-                u64::try_from(now.as_millis()).unwrap_or(u64::MAX),
-                length_ms,
-            );
-            let count = due - arrived;
+            let count = arrived_by(now).saturating_sub(arrived);
             for nth in 1..=count {
-                // Spread the intended times evenly over the time since the last arrival.
-                let intended = start + last_arrival + (now - last_arrival) * nth / count;
+                // Spread the intended times evenly over the tick.
+                let intended = start + last_tick + (now - last_tick) * nth / count;
                 let intended_ms =
                     epoch_ms + u64::try_from((intended - start).as_millis()).unwrap_or_default();
                 spawn_buyer(workload, &scenario, seed, arrived + nth, intended, intended_ms);
             }
-            if count > 0 {
-                arrived = due;
-                last_arrival = now;
-            }
+            arrived += count;
+            last_tick = now;
         }
         overtime::run_arrivals(workload, &scenario, seed, epoch_ms + length_ms).await;
     };

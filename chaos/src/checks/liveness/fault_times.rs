@@ -6,8 +6,8 @@
 //!   which the fault fired.
 //! - *writes*: the first acknowledgement, once a majority was healthy, of a write that was sent
 //!   after the fault.
-//! - *recovered*: the start of the first second in which such writes are as fast as V14 requires,
-//!   or the first write if that came later.
+//! - *recovered*: the time from which such writes are as fast as V14 requires, and stay so while
+//!   the fault lasts, or the first write if that came later.
 //!
 //! The next fault ends the measurement, and whatever has not happened by then has no value. These
 //! times are only reported. V14 enforces the bounds, in [`super::recovery`].
@@ -18,8 +18,8 @@ use serde::{Deserialize, Serialize};
 use stampede_chaos_history::{FaultStage, NodeRole, Text};
 use stampede_chaos_util::stats::{MS, Spread, ms};
 
-use super::recovery::{self, WINDOW_NS};
-use super::timeline::{self, Acknowledged};
+use super::recovery::{self, Latency, WINDOW_NS};
+use super::timeline::{self, Acknowledged, Window};
 use crate::Evidence;
 use crate::evidence::OutcomeKind;
 
@@ -79,10 +79,7 @@ struct Steps {
 pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTimes> {
     let steps = steps(evidence);
     let impact = Impact::new(evidence, writes);
-    let healthy: BTreeMap<u32, u64> = timeline::windows(evidence)
-        .iter()
-        .filter_map(|window| Some((window.fault, window.healthy_ns?)))
-        .collect();
+    let windows = timeline::windows(evidence);
     let fired: BTreeSet<u64> = steps.values().filter_map(|steps| steps.injected_ns).collect();
     let times = |(fault, steps): (u32, Steps)| {
         let mut times = FaultTimes {
@@ -100,7 +97,8 @@ pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTim
         };
         if let (Some(fired_ns), Some(_)) = (steps.injected_ns, steps.effective_ns) {
             let until_ns = fired.range(fired_ns + 1..).next().copied().unwrap_or(u64::MAX);
-            impact.fill(&mut times, fired_ns, until_ns, steps.term, healthy.get(&fault).copied());
+            let window = windows.iter().find(|window| window.fault == fault);
+            impact.fill(&mut times, fired_ns, until_ns, steps.term, window);
         }
         times
     };
@@ -171,7 +169,7 @@ impl<'a> Impact<'a> {
         fired_ns: u64,
         until_ns: u64,
         term: u64,
-        healthy_ns: Option<u64>,
+        window: Option<&Window>,
     ) {
         let after = |at_ns: u64| ms(at_ns - fired_ns);
         let broken_ns = self.failed_ns[self.failed_ns.partition_point(|at_ns| *at_ns < fired_ns)..]
@@ -184,11 +182,11 @@ impl<'a> Impact<'a> {
         let led_ns = led_ns.filter(in_time);
         times.detected_after_ms = broken_ns.into_iter().chain(led_ns).min().map(after);
         times.new_leader_after_ms = led_ns.map(after);
-        let Some(healthy_ns) = healthy_ns else { return };
+        let Some(window @ &Window { healthy_ns: Some(healthy_ns), .. }) = window else { return };
         let Some(write_ns) = self.first_write(fired_ns, healthy_ns).filter(in_time) else { return };
         times.writes_after_ms = Some(after(write_ns));
         times.recovered_after_ms = self
-            .fast_from(fired_ns, healthy_ns, until_ns)
+            .fast_from(window, healthy_ns, until_ns)
             .map(|quick_ns| after(quick_ns.max(write_ns)));
     }
 
@@ -200,21 +198,15 @@ impl<'a> Impact<'a> {
             .map(|write| write.returned_ns)
     }
 
-    /// The start of the first one-second window with normal latency. `None` if there is none, or
-    /// the rate is too low to tell.
-    fn fast_from(&self, fired_ns: u64, healthy_ns: u64, until_ns: u64) -> Option<u64> {
-        let quick_ns = self.quick_ns?;
+    /// When latency was back to normal. `None` if it was not, or the rate is too low to tell.
+    fn fast_from(&self, window: &Window, healthy_ns: u64, until_ns: u64) -> Option<u64> {
         let last_ns = self.writes.last()?.returned_ns.min(until_ns.saturating_sub(WINDOW_NS));
-        let mut start_ns = healthy_ns;
-        while start_ns <= last_ns {
-            if recovery::is_fast_second(self.evidence, self.writes, fired_ns, start_ns, quick_ns)
-                == Some(true)
-            {
-                return Some(start_ns);
-            }
-            start_ns += STEP_NS;
+        let starts_ns = (healthy_ns..=last_ns).step_by(usize::try_from(STEP_NS).ok()?);
+        match recovery::latency_after(self.evidence, self.writes, window, starts_ns, self.quick_ns?)
+        {
+            Latency::BackAt(start_ns) => Some(start_ns),
+            Latency::Slow | Latency::Unknown => None,
         }
-        None
     }
 }
 
@@ -244,45 +236,25 @@ pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
 
 #[cfg(test)]
 mod tests {
-    use smallvec::smallvec;
     use stampede_chaos_history::{
-        Bounds, FaultEvent, Invoke, OpId, Outcome, Place, ProcessEvent, ProcessStep, Purpose,
-        Receipt, Request, RunFacts, StatusSample, WriteAnswer, Written,
+        Bounds, FaultEvent, Outcome, ProcessEvent, ProcessStep, RunFacts, StatusSample, WriteAnswer,
     };
 
     use super::*;
-    use crate::evidence::{Answered, CallSummary, Op};
+    use crate::evidence::CallSummary;
+    use crate::fixtures::{call, place, unknown, written};
 
     /// A write with its send and response times in milliseconds.
     fn write(sent_ms: u64, ended_ms: u64, outcome: Outcome) -> CallSummary {
-        let at_ns = sent_ms * MS;
-        let request = Request::CancelOrder { order: [0; 16] };
-        let purpose = Purpose::Traffic;
-        let invoke = Invoke {
-            op: OpId(sent_ms),
-            at_ns,
-            intended_ns: at_ns,
-            session: 1,
-            node: 1,
-            purpose,
-            through_rest: false,
-            batch: 0,
-            request,
-        };
-        CallSummary::of(&Op {
-            nth: 0,
-            invoke,
-            answers: smallvec![Answered { at_ns: ended_ms * MS, outcome, is_late: false }],
-        })
+        CallSummary::of(&call(sent_ms, [sent_ms * MS, ended_ms * MS], place(3), outcome))
     }
 
     fn times(evidence: &Evidence) -> Vec<FaultTimes> {
         fault_times(evidence, &timeline::acknowledged_writes(evidence))
     }
 
-    fn done(term: u64) -> Outcome {
-        let receipt = Receipt { place: Place::default(), replayed: false, term };
-        Outcome::Written(Written { receipt, answer: WriteAnswer::Cancelled })
+    fn done() -> Outcome {
+        written(0, WriteAnswer::Cancelled)
     }
 
     fn event(fault: u32, stage: FaultStage, at_ms: u64) -> FaultEvent {
@@ -300,23 +272,15 @@ mod tests {
     /// The leader is killed at 1 s. Nothing is acknowledged until a leader of term 2 responds at
     /// 1.4 s, and responses are slow until 2 s.
     fn a_kill() -> Evidence {
-        let before = (0..100).map(|nth| write(nth * 10, nth * 10 + 5, done(1)));
-        let broken = write(1_010, 1_030, Outcome::Unknown { why: "deadline".into() });
-        let slow = (0..30).map(|nth| write(1_050 + nth, 1_400 + nth * 20, done(2)));
-        let after = (0..200).map(|nth| write(2_000 + nth * 10, 2_005 + nth * 10, done(2)));
+        let before = (0..100).map(|nth| write(nth * 10, nth * 10 + 5, done()));
+        let broken = write(1_010, 1_030, unknown());
+        let slow = (0..30).map(|nth| write(1_050 + nth, 1_400 + nth * 20, done()));
+        let after = (0..200).map(|nth| write(2_000 + nth * 10, 2_005 + nth * 10, done()));
         let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
-        let leads = StatusSample {
-            at_ns: 1_300 * MS,
-            node: 2,
-            role: NodeRole::Leader,
-            term: 2,
-            ..StatusSample::default()
-        };
-        // A candidate is not a leader.
-        let wants = StatusSample {
-            at_ns: 1_200 * MS,
-            node: 3,
-            role: NodeRole::Candidate,
+        let status = |at_ms: u64, node, role| StatusSample {
+            at_ns: at_ms * MS,
+            node,
+            role,
             term: 2,
             ..StatusSample::default()
         };
@@ -333,7 +297,10 @@ mod tests {
                 event(1, FaultStage::Healed, 3_000),
             ],
             processes: [1, 2, 3].map(ready).to_vec(),
-            statuses: vec![wants, leads],
+            statuses: vec![
+                status(1_200, 3, NodeRole::Candidate),
+                status(1_300, 2, NodeRole::Leader),
+            ],
             last_ns: 5_000 * MS,
             facts,
             ..Evidence::default()
@@ -424,7 +391,7 @@ mod tests {
     #[test]
     fn measurement_includes_its_start_and_excludes_the_next_fault() {
         let mut evidence = a_kill();
-        evidence.moments.push(write(990, 1_000, Outcome::Unknown { why: "deadline".into() }));
+        evidence.moments.push(write(990, 1_000, unknown()));
         assert_eq!(times(&evidence)[0].detected_after_ms, Some(0.0));
         let led_at = |at_ms, term| {
             let mut evidence = a_kill();
@@ -453,7 +420,7 @@ mod tests {
             let mut evidence = a_kill();
             // Node 3 is ready 200 ms after the kill.
             evidence.processes[2].at_ns = 1_200 * MS;
-            evidence.moments.push(write(1_001, ended_ms, done(2)));
+            evidence.moments.push(write(1_001, ended_ms, done()));
             times(&evidence)[0].writes_after_ms
         };
         assert_eq!(

@@ -1,5 +1,5 @@
 //! V14: once a majority is healthy, a write must succeed within `bounds.first_success`, and latency
-//! must return to normal within `bounds.p99_back`.
+//! must return to normal within `bounds.p99_back`. `bounds.p99` limits the latency meanwhile.
 //!
 //! The first bound also limits later stalls (`write_stalls.rs`) and the response time while every
 //! disk is low (`low_disks.rs`). These bounds are objectives. Two other rules count towards safety:
@@ -9,7 +9,7 @@
 //! If no fault leaves that much time, the result is inconclusive. The result is also inconclusive
 //! if a bound was missed while the tool itself was late.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use stampede_chaos_history::cluster::SIGKILL;
@@ -88,6 +88,7 @@ pub(crate) fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> 
             &mut finding,
         );
     }
+    check_p99(evidence, &windows, &mut finding);
     hand_overs::check(evidence, &windows, &mut finding);
     low_disks::check_responses(evidence, &windows, &mut finding);
     fresh_writes(evidence, &mut finding);
@@ -154,6 +155,49 @@ fn record_miss(
     finding.missed_unless(lag_excuse(evidence, during), &[], format!("fault {fault}: {why}"));
 }
 
+/// Checks `bounds.p99` during each fault, and over all of the traffic.
+fn check_p99(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
+    let Some(bound_ms) = evidence.facts.bounds.p99_ms else { return };
+    let faults = windows.iter().map(|window| {
+        // A fault may be undone at once, and still cause an election.
+        let until_ns = window.undone_ns.max(window.fired_ns + WINDOW_NS);
+        (format!("fault {}", window.fault), window.fired_ns..until_ns)
+    });
+    let traffic = ("all traffic".to_owned(), arrivals_start(evidence)..arrivals_end(evidence));
+
+    for (name, during) in faults.chain([traffic]) {
+        let Some(p99_ns) = p99_of_requests(evidence, &during) else {
+            finding.unmeasured(format!("{name}: too few writes to test the scenario's bounds.p99"));
+            continue;
+        };
+
+        finding.checked += 1;
+        finding.measurements.time(Objective::P99, bound_ms, Some(p99_ns));
+        if p99_ns > bound_ms.saturating_mul(MS) {
+            let p99_ms = p99_ns.div_ceil(MS);
+            let why = format!("{name}: p99 latency was {p99_ms} ms; the bound is {bound_ms} ms");
+            finding.missed_unless(lag_excuse(evidence, during), &[], why);
+        }
+    }
+}
+
+/// The p99 latency of the writes that were due in a period. Each lasts until its last attempt
+/// ended, so a write that never succeeded counts too.
+fn p99_of_requests(evidence: &Evidence, during: &Range<u64>) -> Option<u64> {
+    let attempts = evidence.moments.iter().filter(|call| {
+        let is_wanted = matches!(call.purpose, Purpose::Traffic | Purpose::Retry);
+        is_wanted && call.is_write() && during.contains(&call.intended_ns)
+    });
+
+    // The attempts of a request share their session and their due time, and are in order.
+    let mut latencies_ns = BTreeMap::new();
+    for call in attempts {
+        let took_ns = call.ended_ns.min(evidence.last_ns).saturating_sub(call.intended_ns);
+        latencies_ns.insert((call.session, call.intended_ns), took_ns);
+    }
+    p99(latencies_ns.into_values().collect())
+}
+
 /// The highest latency that counts as normal. `None` if there were no faults, or too few writes
 /// before them.
 pub(crate) fn normal_latency_ns(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
@@ -191,8 +235,8 @@ fn latency_limit_ns(baseline_ns: u64, bounds: &Bounds) -> u64 {
 /// The return of normal latency after a fault.
 pub struct LatencyRecovery {
     pub fault: u32,
-    /// The time from a healthy majority, or from the end of a surge's backlog, to the first
-    /// one-second window with normal latency. `None` if no such window began within the bound.
+    /// The time from a healthy majority, or from the end of a surge's backlog, until latency
+    /// was back to normal, in whole seconds. `None` if that did not happen within the bound.
     pub took_ns: Option<u64>,
     /// The highest latency that counts as normal.
     quick_ns: u64,
@@ -225,22 +269,57 @@ fn latency_recovery(
     healthy_ns: u64,
     quick_ns: u64,
 ) -> Option<LatencyRecovery> {
-    let Window { fault, fired_ns, .. } = *window;
-    let bound_ns = evidence.facts.bounds.p99_recovery_ms.saturating_mul(MS);
-    let allowed = healthy_ns..healthy_ns + bound_ns;
-    let recovery =
-        |took_ns| LatencyRecovery { fault, took_ns, quick_ns, period: fired_ns..allowed.end };
+    let allowed = healthy_ns..due_ns(healthy_ns, evidence.facts.bounds.p99_recovery_ms);
+    let seconds = allowed.clone().step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX));
+    let took_ns = match latency_after(evidence, writes, window, seconds, quick_ns) {
+        Latency::BackAt(start_ns) => Some(start_ns - healthy_ns),
+        Latency::Unknown if !had_enough_calls(evidence, &allowed) => return None,
+        Latency::Unknown | Latency::Slow => None,
+    };
 
-    let mut was_slow = false;
-    for start_ns in allowed.clone().step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX)) {
-        match is_fast_second(evidence, writes, fired_ns, start_ns, quick_ns) {
-            Some(true) => return Some(recovery(Some(start_ns - healthy_ns))),
-            Some(false) => was_slow = true,
-            None => {}
+    let period = window.fired_ns..allowed.end;
+    Some(LatencyRecovery { fault: window.fault, took_ns, quick_ns, period })
+}
+
+/// What became of the latency after a fault.
+#[derive(Clone, Copy)]
+pub(super) enum Latency {
+    BackAt(u64),
+    Slow,
+    /// No second had enough responses to tell.
+    Unknown,
+}
+
+/// Finds the first fast second among those that begin at `starts_ns`. A slow second that follows
+/// while the fault lasts cancels it, because a fault may take time to reach the buyers.
+pub(super) fn latency_after(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    window: &Window,
+    starts_ns: impl Iterator<Item = u64>,
+    quick_ns: u64,
+) -> Latency {
+    // What follows a kill is the restart, and a surge that begins later is slow by itself.
+    let is_kill = FaultKind::named(&window.kind).is_none_or(|kind| kind.ends());
+    let surge = surge::overloaded_ns(evidence).filter(|surge| window.fired_ns < surge.start);
+    let lasts_until_ns = window.undone_ns.min(surge.map_or(u64::MAX, |surge| surge.start));
+    let must_stay = evidence.facts.bounds.p99_must_stay && !is_kill;
+
+    let mut latency = Latency::Unknown;
+    for start_ns in starts_ns {
+        let is_back = matches!(latency, Latency::BackAt(_));
+        let may_relapse = must_stay && start_ns + WINDOW_NS <= lasts_until_ns;
+        if is_back && !may_relapse {
+            break;
+        }
+
+        match is_fast_second(evidence, writes, window.fired_ns, start_ns, quick_ns) {
+            Some(true) if !is_back => latency = Latency::BackAt(start_ns),
+            Some(false) => latency = Latency::Slow,
+            Some(true) | None => {}
         }
     }
-    let is_missed = was_slow || had_enough_calls(evidence, &allowed);
-    is_missed.then(|| recovery(None))
+    latency
 }
 
 /// Whether buyers sent enough new writes to measure a percentile: on average, twice
@@ -262,7 +341,7 @@ fn had_enough_calls(evidence: &Evidence, during: &Range<u64>) -> bool {
 ///
 /// The limit applies to the writes that completed in the window. It also applies to the writes that
 /// were sent in the window, so that calls which are still waiting count too.
-pub(crate) fn is_fast_second(
+fn is_fast_second(
     evidence: &Evidence,
     writes: &[Acknowledged],
     fired_ns: u64,
@@ -277,13 +356,16 @@ pub(crate) fn is_fast_second(
 }
 
 /// The p99 time to a response of any kind, for the writes sent in the one-second window from
-/// `start_ns`. Writes to a node that could not respond are left out.
+/// `start_ns`. Runs of 0.6.0 and earlier leave out the writes to a node that could not respond.
 fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
     let from = evidence.moments.partition_point(|call| call.invoked_ns < start_ns);
     let sent =
         evidence.moments[from..].iter().take_while(|call| call.invoked_ns < start_ns + WINDOW_NS);
-    let to_running = sent.filter(|call| call.is_write() && !node_cannot_respond(evidence, call));
-    p99(to_running.map(|call| call.ended_ns.saturating_sub(call.invoked_ns)).collect())
+    let counted = sent.filter(|call| {
+        call.is_write()
+            && (evidence.facts.bounds.p99_must_stay || !node_cannot_respond(evidence, call))
+    });
+    p99(counted.map(|call| call.ended_ns.saturating_sub(call.invoked_ns)).collect())
 }
 
 /// Whether the call's node was paused or starved of CPU, memory or descriptors when the call was

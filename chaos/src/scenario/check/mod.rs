@@ -28,11 +28,16 @@ pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
     scenario.alerts.check()?;
     check_range("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;
     scenario.cluster.cpu.map_or(Ok(()), |share| faults::check_cpu("cluster.cpu", share))?;
-    for (key, span) in
-        [("phases.warm_up", scenario.phases.warm_up), ("phases.faults", scenario.phases.faults)]
-    {
-        check_span_range(key, span, Duration::from_secs(1), limits::PHASE_MAX)?;
-    }
+    let phases = &scenario.phases;
+    let second = Duration::from_secs(1);
+    let faults_max =
+        if scenario.curve.is_some() { limits::CURVE_LENGTH_MAX } else { limits::PHASE_MAX };
+    ensure!(
+        !phases.faults.get().is_zero(),
+        "phases.faults is missing or 0; set it, such as \"30s\""
+    );
+    check_span_range("phases.warm_up", phases.warm_up, second, limits::PHASE_MAX)?;
+    check_span_range("phases.faults", phases.faults, second, faults_max)?;
     check_span_range("phases.settle", scenario.phases.settle, Duration::ZERO, limits::PHASE_MAX)?;
     check_traffic(scenario)?;
     check_clients(scenario)?;

@@ -49,9 +49,19 @@ pub fn merge(into: &mut Table, from: &Table) {
 pub struct Traffic {
     /// `steady` keeps the arrival rate constant. `surge` ramps up to three times the base rate.
     /// `casn2024` follows the published totals of Indonesia's 2024 civil-service registration, with
-    /// an assumed daily cycle.
+    /// an assumed daily cycle. The name of a CSV file replays a
+    /// [recorded curve](#a-recorded-curve).
     pub arrivals: Arrivals,
-    /// Mean arrival rate.
+    /// Plays a recorded curve this many times faster. Its rates stay the same.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub speed: Option<f64>,
+    /// Multiplies the rates of a recorded curve.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub size: Option<f64>,
+    /// The name of the series to replay, if the CSV file has several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub column: Option<String>,
+    /// Mean arrival rate. With a recorded curve, the default is the curve's mean.
     pub orders: Rate,
     /// With `arrivals = "surge"`, sets the peak rate to this multiple of the measured capacity.
     /// `orders` is then the upper limit.

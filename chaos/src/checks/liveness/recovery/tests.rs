@@ -5,6 +5,7 @@ use stampede_chaos_history::{
 };
 
 use super::*;
+use crate::liveness::fault_times::fault_times;
 use crate::liveness::timeline::acknowledged_writes;
 
 fn written(sent_ms: u64, answered_ms: u64) -> Acknowledged {
@@ -405,16 +406,66 @@ fn fast_majority_does_not_hide_waiting_calls() {
 }
 
 #[test]
-fn waits_at_a_paused_node_are_excused_until_it_resumes() {
+fn earlier_releases_excuse_waits_at_a_paused_node_until_it_resumes() {
     let mut evidence = some_are_kept_waiting("pause-leader");
-    assert_eq!(check(&evidence), (2, 0, 0));
-    let resumed =
-        FaultEvent { stage: FaultStage::Healed, at_ns: 1_200 * MS, ..evidence.faults[1].clone() };
-    evidence.faults.push(resumed);
     assert_eq!(check(&evidence), (2, 1, 0));
-    let mut another = some_are_kept_waiting("pause-leader");
-    another.faults.iter_mut().for_each(|event| event.node = 3);
-    assert_eq!(check(&another), (2, 1, 0));
+
+    evidence.facts.bounds.p99_must_stay = false;
+    assert_eq!(check(&evidence), (2, 0, 0));
+    assert_eq!(check(&with_event(evidence, (1, FaultStage::Healed, "pause-leader"), 1_200)).1, 1);
+}
+
+/// A follower is paused from 1 s to 5 s. From `from_ms` until then, a third of the buyers wait 2 s.
+fn paused_follower(from_ms: u64) -> Evidence {
+    let waits = |sent_ms: u64| (from_ms..5_000).contains(&sent_ms) && sent_ms.is_multiple_of(30);
+    let mut evidence = killed(12_000, |sent_ms| sent_ms + if waits(sent_ms) { 2_000 } else { 5 });
+    evidence.faults.iter_mut().for_each(|event| event.kind = "pause-follower".into());
+    evidence.facts.bounds.p99_recovery_ms = 10_000;
+    evidence.last_ns = 12_000 * MS;
+    with_event(evidence, (1, FaultStage::Healed, "pause-follower"), 5_000)
+}
+
+#[test]
+fn latency_is_back_only_when_no_buyer_waits_any_more() {
+    let back_ms = |evidence: &Evidence| {
+        let writes = acknowledged_writes(evidence);
+        let objective_ms = latency_recoveries(evidence, &writes)[0].took_ns.unwrap() / MS;
+        (objective_ms, fault_times(evidence, &writes)[0].recovered_after_ms.unwrap())
+    };
+
+    // The last slow response comes at 6.98 s. A p99 of a hundred writes ignores the slowest one.
+    assert_eq!(back_ms(&paused_follower(1_000)), (6_000, 6_000.0));
+    assert_eq!(back_ms(&paused_follower(3_000)), (6_000, 6_000.0), "two fast seconds come first");
+
+    let mut earlier_release = paused_follower(1_000);
+    earlier_release.facts.bounds.p99_must_stay = false;
+    assert_eq!(back_ms(&earlier_release).0, 0);
+}
+
+#[test]
+fn p99_is_limited_during_each_fault_and_overall() {
+    let misses = |mut evidence: Evidence, bound_ms| {
+        evidence.facts.bounds.p99_ms = Some(bound_ms);
+        violation_texts(&evidence).join("\n")
+    };
+    let of = |name| format!("{name}: p99 latency was 2000 ms; the bound is 1999 ms");
+
+    assert_eq!(misses(paused_follower(1_000), 2_000), "");
+    assert_eq!(misses(paused_follower(1_000), 1_999), of("fault 1") + "\n" + &of("all traffic"));
+    assert_eq!(misses(paused_follower(4_750), 1_999), of("fault 1"));
+
+    // Each slow call becomes a quick failure, with a retry that fails 2 s after it was due.
+    let mut retried = paused_follower(4_750);
+    let is_slow = |call: &&mut CallSummary| call.ended_ns - call.invoked_ns > 5 * MS;
+    let mut retries = Vec::new();
+    for call in retried.moments.iter_mut().filter(is_slow) {
+        call.ended = crate::evidence::OutcomeKind::NotDone;
+        retries.push(CallSummary { purpose: Purpose::Retry, invoked_ns: call.ended_ns, ..*call });
+        call.ended_ns = call.invoked_ns;
+    }
+    retried.moments.extend(retries);
+    retried.moments.sort_by_key(|call| call.invoked_ns);
+    assert_eq!(misses(retried, 1_999), of("fault 1"));
 }
 
 #[test]
