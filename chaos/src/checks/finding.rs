@@ -239,6 +239,14 @@ impl Finding {
         missed
     }
 
+    /// Keeps only the results that concern safety.
+    pub(crate) fn drop_objectives(&mut self) {
+        self.take_misses();
+        let unmeasured = std::mem::take(&mut self.objectives.inconclusive);
+        self.inconclusive.retain(|why| !unmeasured.contains(why));
+        self.measurements = Measurements::default();
+    }
+
     /// Keeps only what an unfinished run can prove: its safety violations. Without one, the finding
     /// is inconclusive. No objective is missed, because the stop may have cut its time short.
     pub(crate) fn mark_unfinished(&mut self) {

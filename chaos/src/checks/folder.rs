@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use stampede_chaos_history::balancer::BalancerLog;
+use stampede_chaos_history::capacity::Capacity;
 use stampede_chaos_history::{RestoreFacts, RunFolder};
 use stampede_chaos_model::serial_code::SerialCodes;
 
@@ -54,6 +55,7 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
     let alerts = evidence.unless_torn(AlertHistory::read(folder))?;
     findings
         .extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
+    let capacity = evidence.unless_torn(Capacity::read(folder))?;
     let mut verdict = Verdict::of(&evidence, &replay, &writes, shard_results, findings, durations);
     verdict.refunds = refunds.flatten();
     verdict.documents = documents.flatten();
@@ -69,6 +71,9 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
         }
     }
     verdict.allow_for_slowdown(folder);
+    if let Some(capacity) = capacity {
+        verdict.add_capacity(capacity);
+    }
     if stopped_by.is_some() {
         verdict.drop_doubts_due_to_stop(&evidence);
     }

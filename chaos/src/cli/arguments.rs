@@ -16,6 +16,7 @@ use stampede_chaos_run::monitoring::Monitoring;
 use stampede_chaos_run::production::Consent;
 use stampede_chaos_scenario::Span;
 
+use crate::capacity::CapacityArguments;
 use crate::{generate, help};
 
 #[derive(Parser)]
@@ -34,6 +35,9 @@ pub(crate) enum Command {
     /// Run a scenario against local nodes or an existing cluster, and check the result.
     #[command(after_help = help::with_exit_codes(help::RUN_EXAMPLES))]
     Run(Box<RunArguments>),
+    /// Find how many purchases a second a cluster takes within a latency goal.
+    #[command(after_help = help::CAPACITY)]
+    Capacity(Box<CapacityArguments>),
     /// List the built-in scenarios, each with the hypothesis that it tests.
     Scenarios {
         #[command(flatten)]
@@ -99,6 +103,7 @@ pub(crate) enum Command {
         cluster: Option<PathBuf>,
     },
     /// Validate the checker: it must find every planted bug, and pass the bug-free build.
+    #[command(hide = true)]
     PlantedBugs {
         /// The stampede program, built with the feature `planted-bugs`.
         #[arg(long)]
@@ -214,10 +219,26 @@ pub(crate) struct Output {
 }
 
 #[derive(clap::Args)]
-#[command(mut_arg("target", |it| it.conflicts_with_all(["cluster", "node_binary", "previous_binary", "tls", "keep_data"])))]
 pub(crate) struct RunArguments {
     /// A scenario file, or the name of a built-in scenario.
     pub(crate) scenario: String,
+    /// The stampede program of the previous release, from which an upgrade starts (default: the
+    /// same program, limited to that release's feature level, which needs drill-controls).
+    #[arg(long, conflicts_with_all = ["cluster", "target"])]
+    pub(crate) previous_binary: Option<PathBuf>,
+    /// Print one progress line a second instead of the full-screen view.
+    #[arg(long)]
+    pub(crate) plain: bool,
+    #[command(flatten)]
+    pub(crate) gate: Gate,
+    #[command(flatten)]
+    pub(crate) drill: DrillArguments,
+}
+
+// The flags that `run` and `capacity` share.
+#[derive(clap::Args)]
+#[command(mut_arg("target", |it| it.conflicts_with_all(["cluster", "node_binary", "tls", "keep_data"])))]
+pub(crate) struct DrillArguments {
     /// Seed for the buyers and the fault schedule (default: a new seed).
     #[arg(long)]
     pub(crate) seed: Option<u64>,
@@ -227,16 +248,9 @@ pub(crate) struct RunArguments {
     /// The stampede program (default: next to this tool, or target/debug/stampede).
     #[arg(long)]
     pub(crate) node_binary: Option<PathBuf>,
-    /// The stampede program of the previous release, from which an upgrade starts (default: the
-    /// same program, limited to that release's feature level, which needs drill-controls).
-    #[arg(long, conflicts_with = "cluster")]
-    pub(crate) previous_binary: Option<PathBuf>,
     /// Run the local nodes with TLS and roles, as the scenario key cluster.tls does.
     #[arg(long, conflicts_with = "cluster")]
     pub(crate) tls: bool,
-    /// Print one progress line a second instead of the full-screen view.
-    #[arg(long)]
-    pub(crate) plain: bool,
     /// Drill an existing cluster, in a test ledger beside its real one. The file gives its nodes'
     /// addresses, the credentials, and the commands that inject its faults.
     #[arg(long, conflicts_with_all = ["node_binary", "keep_data"])]
@@ -248,8 +262,6 @@ pub(crate) struct RunArguments {
     /// Keep the nodes' data directories even if the run passes.
     #[arg(long)]
     pub(crate) keep_data: bool,
-    #[command(flatten)]
-    pub(crate) gate: Gate,
     #[command(flatten, next_help_heading = "Deployed cluster")]
     pub(crate) target: Target,
     #[command(flatten, next_help_heading = "Guards of a live cluster")]

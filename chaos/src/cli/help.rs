@@ -5,6 +5,9 @@ pub(crate) const EXAMPLES: &str = "Examples:
   stampede-chaos run smoke
   stampede-chaos show
 
+  # Find how many purchases a second they take with one node down
+  stampede-chaos capacity --p99 1s --down 1
+
   # See what else can run
   stampede-chaos scenarios";
 
@@ -17,6 +20,27 @@ pub(crate) const RUN_EXAMPLES: &str = "Examples:
 
   # Drill a cluster that runs under Docker Compose
   stampede-chaos run weekly --target compose --confirm stampede";
+
+pub(crate) const CAPACITY: &str =
+    "The rate rises in steps until the goal is missed. Every purchase is checked for
+safety, as in a drill. See docs/drills/capacity.md.
+
+Examples:
+  # Measure three local nodes, of which one is down
+  stampede-chaos capacity --p99 1s --down 1
+
+  # Ask whether a deployed cluster takes 2,000 purchases a second
+  stampede-chaos capacity --down 1 --max-rate 2000/s --cluster prod/drill.toml
+
+Exit codes:
+  0    a rate was found, which may be a lower bound, and safety held
+  1    an invariant was violated
+  2    no rate met the goal, the search ended early, or safety is inconclusive
+  3    the tool or its environment failed
+  4    a guard refused the run, or stopped it and cleaned up
+  5    clean-up left something behind
+  64   usage error
+  130  interrupted";
 
 pub(crate) const SHOW_EXAMPLES: &str = "Examples:
   # Show the newest run
@@ -157,6 +181,7 @@ mod tests {
             with_examples,
             [
                 "run",
+                "capacity",
                 "show",
                 "diff",
                 "export",

@@ -3,6 +3,8 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod arguments;
+mod capacity;
+mod drill;
 mod generate;
 mod help;
 mod plan;
@@ -66,6 +68,7 @@ pub fn main(version: &'static str, revision: &str) -> ExitCode {
 fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::Result<Exit> {
     match command {
         Command::Run(arguments) => run::run(&arguments, revision),
+        Command::Capacity(arguments) => capacity::run(&arguments, revision),
         Command::Scenarios { output } => {
             print_output(&scenarios::render(output.output)?).map(|()| Exit::Held)
         }

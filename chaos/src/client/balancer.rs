@@ -40,8 +40,13 @@ impl Client {
         self.balancer = Some(BalancerClient {
             rest: Rest::new(address),
             webhook: Webhook::new(&address.webhook, &address.door, &Arc::new(gateways.clone())),
-            slots: ConnectionSlots::new(limits::REST_CALLS_IN_FLIGHT_MAX),
+            slots: ConnectionSlots::for_balancer(),
         });
+    }
+
+    #[must_use]
+    pub fn has_balancer(&self) -> bool {
+        self.balancer.is_some()
     }
 
     /// Reads an existing order through the load balancer. The call is not recorded, because it may

@@ -113,7 +113,9 @@ pub struct ClusterFile {
     /// False if the client addresses pass only gRPC, as behind some proxies.
     pub(crate) has_rest: bool,
     pub nodes: Vec<ExternalNode>,
-    pub(crate) balancer: Option<NodeAddress>,
+    /// The members that were taken out of `nodes`, because they were down before the run.
+    pub(crate) absent: Vec<u16>,
+    pub balancer: Option<NodeAddress>,
     pub cuts: LinkCommands,
     pub(crate) impairments: LinkCommands,
 }
@@ -211,6 +213,7 @@ impl ClusterFile {
             gateways: None,
             has_rest,
             nodes,
+            absent: Vec::new(),
             balancer: None,
             cuts,
             impairments,
@@ -264,7 +267,8 @@ impl ClusterFile {
                 || kind.action.mechanism() == Mechanism::Provider
         };
         if scenario.cluster.nodes == 3 && scenario.faults.kinds().all(suits_any_size) {
-            scenario.cluster.nodes = u16::try_from(self.nodes.len()).unwrap_or(u16::MAX).max(3);
+            scenario.cluster.nodes =
+                u16::try_from(self.nodes.len() + self.absent.len()).unwrap_or(u16::MAX).max(3);
         }
         scenario
     }
@@ -288,7 +292,7 @@ impl ClusterFile {
             !scenario.traffic.reconcile,
             "traffic.reconcile is supported only on nodes that the tool starts itself"
         );
-        let nodes = self.nodes.len();
+        let nodes = self.nodes.len() + self.absent.len();
         let wanted = scenario.cluster.nodes;
         ensure!(
             nodes == usize::from(wanted),
@@ -498,7 +502,7 @@ fn read_api_key(file: &Path) -> anyhow::Result<HeaderValue> {
     Ok(header)
 }
 
-fn is_loopback(address: &str) -> bool {
+pub(crate) fn is_loopback(address: &str) -> bool {
     address.starts_with("localhost:")
         || address.parse::<std::net::SocketAddr>().is_ok_and(|address| address.ip().is_loopback())
 }

@@ -15,6 +15,7 @@ mod certificates;
 mod commands;
 mod config;
 mod file;
+mod hold;
 pub mod limits;
 mod links;
 pub mod live;
@@ -66,6 +67,7 @@ use previous::PREVIOUS_LEVEL;
 pub use balancer::find_balancer;
 pub use certificates::{Authority, Certificates};
 pub use file::ClusterFile;
+pub use hold::Hold;
 pub use links::Links;
 pub use live::health::Health;
 pub use local::remove_data;
@@ -81,6 +83,8 @@ pub type AdminApi = AdminServiceClient<Channel>;
 
 pub struct Cluster {
     nodes: Vec<Node>,
+    /// The members of an external cluster that were down before the run. They are not in `nodes`.
+    absent: Vec<u16>,
     /// The network between the nodes, if the scenario needs one. Otherwise they call each other
     /// directly.
     network: Option<Network>,
@@ -103,7 +107,7 @@ pub struct Cluster {
     /// The load balancer that the tool started.
     balancer: Mutex<Option<balancer::Process>>,
     /// The operator's own load balancer, from the cluster file.
-    external_balancer: Option<NodeAddress>,
+    pub external_balancer: Option<NodeAddress>,
     /// Keeps other drills off a local node's ports while it is down.
     ports: Option<ports::Claim>,
     /// The watchdog undoes any remaining faults when the last handle to its pipe is dropped.
@@ -209,6 +213,7 @@ impl Cluster {
             .with_tls_dir(admin_tls_dir);
         Ok(Self {
             nodes,
+            absent: Vec::new(),
             network,
             links: None,
             member_commands: Some(commands),
@@ -318,6 +323,18 @@ impl Cluster {
     #[must_use]
     pub fn nodes(&self) -> &[Node] {
         &self.nodes
+    }
+
+    /// The members that were down before the run, which leaves them alone.
+    #[must_use]
+    pub fn absent(&self) -> &[u16] {
+        &self.absent
+    }
+
+    /// The number of members, including the absent ones.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        self.nodes.len() + self.absent.len()
     }
 
     #[must_use]

@@ -51,6 +51,9 @@ pub(crate) const HEALTHY_LAG_ENTRIES_MAX: u64 = 5_000;
 /// Time for a live cluster to become healthy before a run: an election, and a round of the nodes'
 /// probes of each other.
 pub(crate) const HEALTH_WAIT: Duration = Duration::from_secs(10);
+/// Time for a node to give its status before the tool asks the leader whether the node is down. It
+/// allows for a TLS handshake with a distant node.
+pub(crate) const SILENCE_UNTIL_DOWN: Duration = Duration::from_secs(2);
 
 /// Time from the last renewal of a lease to its expiry. It is longer than an election and several
 /// failed renewals. The value must not change, because clusters store it in the lease's series.

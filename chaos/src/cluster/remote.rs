@@ -81,6 +81,7 @@ impl Cluster {
         };
         Ok(Self {
             nodes: file.nodes.iter().map(node).collect(),
+            absent: file.absent.clone(),
             network: None,
             links: Some(Links::new(runner.clone(), file.cuts.clone(), file.impairments.clone())),
             member_commands: None,

@@ -2,6 +2,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+pub mod capacity;
 pub mod doctor;
 pub mod explore;
 pub mod external;

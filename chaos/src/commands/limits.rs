@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use stampede_chaos_scenario::{RealTraffic, Share, Span};
+
 /// Concurrent drills in a suite. The port blocks would allow far more.
 pub const JOBS_MAX: u16 = 32;
 
@@ -46,3 +48,22 @@ pub(crate) const DIFF_RUNS_MIN: usize = 3;
 /// The smallest change that `diff` reports, as a share of the first side's median. A few runs may
 /// agree almost exactly by chance.
 pub(crate) const DIFF_CHANGE_MIN: f64 = 0.1;
+
+/// Steps that the wall time of a capacity search allows for. A search needs about fifteen.
+pub(crate) const CAPACITY_STEPS_MAX: u32 = 40;
+/// Time for the start of a capacity search, and for scanning its orders afterwards.
+pub(crate) const CAPACITY_SETTLING_MAX: Duration = Duration::from_secs(20 * 60);
+/// The longest step. With it, the wall time of a search is the longest that a scenario allows.
+pub const CAPACITY_STEP_MAX: Duration = Duration::from_secs(5 * 60);
+/// The highest goal for the p99. A call times out after this long.
+pub const CAPACITY_P99_MAX: Duration = Duration::from_secs(5);
+/// The most orders of a search. The checker keeps a few hundred bytes of each in memory.
+pub const CAPACITY_PURCHASES_MAX: i64 = 20_000_000;
+/// The disk space of a paid order on a node, ledger and log: see `docs/reference/performance.md`.
+pub(crate) const PURCHASE_BYTES: u64 = 620;
+/// The space that a purchase may take in the run's folder, which holds the data of local nodes.
+pub(crate) const PURCHASE_FOLDER_KIB: u64 = 16;
+/// The guard of a capacity search on a live cluster, which trips at the second bad reading. The
+/// default guard waits as long as a step lasts, so every pause between steps would reset it.
+pub const CAPACITY_REAL_TRAFFIC: RealTraffic =
+    RealTraffic { failing: Share::from_percent(5), lasts: Span::from_millis(1_000) };

@@ -18,7 +18,7 @@ pub(crate) fn options(
 ) -> Options {
     let nodes = Nodes::Started(binaries.clone());
     let live = ProgressMode::Nothing;
-    Options { scenario, text, seed, out: None, nodes, live, metrics: None, command }
+    Options { scenario, text, seed, out: None, nodes, live, metrics: None, command, capacity: None }
 }
 
 /// The options for a scenario that has no file yet, and runs in `folder`.

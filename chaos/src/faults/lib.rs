@@ -55,6 +55,7 @@ use plan::{Plan, PlannedFault};
 use schedule::Schedule;
 use target::Target;
 
+pub use margin::healthy_nodes;
 pub use target::nodes_left;
 
 /// How often to check for a fault's effect.

@@ -23,7 +23,7 @@ pub(crate) async fn refusal(
     guards: &Guards,
     aimed: &[TargetedFault<'_>],
 ) -> Option<String> {
-    let nodes = u16::try_from(cluster.nodes().len()).ok()?;
+    let nodes = u16::try_from(cluster.size()).ok()?;
     let needed = guards.nodes_left_min(nodes)?;
     let until = Deadline::after(limits::TARGET_WAIT_MAX);
     loop {
@@ -32,7 +32,7 @@ pub(crate) async fn refusal(
         if left >= usize::from(needed) {
             return None;
         }
-        if healthy.len() == usize::from(nodes) || until.has_passed() {
+        if healthy.len() == cluster.nodes().len() || until.has_passed() {
             let names: Vec<&str> = aimed.iter().map(|one| one.fault.name()).collect();
             let names = names.join(" and ");
             let healthy = healthy.len();
@@ -47,7 +47,7 @@ pub(crate) async fn refusal(
 
 /// The voters that are neither draining nor in repair. A follower must also be in contact with a
 /// leader, and a leader with a majority.
-fn healthy_nodes(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
+pub fn healthy_nodes(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
     let takes_part = |status: &GetStatusResponse| {
         let role = wire::node_role(status.role);
         let is_available = status.hears_leader && !status.draining && status.repair.is_none();

@@ -10,6 +10,7 @@
 //!   restore.json   old-log.bin  old-events.bin      (only after a disaster)
 //!   statement.csv                                   (only if notifications can be lost)
 //!   uploads.bin    signing.crt                      (only with sealers)
+//!   capacity.json                                   (only in a capacity search)
 //!   portals.bin                                     (only with portals)
 //!   earlier-runs.json                               (only in a live drill)
 //! ```
@@ -180,8 +181,11 @@ pub struct RunFacts {
     pub schema: u32,
     pub scenario: String,
     pub seed: u64,
-    /// All members of the cluster. Each must be scanned.
+    /// The members of the cluster that the run used. Each must be scanned.
     pub nodes: Vec<u16>,
+    /// The other members, which were down before the run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub absent_nodes: Vec<u16>,
     /// 64 hexadecimal digits: the key that the nodes make serial codes with, which they derive
     /// from their serial key.
     /// In a live drill it is the public key of drill ledgers.
@@ -355,7 +359,7 @@ impl RunFacts {
     /// How many nodes make a majority.
     #[must_use]
     pub fn majority(&self) -> usize {
-        self.nodes.len() / 2 + 1
+        (self.nodes.len() + self.absent_nodes.len()) / 2 + 1
     }
 }
 

@@ -11,6 +11,7 @@ mod accounts;
 mod active_faults;
 pub mod balancer;
 mod books;
+pub mod capacity;
 pub mod cluster;
 mod codec;
 pub mod coded;

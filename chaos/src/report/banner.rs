@@ -3,6 +3,7 @@
 
 use maud::{Markup, html};
 use stampede_chaos_checks::verdict::{Explanation, Ruling, Verdict, excerpt};
+use stampede_chaos_history::capacity::Capacity;
 use stampede_chaos_util::stats::timestamp;
 
 use super::faults::blamed_ms;
@@ -15,10 +16,12 @@ pub(crate) fn banner(verdict: &Verdict) -> Markup {
         }
         (ruling, _) => ruling.word(),
     };
+    // A rate is of no interest if safety did not hold.
+    let capacity = verdict.capacity.as_ref().filter(|_| verdict.safety != Some(Ruling::Violated));
     html! {
         header class=(class) {
             p { (verdict.scenario) ", seed " (verdict.seed) }
-            h1 class=(class) { (verdict.headline()) }
+            h1 class=(class) { (capacity.map_or_else(|| verdict.headline(), Capacity::headline)) }
             @if let Some(note) = verdict.busy_machine_note() { p id="busy" { "Note: " (note) } }
             p id="orders" { "Orders: " (verdict.orders_text()) }
             @if let Some(explanation) = &verdict.explanation {
@@ -39,7 +42,11 @@ fn results(verdict: &Verdict) -> Markup {
         dl class="facts" {
             dt { "Faults" } dd { (verdict.faults_text()) }
             @if let Some(surge) = verdict.surge_text() { dt { "Surge" } dd { (surge) } }
-            @if !impact.is_empty() { dt { "Buyers" } dd { @for line in impact { p { (line) } } } }
+            @if let Some(capacity) = &verdict.capacity {
+                @for (label, line) in capacity.lines() { dt.label { (label) } dd { (line) } }
+            } @else if !impact.is_empty() {
+                dt { "Buyers" } dd { @for line in impact { p { (line) } } }
+            }
             dt { "Safety" } dd id="safety" { (verdict.safety_text()) }
             dt { "Objectives" } dd id="objectives" { (verdict.objectives_text()) }
             @for note in notes { dt { "Note" } dd { (note) } }

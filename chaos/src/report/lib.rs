@@ -4,6 +4,7 @@
 
 mod alerts;
 mod banner;
+mod capacity;
 mod faults;
 mod findings;
 pub mod junit;

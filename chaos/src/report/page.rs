@@ -10,7 +10,7 @@ use stampede_chaos_checks::liveness::timeline::Acknowledged;
 use stampede_chaos_checks::verdict::{Ruling, Verdict};
 
 use super::proof::Proof;
-use super::{alerts, banner, faults, findings, over_time, summary};
+use super::{alerts, banner, capacity, faults, findings, over_time, summary};
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
@@ -57,6 +57,7 @@ fn body(
         (banner::banner(verdict))
         main {
             (summary::hypothesis(evidence))
+            @if let Some(found) = &verdict.capacity { (capacity::section(found)) }
             h2 id="over-time" { "Over time" }
             (over_time::over_time(evidence, writes, faults, cause.and_then(|cause| cause.at_ms)))
             @if is_violated {

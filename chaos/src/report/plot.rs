@@ -40,14 +40,14 @@ pub(crate) struct Curves {
 }
 
 /// The y axis of some lines: from `bottom` to `top`.
-struct Axis {
+pub(crate) struct Axis {
     scale: Scale,
     bottom: f64,
     top: f64,
 }
 
 impl Axis {
-    fn over(scale: Scale, lines: &[Line]) -> Self {
+    pub(crate) fn over(scale: Scale, lines: &[Line]) -> Self {
         let values = || lines.iter().flat_map(|line| line.points.iter().flatten().copied());
         let highest = values().fold(0.0, f64::max);
         match scale {
@@ -61,7 +61,7 @@ impl Axis {
         }
     }
 
-    fn y(&self, value: f64) -> f64 {
+    pub(crate) fn y(&self, value: f64) -> f64 {
         let share = match self.scale {
             Scale::Linear | Scale::Percent => (value - self.bottom) / (self.top - self.bottom),
             Scale::Logarithmic => {
@@ -72,7 +72,7 @@ impl Axis {
     }
 
     /// Values that get a line and a label.
-    fn ticks(&self) -> Vec<f64> {
+    pub(crate) fn ticks(&self) -> Vec<f64> {
         match self.scale {
             Scale::Linear | Scale::Percent => {
                 vec![self.bottom, (self.bottom + self.top) / 2.0, self.top]
@@ -121,7 +121,7 @@ pub(crate) fn curves(scale: Scale, curves: &Curves) -> (Markup, Markup) {
     (labels, drawing)
 }
 
-fn label(value: f64) -> String {
+pub(crate) fn label(value: f64) -> String {
     if value >= 1_000.0 {
         format!("{}k", tenths(value / 1_000.0))
     } else {

@@ -149,7 +149,7 @@ pub(crate) fn bounds(verdict: &Verdict) -> Markup {
 }
 
 pub(crate) fn facts(evidence: &Evidence, verdict: &Verdict) -> Markup {
-    let nodes = evidence.facts.nodes.len();
+    let nodes = evidence.facts.nodes.len() + evidence.facts.absent_nodes.len();
     html! {
         dl class="facts" {
             dt { "scenario" } dd { (verdict.scenario) }

@@ -1,28 +1,52 @@
-//! The note on timed faults that fired late, because they waited for an earlier one to heal.
+//! The notes on faults that did not keep their schedule: those that fired late, because they waited
+//! for an earlier one to heal, and those that a supervisor ended early.
 //!
-//! Such a run may not have tested its hypothesis. The note does not change the verdict.
-
-use std::path::Path;
+//! Such a run may not have tested its hypothesis. The notes do not change the verdict.
 
 use serde::Deserialize;
 use stampede_chaos_checks::liveness::fault_times::FaultTimes;
 use stampede_chaos_faults::plan::Plan;
 use stampede_chaos_history::{HistoryReader, Phase, Record, RunFacts, RunFolder};
-use stampede_chaos_util::stats::{float, ms};
+use stampede_chaos_scenario::ActionKind;
+use stampede_chaos_util::stats::{duration, float, ms};
 
 use crate::limits::FAULT_DELAY_NOTED_MS_MIN;
 
-/// Returns `None` if no fault was late, or if the folder lacks the plan or the fault phase. The
-/// checker has already reported any file that cannot be read.
-pub(crate) fn note(run: &Path, times: &[FaultTimes]) -> Option<String> {
-    let folder = RunFolder::open(run).ok()?;
-    let plan = Plan::deserialize(RunFacts::read(&folder).ok()?.plan).ok()?;
+pub(crate) fn notes(folder: &RunFolder, facts: &RunFacts, times: &[FaultTimes]) -> Vec<String> {
+    let Ok(plan) = Plan::deserialize(&facts.plan) else { return Vec::new() };
+    late(folder, &plan, times).into_iter().chain(ended_early(&plan, times)).collect()
+}
+
+/// The tool starts a killed or stopped node only when the fault's time is over.
+fn ended_early<'a>(plan: &'a Plan, times: &'a [FaultTimes]) -> impl Iterator<Item = String> {
+    let conditional = plan.when.iter().flat_map(|when| when.rounds.iter().flatten());
+    let faults = plan.faults.iter().chain(conditional);
+    let exits = [ActionKind::Kill, ActionKind::Stop];
+    faults.filter(move |fault| exits.contains(&fault.kind().action)).filter_map(|fault| {
+        let times = times.iter().find(|one| one.fault == fault.number)?;
+        let lasted_ms = times.healed_ms? - times.injected_ms?;
+        (lasted_ms.ceil() < float(fault.lasts_ms)).then(|| {
+            format!(
+                "fault {} ({}) ended after {} instead of {}, because a supervisor such as systemd \
+                 restarted the node; pause a node to keep it away for longer",
+                fault.number,
+                fault.name(),
+                duration(lasted_ms),
+                duration(float(fault.lasts_ms))
+            )
+        })
+    })
+}
+
+/// Returns `None` if no fault was late, or if the history lacks the fault phase. The checker has
+/// already reported any file that cannot be read.
+fn late(folder: &RunFolder, plan: &Plan, times: &[FaultTimes]) -> Option<String> {
     let history = HistoryReader::open(&folder.history()).ok()?;
     let phase_start_ns = history.map_while(Result::ok).find_map(|record| {
         let Record::Phase { at_ns, phase: Phase::Faults } = record else { return None };
         Some(at_ns)
     })?;
-    describe(&plan, ms(phase_start_ns), times)
+    describe(plan, ms(phase_start_ns), times)
 }
 
 fn describe(plan: &Plan, phase_start_ms: f64, times: &[FaultTimes]) -> Option<String> {

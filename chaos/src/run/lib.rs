@@ -10,6 +10,7 @@
 
 mod actors;
 mod balancer;
+pub mod capacity;
 mod collectors;
 mod disaster;
 pub mod drill;
@@ -75,6 +76,8 @@ pub struct Options {
     pub metrics: Option<SocketAddr>,
     /// The command that repeats this run.
     pub command: String,
+    /// A capacity search replaces the scenario's arrivals and faults.
+    pub capacity: Option<capacity::Goal>,
 }
 
 /// The way in which a run ended. Every run is checked, but only a complete one can hold.
@@ -151,7 +154,7 @@ pub fn run(
     interrupt: &Interrupt,
     revision: &str,
 ) -> anyhow::Result<(RunFolder, anyhow::Result<RunEnd>)> {
-    if options.scenario.traffic.uses_rest() {
+    if options.scenario.traffic.uses_rest() || options.capacity.is_some() {
         raise_open_files_limit().context("raising the limit on open files")?;
     }
     let lease = production::acquire_lease(&options.nodes, interrupt)?;
@@ -173,7 +176,7 @@ pub fn run(
     let (writer, recorder) = HistoryWriter::create(&folder.history(), RunClock::start())
         .context("creating history.bin")?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(worker_threads(&options.scenario))
+        .worker_threads(worker_threads(options))
         .enable_all()
         .build()
         .context("starting the tool's runtime")?;
@@ -241,9 +244,10 @@ pub fn run(
     Ok((folder, healed.and_then(|healed| RunEnd::with_leftovers(ended, healed.left))))
 }
 
-fn worker_threads(scenario: &Scenario) -> usize {
+fn worker_threads(options: &Options) -> usize {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    if scenario.surge().is_some() { cores.max(limits::SURGE_THREADS_MIN) } else { cores }
+    let overloads = options.scenario.surge().is_some() || options.capacity.is_some();
+    if overloads { cores.max(limits::SURGE_THREADS_MIN) } else { cores }
 }
 
 /// Each REST call in flight has its own connection, so the usual limit of 1,024 open files is too

@@ -67,3 +67,19 @@ pub(crate) const READINESS_PAUSE: Duration = Duration::from_millis(500);
 /// Threads that send a surge. The kernel shares the cores among threads, and local nodes have about
 /// this many busy ones. With fewer, the surge would queue in the tool, and never reach the nodes.
 pub(crate) const SURGE_THREADS_MIN: usize = 8;
+
+/// The first rate of a capacity search, in purchases a second. A small cluster serves it.
+pub(crate) const FIRST_RATE: u32 = 250;
+/// A search gives up if this rate misses the goal. A lower one has too few purchases for a p99.
+pub const RATE_MIN: u32 = 10;
+/// A search ends when the rates around the limit differ by at most one part in this many.
+pub(crate) const RATE_RESOLUTION: u32 = 16;
+/// Time for the leader to report a node as down: several of the longest election timeouts.
+pub(crate) const DOWN_DEADLINE: Duration = Duration::from_secs(15);
+/// Time for the last purchases of a step to end. It allows for several retries of a notification.
+pub const STEP_DRAIN_DEADLINE: Duration = Duration::from_secs(30);
+/// A delay explains a missed p99 if this many such delays would use it up. A purchase has three
+/// calls, of which two wait for the disks of the leader and of a follower.
+pub(crate) const NOTABLE_DELAYS_IN_P99: f64 = 5.0;
+/// A CPU counts as used up from this share on, because threads also wait for each other.
+pub(crate) const CPU_FULL_PERCENT: u64 = 90;

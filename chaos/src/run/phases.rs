@@ -30,10 +30,12 @@ use stampede_chaos_traffic::refunds::RefundProvider;
 use stampede_chaos_traffic::settle::{
     place_fresh_orders, resolve_unknowns, wait_out_abandoned_calls,
 };
+use stampede_chaos_traffic::steps::Buyers;
 use stampede_chaos_traffic::{Gauges, Workload, operator};
 use tokio::time::Instant;
 
 use super::actors::BackgroundActors;
+use super::capacity::{Goal, Searcher};
 use super::collectors::Collectors;
 use super::disaster::Rehearsal;
 use super::load::Load;
@@ -105,7 +107,7 @@ pub(crate) async fn run_phases(
         .await
         .context("starting the sealers")?;
     let (mut collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
-    if scenario.balancer_program().is_some() {
+    if workload.client.has_balancer() {
         check_route(&workload, scenario, options.seed, epoch_ms).await?;
     }
     if scenario.traffic.prefill > 0 {
@@ -142,7 +144,7 @@ pub(crate) async fn run_phases(
     };
     let refused = tokio::select! {
         result = phases.run(epoch_ms, log, &mut collectors, &mut aftermath) => result?,
-        () = progress.print(cluster, gauges) => unreachable!("progress prints until it is dropped"),
+        () = progress.print(cluster, gauges), if options.capacity.is_none() => unreachable!("progress prints until it is dropped"),
         result = supervise(cluster) => match result? {},
         result = outage.watch(cluster, &recorder, folder) => match result? {},
     };
@@ -205,7 +207,7 @@ async fn form_cluster(
 
 /// Connects the clients, and opens the series.
 async fn start_workload(
-    Options { scenario, seed, .. }: &Options,
+    Options { scenario, seed, capacity, .. }: &Options,
     cluster: &Cluster,
     facts: &RunFacts,
     folder: &RunFolder,
@@ -220,7 +222,8 @@ async fn start_workload(
             .connect_portals(&cluster.addresses(), &cluster.admit_portals(portals.names()).await?);
     }
     let balancer = cluster.open_balancer(scenario, folder).await;
-    if let Some(address) = balancer.context("starting the load balancer")? {
+    let balancer = balancer.context("starting the load balancer")?;
+    if let Some(address) = balancer.or_else(|| capacity.and(cluster.external_balancer.clone())) {
         client.connect_balancer(&address, cluster.gateways());
     }
     let codes =
@@ -287,9 +290,11 @@ fn initial_facts(
         scenario: scenario.name.clone(),
         seed: options.seed,
         nodes: cluster.nodes().iter().map(Node::id).collect(),
+        absent_nodes: cluster.absent().to_vec(),
         serial_key: cluster.serial_key().to_owned(),
         live: cluster.live().map(|live| LiveFacts {
-            skips_webhooks: scenario.traffic.shares.through_webhook == Share::default(),
+            skips_webhooks: scenario.traffic.shares.through_webhook == Share::default()
+                && options.capacity.and(cluster.external_balancer.as_ref()).is_none(),
             ..live
         }),
         bounds: scenario.checker_bounds(),
@@ -403,6 +408,11 @@ impl Phases<'_> {
     ) -> anyhow::Result<Option<String>> {
         let scenario = self.scenario;
         self.enter("warm-up", Phase::WarmUp)?;
+        if let Some(goal) = self.options.capacity {
+            drop(log);
+            return self.search(goal, epoch_ms, aftermath).await;
+        }
+
         let start = Instant::now();
         let load = Load::start(
             self.workload,
@@ -468,6 +478,29 @@ impl Phases<'_> {
         self.enter("heal", Phase::Heal)?;
         self.outage.note_heal();
         load.finish(scenario.phases.settle.get(), aftermath).await?;
+        self.finish_calls(actors, epoch_ms, aftermath).await.map(|()| None)
+    }
+
+    /// Like [`Self::run`], with a capacity search as the fault phase.
+    async fn search(
+        &self,
+        goal: Goal,
+        epoch_ms: u64,
+        aftermath: &mut RunProblems,
+    ) -> anyhow::Result<Option<String>> {
+        let Self { options, folder, scenario, cluster, workload, progress, .. } = *self;
+        let Options { seed, ref nodes, .. } = *options;
+        let actors = BackgroundActors::start(workload, scenario, seed, epoch_ms);
+        let buyers = Buyers { workload, scenario, seed, epoch_ms, arrived: 0 };
+
+        self.enter("faults", Phase::Faults)?;
+        let searched = Searcher { goal, nodes, cluster, buyers, folder, progress }.run().await;
+        if let Some(refused) = aftermath.note_unavailable_node(searched)?.flatten() {
+            return Ok(Some(refused));
+        }
+
+        self.enter("heal", Phase::Heal)?;
+        self.outage.note_heal();
         self.finish_calls(actors, epoch_ms, aftermath).await.map(|()| None)
     }
 

@@ -29,7 +29,10 @@ fn write_reports(
     writes: &[Acknowledged],
     verdict: &mut Verdict,
 ) -> io::Result<()> {
-    verdict.notes.extend(late_faults::note(folder.root(), &verdict.fault_times));
+    verdict.notes.extend(late_faults::notes(folder, &evidence.facts, &verdict.fault_times));
+    for node in &evidence.facts.absent_nodes {
+        verdict.notes.push(format!("node {node} was down before the run, so it was not checked"));
+    }
     std::fs::write(
         folder.verdict(),
         serde_json::to_string_pretty(verdict).map_err(io::Error::other)?,

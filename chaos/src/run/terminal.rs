@@ -11,6 +11,16 @@ pub(crate) fn print_verdict(verdict: &Verdict) {
     let is_unsafe = verdict.safety == Some(Ruling::Violated);
     let rows_max = if is_unsafe { 1 } else { SUMMARY_ROWS_MAX };
 
+    if let Some(capacity) = &verdict.capacity {
+        say!("\ncapacity: {}\n", capacity.headline());
+        capacity.lines().iter().for_each(|(label, line)| say!("{label:<7} {line}"));
+        if verdict.safety == Some(Ruling::Held) {
+            verdict.busy_machine_note().iter().for_each(|note| say!("note    {note}"));
+            say!("orders  {}", verdict.orders_text());
+            return say!("safety  {}", verdict.safety_text());
+        }
+    }
+
     say!("\nverdict {}", verdict.headline());
     if let Some(note) = verdict.busy_machine_note() {
         say!("note    {note}");

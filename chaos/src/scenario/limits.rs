@@ -21,7 +21,7 @@ pub(crate) const CURVE_CELL_CHARS_SHOWN: usize = 40;
 /// Length of a whole run.
 pub(crate) const WALL_TIME_MAX: Duration = Duration::from_secs(4 * 60 * 60);
 /// Arrival rate of the open-loop schedule.
-pub(crate) const ORDERS_PER_S_MAX: u32 = 100_000;
+pub const ORDERS_PER_S_MAX: u32 = 100_000;
 /// Size of a surge, as a multiple of the cluster's capacity.
 pub(crate) const SURGE_FACTOR_MAX: u32 = 10;
 /// Length of a surge's ramp, and of its peak. At any rate, its buyers then fit `Surge::BUYERS`.

@@ -147,6 +147,7 @@ impl LoadBalancer {
         let charge = Charge {
             way: Transport::Webhook(Gateway::Xendit),
             through_balancer: true,
+            is_sent_once: true,
             ..buyer.payments[0].clone()
         };
         let paid = workload.provider.charge(workload, charge).await;
@@ -210,7 +211,7 @@ fn call(workload: &Workload, buyer: &Buyer, request: Request, way: Transport) ->
 }
 
 /// A buyer who pays the right amount for one stamp of the first series.
-fn plain_buyer(scenario: &Scenario, seed: u64, number: u32, now_ms: u64) -> Buyer {
+pub(crate) fn plain_buyer(scenario: &Scenario, seed: u64, number: u32, now_ms: u64) -> Buyer {
     let buyer = plan::buyer(scenario, seed, number, now_ms);
     let series = &scenario.traffic.series[0];
     let payment = payment_name(Gateway::Xendit, number, 1, buyer.order);

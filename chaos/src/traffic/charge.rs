@@ -45,8 +45,10 @@ pub struct Charge {
     pub repeat_after_ms: Option<u64>,
     pub first_node: usize,
     pub way: Transport,
-    /// The notification goes through the real load balancer, and is never sent again.
+    /// The notification goes through the real load balancer.
     pub(crate) through_balancer: bool,
+    /// The notification is never sent again, whatever the response.
+    pub(crate) is_sent_once: bool,
     /// The name of a forged payment, which was never made and which no gateway signed.
     pub forgery: Option<PaymentName>,
     /// How the notification may be lost. With `None`, it is retried until it is accepted.
@@ -126,6 +128,7 @@ impl Charge {
             first_node: 0,
             way: Transport::Unary { deadline_on_wire: false },
             through_balancer: false,
+            is_sent_once: false,
             forgery: None,
             loss: None,
             overtaken_by: None,

@@ -31,6 +31,7 @@ pub mod restore;
 pub mod retry;
 pub mod settle;
 mod statement;
+pub mod steps;
 mod surge;
 
 use std::sync::Arc;
@@ -64,6 +65,9 @@ pub struct Workload {
     pub overtime: Overtime,
     /// Requests that were abandoned while their outcome was unknown.
     pub left_unknown: parking_lot::Mutex<Vec<Request>>,
+    /// The nodes that are known to be down. Like a real portal, the steps of a capacity search and
+    /// the provider do not call them.
+    pub avoided_nodes: parking_lot::Mutex<Vec<u16>>,
     /// The clients' own records. They are kept only in a scenario with a disaster.
     pub records: Option<ClientRecords>,
     /// A sample of the requests before the warm-up. It is kept only in a scenario with a prefill.
@@ -93,6 +97,7 @@ impl Workload {
             clients: scenario.clients,
             overtime: Overtime::default(),
             left_unknown: parking_lot::Mutex::default(),
+            avoided_nodes: parking_lot::Mutex::default(),
             records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
             old_requests: (scenario.traffic.prefill > 0).then(OldRequests::default),
             retry_budget: RetryBudget::for_scenario(scenario),
@@ -106,6 +111,11 @@ impl Workload {
     #[must_use]
     pub fn history_is_closed(&self) -> bool {
         self.history_closed.load(Ordering::Relaxed)
+    }
+
+    fn nodes_in_use(&self) -> Vec<u16> {
+        let avoided = self.avoided_nodes.lock();
+        self.client.node_ids().filter(|node| !avoided.contains(node)).collect()
     }
 
     fn is_after_disaster(&self) -> bool {

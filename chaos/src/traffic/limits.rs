@@ -13,6 +13,13 @@ pub(crate) const CAPACITY_PROBE_BUYERS: u32 = 200;
 /// that a machine that has become busy since the capacity probe can still clear the backlog.
 pub(crate) const SURGE_BACKLOG_S_MAX: u32 = 2;
 
+/// The first of this many parts of a step does not count towards its served rate, because the
+/// first purchases are still in flight. A step also ends once this part of it is waiting.
+pub(crate) const STEP_PARTS: u32 = 5;
+/// A step must serve this share of its rate. Otherwise its queue grows, and a longer step would
+/// miss the p99.
+pub(crate) const SERVED_PERCENT_MIN: u32 = 95;
+
 /// Interval at which the refund clerk lists the refunds due.
 pub(crate) const REFUND_INTERVAL: Duration = Duration::from_millis(500);
 /// Refunds per page. It is small so that a run reads many pages.
@@ -32,7 +39,7 @@ pub(crate) const AUDIT_PAGE_MAX: u32 = 100;
 pub(crate) const AUDIT_PAGES_MAX: u32 = 20;
 
 /// Orders that are placed after the heal.
-pub(crate) const FRESH_ORDERS: u32 = 20;
+pub const FRESH_ORDERS: u32 = 20;
 /// Set by the protocol: a node's default deadline for a call, and the longest that it allows.
 pub(crate) const SERVER_DEADLINE: Duration = Duration::from_secs(5);
 pub(crate) const SERVER_DEADLINE_MAX: Duration = Duration::from_secs(60);

@@ -279,7 +279,7 @@ impl Delivery {
         let nodes = if self.charge.through_balancer {
             vec![ANY_NODE]
         } else {
-            self.workload.client.node_ids().collect()
+            self.workload.nodes_in_use()
         };
         let session = self.workload.provider.session();
         let recorder = self.workload.client.recorder();
@@ -321,7 +321,7 @@ impl Delivery {
                 }
                 purpose = retry_purpose(purpose);
             }
-            if self.charge.through_balancer {
+            if self.charge.is_sent_once {
                 break;
             }
             tokio::time::sleep(backoff).await;

@@ -1,15 +1,17 @@
 //! Parser of the Prometheus text format, for the counts that the tool reads from nodes.
 
+use std::str::FromStr;
+
 /// One line of a metrics page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Sample<'a> {
+pub struct Sample<'a, T = u64> {
     pub name: &'a str,
     /// The text between the braces.
     labels: &'a str,
-    pub value: u64,
+    pub value: T,
 }
 
-impl<'a> Sample<'a> {
+impl<'a, T> Sample<'a, T> {
     /// The value of a label, with its escape sequences as written.
     pub fn label(&self, wanted: &str) -> Option<&'a str> {
         let mut rest = self.labels;
@@ -31,6 +33,11 @@ impl<'a> Sample<'a> {
 
 /// The samples of a page whose values are whole numbers. Other lines are skipped.
 pub fn samples(page: &str) -> impl Iterator<Item = Sample<'_>> {
+    samples_as(page)
+}
+
+/// The samples of a page whose values parse as `T`.
+pub fn samples_as<T: FromStr>(page: &str) -> impl Iterator<Item = Sample<'_, T>> {
     page.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
         let (series, value) = line.rsplit_once(' ')?;
         let (name, labels) =

@@ -5,5 +5,5 @@ use crate::tool::PROGRAM;
 
 #[test]
 fn released_command_lines_still_parse() {
-    command_line::check(PROGRAM, &["watchdog"]);
+    command_line::check(PROGRAM, &["planted-bugs", "watchdog"]);
 }

@@ -10,6 +10,7 @@ mod support;
 
 mod balancer;
 mod bulk;
+mod capacity;
 mod cleanup;
 mod cluster_disks;
 mod cluster_examples;

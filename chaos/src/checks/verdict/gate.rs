@@ -166,6 +166,7 @@ impl Verdict {
     pub fn objectives_text(&self) -> String {
         match self.objectives {
             None => NOT_RECORDED.to_owned(),
+            Some(Objectives::Met) if self.capacity.is_some() => "met: a rate was found".to_owned(),
             Some(Objectives::Met) => "met: recovery time, latency and goodput are within the \
                                       scenario's bounds"
                 .to_owned(),

@@ -11,6 +11,10 @@ impl Verdict {
     pub fn headlines(&self) -> Vec<(&'static str, String)> {
         let rate = format!("{} orders/s over {} s of traffic", self.orders_per_s, self.traffic_s);
         let mut lines = vec![("issued", rate)];
+        if let Some(capacity) = &self.capacity {
+            lines.push(("capacity", capacity.headline()));
+            lines.extend(capacity.lines());
+        }
         let Some(stats) = &self.stats else { return lines };
 
         if let Some(surge) = &stats.surge {

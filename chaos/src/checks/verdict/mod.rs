@@ -3,6 +3,7 @@
 mod answer;
 mod busy_machine;
 mod calls;
+mod capacity;
 mod chronology;
 mod explanation;
 mod gate;
@@ -16,6 +17,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::Sizing;
+use stampede_chaos_history::capacity::Capacity;
 use stampede_chaos_util::stats::{MS, Spread, float, ms, tenths};
 
 use crate::documents::DocumentResults;
@@ -165,6 +167,9 @@ pub struct Verdict {
     /// `null` if the scenario fixed its rate.
     #[serde(default)]
     pub sizing: Option<Sizing>,
+    /// Present for a capacity search.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub capacity: Option<Capacity>,
     /// Present for a run with a bulk load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bulk: Option<BulkResult>,
@@ -312,6 +317,7 @@ impl Verdict {
                 .as_ref()
                 .map(|_| shard_results.payments_recovered),
             sizing: facts.sizing,
+            capacity: None,
             bulk: shard_results.bulk.result(evidence),
             refunds: None,
             documents: None,

@@ -1,5 +1,7 @@
 //! The state of an external cluster before a drill, as its nodes report it.
 
+use std::time::Duration;
+
 use futures_util::future::join_all;
 use http_body_util::Empty;
 use hyper::body::Bytes;
@@ -16,7 +18,9 @@ use crate::{ClusterFile, admin_client, limits};
 
 pub struct Health {
     statuses: Vec<GetStatusResponse>,
-    /// The error of each node that gave no status.
+    /// The nodes that neither the tool nor the leader can reach.
+    down: Vec<u16>,
+    /// The error of each other node that gave no status.
     unreachable: Vec<String>,
     /// Whether the cluster file has `test_cluster = true`.
     is_marked_as_test: bool,
@@ -37,11 +41,9 @@ impl Health {
         let end = Instant::now() + limits::HEALTH_WAIT;
         loop {
             let health = Self::ask(file).await?;
-            if health.problems().is_empty()
-                || health.is_test_cluster()
-                || health.obstacle().is_some()
-                || Instant::now() >= end
-            {
+            let is_fit = health.problems().is_empty() || health.is_test_cluster();
+            let is_ready = is_fit && health.down.is_empty();
+            if is_ready || health.obstacle().is_some() || Instant::now() >= end {
                 return Ok(health);
             }
             sleep(limits::GUARD_POLL_INTERVAL).await;
@@ -53,13 +55,21 @@ impl Health {
             file.nodes.iter().map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
         let mut health = Self {
             statuses: Vec::new(),
+            down: Vec::new(),
             unreachable: Vec::new(),
             is_marked_as_test: file.is_test_cluster,
             webhook_problem: None,
         };
-        for asked in join_all(nodes.iter().map(first_status)).await {
+        let ask = async |node: &NodeAddress| {
+            tokio::select! {
+                status = first_status(node) => status.map(Some),
+                () = wait_reported_down(node.node, &nodes) => Ok(None),
+            }
+        };
+        for (node, asked) in nodes.iter().zip(join_all(nodes.iter().map(ask)).await) {
             match asked {
-                Ok(status) => health.statuses.push(status),
+                Ok(Some(status)) => health.statuses.push(status),
+                Ok(None) => health.down.push(node.node),
                 Err(error) => health.unreachable.push(format!("{error:#}")),
             }
         }
@@ -123,9 +133,29 @@ impl Health {
         self.statuses.iter().map(|status| status.cluster_name.as_str()).max().unwrap_or_default()
     }
 
-    /// Everything that keeps the cluster from being healthy.
+    /// The nodes that neither the tool nor the leader can reach.
+    #[must_use]
+    pub fn down(&self) -> &[u16] {
+        &self.down
+    }
+
+    /// Takes the nodes that are down out of the file, so that a run neither calls nor starts them.
+    ///
+    /// # Errors
+    /// Another node gave no status. It may be serving, so the run would have to check it.
+    pub fn leave_out_down(&self, file: &mut ClusterFile) -> anyhow::Result<()> {
+        if let Some(error) = self.unreachable.first() {
+            anyhow::bail!("{error}. A run leaves out only a node that the leader reports as down");
+        }
+        file.nodes.retain(|node| !self.down.contains(&node.address.node));
+        file.absent.clone_from(&self.down);
+        Ok(())
+    }
+
+    /// Everything that keeps the cluster from being healthy, apart from the nodes that are down.
     #[must_use]
     pub fn problems(&self) -> Vec<String> {
+        let is_down = |id: u64| self.down.iter().any(|down| u64::from(*down) == id);
         let node_problems = self.statuses.iter().flat_map(|status| {
             let flags = [
                 (
@@ -147,7 +177,9 @@ impl Health {
                 .filter(|(is_set, _)| *is_set)
                 .map(|(_, what)| format!("node {} {what}", status.node_id));
             // A note on timing is advice on the configuration, not a failure.
-            let reported = status.problems.iter().filter(|problem| problem.cause != "timing");
+            let reported = status.problems.iter();
+            let reported =
+                reported.filter(|problem| problem.cause != "timing" && !is_down(problem.peer_id));
             let reported =
                 reported.map(|problem| format!("node {}: {}", status.node_id, problem.description));
             flagged.chain(reported)
@@ -155,6 +187,7 @@ impl Health {
         let leaders = self.statuses.iter().filter(|status| status.role() == NodeRole::Leader);
         let followers = leaders.flat_map(|leader| &leader.members);
         let behind = followers
+            .filter(|member| !is_down(member.node_id))
             .filter(|member| !member.heard || member.lag_entries > limits::HEALTHY_LAG_ENTRIES_MAX);
         let behind = behind
             .map(|member| format!("node {} is not keeping up with the leader", member.node_id));
@@ -162,13 +195,33 @@ impl Health {
     }
 }
 
+/// Waits until a leader does not hear the node `id`. The node first gets time to answer by itself.
+async fn wait_reported_down(id: u16, nodes: &[NodeAddress]) {
+    let reports_it = |status: &GetStatusResponse| {
+        let mut unheard = status.members.iter().filter(|member| !member.heard);
+        status.role() == NodeRole::Leader && unheard.any(|member| member.node_id == u64::from(id))
+    };
+    loop {
+        sleep(limits::SILENCE_UNTIL_DOWN).await;
+        let others = nodes.iter().filter(|node| node.node != id);
+        let statuses = others.map(|node| status_within(node, limits::SILENCE_UNTIL_DOWN));
+        if join_all(statuses).await.iter().flatten().any(reports_it) {
+            return;
+        }
+    }
+}
+
+async fn status_within(node: &NodeAddress, deadline: Duration) -> Option<GetStatusResponse> {
+    let mut admin = admin_client(&node.admin, &node.door);
+    let response = timeout(deadline, admin.get_status(GetStatusRequest {})).await;
+    Some(response.ok()?.ok()?.into_inner())
+}
+
 /// Asks each node of the file once for its id.
 pub(crate) async fn reported_ids(file: &ClusterFile) -> Vec<Option<u16>> {
     let ask = async |address: NodeAddress| {
-        let mut admin = admin_client(&address.admin, &address.door);
-        let status =
-            timeout(ADMIN_DEADLINE, admin.get_status(GetStatusRequest {})).await.ok()?.ok()?;
-        u16::try_from(status.get_ref().node_id).ok().filter(|id| *id > 0)
+        let status = status_within(&address, ADMIN_DEADLINE).await?;
+        u16::try_from(status.node_id).ok().filter(|id| *id > 0)
     };
     join_all(file.nodes.iter().map(|node| ask(in_drill(&node.address, DRILL_IDS.start)))).await
 }
@@ -214,6 +267,7 @@ mod tests {
         change(&mut status);
         Health {
             statuses: vec![status],
+            down: Vec::new(),
             unreachable: Vec::new(),
             is_marked_as_test: true,
             webhook_problem: None,

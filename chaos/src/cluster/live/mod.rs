@@ -72,7 +72,8 @@ pub(crate) async fn survey(file: &ClusterFile) -> anyhow::Result<Option<DrillLed
         .iter()
         .max_by_key(|status| status.applied_index)
         .context("the cluster file lists no nodes")?;
-    ensure_members(newest, &nodes.iter().map(|node| node.node.into()).collect())?;
+    let listed = nodes.iter().map(|node| node.node).chain(file.absent.iter().copied());
+    ensure_members(newest, &listed.map(u64::from).collect())?;
     let totals = newest.totals.with_context(|| {
         format!("node {} failed to read its ledger: see its log", newest.node_id)
     })?;

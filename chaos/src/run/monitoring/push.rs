@@ -3,7 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use stampede_chaos_checks::liveness::run_stats::RunStats;
-use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_checks::verdict::{Exit, Verdict};
 use stampede_chaos_util::stats::float;
 
 use super::Endpoint;
@@ -19,7 +19,7 @@ pub async fn push_result(
     exit: Exit,
     findings: usize,
     took: Duration,
-    stats: Option<&RunStats>,
+    verdict: Option<&Verdict>,
 ) -> anyhow::Result<()> {
     let now_s = wall_clock().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     let mut page = String::new();
@@ -31,7 +31,11 @@ pub async fn push_result(
     ] {
         page += &gauge(name, help, float(value));
     }
-    page.extend(stats.map(timing_gauges));
+    page.extend(verdict.and_then(|verdict| verdict.stats.as_ref()).map(timing_gauges));
+    if let Some(capacity) = verdict.and_then(|verdict| verdict.capacity.as_ref()) {
+        let help = "Highest rate of purchases that met the goal";
+        page += &gauge("capacity_per_second", help, capacity.per_s.into());
+    }
     let url =
         to.url(&["metrics", "job", "stampede-drill", "cluster", cluster, "scenario", scenario]);
     to.send(to.client()?.put(url).header("content-type", "text/plain; version=0.0.4").body(page))

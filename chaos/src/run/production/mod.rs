@@ -1,6 +1,6 @@
 //! Guards for a cluster with customers. See `docs/drills/external-cluster.md`.
 //!
-//! [`Consent::admit`] decides before the run whether it may start. `real_traffic` stops it.
+//! [`Consent`] decides before the run whether it may start. `real_traffic` stops it.
 
 pub(super) mod real_traffic;
 
@@ -10,7 +10,7 @@ use stampede_chaos_checks::verdict::Exit;
 use stampede_chaos_cluster::live::lease::{Lease, LeaseHeld};
 use stampede_chaos_cluster::{Health, Nodes};
 use stampede_chaos_scenario::{RealTraffic, Scenario};
-use stampede_chaos_util::say;
+use stampede_chaos_util::say_aside;
 
 use super::interrupt::Interrupt;
 
@@ -85,26 +85,36 @@ impl Consent {
         }
     }
 
-    /// Checks the cluster's health, shows the plan, and has the user confirm the cluster's name.
+    /// Checks the cluster's health. Up to `nodes_down` nodes may be down.
     ///
     /// # Errors
-    /// The cluster is not healthy, or the name is missing or wrong.
-    pub fn admit(&self, health: &Health, plan: &str) -> Result<(), NotStarted> {
-        let name = health.cluster_name();
-        let problems = health.problems();
-        if !problems.is_empty() && !self.allow_unhealthy {
-            let problems = problems.join("; ");
-            let reason = format!(
-                "the cluster is not healthy: {problems}. See `stampede health`, or pass \
-                 --allow-unhealthy"
-            );
-            return NotStarted::because(Exit::Guarded, reason);
+    /// The cluster is not healthy.
+    pub fn check_health(&self, health: &Health, nodes_down: u16) -> Result<(), NotStarted> {
+        let mut problems = health.problems();
+        if health.down().len() > nodes_down.into() {
+            problems.extend(health.down().iter().map(|node| format!("node {node} is down")));
         }
-        say!("{plan}");
+        if problems.is_empty() || self.allow_unhealthy {
+            return Ok(());
+        }
+
+        let problems = problems.join("; ");
+        let reason = format!(
+            "the cluster is not healthy: {problems}. See `stampede health`, or pass \
+             --allow-unhealthy"
+        );
+        NotStarted::because(Exit::Guarded, reason)
+    }
+
+    /// Has the user confirm the cluster's name. The caller must have shown the plan.
+    ///
+    /// # Errors
+    /// The name is missing or wrong.
+    pub fn ask(&self, name: &str) -> Result<(), NotStarted> {
         let given = match &self.confirm {
             Some(given) => given.clone(),
             None if stdin().is_terminal() => {
-                say!("This injects faults into the live cluster {name:?}. Type its name to start:");
+                say_aside!("This drills the live cluster {name:?}. Type its name to start:");
                 stdin().lines().next().and_then(Result::ok).unwrap_or_default()
             }
             None => {

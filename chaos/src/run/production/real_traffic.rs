@@ -12,7 +12,7 @@ use stampede_chaos_proto::admin::GetMetricsRequest;
 use stampede_chaos_proto::admin::support_service_client::SupportServiceClient;
 use stampede_chaos_scenario::RealTraffic;
 use stampede_chaos_util::metrics_text::samples;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::limits;
 
@@ -31,6 +31,8 @@ pub(crate) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
     let mut nodes: Vec<_> = cluster.addresses().into_iter().map(client).collect();
     let mut seen_at = Instant::now();
     loop {
+        // A paused node takes the whole interval to time out, and must not delay the next reading.
+        let next_reading = Instant::now() + limits::GUARD_INTERVAL;
         let read = nodes.iter_mut().map(async |(node, support)| {
             let metrics =
                 timeout(limits::GUARD_INTERVAL, support.get_metrics(GetMetricsRequest {}))
@@ -52,7 +54,7 @@ pub(crate) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
         if let Some(reason) = guard.observe(counted, now) {
             return reason;
         }
-        sleep(limits::GUARD_INTERVAL).await;
+        sleep_until(next_reading).await;
     }
 }
 

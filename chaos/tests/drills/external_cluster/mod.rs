@@ -2,6 +2,7 @@
 
 mod alerts;
 mod balancer;
+mod capacity;
 mod guards;
 mod live;
 
@@ -319,6 +320,8 @@ fn restart_by_a_supervisor_is_reported_when_it_happened() {
         time_of(FaultStage::Healed) < injected + lasts,
         "the fault ends with the node's return"
     );
+
+    assert!(text(&output).contains("a supervisor such as systemd restarted"), "{}", text(&output));
 
     // The supervisor started the process a second before the `kill` command returned.
     let restart = live::verdict_of(&run).stats.unwrap().slowest_restart.unwrap();

@@ -1,0 +1,62 @@
+//! `capacity` on an external cluster, and drills of a cluster that already has a node down.
+
+use stampede_chaos_history::capacity::Limit;
+
+use super::live::{LiveCluster, scenario};
+use super::*;
+use crate::capacity::{result_of, search};
+
+fn search_on(cluster: &ExternalCluster, name: &str) -> Command {
+    let mut command = search(&cluster.root.join(name));
+    command.arg("--cluster").arg(cluster.root.join("cluster.toml"));
+    command
+}
+
+#[test]
+fn node_that_is_down_already_counts_and_is_left_alone() {
+    let live = LiveCluster::without_orders(node_program().to_str().unwrap());
+    let root = &live.0.root;
+    live.0.control("kill", 2);
+
+    let unconfirmed = search_on(&live.0, "search").output().unwrap();
+    assert_eq!(unconfirmed.status.code(), Some(64));
+    assert!(text(&unconfirmed).contains("at most 2,000,000 orders"), "{}", text(&unconfirmed));
+
+    let output = search_on(&live.0, "search").args(["--confirm", "found"]).output().unwrap();
+    let capacity = result_of(&output, 0, &root.join("search"));
+    assert_eq!(capacity.nodes_down, [2]);
+    assert!(!root.join("search/commands.log").exists(), "no node was taken down or started");
+
+    let run = |name: &str, faults: &str, flags: &[&str]| {
+        let mut command = live.0.run_scenario(&scenario("1s", faults), name);
+        text(&command.args(["--confirm", "found"]).args(flags).output().unwrap())
+    };
+    let refused = run("refused", "", &[]);
+    assert!(refused.contains("not healthy: node 2 is down."), "{refused}");
+    let allowed = run("allowed", "", &["--allow-unhealthy"]);
+    assert!(allowed.contains("node 2 was down before the run"), "{allowed}");
+    assert_eq!(verdict::broken(&root.join("allowed")), Vec::<String>::new());
+
+    let kill = "faults.at = [{ kind = 'kill-follower', at = '0s', lasts = '100ms' }]";
+    let guarded = run("guarded", kill, &["--allow-unhealthy"]);
+    assert!(guarded.contains("would leave 1 of 3 nodes"), "{guarded}");
+    assert_eq!(live.0.state(2), 'Z');
+}
+
+#[test]
+fn search_pauses_a_supervised_node_and_counts_no_step_if_it_can_only_kill() {
+    let found = ExternalCluster::start();
+    std::fs::write(found.root.join("supervised"), "").unwrap();
+    let path = found.root.join("cluster.toml");
+    let mut file: toml::Table = std::fs::read_to_string(&path).unwrap().parse().unwrap();
+
+    let output = search_on(&found, "paused").output().unwrap();
+    assert_eq!(result_of(&output, 0, &found.root.join("paused")).nodes_down.len(), 1);
+    assert!(found.runs());
+
+    file["commands"].as_table_mut().unwrap().retain(|name, _| ["kill", "start"].contains(&name));
+    std::fs::write(&path, file.to_string()).unwrap();
+    let output = search_on(&found, "killed").args(["--confirm", "drill"]).output().unwrap();
+    let capacity = result_of(&output, 2, &found.root.join("killed"));
+    assert_eq!((capacity.limit, capacity.steps), (Limit::NodeNotDown, Vec::new()));
+}
