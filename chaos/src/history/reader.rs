@@ -249,17 +249,7 @@ mod tests {
             details: None,
         };
         let purpose = Purpose::Traffic;
-        let invoke = Invoke {
-            op: OpId(1),
-            at_ns: 0,
-            intended_ns: 0,
-            session: 1,
-            node: 1,
-            purpose,
-            through_rest: false,
-            batch: 0,
-            request,
-        };
+        let invoke = Invoke::unary(OpId(1), 0, purpose, request);
         let clean = written([Record::Invoke(invoke)]);
         let found = |bytes: &[u8]| {
             HistoryReader::new(bytes).unwrap().next_recorded_payment().ok().flatten()

@@ -121,6 +121,23 @@ pub struct Invoke {
     pub request: Request,
 }
 
+impl Invoke {
+    /// A unary gRPC call that is sent on time, in session 1 to node 1.
+    pub const fn unary(op: OpId, at_ns: u64, purpose: Purpose, request: Request) -> Self {
+        Self {
+            op,
+            at_ns,
+            intended_ns: at_ns,
+            session: 1,
+            node: 1,
+            purpose,
+            through_rest: false,
+            batch: 0,
+            request,
+        }
+    }
+}
+
 /// The complete request. Two requests are the same exactly if these values are equal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Request {

@@ -108,15 +108,10 @@ fn invoke(op: u64, request: Request) -> Record {
     let op = OpId(op);
     let purpose = Purpose::Traffic;
     Record::Invoke(Invoke {
-        op,
-        at_ns: 1_000,
         intended_ns: 900,
         session: 3,
         node: 2,
-        purpose,
-        through_rest: false,
-        batch: 0,
-        request,
+        ..Invoke::unary(op, 1_000, purpose, request)
     })
 }
 
@@ -319,9 +314,7 @@ fn another_checker_finds_violations_in_the_lines_alone() {
 
 #[test]
 fn header_names_a_restore_and_the_calls_that_are_left_out() {
-    let shape =
-        Shape { orders: 600, per_round: 12, capacity: 0, plain_percent: 0, audit_rounds: 15 };
-    let run = restored(7, shape, Rehearsal::FLOOR);
+    let run = restored(7, Shape::mixed(600, 12), Rehearsal::FLOOR);
     let export =
         Export::after(&run, |folder| fs::write(folder.root().join("uploads.bin"), "").unwrap());
     let RestoreFacts { restored_ns, announced, .. } = run.old.unwrap().restore;

@@ -1,69 +1,34 @@
 //! Mutations of what follows an issue: voids, stamps on documents, refunds and the policy (V2 to
 //! V12).
 
-use stampede_chaos_proto::{admin, v1};
+use stampede_chaos_proto::v1;
 
-use super::ledger::in_scans;
 use super::*;
 
 fn is_void(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::Written(Written {
-            receipt: Receipt { replayed: false, .. },
-            answer: WriteAnswer::Voided { .. }
-        })
-    )
+    matches!(executed(outcome), Some(WriteAnswer::Voided { .. }))
 }
 
 fn is_stamp(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::Written(Written {
-            receipt: Receipt { replayed: false, .. },
-            answer: WriteAnswer::Stamped { .. }
-        })
-    )
+    matches!(executed(outcome), Some(WriteAnswer::Stamped { .. }))
 }
 
 pub(super) fn is_repeated_stamp(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::Written(Written {
-            receipt: Receipt { replayed: true, .. },
-            answer: WriteAnswer::Stamped { .. }
-        })
-    )
+    matches!(replayed(outcome), Some(WriteAnswer::Stamped { .. }))
 }
 
 fn is_settlement(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::Written(Written {
-            receipt: Receipt { replayed: false, .. },
-            answer: WriteAnswer::RefundSettled
-        })
-    )
-}
-
-fn is_refused_for(reason: &str) -> impl Fn(&Outcome) -> bool {
-    move |outcome| matches!(outcome, Outcome::Refused { reason: given, .. } if **given == *reason)
+    matches!(executed(outcome), Some(WriteAnswer::RefundSettled))
 }
 
 pub(super) fn is_page(outcome: &Outcome) -> bool {
-    matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) if refunds.len() > 1)
+    matches!(shown(outcome), Some(ReadAnswer::RefundsDue { refunds, .. }) if refunds.len() > 1)
 }
 
 #[test]
 fn clean_run_covers_voids_stamps_refunds_and_policies() {
     let verdict = holds(|run| {
-        let outcomes: Vec<&Outcome> = run
-            .records
-            .iter()
-            .filter_map(|record| {
-                if let Record::Return(answer) = record { Some(&answer.outcome) } else { None }
-            })
-            .collect();
+        let outcomes: Vec<&Outcome> = answers(run).map(|answer| &answer.outcome).collect();
         let count = |wanted: &dyn Fn(&Outcome) -> bool| {
             outcomes.iter().filter(|outcome| wanted(outcome)).count()
         };
@@ -99,12 +64,8 @@ fn v2_voided_serial_sold_again() {
         let answer = answer(run, 500, is_issue);
         let shown = serials(answer);
         shown.first_number = first;
-        shown.codes = stampede_chaos_model::serial_code::SerialCodes::new(KEY).fold(
-            SERIES,
-            first,
-            shown.quantity,
-        );
-        Some(answer.op)
+        shown.codes = SerialCodes::new(KEY).fold(SERIES, first, shown.quantity);
+        answer.op
     });
 }
 
@@ -122,15 +83,12 @@ fn issued_numbers(run: &Run, wanted: OrderId) -> u64 {
 
 #[test]
 fn v2_v8_document_with_two_stamps() {
-    flags(&["V2", "V8", "V11"], |run| {
-        let answer = answer(run, 10, is_repeated_stamp);
+    flags_answer(&["V2", "V8", "V11"], 10, is_repeated_stamp, |answer| {
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
             unreachable!()
         };
         *number += 1;
-        *code =
-            stampede_chaos_model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
-        Some(answer.op)
+        *code = SerialCodes::new(KEY).code(SERIES, *number).into();
     });
 }
 
@@ -144,40 +102,32 @@ fn v2_stamp_on_two_documents() {
             });
             stamping.unwrap().document_sha256[31] ^= 1;
         });
-        None
     });
 }
 
 #[test]
 fn v3_stamp_with_wrong_printed_code() {
-    flags(&["V3"], |run| {
-        let answer = answer(run, 10, is_stamp);
+    flags_answer(&["V3"], 10, is_stamp, |answer| {
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
             unreachable!()
         };
-        *code = stampede_chaos_model::serial_code::SerialCodes::new(KEY)
-            .code(SERIES, *number + 1)
-            .into();
-        Some(answer.op)
+        *code = SerialCodes::new(KEY).code(SERIES, *number + 1).into();
     });
 }
 
 #[test]
 fn v3_stamp_outside_its_series() {
-    flags(&["V3", "V11"], |run| {
-        let answer = answer(run, 10, is_stamp);
+    flags_answer(&["V3", "V11"], 10, is_stamp, |answer| {
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
             unreachable!()
         };
         *number = 5;
-        *code =
-            stampede_chaos_model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
-        Some(answer.op)
+        *code = SerialCodes::new(KEY).code(SERIES, *number).into();
     });
 }
 
 fn is_issued_serial(outcome: &Outcome) -> bool {
-    matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialIssued { .. }, .. }))
+    matches!(shown(outcome), Some(ReadAnswer::SerialIssued { .. }))
 }
 
 #[test]
@@ -187,28 +137,24 @@ fn v2_serial_verified_for_another_order() {
             unreachable!()
         };
         let answer = answer(run, 200, is_issued_serial);
-        let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
-        read.answer = other.answer;
-        Some(answer.op)
+        read_of(answer).answer = other.answer;
+        answer.op
     });
 }
 
 #[test]
 fn v3_wrong_verification_of_genuine_and_forged_codes() {
-    flags(&["V3"], |run| {
-        let answer = answer(run, 200, is_issued_serial);
-        let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
-        read.answer = ReadAnswer::SerialForged;
-        Some(answer.op)
+    flags_answer(&["V3"], 200, is_issued_serial, |answer| {
+        read_of(answer).answer = ReadAnswer::SerialForged;
     });
     flags(&["V3"], |run| {
         let index = last_index(run);
         let is_forged = |outcome: &Outcome| matches!(outcome, Outcome::Read(read) if read.answer == ReadAnswer::SerialForged);
         let answer = answer(run, 200, is_forged);
-        let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
+        let read = read_of(answer);
         read.read_index = Some(index);
         read.answer = ReadAnswer::SerialUnknown;
-        Some(answer.op)
+        answer.op
     });
 }
 
@@ -216,26 +162,22 @@ fn v3_wrong_verification_of_genuine_and_forged_codes() {
 fn v4_orders_of_a_missing_series() {
     flags(&["V4"], |run| {
         in_scans(run, |items| items.retain(|item| !matches!(item.item, Some(Item::Series(_)))));
-        None
     });
 }
 
 #[test]
 fn v4_series_forgets_voided_serials() {
     flags(&["V4"], |run| {
-        in_scans(run, |items| {
-            for item in items {
-                if let Some(Item::Series(series)) = &mut item.item {
-                    series.voided = 0;
-                }
+        in_records(run, |item| {
+            if let Item::Series(series) = item {
+                series.voided = 0;
             }
         });
-        None
     });
 }
 
 pub(super) fn scanned_refund(
-    items: &mut [admin::ScanLedgerResponse],
+    items: &mut [ScanLedgerResponse],
     reason: v1::RefundReason,
 ) -> &mut v1::Refund {
     let refund = items.iter_mut().find_map(|item| match &mut item.item {
@@ -258,7 +200,6 @@ fn v5_refund_for_issued_stamps() {
                 }
             }
         });
-        None
     });
 }
 
@@ -280,72 +221,49 @@ fn v5_acknowledged_void_lost() {
                 }
             }
         });
-        Some(op)
+        op
+    });
+}
+
+/// Removes the refund of a second payment from every scan.
+pub(super) fn lose_a_refund(run: &mut Run) {
+    in_scans(run, |items| {
+        let name = scanned_refund(items, v1::RefundReason::AlreadyPaid).payment.clone();
+        items.retain(|item| !matches!(&item.item, Some(Item::Refund(it)) if it.payment == name));
     });
 }
 
 #[test]
 fn v5_unapplied_payment_without_refund() {
-    flags(&["V5", "V1"], |run| {
-        in_scans(run, |items| {
-            let name = scanned_refund(items, v1::RefundReason::AlreadyPaid).payment.clone();
-            items.retain(
-                |item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.payment == name),
-            );
-        });
-        None
-    });
+    flags(&["V5", "V1"], lose_a_refund);
 }
 
 #[test]
 fn v5_v10_void_after_stamp() {
-    flags(&["V5", "V10", "V11"], |run| {
-        let refused = answer(run, 3, is_refused_for("ORDER_STAMPED"));
-        let op = refused.op;
-        let Outcome::Refused { place: Some(place), term, .. } = refused.outcome else {
-            unreachable!()
-        };
-        let receipt = Receipt { place, replayed: false, term };
-        refused.outcome = Outcome::Written(Written {
-            receipt,
-            answer: WriteAnswer::Voided { refund_idr: 7_500 },
-        });
-        Some(op)
+    flags_answer(&["V5", "V10", "V11"], 3, is_refused_for("ORDER_STAMPED"), |answer| {
+        accept(answer, WriteAnswer::Voided { refund_idr: 7_500 });
     });
 }
 
 #[test]
 fn v6_held_money_lost() {
-    flags(&["V6"], |run| {
-        let sample = run.records.iter_mut().rev().find_map(|record| match record {
-            Record::Status(sample) => sample.totals.as_mut(),
-            _ => None,
-        });
-        sample.unwrap().held_idr -= 1;
-        None
-    });
+    flags(&["V6"], |run| last_totals(run).held_idr -= 1);
+}
+
+pub(super) fn is_payout(event: &ProviderEvent) -> bool {
+    matches!(event.step, ProviderStep::PaidOut { .. })
 }
 
 /// The n-th payout in the provider's records.
 fn paid_out(run: &mut Run, n: usize) -> &mut ProviderEvent {
-    let events = run.records.iter_mut().filter_map(|record| match record {
-        Record::Provider(event) if matches!(event.step, ProviderStep::PaidOut { .. }) => {
-            Some(event)
-        }
-        _ => None,
-    });
-    events.into_iter().nth(n).unwrap()
+    bookings(run).filter(|event| is_payout(event)).nth(n).unwrap()
 }
 
 #[test]
 fn v7_settled_refund_without_payout() {
     flags(&["V7"], |run| {
         let payment = paid_out(run, 7).payment.clone();
-        run.records.retain(|record| {
-            !matches!(record, Record::Provider(ProviderEvent { payment: paid, step: ProviderStep::PaidOut { .. }, .. })
-                if *paid == payment)
-        });
-        None
+        drop_bookings(run, |event| event.payment == payment && is_payout(event));
     });
 }
 
@@ -354,16 +272,14 @@ fn v7_v1_accepted_settlement_still_due() {
     flags(&["V7", "V1"], |run| {
         let op = answer(run, 7, is_settlement).op;
         let Request::SettleRefund { payment, .. } = request_of(run, op) else { unreachable!() };
-        in_scans(run, |items| {
-            for item in items {
-                if let Some(Item::Refund(refund)) = &mut item.item
-                    && refund.payment.as_ref().unwrap().payment_id == *payment.payment_id
-                {
-                    refund.settled = None;
-                }
+        in_records(run, |item| {
+            if let Item::Refund(refund) = item
+                && refund.payment.as_ref().unwrap().payment_id == *payment.payment_id
+            {
+                refund.settled = None;
             }
         });
-        Some(op)
+        op
     });
 }
 
@@ -371,74 +287,56 @@ fn v7_v1_accepted_settlement_still_due() {
 fn v7_payout_of_wrong_amount() {
     flags(&["V7"], |run| {
         paid_out(run, 7).amount_idr += 1;
-        None
     });
 }
 
 #[test]
 fn v8_refund_settled_twice() {
-    flags(&["V8", "V11"], |run| {
-        let answer = answer(run, 7, is_refused_for("REFUND_REUSED"));
-        let Outcome::Refused { place: Some(place), term, .. } = answer.outcome else {
-            unreachable!()
-        };
-        let receipt = Receipt { place, replayed: false, term };
-        answer.outcome = Outcome::Written(Written { receipt, answer: WriteAnswer::RefundSettled });
-        Some(answer.op)
+    flags_answer(&["V8", "V11"], 7, is_refused_for("REFUND_REUSED"), |answer| {
+        accept(answer, WriteAnswer::RefundSettled);
     });
 }
 
 #[test]
 fn v8_v11_repeated_void_with_different_refund() {
     flags(&["V8", "V11"], |run| {
-        let is_replay = |outcome: &Outcome| {
-            matches!(
-                outcome,
-                Outcome::Written(Written {
-                    receipt: Receipt { replayed: true, .. },
-                    answer: WriteAnswer::Voided { .. }
-                })
-            )
-        };
+        let is_replay =
+            |outcome: &Outcome| matches!(replayed(outcome), Some(WriteAnswer::Voided { .. }));
         let answer = answer(run, 3, is_replay);
         let WriteAnswer::Voided { refund_idr } = &mut written(answer).answer else {
             unreachable!()
         };
         *refund_idr += 1;
-        Some(answer.op)
+        answer.op
     });
 }
 
 #[test]
 fn v9_refused_stamp_took_effect() {
-    flags(&["V9"], |run| {
-        let answer = answer(run, 20, is_stamp);
+    flags_answer(&["V9"], 20, is_stamp, |answer| {
         let place = written(answer).receipt.place;
         answer.outcome = refused("ORDER_EXHAUSTED", Some(place));
-        Some(answer.op)
     });
 }
 
 #[test]
 fn v10_voided_order_issued_again() {
     flags(&["V10", "V11"], |run| {
-        let is_voided = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) if order.state == OrderState::Voided);
+        let is_voided = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::Order(order)) if order.state == OrderState::Voided);
         let answer = answer(run, 5, is_voided);
         shown_order(answer).state = OrderState::Issued;
-        Some(answer.op)
+        answer.op
     });
 }
 
 #[test]
 fn v11_refund_page_omits_the_oldest() {
-    flags(&["V11"], |run| Some(omit_the_oldest_refund(run)));
+    flags(&["V11"], omit_the_oldest_refund);
 }
 
 pub(super) fn omit_the_oldest_refund(run: &mut Run) -> OpId {
     let answer = answer(run, 5, is_page);
-    let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) =
-        &mut answer.outcome
-    else {
+    let ReadAnswer::RefundsDue { refunds, .. } = &mut read_of(answer).answer else {
         unreachable!()
     };
     refunds.remove(0);
@@ -448,31 +346,25 @@ pub(super) fn omit_the_oldest_refund(run: &mut Run) -> OpId {
 #[test]
 fn v11_stamped_serial_reported_as_unused() {
     flags(&["V11"], |run| {
-        let is_stamped = |outcome: &Outcome| {
-            matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialStamped { .. }, .. }))
-        };
+        let is_stamped =
+            |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::SerialStamped { .. }));
         let answer = answer(run, 5, is_stamped);
-        let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
+        let read = read_of(answer);
         let ReadAnswer::SerialStamped { order, issued_at_ms, .. } = read.answer else {
             unreachable!()
         };
         read.answer = ReadAnswer::SerialIssued { order, issued_at_ms };
-        Some(answer.op)
+        answer.op
     });
 }
 
 #[test]
 fn v11_wrong_policy_returned() {
     flags(&["V11"], |run| {
-        let is_policy = |outcome: &Outcome| {
-            matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Policy(_), .. }))
-        };
+        let is_policy = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::Policy(_)));
         let answer = answer(run, 0, is_policy);
-        let Outcome::Read(Read { answer: ReadAnswer::Policy(policy), .. }) = &mut answer.outcome
-        else {
-            unreachable!()
-        };
+        let ReadAnswer::Policy(policy) = &mut read_of(answer).answer else { unreachable!() };
         policy.void_refund_percent += 1;
-        Some(answer.op)
+        answer.op
     });
 }

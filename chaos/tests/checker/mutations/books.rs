@@ -24,7 +24,7 @@ fn v6_books_leave_out_every_movement() {
     file.finish().unwrap();
 
     let verdict = recheck(&folder).unwrap();
-    let finding = verdict.invariants.iter().find(|finding| finding.id == "V6").unwrap();
+    let finding = finding_of(&verdict, "V6");
     assert_eq!(finding.safety_violations(), 1, "{}", summary(&verdict));
     assert!(finding.shown[0].text.contains("but the log gives"), "{finding:?}");
 }

@@ -3,15 +3,14 @@
 use stampede_chaos_proto::{admin, v1};
 
 use super::*;
+use crate::fixtures::place_order;
 
 #[test]
 fn v8_v17_repeated_notification_takes_effect_again() {
-    flags(&["V17", "V8"], |run| {
-        let answer = answer(run, 30, is_repeated_issue);
+    flags_answer(&["V17", "V8"], 30, is_repeated_issue, |answer| {
         let receipt = &mut written(answer).receipt;
         receipt.replayed = false;
         receipt.place.log_index += 1;
-        Some(answer.op)
     });
 }
 
@@ -26,25 +25,21 @@ fn v8_v17_accepted_notification_refused_on_repeat() {
             place,
             term: 3,
         };
-        Some(answer.op)
+        answer.op
     });
 }
 
 #[test]
 fn v9_refused_call_took_effect() {
-    flags(&["V9"], |run| {
-        let answer = answer(run, 500, is_issue);
+    flags_answer(&["V9"], 500, is_issue, |answer| {
         answer.outcome = refused("STOCK_EXHAUSTED", None);
-        Some(answer.op)
     });
 }
 
 #[test]
 fn v9_not_done_call_took_effect() {
-    flags(&["V9"], |run| {
-        let answer = answer(run, 500, is_placed);
+    flags_answer(&["V9"], 500, is_placed, |answer| {
         answer.outcome = Outcome::NotDone { reason: "NO_LEADER".into() };
-        Some(answer.op)
     });
 }
 
@@ -65,25 +60,21 @@ fn v9_disk_low_for_a_call_that_is_no_new_order() {
     reject_with_disk_low(&mut run, new);
     let verdict = verdict_of(&run);
     assert_eq!(verdict.exit(), Exit::Held, "a new order may be rejected: {}", summary(&verdict));
-    flags(&["V9"], |run| Some(reject_with_disk_low(run, Request::CancelOrder { order })));
+    flags(&["V9"], |run| reject_with_disk_low(run, Request::CancelOrder { order }));
 }
 
 #[test]
 fn v10_issued_order_awaits_payment_again() {
-    flags(&["V10", "V11"], |run| {
-        let answer = answer(run, 200, is_issued_order);
+    flags_answer(&["V10", "V11"], 200, is_issued_order, |answer| {
         shown_order(answer).state = OrderState::AwaitingPayment;
-        Some(answer.op)
     });
 }
 
 #[test]
 fn v10_v11_stale_read() {
-    flags(&["V11", "V10"], |run| {
-        let answer = answer(run, 700, is_issued_order);
-        let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
+    flags_answer(&["V11", "V10"], 700, is_issued_order, |answer| {
+        let read = read_of(answer);
         read.read_index = read.read_index.map(|index| index - 10);
-        Some(answer.op)
     });
 }
 
@@ -95,7 +86,7 @@ fn v11_swapped_positions() {
         let op = answer.op;
         let mine = std::mem::replace(&mut written(answer).receipt, other);
         written(self::answer(run, 100, is_placed)).receipt = mine;
-        Some(op)
+        op
     });
 }
 
@@ -114,7 +105,7 @@ fn v11_swapped_positions_within_an_entry() {
         let beside = written(answer(run, 0, |outcome| is_placed(outcome) && is_beside(outcome)));
         let other = std::mem::replace(&mut beside.receipt.place, mine);
         written(answer_of(run, op)).receipt.place = other;
-        Some(op)
+        op
     });
 }
 
@@ -125,7 +116,6 @@ fn v11_reordered_commands_within_an_entry() {
             entry.log_index > 100 && entry.commands.len() > 1
         };
         run.log.iter_mut().find(is_wanted).unwrap().commands.swap(0, 1);
-        None
     });
 }
 
@@ -133,19 +123,16 @@ fn v11_reordered_commands_within_an_entry() {
 fn v11_read_at_an_uncommitted_index() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     // A cancelled order never changes, so the read's content stays correct.
-    let is_cancelled = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) if order.state == OrderState::Cancelled);
-    let mut next = 0;
+    let is_cancelled = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::Order(order)) if order.state == OrderState::Cancelled);
     let answer = answer(&mut run, 20, is_cancelled);
     let op = answer.op.0;
-    if let Outcome::Read(read) = &mut answer.outcome {
-        next = read.read_index.unwrap() + 1;
-    }
+    let next = read_of(answer).read_index.unwrap() + 1;
     let time_ms = run.log.iter().find(|entry| entry.log_index == next).unwrap().proposed_at_ms;
-    let Outcome::Read(read) = &mut answer_of(&mut run, OpId(op)).outcome else { unreachable!() };
+    let read = read_of(answer_of(&mut run, OpId(op)));
     read.read_index = Some(next);
     read.ledger_time_ms = time_ms;
     let verdict = verdict_of(&run);
-    let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
+    let v11 = finding_of(&verdict, "V11");
     let is_early = |shown: &Violation| {
         shown.ops.contains(&op) && shown.text.contains("had been reported before it was sent")
     };
@@ -188,13 +175,8 @@ fn v11_search_alone_finds_an_impossible_response() {
         }
         _ => false,
     };
-    let answers = run
-        .records
-        .iter_mut()
-        .filter_map(|record| if let Record::Return(answer) = record { Some(answer) } else { None });
-    let answer = answers.into_iter().find(sampled).unwrap();
-    let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
-    read.answer = ReadAnswer::Absent;
+    let answer = answers(&mut run).find(sampled).unwrap();
+    read_of(answer).answer = ReadAnswer::Absent;
     let op = answer.op;
     let mut finding = Finding::new("V11", "the search alone");
     linearizability_search::search_orders(&ops(&run), &mut finding);
@@ -212,30 +194,22 @@ fn v12_call_without_response_stays_unknown() {
     });
 }
 
-fn is_reused(outcome: &Outcome) -> bool {
-    matches!(outcome, Outcome::Refused { reason, .. } if **reason == *"ORDER_ID_REUSED")
-}
-
 fn is_refused(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Refused { place: Some(_), .. })
 }
 
 #[test]
 fn v17_accepted_notification_missing_from_log() {
-    flags(&["V17", "V11"], |run| {
-        let answer = answer(run, 30, is_issue);
+    flags_answer(&["V17", "V11"], 30, is_issue, |answer| {
         written(answer).receipt.place.offset += 5_000;
-        Some(answer.op)
     });
 }
 
 #[test]
 fn v9_refusal_without_position() {
-    flags(&["V9"], |run| {
-        let answer = answer(run, 3, is_refused);
+    flags_answer(&["V9"], 3, is_refused, |answer| {
         let Outcome::Refused { place, .. } = &mut answer.outcome else { unreachable!() };
         *place = None;
-        Some(answer.op)
     });
 }
 
@@ -243,12 +217,6 @@ fn v9_refusal_without_position() {
 fn v9_unlisted_refusal_reason() {
     flags(&["V9"], |run| {
         // A timeout that never reached the log is reported as a refusal.
-        let op = run.records.iter().find_map(|record| match record {
-            Record::Return(answer) if matches!(answer.outcome, Outcome::NotDone { .. }) => {
-                Some(answer.op)
-            }
-            _ => None,
-        });
         let answer = answer(run, 0, |outcome| matches!(outcome, Outcome::NotDone { .. }));
         answer.outcome = Outcome::Refused {
             reason: "OUTCOME_UNKNOWN".into(),
@@ -256,39 +224,30 @@ fn v9_unlisted_refusal_reason() {
             place: None,
             term: 0,
         };
-        op
+        answer.op
     });
 }
 
 #[test]
 fn v9_refused_command_that_no_client_sent() {
     flags(&["V9"], |run| {
-        let op = answer(run, 5, is_reused).op;
-        run.records.retain(|record| match record {
-            Record::Invoke(invoke) => invoke.op != op,
-            Record::Return(answer) => answer.op != op,
-            _ => true,
-        });
-        None
+        let op = answer(run, 5, is_refused_for("ORDER_ID_REUSED")).op;
+        drop_calls(run, &[op]);
     });
 }
 
 #[test]
 fn v11_reused_id_without_differing_field() {
-    flags(&["V11"], |run| {
-        let answer = answer(run, 5, is_reused);
+    flags_answer(&["V11"], 5, is_refused_for("ORDER_ID_REUSED"), |answer| {
         let Outcome::Refused { field, .. } = &mut answer.outcome else { unreachable!() };
         *field = "".into();
-        Some(answer.op)
     });
 }
 
 #[test]
 fn v9_refused_read() {
-    flags(&["V9"], |run| {
-        let answer = answer(run, 200, is_issued_order);
+    flags_answer(&["V9"], 200, is_issued_order, |answer| {
         answer.outcome = refused("ORDER_EXPIRED", None);
-        Some(answer.op)
     });
 }
 
@@ -310,7 +269,7 @@ fn v9_later_unknown_call_does_not_explain_an_effect() {
         let request = request_of(run, op);
         let at_ns = heal_ns(run) + 50_000_000;
         append(run, at_ns, Purpose::Retry, request, at_ns + 1_000, unknown());
-        Some(op)
+        op
     });
 }
 
@@ -320,61 +279,56 @@ fn v11_read_without_index() {
         flags(&["V11"], |run| {
             let answer = answer(run, 200, is_issued_order);
             let op = answer.op;
-            let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
+            let read = read_of(answer);
             read.read_index = None;
             if let Request::GetOrder { consistency, .. } = &mut invoke_of(run, op).request
                 && is_stale
             {
                 *consistency = Consistency::Stale;
             }
-            Some(op)
+            op
         });
     }
 }
 
 #[test]
 fn v11_first_execution_reported_as_replay() {
-    flags(&["V11"], |run| {
-        let answer = answer(run, 20, |outcome| {
+    flags_answer(
+        &["V11"],
+        20,
+        |outcome| {
             matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Cancelled, .. }))
-        });
-        written(answer).receipt.replayed = true;
-        Some(answer.op)
-    });
+        },
+        |answer| {
+            written(answer).receipt.replayed = true;
+        },
+    );
 }
 
 #[test]
 fn v11_times_differ_from_the_log() {
-    flags(&["V11"], |run| {
-        let answer = answer(run, 200, is_issued_order);
-        let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
+    flags_answer(&["V11"], 200, is_issued_order, |answer| {
+        let read = read_of(answer);
         read.ledger_time_ms += 1;
-        Some(answer.op)
     });
-    flags(&["V11"], |run| {
-        let answer = answer(run, 200, |outcome| {
-            matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialIssued { .. }, .. }))
-        });
-        let Outcome::Read(Read { answer: ReadAnswer::SerialIssued { issued_at_ms, .. }, .. }) =
-            &mut answer.outcome
-        else {
-            unreachable!()
-        };
-        *issued_at_ms += 1;
-        Some(answer.op)
-    });
+    flags_answer(
+        &["V11"],
+        200,
+        |outcome| matches!(shown(outcome), Some(ReadAnswer::SerialIssued { .. })),
+        |answer| {
+            let ReadAnswer::SerialIssued { issued_at_ms, .. } = &mut read_of(answer).answer else {
+                unreachable!()
+            };
+            *issued_at_ms += 1;
+        },
+    );
 }
 
 /// Appends a call with an unknown outcome, one second after the heal.
 fn unknown_order(run: &mut Run) -> (OpId, u64) {
     run.facts.bounds.known_within_ms = 500;
     let at_ns = heal_ns(run) + 1_000_000_000;
-    let place = Request::PlaceOrder {
-        order: [7; 16],
-        account: "buyer".into(),
-        series: SERIES,
-        quantity: 1,
-    };
+    let place = place_order([7; 16], 1);
     (append(run, at_ns, Purpose::Retry, place, at_ns + 1_000, unknown()), at_ns)
 }
 
@@ -406,7 +360,7 @@ fn v12_bound_counts_from_the_end_of_the_call() {
     holds(|run| {
         unknown_and_asked(run, Consistency::Linearizable, 400);
     });
-    misses(&["V12"], |run| Some(unknown_and_asked(run, Consistency::Linearizable, 600)));
+    misses(&["V12"], |run| unknown_and_asked(run, Consistency::Linearizable, 600));
 }
 
 #[test]
@@ -427,7 +381,7 @@ fn v12_time_before_the_lookup_is_not_counted() {
             unknown(),
         );
         ask_for_it(run, Purpose::Ask, Consistency::Linearizable, at_ns + 9_600_000_000);
-        Some(op)
+        op
     });
 }
 
@@ -446,17 +400,14 @@ fn v12_absent_write_takes_effect_later() {
             command: Some(admin::logged_command::Command::PlaceOrder(place)),
         };
         let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap();
-        let log_index = last.log_index + 1;
-        let term = last.term;
-        let proposed_at_ms = last.proposed_at_ms;
-        run.log.push(admin::ExportLogResponse {
+        let entry = admin::ExportLogResponse {
             feature_level: 0,
-            log_index,
-            term,
-            proposed_at_ms,
+            log_index: last.log_index + 1,
             commands: vec![command],
-        });
-        Some(op)
+            ..*last
+        };
+        run.log.push(entry);
+        op
     });
 }
 
@@ -469,10 +420,8 @@ fn v12_stale_read_resolves_nothing() {
 
 #[test]
 fn v22_payment_shed_while_order_admitted() {
-    flags(&["V22"], |run| {
-        let answer = answer(run, 400, is_issue);
+    flags_answer(&["V22"], 400, is_issue, |answer| {
         answer.outcome = Outcome::NotDone { reason: "OVERLOADED".into() };
-        Some(answer.op)
     });
 }
 
@@ -485,7 +434,7 @@ fn v22_timed_out_payment_counts_only_under_overload() {
         answer.at_ns += 10_000_000_000;
         answer.outcome = Outcome::NotDone { reason: "NOT_IN_TIME".into() };
         let verdict = verdict_of(&run);
-        let v22 = verdict.invariants.iter().find(|finding| finding.id == "V22").unwrap();
+        let v22 = finding_of(&verdict, "V22");
         assert_eq!(v22.violations > 0, goodput_share.is_some(), "{}", summary(&verdict));
     }
 }
@@ -496,7 +445,6 @@ fn v22_surge_with_low_goodput_or_no_shedding() {
     let verdict = violated(&["V22"], |run| {
         // No surge issues a thousand times what the run issues at its best.
         run.facts.bounds.goodput_share = Some(1_000.0);
-        None
     });
     // Goodput is an objective. Safety is inconclusive, because nothing was shed and the order of
     // shedding went untested.
@@ -513,6 +461,6 @@ fn v11_logged_order_has_another_account() {
         if let Request::PlaceOrder { account, .. } = &mut invoke_of(run, wanted).request {
             *account = "another-account".into();
         }
-        Some(wanted)
+        wanted
     });
 }

@@ -6,23 +6,15 @@ use super::*;
 #[test]
 fn v13_different_digest() {
     flags(&["V13"], |run| {
-        let sample = run.records.iter_mut().find_map(|record| match record {
-            Record::Status(sample) if sample.node == 2 => Some(sample),
-            _ => None,
-        });
-        sample.unwrap().digest = "00ff".into();
-        None
+        samples(run).find(|sample| sample.node == 2).unwrap().digest = "00ff".into();
     });
 }
 
 #[test]
 fn v13_records_do_not_match_digest() {
     flags(&["V13"], |run| {
-        let Some(Item::Header(header)) = &mut run.scans.get_mut(&1).unwrap()[0].item else {
-            unreachable!()
-        };
+        let header = header_of(run.scans.get_mut(&1).unwrap());
         header.scanned_digest = "00ff".into();
-        None
     });
 }
 
@@ -38,7 +30,6 @@ fn v13_replica_skipped_an_entry() {
                 *digest = format!("{:064x}", *log_index - 1).into();
             }
         }
-        None
     });
 }
 
@@ -46,7 +37,6 @@ fn v13_replica_skipped_an_entry() {
 fn v13_digest_missing_for_an_index() {
     flags(&["V13"], |run| {
         run.records.push(Record::Digest { at_ns: 1, node: 2, log_index: 101, digest: "".into() });
-        None
     });
 }
 
@@ -54,16 +44,8 @@ fn v13_digest_missing_for_an_index() {
 fn v13_replica_without_digests_is_inconclusive() {
     cannot_confirm("V13", |run| {
         run.records.retain(|record| !matches!(record, Record::Digest { node: 2, .. }));
-        for record in &mut run.records {
-            if let Record::Status(sample) = record
-                && sample.node == 2
-            {
-                sample.digest = "".into();
-            }
-        }
-        let Some(Item::Header(header)) = &mut run.scans.get_mut(&2).unwrap()[0].item else {
-            unreachable!()
-        };
+        samples_since(run, 2, 0).for_each(|sample| sample.digest = "".into());
+        let header = header_of(run.scans.get_mut(&2).unwrap());
         header.digest = String::new();
         header.scanned_digest = String::new();
     });
@@ -72,25 +54,14 @@ fn v13_replica_without_digests_is_inconclusive() {
 #[test]
 fn v16_two_leaders_in_a_term() {
     flags(&["V16"], |run| {
-        let sample = run.records.iter_mut().find_map(|record| match record {
-            Record::Status(sample) if sample.role == NodeRole::Follower => Some(sample),
-            _ => None,
-        });
+        let sample = samples(run).find(|sample| sample.role == NodeRole::Follower);
         sample.unwrap().role = NodeRole::Leader;
-        None
     });
 }
 
 #[test]
 fn v16_term_goes_back() {
-    flags(&["V16"], |run| {
-        let sample = run.records.iter_mut().rev().find_map(|record| match record {
-            Record::Status(sample) => Some(sample),
-            _ => None,
-        });
-        sample.unwrap().term -= 2;
-        None
-    });
+    flags(&["V16"], |run| samples(run).last().unwrap().term -= 2);
 }
 
 #[test]
@@ -104,10 +75,8 @@ fn v20_too_few_leader_kills() {
 
 #[test]
 fn v16_response_term_older_than_its_entry() {
-    flags(&["V16"], |run| {
-        let answer = answer(run, 500, is_placed);
+    flags_answer(&["V16"], 500, is_placed, |answer| {
         written(answer).receipt.term = 0;
-        Some(answer.op)
     });
 }
 
@@ -116,7 +85,7 @@ fn v16_log_term_goes_back() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.log.iter_mut().find(|entry| entry.log_index == 100).unwrap().term = 0;
     let verdict = verdict_of(&run);
-    let v16 = verdict.invariants.iter().find(|finding| finding.id == "V16").unwrap();
+    let v16 = finding_of(&verdict, "V16");
     assert_eq!(
         v16.shown.iter().map(|shown| shown.log_index).collect::<Vec<_>>(),
         [Some(100)],
@@ -129,7 +98,6 @@ fn v16_log_term_goes_back() {
 fn v16_exported_logs_differ() {
     flags(&["V16"], |run| {
         run.log.last_mut().unwrap().term += 1;
-        None
     });
 }
 
@@ -163,20 +131,11 @@ fn v20_required_snapshot_install() {
     cannot_confirm("V20", require_a_snapshot_install);
     holds(|run| {
         require_a_snapshot_install(run);
-        let mut samples = 0;
-        let mut installed = 0;
-        for record in &mut run.records {
-            if let Record::Status(sample) = record
-                && sample.node == 2
-            {
-                samples += 1;
-                if samples == 5 {
-                    installed = sample.applied_index;
-                }
-                sample.installed_index = Appended(installed);
-            }
-        }
+        let installed = samples_since(run, 2, 0).nth(4).unwrap().applied_index;
         assert!(installed > 0);
+        for sample in samples_since(run, 2, 0).skip(4) {
+            sample.installed_index = Appended(installed);
+        }
     });
 }
 
@@ -216,20 +175,16 @@ fn orders_per_second_counts_only_the_traffic_phase() {
 fn v21_repeated_missing_altered_or_reordered_event() {
     flags(&["V21"], |run| {
         run.events.insert(51, run.events[50].clone());
-        None
     });
     flags(&["V21"], |run| {
         run.events.remove(50);
-        None
     });
     flags(&["V21"], |run| {
         let entry = run.events[50].entry.as_mut().unwrap();
         entry.events.pop();
-        None
     });
     flags(&["V21"], |run| {
         run.events.swap(50, 51);
-        None
     });
 }
 
@@ -239,7 +194,7 @@ fn v21_missing_events_file_is_inconclusive() {
     let run = clean(SEED, ORDERS, PER_ROUND).write(&folder.path().join("run"));
     std::fs::remove_file(run.events()).unwrap();
     let verdict = recheck(&run).unwrap();
-    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Inconclusive);
 }
 
 /// Makes the first killed node exit with this code instead.
@@ -265,7 +220,6 @@ fn mark_corrupted(run: &mut Run, node: u16) {
 fn v19_node_rejects_intact_data() {
     flags(&["V19"], |run| {
         set_exit_code(run, 21);
-        None
     });
 }
 
@@ -285,7 +239,6 @@ fn v19_corrupted_node_exits_with_wrong_code() {
     flags(&["V19"], |run| {
         let node = set_exit_code(run, 101);
         mark_corrupted(run, node);
-        None
     });
 }
 
@@ -315,7 +268,6 @@ fn v19_corrupted_node_forgets_its_vote_or_log() {
             let node = set_exit_code(run, 21);
             mark_corrupted(run, node);
             takes_part(run, node, forget);
-            None
         });
     }
 }
@@ -323,20 +275,11 @@ fn v19_corrupted_node_forgets_its_vote_or_log() {
 /// Adds a status of the corrupted node that repeats its previous one, except for what `forget`
 /// changes.
 fn takes_part(run: &mut Run, node: u16, forget: impl Fn(&mut StatusSample)) {
-    let damaged_ns = run.records.iter().find_map(|record| match record {
-        Record::Fault(event) if event.node == node && event.stage == FaultStage::Effective => {
-            Some(event.at_ns)
-        }
-        _ => None,
-    });
-    let damaged_ns = damaged_ns.expect("the node was corrupted");
-    let before = run.records.iter().rev().find_map(|record| match record {
-        Record::Status(sample) if sample.node == node && sample.at_ns < damaged_ns => {
-            Some(sample.clone())
-        }
-        _ => None,
-    });
-    let mut sample = before.expect("it was sampled before");
+    let damage =
+        faults(run).find(|event| (event.node, event.stage) == (node, FaultStage::Effective));
+    let damaged_ns = damage.expect("the node was corrupted").at_ns;
+    let before = samples_since(run, node, 0).filter(|sample| sample.at_ns < damaged_ns).last();
+    let mut sample = Box::new(before.expect("it was sampled before").clone());
     sample.at_ns = damaged_ns;
     sample.role = NodeRole::Follower;
     forget(&mut sample);
@@ -354,9 +297,7 @@ fn v13_compares_scans_across_the_clusters_own_entries() {
             commands: Vec::new(),
             ..last
         });
-        let Some(Item::Header(header)) = &mut run.scans.get_mut(&3).unwrap()[0].item else {
-            panic!("it has a header")
-        };
+        let header = header_of(run.scans.get_mut(&3).unwrap());
         header.applied_index = log_index;
     };
     let mut run = clean(SEED, ORDERS, PER_ROUND);
@@ -366,6 +307,5 @@ fn v13_compares_scans_across_the_clusters_own_entries() {
     flags(&["V13"], |run| {
         scan_later(run);
         run.scans.get_mut(&3).unwrap().pop();
-        None
     });
 }

@@ -5,8 +5,10 @@ use stampede_chaos_checks::failures_2024::Failure2024;
 use stampede_chaos_proto::v1;
 use stampede_chaos_scenario::FailureOf2024;
 
-use super::after_issue::{is_repeated_stamp, omit_the_oldest_refund, scanned_refund};
-use super::ledger::{in_scans, is_payment};
+use super::after_issue::{
+    is_repeated_stamp, lose_a_refund, omit_the_oldest_refund, scanned_refund,
+};
+use super::ledger::is_payment;
 use super::recovery::resume_too_late;
 use super::*;
 
@@ -46,7 +48,7 @@ fn happens(wanted: FailureOf2024, alter: impl FnOnce(&mut Run)) {
 #[test]
 fn clean_run_provokes_every_failure_and_holds() {
     let verdict = verdict_of(&provoking(|_| {}));
-    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Held);
     for one in FailureOf2024::ALL {
         let found = failure(&verdict, one);
         assert!(
@@ -58,14 +60,7 @@ fn clean_run_provokes_every_failure_and_holds() {
 
 #[test]
 fn paid_but_no_quota_refund_lost() {
-    happens(FailureOf2024::PaidButNoQuota, |run| {
-        in_scans(run, |items| {
-            let name = scanned_refund(items, v1::RefundReason::AlreadyPaid).payment.clone();
-            items.retain(
-                |item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.payment == name),
-            );
-        });
-    });
+    happens(FailureOf2024::PaidButNoQuota, lose_a_refund);
 }
 
 #[test]
@@ -99,10 +94,8 @@ fn lose_the_first_answer(run: &mut Run, request: &Request) {
 #[test]
 fn paid_but_no_quota_unacknowledged_payment_lost() {
     happens(FailureOf2024::PaidButNoQuota, |run| {
-        let payments = run.records.iter().filter_map(|record| match record {
-            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => {
-                Some(payment.clone())
-            }
+        let payments = invokes(run).filter_map(|invoke| match &invoke.request {
+            Request::RecordPayment { payment, .. } => Some(payment.clone()),
             _ => None,
         });
         let reported: Vec<PaymentName> = payments.collect();
@@ -111,15 +104,11 @@ fn paid_but_no_quota_unacknowledged_payment_lost() {
             .filter(|name| reported.iter().filter(|other| other == name).count() == 1)
             .nth(300)
             .unwrap();
-        let calls = run.records.iter().find_map(|record| match record {
-            Record::Invoke(Invoke {
-                request: request @ Request::RecordPayment { payment, .. },
-                purpose,
-                ..
-            }) if payment == once && *purpose != Purpose::Forged => Some(request.clone()),
-            _ => None,
-        });
-        lose_the_first_answer(run, &calls.unwrap());
+        let genuine = invokes(run).filter(|invoke| invoke.purpose != Purpose::Forged);
+        let report = genuine.map(|invoke| invoke.request.clone()).find(
+            |request| matches!(request, Request::RecordPayment { payment, .. } if payment == once),
+        );
+        lose_the_first_answer(run, &report.unwrap());
         in_scans(run, |items| items.retain(|item| !is_payment(item, once)));
     });
 }
@@ -144,13 +133,11 @@ fn burned_stamp_lost_call_used_a_serial() {
         // The retry gets the next serial, and the replicas hold that one.
         let request = give_a_retry_the_next_serial(run);
         let Request::StampDocument { document, .. } = request else { unreachable!() };
-        in_scans(run, |items| {
-            for item in items {
-                if let Some(Item::Stamping(stamping)) = &mut item.item
-                    && stamping.document_sha256 == document
-                {
-                    stamping.number += 1;
-                }
+        in_records(run, |item| {
+            if let Item::Stamping(stamping) = item
+                && stamping.document_sha256 == document
+            {
+                stamping.number += 1;
             }
         });
     });
@@ -170,13 +157,7 @@ fn unknown_refund_page_omits_the_oldest() {
 
 #[test]
 fn provoked_but_unreached_failure_is_inconclusive() {
-    let shape = Shape {
-        orders: 600,
-        per_round: 12,
-        capacity: 1_000_000,
-        plain_percent: 100,
-        audit_rounds: 15,
-    };
+    let shape = Shape { capacity: 1_000_000, plain_percent: 100, ..Shape::mixed(600, 12) };
     let folder = tempfile::tempdir().unwrap();
     let run = write_clean(SEED, shape, &folder.path().join("run"));
     // The state, and whether the JUnit file reports an error.

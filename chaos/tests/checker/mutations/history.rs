@@ -54,7 +54,7 @@ fn torn_history_is_inconclusive() {
     let bytes = std::fs::read(run.history()).unwrap();
     std::fs::write(run.history(), &bytes[..bytes.len() - 3]).unwrap();
     let verdict = recheck(&run).unwrap();
-    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Inconclusive);
     assert!(summary(&verdict).contains("torn"));
 }
 
@@ -119,10 +119,9 @@ fn replica_scanned_too_early_is_inconclusive() {
     cannot_confirm("V1", |run| {
         let items = run.scans.get_mut(&3).unwrap();
         items.truncate(1);
-        let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };
+        let header = header_of(items);
         let totals = Some(stampede_chaos_proto::admin::Totals::default());
-        *header =
-            stampede_chaos_proto::admin::ScanHeader { node_id: 3, totals, ..Default::default() };
+        *header = ScanHeader { node_id: 3, totals, ..Default::default() };
     });
 }
 
@@ -131,8 +130,8 @@ fn log_exported_too_early_is_inconclusive() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.log.truncate(200);
     let verdict = verdict_of(&run);
-    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
-    let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
+    assert_exit(&verdict, Exit::Inconclusive);
+    let v11 = finding_of(&verdict, "V11");
     for why in [
         "responses name a position outside the exported log",
         "reads have an index beyond the exported log",
@@ -154,7 +153,7 @@ fn short_log_does_not_excuse_a_wrong_position() {
     });
     let moved: Vec<u64> = moved.collect();
     let verdict = verdict_of(&run);
-    let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
+    let v11 = finding_of(&verdict, "V11");
     let named: Vec<u64> = v11.shown.iter().flat_map(|shown| shown.ops.clone()).collect();
     assert!(moved.iter().all(|op| named.contains(op)), "{moved:?}: {}", summary(&verdict));
 }
@@ -162,19 +161,9 @@ fn short_log_does_not_excuse_a_wrong_position() {
 #[test]
 fn run_without_reads_holds() {
     holds(|run| {
-        let reads: std::collections::HashSet<OpId> = run
-            .records
-            .iter()
-            .filter_map(|record| match record {
-                Record::Invoke(invoke) if !invoke.request.is_write() => Some(invoke.op),
-                _ => None,
-            })
-            .collect();
-        run.records.retain(|record| match record {
-            Record::Invoke(invoke) => !reads.contains(&invoke.op),
-            Record::Return(answer) => !reads.contains(&answer.op),
-            _ => true,
-        });
+        let reads = invokes(run).filter(|invoke| !invoke.request.is_write());
+        let ops: Vec<OpId> = reads.map(|invoke| invoke.op).collect();
+        drop_calls(run, &ops);
     });
 }
 
@@ -185,7 +174,7 @@ fn bounced_payout_beyond_the_exported_log_is_inconclusive() {
 
     let verdict = verdict_of(&run);
 
-    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
-    let v6 = verdict.invariants.iter().find(|finding| finding.id == "V6").unwrap();
+    assert_exit(&verdict, Exit::Inconclusive);
+    let v6 = finding_of(&verdict, "V6");
     assert!(v6.inconclusive.iter().any(|why| why.contains("too short to explain")), "{v6:?}");
 }

@@ -3,7 +3,6 @@
 use stampede_chaos_proto::admin::ledger_event::Event;
 use stampede_chaos_proto::v1;
 
-use super::ledger::in_scans;
 use super::*;
 use crate::fixtures::incidents::*;
 
@@ -13,39 +12,28 @@ fn altered(reconciled: Reconciled, alter: impl FnOnce(&mut Run)) -> Verdict {
     verdict_of(&run)
 }
 
-/// Each invariant must have a violation with these words.
-pub(super) fn assert_violates(verdict: &Verdict, expected: &[(&str, &str)]) {
-    assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(verdict));
-    for (id, words) in expected {
-        let finding = verdict.invariants.iter().find(|finding| finding.id == *id).unwrap();
-        assert!(
-            finding.shown.iter().any(|shown| shown.text.contains(words)),
-            "{id}, {words}: {}",
-            summary(verdict)
-        );
-    }
-}
-
 fn violates(expected: &[(&str, &str)], alter: impl FnOnce(&mut Run)) {
     assert_violates(&altered(Reconciled::Twice, alter), expected);
 }
 
 /// Alters the records of one case in every scan.
-pub(super) fn in_records(run: &mut Run, case: u8, alter: impl Fn(&mut Item)) {
+pub(super) fn in_case(run: &mut Run, case: u8, alter: impl Fn(&mut Item)) {
     let wanted = order_text(order(case));
-    let is_wanted = |item: &&mut Item| match item {
+    let is_wanted = |item: &Item| match item {
         Item::Order(v1::Order { order_id, .. })
         | Item::Payment(v1::Payment { order_id, .. })
         | Item::Refund(v1::Refund { order_id, .. }) => *order_id == wanted,
         _ => false,
     };
-    in_scans(run, |items| {
-        items.iter_mut().filter_map(|item| item.item.as_mut()).filter(is_wanted).for_each(&alter)
+    in_records(run, |item| {
+        if is_wanted(item) {
+            alter(item);
+        }
     });
 }
 
 pub(super) fn in_payment(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Payment)) {
-    in_records(run, case, |item| {
+    in_case(run, case, |item| {
         if let Item::Payment(payment) = item {
             alter(payment);
         }
@@ -53,7 +41,7 @@ pub(super) fn in_payment(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Paymen
 }
 
 fn is_repeated_reversal(outcome: &Outcome) -> bool {
-    matches!(outcome, Outcome::Written(Written { receipt, answer: WriteAnswer::Reversed(_) }) if receipt.replayed)
+    matches!(replayed(outcome), Some(WriteAnswer::Reversed(_)))
 }
 
 #[test]
@@ -76,7 +64,7 @@ fn v5_reversal_leaves_stamps_valid() {
             ("V4", "its orders sum to"),
         ],
         |run| {
-            in_records(run, PARTLY_REFUNDED, |item| {
+            in_case(run, PARTLY_REFUNDED, |item| {
                 if let Item::Order(order) = item {
                     order.revoked = 0;
                 }
@@ -90,7 +78,7 @@ fn v5_refund_is_still_owed_after_its_chargeback() {
     violates(
         &[("V5", "10000 went back while its refund was due"), ("V6", "its records sum to")],
         |run| {
-            in_records(run, REFUND_CHARGED_BACK, |item| {
+            in_case(run, REFUND_CHARGED_BACK, |item| {
                 if let Item::Refund(refund) = item {
                     refund.amount_idr = PRICE_IDR;
                     refund.returned_idr = 0;
@@ -124,7 +112,7 @@ fn v5_loss_is_not_reported() {
 #[test]
 fn v5_seller_keeps_a_part() {
     violates(&[("V5", "seller fault")], |run| {
-        in_records(run, SELLER_FAULT, |item| {
+        in_case(run, SELLER_FAULT, |item| {
             if let Item::Refund(refund) = item {
                 refund.amount_idr -= 1;
             }
@@ -148,12 +136,7 @@ fn v1_v7_acknowledged_reversal_is_lost() {
 #[test]
 fn v7_reversal_that_the_gateway_never_made() {
     violates(&[("V7", "had the reversals none at the gateway")], |run| {
-        run.records.retain(|record| {
-            !matches!(
-                record,
-                Record::Provider(ProviderEvent { step: ProviderStep::Returned { .. }, .. })
-            )
-        });
+        drop_bookings(run, |event| matches!(event.step, ProviderStep::Returned { .. }));
     });
 }
 
@@ -181,10 +164,7 @@ fn v7_wrong_amount_survives_its_correction() {
 #[test]
 fn v6_loss_is_missing_from_the_totals() {
     violates(&[("V6", "the totals have lost idr 0, but the log gives lost idr ")], |run| {
-        let last = run.records.iter_mut().rev().find_map(|record| {
-            if let Record::Status(sample) = record { sample.totals.as_mut() } else { None }
-        });
-        last.unwrap().lost_idr = 0;
+        last_totals(run).lost_idr = 0;
     });
 }
 
@@ -200,8 +180,8 @@ fn v8_v17_repeated_reversal_takes_effect_again() {
 #[test]
 fn v11_revoked_stamp_verifies_as_valid() {
     violates(&[("V11", "but was reported as serial issued")], |run| {
-        let is_revoked = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialVoided { order: id, .. }, .. }) if *id == order(PARTLY_REFUNDED));
-        let Outcome::Read(read) = &mut answer(run, 0, is_revoked).outcome else { unreachable!() };
+        let is_revoked = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::SerialVoided { order: id, .. }) if *id == order(PARTLY_REFUNDED));
+        let read = read_of(answer(run, 0, is_revoked));
         let ReadAnswer::SerialVoided { order, issued_at_ms, .. } = read.answer else {
             unreachable!()
         };
@@ -251,5 +231,5 @@ fn v25_reconciliation_that_recovers_nothing_or_fails_is_inconclusive() {
     let idle = |exit| Some(vec![ReconcileRun { after_index: 9, through_index: 9, exit }]);
     cannot_confirm("V25", |run| run.facts.reconciliations = idle(Some(0)));
     let verdict = altered(Reconciled::Never, |run| run.facts.reconciliations = idle(None));
-    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Inconclusive);
 }

@@ -3,6 +3,7 @@
 use stampede_chaos_proto::admin;
 use stampede_chaos_proto::admin::logged_command::Command as Logged;
 
+use super::after_issue::is_payout;
 use super::*;
 
 fn delete_order(run: &mut Run, first_number: u64) {
@@ -21,7 +22,7 @@ fn v1_acknowledged_order_lost_everywhere() {
         let op = answer.op;
         let first = serials(answer).first_number;
         delete_order(run, first);
-        Some(op)
+        op
     });
 }
 
@@ -49,13 +50,7 @@ fn mutations_are_found_among_200_000_calls() {
 
     let verdict = verdict_of(&run);
     assert!(verdict.calls.total > 200_000, "{}", verdict.calls.total);
-    let shown = |id| {
-        verdict
-            .invariants
-            .iter()
-            .filter(move |finding| finding.id == id)
-            .flat_map(|finding| &finding.shown)
-    };
+    let shown = |id| finding_of(&verdict, id).shown.iter();
     for (id, guilty) in [("V1", deleted.op), ("V11", one.op), ("V11", other.op), ("V3", altered)] {
         assert!(
             shown(id).any(|shown| shown.ops.contains(&guilty.0)),
@@ -74,7 +69,6 @@ fn v1_v13_acknowledged_order_lost_on_one_replica() {
             .get_mut(&3)
             .unwrap()
             .retain(|item| !matches!(&item.item, Some(Item::Order(order)) if order.quantity == 3));
-        None
     });
 }
 
@@ -84,7 +78,7 @@ fn v2_serial_for_two_orders() {
         let other = serials(answer(run, 10, is_issue)).clone();
         let answer = answer(run, 400, is_issue);
         *serials(answer) = other;
-        Some(answer.op)
+        answer.op
     });
 }
 
@@ -99,16 +93,14 @@ fn v2_duplicate_serial_in_a_late_response() {
         other.outcome = Outcome::Unknown { why: "deadline".into() };
         let op = late.op;
         run.records.push(Record::LateReturn(late));
-        Some(op)
+        op
     });
 }
 
 #[test]
 fn v3_wrong_printed_code() {
-    flags(&["V3"], |run| {
-        let answer = answer(run, 77, is_issue);
+    flags_answer(&["V3"], 77, is_issue, |answer| {
         serials(answer).codes.fold ^= 1;
-        Some(answer.op)
     });
 }
 
@@ -122,10 +114,7 @@ fn batch_without_codes(orders: u32) -> Run {
             *batch = 1;
         }
     }
-    let repeated = run.records.iter_mut().rev().find_map(|record| match record {
-        Record::Return(answer) if is_repeated_issue(&answer.outcome) => Some(answer),
-        _ => None,
-    });
+    let repeated = answers(&mut run).filter(|answer| is_repeated_issue(&answer.outcome)).last();
     serials(repeated.unwrap()).codes = CodesSeen::default();
     run
 }
@@ -133,52 +122,45 @@ fn batch_without_codes(orders: u32) -> Run {
 #[test]
 fn v3_v8_v17_batch_may_omit_codes_only_beyond_its_budget() {
     let verdict = verdict_of(&batch_without_codes(12_000));
-    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Held);
     violates_only("V3", &batch_without_codes(3_000));
 }
 
 #[test]
 fn v3_single_call_without_codes() {
-    flags(&["V3"], |run| {
-        let answer = answer(run, 77, is_issue);
+    flags_answer(&["V3"], 77, is_issue, |answer| {
         serials(answer).codes = CodesSeen::default();
-        Some(answer.op)
     });
 }
 
 #[test]
 fn v3_serial_outside_its_series() {
     flags(&["V3"], |run| {
-        let codes = stampede_chaos_model::serial_code::SerialCodes::new(KEY);
+        let codes = SerialCodes::new(KEY);
         let answer = answer(run, 77, is_issue);
         let shown = serials(answer);
         shown.first_number = 5;
         shown.codes = codes.fold(SERIES, 5, shown.quantity);
-        Some(answer.op)
+        answer.op
     });
 }
 
 #[test]
 fn v4_series_counts_one_stamp_too_many() {
     flags(&["V4"], |run| {
-        for scan in run.scans.values_mut() {
-            for item in scan {
-                if let Some(Item::Series(series)) = &mut item.item {
-                    series.issued += 1;
-                }
+        in_records(run, |item| {
+            if let Item::Series(series) = item {
+                series.issued += 1;
             }
-        }
-        None
+        });
     });
 }
 
 #[test]
 fn v5_payment_both_issued_and_refunded() {
-    flags(&["V5", "V8", "V17"], |run| {
-        let answer = answer(run, 30, is_repeated_issue);
+    flags_answer(&["V5", "V8", "V17"], 30, is_repeated_issue, |answer| {
         written(answer).answer =
             WriteAnswer::Recorded { outcome: PaymentOutcome::AlreadyPaid, serials: None };
-        Some(answer.op)
     });
 }
 
@@ -187,14 +169,7 @@ fn v6_totals_do_not_balance_or_differ_from_the_log() {
     let changes: [fn(&mut LedgerTotals); 2] =
         [|totals| totals.refund_due_idr += 1, |totals| totals.orders_cancelled += 1];
     for change in changes {
-        flags(&["V6"], |run| {
-            let sample = run.records.iter_mut().rev().find_map(|record| match record {
-                Record::Status(sample) => sample.totals.as_mut(),
-                _ => None,
-            });
-            change(sample.unwrap());
-            None
-        });
+        flags(&["V6"], |run| change(last_totals(run)));
     }
 }
 
@@ -204,11 +179,7 @@ fn violates_only(id: &str, run: &Run) {
     assert!(broken.map(|finding| &finding.id).eq([id]), "{}", summary(&verdict));
 }
 
-pub(super) fn in_scans(run: &mut Run, alter: impl Fn(&mut Vec<admin::ScanLedgerResponse>)) {
-    run.scans.values_mut().for_each(alter);
-}
-
-fn scanned_order(items: &mut [admin::ScanLedgerResponse]) -> &mut stampede_chaos_proto::v1::Order {
+fn scanned_order(items: &mut [ScanLedgerResponse]) -> &mut stampede_chaos_proto::v1::Order {
     let orders = items.iter_mut().filter_map(|item| match &mut item.item {
         Some(Item::Order(order)) if order.paid_by.is_some() => Some(order),
         _ => None,
@@ -220,15 +191,9 @@ fn scanned_order(items: &mut [admin::ScanLedgerResponse]) -> &mut stampede_chaos
 fn v1_record_differs_from_the_log() {
     flags(&["V1"], |run| {
         in_scans(run, |items| scanned_order(items).placed_at_ms += 1);
-        None
     });
     flags(&["V1"], |run| {
-        in_scans(run, |items| {
-            if let Some(Item::Header(header)) = &mut items[0].item {
-                header.totals.as_mut().unwrap().ledger_time_ms += 1;
-            }
-        });
-        None
+        in_scans(run, |items| header_of(items).totals.as_mut().unwrap().ledger_time_ms += 1);
     });
 }
 
@@ -252,7 +217,6 @@ fn v1_each_kind_of_record_is_compared_with_the_log() {
                     items.iter_mut().filter_map(|item| time_or_value(item.item.as_mut()?));
                 *fields.find(|(kind, _)| *kind == wanted).unwrap().1 += 1;
             });
-            None
         });
     }
 }
@@ -263,7 +227,7 @@ fn v1_acknowledgement_beyond_every_replica() {
         let beyond = last_index(run) + 5;
         let answer = answer(run, 900, is_placed);
         written(answer).receipt.place.log_index = beyond;
-        Some(answer.op)
+        answer.op
     });
 }
 
@@ -277,9 +241,8 @@ fn v1_record_not_in_the_log() {
             made_up.serials = None;
             made_up.settled = None;
             made_up.state = stampede_chaos_proto::v1::OrderState::Expired.into();
-            items.push(admin::ScanLedgerResponse { item: Some(Item::Order(made_up)) });
+            items.push(ScanLedgerResponse { item: Some(Item::Order(made_up)) });
         });
-        None
     });
 }
 
@@ -291,7 +254,6 @@ fn v1_unacknowledged_payment_lost() {
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         answer_of(run, op).outcome = unknown();
         in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
-        None
     });
 }
 
@@ -302,20 +264,9 @@ fn v3_v9_order_that_no_client_placed() {
         let Request::RecordPayment { order: wanted, .. } = request_of(run, issue) else {
             unreachable!()
         };
-        let placed =
-            |record: &Record| match record {
-                Record::Invoke(Invoke {
-                    op, request: Request::PlaceOrder { order, .. }, ..
-                }) if *order == wanted => Some(*op),
-                _ => None,
-            };
-        let ops: Vec<OpId> = run.records.iter().filter_map(placed).collect();
-        run.records.retain(|record| match record {
-            Record::Invoke(invoke) => !ops.contains(&invoke.op),
-            Record::Return(answer) => !ops.contains(&answer.op),
-            _ => true,
-        });
-        None
+        let placings = invokes(run).filter(|invoke| invoke.request.placed_order() == Some(wanted));
+        let ops: Vec<OpId> = placings.map(|invoke| invoke.op).collect();
+        drop_calls(run, &ops);
     });
 }
 
@@ -330,7 +281,6 @@ fn v5_scanned_issued_order_with_refund_due() {
             payment.unwrap().outcome =
                 stampede_chaos_proto::v1::PaymentOutcome::RefundDueAlreadyPaid.into();
         });
-        None
     });
 }
 
@@ -353,7 +303,6 @@ fn v5_duplicate_key_in_a_scan() {
                     .clone();
                 items.push(again);
             });
-            None
         });
     }
 }
@@ -364,17 +313,13 @@ fn v7_accepted_charge_missing_from_the_ledger() {
         let op = answer(run, 600, is_issue).op;
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
-        Some(op)
+        op
     });
 }
 
 /// The n-th charge in the provider's records.
 fn charged(run: &mut Run, n: usize) -> &mut ProviderEvent {
-    let charges = run.records.iter_mut().filter_map(|record| match record {
-        Record::Provider(event) if event.step == ProviderStep::ChargeAccepted => Some(event),
-        _ => None,
-    });
-    charges.into_iter().nth(n).unwrap()
+    bookings(run).filter(|event| event.step == ProviderStep::ChargeAccepted).nth(n).unwrap()
 }
 
 #[test]
@@ -386,11 +331,11 @@ fn v7_charge_with_refused_notification() {
         answer.outcome = refused("PAYMENT_ID_REUSED", place);
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
-        Some(op)
+        op
     });
 }
 
-pub(super) fn is_payment(item: &admin::ScanLedgerResponse, wanted: &PaymentName) -> bool {
+pub(super) fn is_payment(item: &ScanLedgerResponse, wanted: &PaymentName) -> bool {
     matches!(&item.item, Some(Item::Payment(kept)) if kept.name.as_ref().unwrap().payment_id == *wanted.payment_id)
 }
 
@@ -398,7 +343,6 @@ pub(super) fn is_payment(item: &admin::ScanLedgerResponse, wanted: &PaymentName)
 fn v7_payment_differs_from_its_charge() {
     flags(&["V7"], |run| {
         charged(run, 500).amount_idr += 500;
-        None
     });
 }
 
@@ -406,34 +350,23 @@ fn v7_payment_differs_from_its_charge() {
 fn v7_payment_without_charge() {
     flags(&["V7"], |run| {
         let payment = charged(run, 500).payment.clone();
-        run.records.retain(
-            |record| !matches!(record, Record::Provider(event) if event.payment == payment),
-        );
-        None
+        drop_bookings(run, |event| event.payment == payment);
     });
 }
 
 /// A payment for which the provider recorded only a charge and its notifications.
-fn unrefunded_payment(run: &Run) -> PaymentName {
-    let books = || {
-        run.records.iter().filter_map(|record| {
-            if let Record::Provider(event) = record { Some(event) } else { None }
-        })
-    };
-    let is_paid_back = |name| {
-        books().any(|event| {
-            event.payment == name && matches!(event.step, ProviderStep::PaidOut { .. })
-        })
-    };
-    books().map(|event| &event.payment).find(|name| !is_paid_back((*name).clone())).unwrap().clone()
+fn unrefunded_payment(run: &mut Run) -> PaymentName {
+    let payouts = bookings(run).filter(|event| is_payout(event));
+    let paid_back: Vec<PaymentName> = payouts.map(|event| event.payment.clone()).collect();
+    bookings(run).find(|event| !paid_back.contains(&event.payment)).unwrap().payment.clone()
 }
 
 #[test]
 fn v7_notification_without_charge_is_inconclusive() {
     cannot_confirm("V7", |run| {
         let payment = unrefunded_payment(run);
-        run.records.retain(|record| {
-            !matches!(record, Record::Provider(event) if event.payment == payment && event.step == ProviderStep::ChargeAccepted)
+        drop_bookings(run, |event| {
+            event.payment == payment && event.step == ProviderStep::ChargeAccepted
         });
     });
 }
@@ -445,8 +378,7 @@ fn v7_unanswered_notification_without_charge_is_inconclusive() {
         let is_lost = |step: &ProviderStep| {
             matches!(step, ProviderStep::ChargeAccepted | ProviderStep::NoticeAnswered { .. })
         };
-        run.records
-            .retain(|record| !matches!(record, Record::Provider(event) if event.payment == payment && is_lost(&event.step)));
+        drop_bookings(run, |event| event.payment == payment && is_lost(&event.step));
     });
 }
 
@@ -480,7 +412,6 @@ fn v18_clock_jump_expires_orders_early() {
         run.log[at].proposed_at_ms += 3_600_000;
         run.log[at].commands[0].command =
             Some(Logged::ExpireOrders(admin::ExpireOrders { limit: 1_000 }));
-        None
     });
 }
 
@@ -499,7 +430,7 @@ fn v18_overdue_order_keeps_its_stamps() {
         ..last
     });
     in_scans(&mut run, |items| {
-        let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };
+        let header = header_of(items);
         header.applied_index = log_index;
         header.totals.as_mut().unwrap().ledger_time_ms = proposed_at_ms;
     });
@@ -525,10 +456,9 @@ fn v11_order_accepted_after_its_series_was_closed() {
         };
         let entry = run.log.iter_mut().find(is_midway).unwrap();
         entry.commands.push(admin::LoggedCommand { command });
-        None
     });
 
-    let finding = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
+    let finding = finding_of(&verdict, "V11");
     assert!(finding.safety_violations() > 0, "{finding:?}");
     assert!(finding.shown.iter().any(|shown| shown.text.contains("SERIES_CLOSED")), "{finding:?}");
 }

@@ -26,23 +26,13 @@ fn check(earlier: Option<&[EarlierRun]>, alter: impl FnOnce(&mut Run)) -> (Verdi
     (recheck(&run).unwrap(), std::fs::read_to_string(run.report()).unwrap())
 }
 
-fn assert_violated(verdict: &Verdict, id: &str, text: &str) {
-    assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(verdict));
-    let finding = verdict.invariants.iter().find(|finding| finding.id == id).unwrap();
-    assert!(
-        finding.shown.iter().any(|shown| shown.text.contains(text)),
-        "{id} lacks {text:?}: {}",
-        summary(verdict)
-    );
-}
-
 fn violates(id: &str, text: &str, alter: impl FnOnce(&mut Run)) {
-    assert_violated(&check(Some(&[]), alter).0, id, text);
+    assert_violates(&check(Some(&[]), alter).0, &[(id, text)]);
 }
 
 fn still_holds(alter: impl FnOnce(&mut Run)) {
     let (verdict, _) = check(Some(&[]), alter);
-    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Held);
 }
 
 /// Alters the real totals from the middle of the run on.
@@ -104,9 +94,7 @@ fn v11_write_went_to_another_ledger() {
 #[test]
 fn v13_scans_at_different_indexes_differ() {
     violates("V13", "hold different records", |run| {
-        let Some(Item::Header(header)) = &mut run.scans.get_mut(&3).unwrap()[0].item else {
-            panic!("it has a header")
-        };
+        let header = header_of(run.scans.get_mut(&3).unwrap());
         header.scanned_digest = "other".into();
     });
 }
@@ -207,8 +195,14 @@ fn missing_real_totals_or_retries_are_inconclusive() {
 #[test]
 fn v27_earlier_drill_lost_a_record_or_answers_differently() {
     let lost = EarlierRun { found: "cd".into(), ..earlier_run() };
-    assert_violated(&check(Some(&[earlier_run(), lost]), |_| ()).0, "V27", "not as it left them");
+    assert_violates(
+        &check(Some(&[earlier_run(), lost]), |_| ()).0,
+        &[("V27", "not as it left them")],
+    );
     let mut executed_again = earlier_run();
     executed_again.retried[0].again = "executed as new: at 9.0".into();
-    assert_violated(&check(Some(&[executed_again]), |_| ()).0, "V27", "payment p was answered");
+    assert_violates(
+        &check(Some(&[executed_again]), |_| ()).0,
+        &[("V27", "payment p was answered")],
+    );
 }

@@ -4,17 +4,13 @@ use super::*;
 
 /// Turns the first kill into a lost disk. Returns the node and the time of its restart.
 fn lose_disk(run: &mut Run) -> (u16, u64) {
-    let mut lost = None;
-    for record in &mut run.records {
-        if let Record::Fault(event) = record {
-            let (_, node) = *lost.get_or_insert((event.fault, event.node));
-            if lost == Some((event.fault, event.node)) && event.node == node {
-                event.kind = "lose-disk-follower".into();
-            }
-        }
+    let first = faults(run).next().expect("a node was killed");
+    let fault = first.fault;
+    let node = first.node;
+    for event in faults(run).filter(|event| (event.fault, event.node) == (fault, node)) {
+        event.kind = "lose-disk-follower".into();
     }
     run.facts.required_faults.clear();
-    let (_, node) = lost.expect("a node was killed");
     let started = run.records.iter().find_map(|record| match record {
         Record::Process(ProcessEvent {
             at_ns,
@@ -27,16 +23,8 @@ fn lose_disk(run: &mut Run) -> (u16, u64) {
 }
 
 /// The node's statuses from that time on.
-fn statuses_since(
-    run: &mut Run,
-    (node, from_ns): (u16, u64),
-) -> impl Iterator<Item = &mut StatusSample> {
-    run.records.iter_mut().filter_map(move |record| match record {
-        Record::Status(sample) if sample.node == node && sample.at_ns >= from_ns => {
-            Some(&mut **sample)
-        }
-        _ => None,
-    })
+fn statuses_since(run: &mut Run, lost: (u16, u64)) -> impl Iterator<Item = &mut StatusSample> {
+    samples_since(run, lost.0, lost.1)
 }
 
 /// Makes the node a new member that starts as a learner.
@@ -53,7 +41,6 @@ fn rejoin_as_new_member(run: &mut Run, lost: (u16, u64)) {
 fn v19_wiped_node_continues_under_its_old_id() {
     flags(&["V19"], |run| {
         lose_disk(run);
-        None
     });
 }
 
@@ -63,7 +50,6 @@ fn v19_new_member_never_becomes_a_voter() {
         let lost = lose_disk(run);
         rejoin_as_new_member(run, lost);
         statuses_since(run, lost).for_each(|sample| sample.role = NodeRole::Learner);
-        None
     });
 }
 
@@ -81,6 +67,6 @@ fn wiped_node_that_rejoins_as_a_new_member_holds() {
         first.leader = 0;
         statuses_since(run, lost).nth(1).unwrap().role = NodeRole::Learner;
     });
-    let v19 = verdict.invariants.iter().find(|finding| finding.id == "V19").unwrap();
+    let v19 = finding_of(&verdict, "V19");
     assert!(v19.checked > 10, "{v19:?}");
 }

@@ -26,10 +26,12 @@ use stampede_chaos_checks::evidence::{Answered, Op};
 use stampede_chaos_checks::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
 use stampede_chaos_checks::{Finding, Violation};
 use stampede_chaos_history::*;
+use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_proto::admin::{ScanHeader, ScanLedgerResponse};
 use stampede_chaos_run::recheck::recheck;
 
-use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, clean_with, write_clean};
+use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, write_clean};
 
 const SEED: u64 = 7;
 /// Small, because nearly every test checks such a run. It needs this many rounds, though: after a
@@ -52,17 +54,67 @@ fn summary(verdict: &Verdict) -> String {
         .collect()
 }
 
+fn finding_of<'a>(verdict: &'a Verdict, id: &str) -> &'a Finding {
+    verdict.invariants.iter().find(|finding| finding.id == id).unwrap()
+}
+
+#[track_caller]
+fn assert_exit(verdict: &Verdict, exit: Exit) {
+    assert_eq!(verdict.exit(), exit, "{}", summary(verdict));
+}
+
+/// Safety must be violated, and each invariant must have a violation with these words.
+#[track_caller]
+fn assert_violates(verdict: &Verdict, expected: &[(&str, &str)]) {
+    assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(verdict));
+    for (id, words) in expected {
+        let is_shown = finding_of(verdict, id).shown.iter().any(|it| it.text.contains(words));
+        assert!(is_shown, "{id}, {words}: {}", summary(verdict));
+    }
+}
+
+/// What a mutation returns: the call that a violation must name, or nothing.
+trait Culprit {
+    fn op(self) -> Option<OpId>;
+}
+
+impl Culprit for OpId {
+    fn op(self) -> Option<OpId> {
+        Some(self)
+    }
+}
+
+impl Culprit for () {
+    fn op(self) -> Option<OpId> {
+        None
+    }
+}
+
 /// Alters a clean run and expects each of `ids` to be violated. The first must name the call that
 /// `alter` returns, if any, and must be a safety violation, so that `--fail-on safety` fails too.
-fn flags(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
+fn flags<C: Culprit>(ids: &[&str], alter: impl FnOnce(&mut Run) -> C) {
     let verdict = violated(ids, alter);
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(&verdict));
-    let first = verdict.invariants.iter().find(|finding| finding.id == ids[0]).unwrap();
+    let first = finding_of(&verdict, ids[0]);
     assert!(first.safety_violations() > 0, "{first:?}");
 }
 
+/// As [`flags`], for a change to the n-th answer that `wanted` picks. That call must be named.
+fn flags_answer(
+    ids: &[&str],
+    n: usize,
+    wanted: impl Fn(&Outcome) -> bool,
+    alter: impl FnOnce(&mut Return),
+) {
+    flags(ids, |run| {
+        let answer = answer(run, n, wanted);
+        alter(answer);
+        answer.op
+    });
+}
+
 /// As [`flags`], for a missed objective: safety must hold.
-fn misses(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
+fn misses<C: Culprit>(ids: &[&str], alter: impl FnOnce(&mut Run) -> C) {
     let verdict = violated(ids, alter);
     assert_eq!(
         (verdict.safety, verdict.objectives),
@@ -72,17 +124,17 @@ fn misses(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
     );
 }
 
-fn violated(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) -> Verdict {
+fn violated<C: Culprit>(ids: &[&str], alter: impl FnOnce(&mut Run) -> C) -> Verdict {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
-    let guilty = alter(&mut run);
+    let guilty = alter(&mut run).op();
     let verdict = verdict_of(&run);
-    assert_eq!(verdict.exit(), Exit::Violated, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Violated);
     for id in ids {
-        let finding = verdict.invariants.iter().find(|finding| finding.id == *id).unwrap();
+        let finding = finding_of(&verdict, id);
         assert!(finding.violations > 0, "{id} is silent: {}", summary(&verdict));
     }
     if let Some(guilty) = guilty {
-        let first = verdict.invariants.iter().find(|finding| finding.id == ids[0]).unwrap();
+        let first = finding_of(&verdict, ids[0]);
         assert!(
             first.shown.iter().any(|shown| shown.ops.contains(&guilty.0)),
             "{} is not named: {}",
@@ -114,8 +166,8 @@ fn inconclusive(id: &str, alter: impl FnOnce(&mut Run)) -> Verdict {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     alter(&mut run);
     let verdict = verdict_of(&run);
-    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
-    let finding = verdict.invariants.iter().find(|finding| finding.id == id).unwrap();
+    assert_exit(&verdict, Exit::Inconclusive);
+    let finding = finding_of(&verdict, id);
     assert!(!finding.inconclusive.is_empty(), "{}", summary(&verdict));
     verdict
 }
@@ -141,6 +193,57 @@ fn faults(run: &mut Run) -> impl Iterator<Item = &mut FaultEvent> {
     })
 }
 
+fn samples(run: &mut Run) -> impl Iterator<Item = &mut StatusSample> {
+    run.records.iter_mut().filter_map(|record| match record {
+        Record::Status(sample) => Some(&mut **sample),
+        _ => None,
+    })
+}
+
+fn samples_since(
+    run: &mut Run,
+    node: u16,
+    from_ns: u64,
+) -> impl Iterator<Item = &mut StatusSample> {
+    samples(run).filter(move |sample| sample.node == node && sample.at_ns >= from_ns)
+}
+
+fn last_totals(run: &mut Run) -> &mut LedgerTotals {
+    samples(run).filter_map(|sample| sample.totals.as_mut()).last().unwrap()
+}
+
+fn bookings(run: &mut Run) -> impl Iterator<Item = &mut ProviderEvent> {
+    run.records.iter_mut().filter_map(|record| match record {
+        Record::Provider(event) => Some(event),
+        _ => None,
+    })
+}
+
+fn drop_bookings(run: &mut Run, is_it: impl Fn(&ProviderEvent) -> bool) {
+    run.records.retain(|record| !matches!(record, Record::Provider(event) if is_it(event)));
+}
+
+fn drop_calls(run: &mut Run, ops: &[OpId]) {
+    run.records.retain(|record| match record {
+        Record::Invoke(Invoke { op, .. }) | Record::Return(Return { op, .. }) => !ops.contains(op),
+        _ => true,
+    });
+}
+
+fn in_scans(run: &mut Run, alter: impl Fn(&mut Vec<ScanLedgerResponse>)) {
+    run.scans.values_mut().for_each(alter);
+}
+
+/// Alters every record of every scan.
+fn in_records(run: &mut Run, alter: impl Fn(&mut Item)) {
+    run.scans.values_mut().flatten().filter_map(|item| item.item.as_mut()).for_each(alter);
+}
+
+fn header_of(scan: &mut [ScanLedgerResponse]) -> &mut ScanHeader {
+    let Some(Item::Header(header)) = &mut scan[0].item else { panic!("a scan has a header") };
+    header
+}
+
 /// The n-th answer that `wanted` picks.
 fn answer(run: &mut Run, n: usize, wanted: impl Fn(&Outcome) -> bool) -> &mut Return {
     answers(run).filter(|answer| wanted(&answer.outcome)).nth(n).unwrap()
@@ -158,43 +261,58 @@ fn refused(reason: &str, place: Option<Place>) -> Outcome {
     Outcome::Refused { reason: reason.into(), field: "".into(), place, term: 1 }
 }
 
+fn is_refused_for(wanted: &str) -> impl Fn(&Outcome) -> bool {
+    move |outcome| matches!(outcome, Outcome::Refused { reason, .. } if **reason == *wanted)
+}
+
+/// Turns a refusal into a first execution at the same position.
+fn accept(refusal: &mut Return, answer: WriteAnswer) {
+    let Outcome::Refused { place: Some(place), term, .. } = refusal.outcome else { unreachable!() };
+    let receipt = Receipt { place, replayed: false, term };
+    refusal.outcome = Outcome::Written(Written { receipt, answer });
+}
+
+/// The answer to a write's first execution.
+fn executed(outcome: &Outcome) -> Option<&WriteAnswer> {
+    let Outcome::Written(written) = outcome else { return None };
+    (!written.receipt.replayed).then_some(&written.answer)
+}
+
+fn replayed(outcome: &Outcome) -> Option<&WriteAnswer> {
+    let Outcome::Written(written) = outcome else { return None };
+    written.receipt.replayed.then_some(&written.answer)
+}
+
+fn shown(outcome: &Outcome) -> Option<&ReadAnswer> {
+    if let Outcome::Read(read) = outcome { Some(&read.answer) } else { None }
+}
+
 fn is_issue(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::Written(Written {
-            receipt: Receipt { replayed: false, .. },
-            answer: WriteAnswer::Recorded { serials: Some(_), .. },
-        })
-    )
+    matches!(executed(outcome), Some(WriteAnswer::Recorded { serials: Some(_), .. }))
 }
 
 fn is_repeated_issue(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::Written(Written {
-            receipt: Receipt { replayed: true, .. },
-            answer: WriteAnswer::Recorded { serials: Some(_), .. },
-        })
-    )
+    matches!(replayed(outcome), Some(WriteAnswer::Recorded { serials: Some(_), .. }))
 }
 
 fn is_placed(outcome: &Outcome) -> bool {
-    matches!(
-        outcome,
-        Outcome::Written(Written {
-            receipt: Receipt { replayed: false, .. },
-            answer: WriteAnswer::Placed { .. }
-        })
-    )
+    matches!(executed(outcome), Some(WriteAnswer::Placed { .. }))
 }
 
 fn is_issued_order(outcome: &Outcome) -> bool {
-    matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) if order.state == OrderState::Issued)
+    matches!(shown(outcome), Some(ReadAnswer::Order(order)) if order.state == OrderState::Issued)
 }
 
 fn written(answer: &mut Return) -> &mut Written {
     match &mut answer.outcome {
         Outcome::Written(written) => written,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn read_of(answer: &mut Return) -> &mut Read {
+    match &mut answer.outcome {
+        Outcome::Read(read) => read,
         other => panic!("{other:?}"),
     }
 }
@@ -207,8 +325,8 @@ fn serials(answer: &mut Return) -> &mut SerialsSeen {
 }
 
 fn shown_order(answer: &mut Return) -> &mut OrderSeen {
-    match &mut answer.outcome {
-        Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) => order,
+    match &mut read_of(answer).answer {
+        ReadAnswer::Order(order) => order,
         other => panic!("{other:?}"),
     }
 }
@@ -321,17 +439,7 @@ fn append(
     let op = OpId(
         run.records.iter().filter(|record| matches!(record, Record::Invoke(_))).count() as u64 + 1,
     );
-    let invoke = Invoke {
-        op,
-        at_ns,
-        intended_ns: at_ns,
-        session: 5_000,
-        node: 1,
-        purpose,
-        through_rest: false,
-        batch: 0,
-        request,
-    };
+    let invoke = Invoke { session: 5_000, ..Invoke::unary(op, at_ns, purpose, request) };
     let end = run.records.len() - 1;
     run.records.insert(end, Record::Invoke(invoke));
     run.records.insert(end + 1, Record::Return(Return { op, at_ns: ended_ns, outcome }));
@@ -366,6 +474,6 @@ fn holds(alter: impl FnOnce(&mut Run)) -> Verdict {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     alter(&mut run);
     let verdict = verdict_of(&run);
-    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Held);
     verdict
 }

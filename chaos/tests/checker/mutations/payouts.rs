@@ -4,7 +4,7 @@ use stampede_chaos_proto::admin::ledger_event::Event;
 use stampede_chaos_proto::admin::refund_command::Command as Step;
 use stampede_chaos_proto::v1;
 
-use super::incidents::{assert_violates, in_payment, in_records};
+use super::incidents::{in_case, in_payment};
 use super::*;
 use crate::fixtures::incidents::{PRICE_IDR, payment};
 use crate::fixtures::payouts::*;
@@ -16,25 +16,17 @@ fn violates(expected: &[(&str, &str)], alter: impl FnOnce(&mut Run)) {
 }
 
 fn in_refund(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Refund)) {
-    in_records(run, case, |item| {
+    in_case(run, case, |item| {
         if let Item::Refund(refund) = item {
             alter(refund);
         }
     });
 }
 
-fn is_refused_with(outcome: &Outcome, wanted: &str) -> bool {
-    matches!(outcome, Outcome::Refused { reason, .. } if reason == wanted)
-}
-
-fn drop_from_books(run: &mut Run, is_it: impl Fn(&ProviderEvent) -> bool) {
-    run.records.retain(|record| !matches!(record, Record::Provider(event) if is_it(event)));
-}
-
 #[test]
 fn run_with_every_course_of_a_payout_holds() {
     let verdict = verdict_of(&with_payouts(SEED, ORDERS, PER_ROUND));
-    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Held);
 }
 
 #[test]
@@ -96,8 +88,8 @@ fn v5_void_stamp_of_an_undone_reversal_is_not_owed() {
 #[test]
 fn v6_bounced_settlement_leaves_the_count() {
     violates(&[("V6", "its records sum to")], |run| {
-        ledger::in_scans(run, |items| {
-            let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };
+        in_scans(run, |items| {
+            let header = header_of(items);
             header.totals.as_mut().unwrap().refunds_settled -= 1;
         });
     });
@@ -108,7 +100,7 @@ fn v7_transfer_fails_only_in_the_ledger() {
     violates(
         &[("V7", "has the failed transfer r-1 in the ledger, but not at the gateway")],
         |run| {
-            drop_from_books(run, |event| matches!(event.step, ProviderStep::TransferFailed { .. }));
+            drop_bookings(run, |event| matches!(event.step, ProviderStep::TransferFailed { .. }));
         },
     );
 }
@@ -116,7 +108,7 @@ fn v7_transfer_fails_only_in_the_ledger() {
 #[test]
 fn v7_part_that_was_never_paid_out() {
     violates(&[("V7", "a part of the refund of payment incident-2 is settled as back-1")], |run| {
-        drop_from_books(run, |event| {
+        drop_bookings(run, |event| {
             event.payment == payment(WON_BACK) && matches!(event.step, ProviderStep::PaidOut { .. })
         });
     });
@@ -127,9 +119,7 @@ fn v7_v9_reversal_without_a_call_or_a_transfer() {
     violates(
         &[("V9", "no client sent the command"), ("V7", "had the reversals none at the gateway")],
         |run| {
-            drop_from_books(run, |event| {
-                matches!(event.step, ProviderStep::TransferAccepted { .. })
-            });
+            drop_bookings(run, |event| matches!(event.step, ProviderStep::TransferAccepted { .. }));
         },
     );
 }
@@ -138,7 +128,7 @@ fn v7_v9_reversal_without_a_call_or_a_transfer() {
 fn v8_repeat_is_refused_for_another_reason_than_the_failure() {
     violates(&[("V8", "with REFUND_REUSED")], |run| {
         let Outcome::Refused { reason, .. } =
-            &mut answer(run, 0, |it| is_refused_with(it, "TRANSFER_FAILED")).outcome
+            &mut answer(run, 0, is_refused_for("TRANSFER_FAILED")).outcome
         else {
             unreachable!()
         };
@@ -149,7 +139,8 @@ fn v8_repeat_is_refused_for_another_reason_than_the_failure() {
 #[test]
 fn v8_repeated_failure_takes_effect_again() {
     violates(&[("V8", "each reported as the first execution")], |run| {
-        let is_repeat = |outcome: &Outcome| matches!(outcome, Outcome::Written(Written { receipt, answer: WriteAnswer::TransferFailed(_) }) if receipt.replayed);
+        let is_repeat =
+            |outcome: &Outcome| matches!(replayed(outcome), Some(WriteAnswer::TransferFailed(_)));
         let receipt = &mut written(answer(run, 0, is_repeat)).receipt;
         receipt.replayed = false;
         receipt.place.log_index += 1;
@@ -172,23 +163,16 @@ fn v9_claim_that_no_clerk_sent() {
 #[test]
 fn v11_two_clerks_hold_one_claim() {
     violates(&[("V11", "the log gives: refused: REFUND_CLAIMED")], |run| {
-        let outcome = &mut answer(run, 0, |it| is_refused_with(it, "REFUND_CLAIMED")).outcome;
-        let Outcome::Refused { place: Some(place), term, .. } = *outcome else { unreachable!() };
-        let receipt = Receipt { place, replayed: false, term };
-        *outcome = Outcome::Written(Written {
-            receipt,
-            answer: WriteAnswer::Claimed { amount_idr: PRICE_IDR },
-        });
+        let refusal = answer(run, 0, is_refused_for("REFUND_CLAIMED"));
+        accept(refusal, WriteAnswer::Claimed { amount_idr: PRICE_IDR });
     });
 }
 
 #[test]
 fn v11_refund_in_flight_is_shown_as_due() {
     violates(&[("V11", "payment incident-5: state differs")], |run| {
-        let is_it = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Payment(seen), .. }) if seen.payment == payment(AUTOMATIC));
-        let Outcome::Read(Read { answer: ReadAnswer::Payment(seen), .. }) =
-            &mut answer(run, 0, is_it).outcome
-        else {
+        let is_it = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::Payment(seen)) if seen.payment == payment(AUTOMATIC));
+        let ReadAnswer::Payment(seen) = &mut read_of(answer(run, 0, is_it)).answer else {
             unreachable!()
         };
         seen.refund.as_mut().unwrap().payout.as_mut().unwrap().state = v1::RefundState::Due;

@@ -4,10 +4,7 @@ use super::*;
 
 #[test]
 fn v14_writes_resume_too_late() {
-    misses(&["V14"], |run| {
-        resume_too_late(run);
-        None
-    });
+    misses(&["V14"], resume_too_late);
 }
 
 /// Calls that completed 300 ms after the kill now appear to have been sent before it.
@@ -26,10 +23,7 @@ pub(super) fn resume_too_late(run: &mut Run) {
 
 #[test]
 fn v14_latency_stays_high() {
-    misses(&["V14"], |run| {
-        answer_late_after_the_last_kill(run);
-        None
-    });
+    misses(&["V14"], answer_late_after_the_last_kill);
 }
 
 #[test]
@@ -41,11 +35,7 @@ fn v14_writes_stall_after_recovery() {
         answer.at_ns = answer.at_ns.max(gone_ns + 700_000_000);
     }
     let verdict = verdict_of(&run);
-    let mut shown = verdict
-        .invariants
-        .iter()
-        .filter(|finding| finding.id == "V14")
-        .flat_map(|finding| &finding.shown);
+    let mut shown = finding_of(&verdict, "V14").shown.iter();
     assert!(
         shown.any(|shown| shown.text.contains("although a majority was healthy")),
         "{}",
@@ -92,7 +82,6 @@ fn v14_fast_machine_disk_excuses_nothing() {
         sync_of_the_machine(run, 1_000, 150);
         // Slow, and over before the kill.
         sync_of_the_machine(run, -1_000, 900);
-        None
     });
 }
 
@@ -136,17 +125,17 @@ pub(super) fn last_kill_ns(run: &Run) -> u64 {
 #[test]
 fn v14_no_fresh_write_succeeds() {
     flags(&["V14"], |run| {
-        let fresh = invokes(run).find(|invoke| invoke.purpose == Purpose::FreshWrite)?.op;
+        let fresh = invokes(run).find(|invoke| invoke.purpose == Purpose::FreshWrite).unwrap().op;
         answer_of(run, fresh).outcome = Outcome::NotDone { reason: "NO_LEADER".into() };
-        Some(fresh)
+        fresh
     });
 }
 
 #[test]
 fn v14_sold_out_run_holds() {
-    let run = clean_with(SEED, ORDERS, PER_ROUND, ORDERS.into());
+    let run = clean_of(SEED, Shape { capacity: ORDERS.into(), ..Shape::mixed(ORDERS, PER_ROUND) });
     let verdict = verdict_of(&run);
-    assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Held);
     assert!(verdict.calls.refused > 500, "{:?}", verdict.calls);
 }
 
@@ -167,13 +156,7 @@ fn v14_each_bound_needs_time_to_be_tested() {
 #[test]
 fn v14_missing_baseline_is_inconclusive() {
     cannot_measure("V14", |run| {
-        for record in &mut run.records {
-            if let Record::Fault(event) = record
-                && event.fault == 1
-            {
-                event.at_ns = 1;
-            }
-        }
+        faults(run).filter(|event| event.fault == 1).for_each(|event| event.at_ns = 1);
     });
 }
 
@@ -202,7 +185,7 @@ fn v15_recovered_cluster_holds() {
     let verdict = holds(|run| {
         enable_v15(run);
     });
-    let v15 = verdict.invariants.iter().find(|finding| finding.id == "V15").unwrap();
+    let v15 = finding_of(&verdict, "V15");
     assert!(v15.checked >= 50, "{v15:?}");
 }
 
@@ -214,7 +197,6 @@ fn v15_service_stays_slow() {
         for answer in answers(run).filter(|answer| answer.at_ns > from_ns) {
             answer.at_ns += 600_000_000;
         }
-        None
     });
 }
 

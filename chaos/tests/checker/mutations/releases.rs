@@ -1,15 +1,12 @@
 //! Mutations that give a run the behaviour of an old release. Only a run that recorded such a
 //! release is excused.
 
-use super::ledger::in_scans;
 use super::*;
 
 fn verdict_with(version: &str, alter: fn(&mut Item)) -> Verdict {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.facts.versions.insert("stampede".to_owned(), format!("version {version}"));
-    in_scans(&mut run, |items| {
-        items.iter_mut().filter_map(|item| item.item.as_mut()).for_each(alter);
-    });
+    in_records(&mut run, alter);
     verdict_of(&run)
 }
 

@@ -12,20 +12,8 @@ struct Hit {
     sampled_ns: [u64; 2],
 }
 
-fn samples(run: &mut Run, node: u16, from_ns: u64) -> impl Iterator<Item = &mut StatusSample> {
-    run.records.iter_mut().filter_map(move |record| match record {
-        Record::Status(sample) if sample.node == node && sample.at_ns >= from_ns => {
-            Some(&mut **sample)
-        }
-        _ => None,
-    })
-}
-
 fn first_fault(run: &mut Run) -> impl Iterator<Item = &mut FaultEvent> {
-    run.records.iter_mut().filter_map(|record| match record {
-        Record::Fault(event) if event.fault == 1 => Some(event),
-        _ => None,
-    })
+    faults(run).filter(|event| event.fault == 1)
 }
 
 /// Turns the first kill into this fault. It is injected after the exit, and is healed at the
@@ -39,7 +27,7 @@ fn inject(run: &mut Run, kind: &str) -> Hit {
         _ => None,
     });
     let (node, started_ns) = started.expect("a node was killed");
-    let times: Vec<u64> = samples(run, node, started_ns).map(|sample| sample.at_ns).collect();
+    let times: Vec<u64> = samples_since(run, node, started_ns).map(|sample| sample.at_ns).collect();
     for event in first_fault(run) {
         event.kind = kind.into();
         event.at_ns = if event.stage == FaultStage::Healed { times[1] } else { event.at_ns + 1 };
@@ -49,7 +37,7 @@ fn inject(run: &mut Run, kind: &str) -> Hit {
 
 /// The node is in repair at its first sample from then on, and has finished at the next.
 fn report(run: &mut Run, node: u16, from_ns: u64, cause: &str) {
-    for (nth, sample) in samples(run, node, from_ns).enumerate() {
+    for (nth, sample) in samples_since(run, node, from_ns).enumerate() {
         let listed = vec![ListedRepair {
             number: 1,
             started_at_ms: 7,
@@ -72,7 +60,7 @@ fn repaired(run: &mut Run, kind: &str, cause: &str) -> Hit {
 
 /// The node has no state at its first sample from then on.
 fn forget(run: &mut Run, node: u16, from_ns: u64) -> &mut StatusSample {
-    let sample = samples(run, node, from_ns).next().unwrap();
+    let sample = samples_since(run, node, from_ns).next().unwrap();
     let StatusSample { at_ns, member, uptime_ms, repair, .. } = sample.clone();
     *sample = StatusSample {
         at_ns,
@@ -88,10 +76,7 @@ fn forget(run: &mut Run, node: u16, from_ns: u64) -> &mut StatusSample {
 
 /// Expects a violation of `id` with this text.
 fn flags_with(id: &str, text: &str, alter: impl FnOnce(&mut Run)) {
-    let verdict = violated(&[id], |run| {
-        alter(run);
-        None
-    });
+    let verdict = violated(&[id], alter);
     assert_eq!(verdict.safety, Some(Ruling::Violated));
     assert!(
         summary(&verdict).lines().any(|line| line.starts_with(id) && line.contains(text)),
@@ -159,7 +144,7 @@ fn old_copy_needs_a_report_unless_an_earlier_release_could_not_notice_it() {
     for (cause, is_logged) in [("restart", false), ("", true)] {
         holds(|run| {
             let hit = inject(run, "old-disk-follower");
-            samples(run, hit.node, hit.started_ns).next().unwrap().repair =
+            samples_since(run, hit.node, hit.started_ns).next().unwrap().repair =
                 RepairSample { cause: cause.into(), is_logged, ..RepairSample::default() };
         });
     }
@@ -169,7 +154,7 @@ fn old_copy_needs_a_report_unless_an_earlier_release_could_not_notice_it() {
 fn v19_repair_never_finishes() {
     flags_with("V19", "never finished", |run| {
         let hit = repaired(run, "lose-tail-follower", "lost_writes");
-        samples(run, hit.node, hit.started_ns)
+        samples_since(run, hit.node, hit.started_ns)
             .for_each(|sample| sample.repair.listed[0].is_finished = false);
     });
 }
@@ -178,7 +163,8 @@ fn v19_repair_never_finishes() {
 fn v19_node_comes_back_from_a_repair_under_another_id() {
     flags_with("V19", "is now member 4", |run| {
         let hit = repaired(run, "lose-tail-follower", "lost_writes");
-        samples(run, hit.node, hit.sampled_ns[1]).for_each(|sample| sample.member = Appended(4));
+        samples_since(run, hit.node, hit.sampled_ns[1])
+            .for_each(|sample| sample.member = Appended(4));
     });
 }
 
@@ -206,7 +192,7 @@ fn v19_fault_explains_no_repair_of_another_node_or_at_a_later_time() {
     });
     flags_with("V19", "no fault explains", |run| {
         let hit = inject(run, "flip-log-follower");
-        let later_ns = samples(run, hit.node, hit.started_ns).nth(3).unwrap().at_ns;
+        let later_ns = samples_since(run, hit.node, hit.started_ns).nth(3).unwrap().at_ns;
         report(run, hit.node, later_ns, "corruption");
     });
 }
@@ -219,10 +205,10 @@ fn repair_from_before_the_run_needs_no_fault() {
 #[test]
 fn v19_node_reports_a_fork_or_lost_history() {
     flags_with("V19", "a fork between members 3 and 1 at index 40", |run| {
-        samples(run, 3, 0).last().unwrap().repair.fork = Some((3, 1, 40));
+        samples_since(run, 3, 0).last().unwrap().repair.fork = Some((3, 1, 40));
     });
     flags_with("V19", "no voter has the entries", |run| {
-        samples(run, 3, 0).nth(2).unwrap().repair.is_history_lost = true
+        samples_since(run, 3, 0).nth(2).unwrap().repair.is_history_lost = true
     });
 }
 
@@ -231,7 +217,7 @@ fn node_in_an_outage_names_the_node_that_it_needs() {
     let outage = |run: &mut Run, waits_for: u64| {
         let Hit { node, started_ns, sampled_ns } =
             repaired(run, "lose-tail-in-outage", "lost_writes");
-        samples(run, node, started_ns).next().unwrap().repair.waits_for = vec![waits_for];
+        samples_since(run, node, started_ns).next().unwrap().repair.waits_for = vec![waits_for];
         let planned = FaultEvent {
             stage: FaultStage::Planned,
             node: 3,

@@ -7,37 +7,16 @@ use super::*;
 use crate::fixtures::{Rehearsal, restored};
 
 fn run_of(rehearsal: Rehearsal) -> Run {
-    restored(
-        SEED,
-        Shape {
-            orders: ORDERS,
-            per_round: PER_ROUND,
-            capacity: 0,
-            plain_percent: 0,
-            audit_rounds: 15,
-        },
-        rehearsal,
-    )
+    restored(SEED, Shape::mixed(ORDERS, PER_ROUND), rehearsal)
 }
 
 fn facts(run: &mut Run) -> &mut RestoreFacts {
     &mut run.old.as_mut().unwrap().restore
 }
 
-fn finding<'a>(verdict: &'a Verdict, id: &str) -> &'a Finding {
-    verdict.invariants.iter().find(|finding| finding.id == id).unwrap()
-}
-
-/// Expects a safety violation of `id` whose text has these `words`.
 #[track_caller]
 fn assert_violated(run: &Run, id: &str, words: &str) {
-    let verdict = verdict_of(run);
-    assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(&verdict));
-    assert!(
-        finding(&verdict, id).shown.iter().any(|shown| shown.text.contains(words)),
-        "{words}: {}",
-        summary(&verdict)
-    );
+    assert_violates(&verdict_of(run), &[(id, words)]);
 }
 
 #[track_caller]
@@ -45,7 +24,7 @@ fn assert_inconclusive(run: &Run, words: &str) {
     let verdict = verdict_of(run);
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Inconclusive, "{}", summary(&verdict));
     assert!(
-        finding(&verdict, "V24").inconclusive.iter().any(|why| why.contains(words)),
+        finding_of(&verdict, "V24").inconclusive.iter().any(|why| why.contains(words)),
         "{words}: {}",
         summary(&verdict)
     );
@@ -65,17 +44,15 @@ fn lost_issue(run: &mut Run) -> &mut Return {
 }
 
 fn verification(run: &mut Run) -> &mut Return {
-    answer(run, 0, |outcome| {
-        matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialInGap, .. }))
-    })
+    answer(run, 0, |outcome| matches!(shown(outcome), Some(ReadAnswer::SerialInGap)))
 }
 
 #[test]
 fn restore_with_a_floor_or_a_retired_series_holds() {
     for rehearsal in [Rehearsal::FLOOR, Rehearsal::RETIRE] {
         let verdict = verdict_of(&run_of(rehearsal));
-        assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
-        assert!(finding(&verdict, "V24").checked > u64::from(ORDERS) / 2);
+        assert_exit(&verdict, Exit::Held);
+        assert!(finding_of(&verdict, "V24").checked > u64::from(ORDERS) / 2);
     }
 }
 
@@ -152,10 +129,7 @@ fn v24_kept_order_is_missing() {
 
 #[test]
 fn v24_lost_serial_verifies_as_unknown() {
-    let run = altered(|run| {
-        let Outcome::Read(read) = &mut verification(run).outcome else { unreachable!() };
-        read.answer = ReadAnswer::SerialUnknown;
-    });
+    let run = altered(|run| read_of(verification(run)).answer = ReadAnswer::SerialUnknown);
     assert_violated(&run, "V24", "was not verified as in a gap");
     assert_violated(&run, "V11", "is in a gap, but was reported as");
 }
@@ -178,7 +152,7 @@ fn v24_stale_read_may_lack_the_gap_only_before_the_restore() {
             }
         })
     };
-    assert_eq!(finding(&verdict_of(&stale_unknown(true)), "V24").violations, 0);
+    assert_eq!(finding_of(&verdict_of(&stale_unknown(true)), "V24").violations, 0);
     assert_violated(&stale_unknown(false), "V24", "was not verified as in a gap");
 }
 
@@ -196,12 +170,11 @@ fn v24_restore_commands_without_a_restore() {
 #[test]
 fn gap_without_a_restore_violates_v1() {
     flags(&["V1"], |run| {
-        for item in run.scans.values_mut().flatten() {
-            if let Some(Item::Series(series)) = &mut item.item {
+        in_records(run, |item| {
+            if let Item::Series(series) = item {
                 series.gaps.push(admin::SerialGap { first_number: 900_000, end_number: 900_001 });
             }
-        }
-        None
+        });
     });
 }
 
@@ -214,12 +187,7 @@ fn lost_response_is_still_checked_against_the_old_log() {
 #[test]
 fn response_of_the_new_cluster_is_never_excused() {
     let run = altered(|run| {
-        let last = run
-            .records
-            .iter()
-            .filter(|record| matches!(record, Record::Return(one) if is_issue(&one.outcome)))
-            .count()
-            - 1;
+        let last = answers(run).filter(|answer| is_issue(&answer.outcome)).count() - 1;
         written(answer(run, last, is_issue)).receipt.place.log_index -= 1;
     });
     assert_violated(&run, "V1", "differs from the response");

@@ -50,7 +50,7 @@ fn with_serial_issued_twice() -> Run {
 #[track_caller]
 fn assert_all_inconclusive(folder: &RunFolder) {
     let verdict = recheck(folder).unwrap();
-    assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
+    assert_exit(&verdict, Exit::Inconclusive);
     assert_eq!(verdict.objectives, Some(Objectives::Inconclusive));
     assert!(verdict.findings().iter().all(Finding::is_safety_inconclusive));
 }
@@ -137,14 +137,7 @@ fn exports_that_end_early_are_no_violation() {
 }
 
 fn with_log_ending_at_the_restore(rehearsal: Rehearsal) -> Run {
-    let shape = Shape {
-        orders: ORDERS,
-        per_round: PER_ROUND,
-        capacity: 0,
-        plain_percent: 0,
-        audit_rounds: 15,
-    };
-    let mut run = restored(SEED, shape, rehearsal);
+    let mut run = restored(SEED, Shape::mixed(ORDERS, PER_ROUND), rehearsal);
     let restored_at = run.old.as_ref().unwrap().restore.announced.restored_at_index;
     run.log.retain(|entry| entry.log_index <= restored_at);
     run

@@ -90,16 +90,6 @@ fn hidden_call(step: &Command, since_ns: u64) -> Op {
     }
     let op = OpId(HIDDEN);
     let purpose = Purpose::Indirect;
-    let invoke = Invoke {
-        op,
-        at_ns,
-        intended_ns: at_ns,
-        session: 0,
-        node: 0,
-        purpose,
-        through_rest: false,
-        batch: 0,
-        request,
-    };
+    let invoke = Invoke { session: 0, node: 0, ..Invoke::unary(op, at_ns, purpose, request) };
     Op { nth: 0, invoke, answers }
 }
