@@ -147,11 +147,11 @@ fn one_line(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_proto::admin::{IndexCheck, ScanHeader};
+    use stampede_chaos_proto::admin::IndexCheck;
     use tempfile::TempDir;
 
     use super::*;
-    use crate::evidence::Scan;
+    use crate::fixtures::{scan, stage};
 
     fn empty_run() -> (TempDir, RunFolder, Evidence) {
         let root = tempfile::tempdir().unwrap();
@@ -183,13 +183,8 @@ mod tests {
         report.self_check = Some(SelfCheck::Failed("money is missing".into()));
         report.write(&folder, 2).unwrap();
         let index_check = Some(IndexCheck { faults: vec!["an index lacks entries".into()] });
-        let scan = Scan {
-            header: ScanHeader { index_check, ..ScanHeader::default() },
-            series: Vec::new(),
-            policies: Vec::new(),
-            fingerprint: [0; 32],
-            kept_as: 1,
-        };
+        let mut scan = scan(1, 0);
+        scan.header.index_check = index_check;
         evidence.scans.insert(1, scan);
         assert_eq!(
             violations(&folder, &evidence),
@@ -213,7 +208,7 @@ mod tests {
             ("flip-ledger-follower", 1, 2),
             ("flip-ledger-follower", 2, 0),
         ] {
-            evidence.faults = vec![crate::fixtures::stage(1, kind, node, FaultStage::Injected, 1)];
+            evidence.faults = vec![stage(1, kind, node, FaultStage::Injected, 1)];
             let expected = "V19 node 2 rebuilt data that no fault had damaged: why";
             assert_eq!(violations(&folder, &evidence), vec![expected; count]);
         }

@@ -5,18 +5,18 @@ use std::ops::Range;
 
 use smallvec::smallvec;
 use stampede_chaos_history::{
-    FaultEvent, FaultStage, Invoke, NodeRole, OpId, OrderId, OrderSeen, OrderState, Outcome,
-    PaymentName, PaymentOutcome, PaymentSeen, Place, ProcessEvent, ProcessStep, Purpose, Read,
-    ReadAnswer, Receipt, RefundReason, RefundSeen, Request, SerialsSeen, SeriesCode,
-    SettlementSeen, WriteAnswer, Written,
+    Consistency, FaultEvent, FaultStage, Invoke, NodeRole, OpId, OrderId, OrderSeen, OrderState,
+    Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, PolicySeen, ProcessEvent,
+    ProcessStep, Purpose, Read, ReadAnswer, Receipt, RefundReason, RefundSeen, Request,
+    ReversalKind, ReversedAmount, SerialsSeen, SeriesCode, SettlementSeen, WriteAnswer, Written,
 };
 use stampede_chaos_model::serial_code::SerialCodes;
-use stampede_chaos_model::{Answer, Ledger, LoggedCommand};
+use stampede_chaos_model::{Answer, Ledger, LoggedCommand, Reply};
 use stampede_chaos_proto::admin::ScanHeader;
 
 use super::case::{CommitProgress, log_is_short};
 use super::{Case, Evidence, Finding};
-use crate::evidence::{Answered, CallSummary, Op, Scan, ScanRecords, Shard};
+use crate::evidence::{Answered, CallSummary, Command, Op, Scan, ScanRecords, Shard};
 
 pub(crate) const KEY: [u8; 32] = [0; 32];
 pub(crate) const SERIES: SeriesCode = *b"A24";
@@ -106,6 +106,16 @@ pub(crate) fn refund(reason: RefundReason) -> RefundSeen {
     }
 }
 
+/// Its time in milliseconds is ten times its index.
+pub(crate) fn settlement(reference: &str, log_index: u64) -> SettlementSeen {
+    let settled_at_ms = log_index.cast_signed() * 10;
+    SettlementSeen { reference: reference.into(), place: at(log_index), settled_at_ms }
+}
+
+pub(crate) fn policy(version: u32, set: Option<Place>) -> PolicySeen {
+    PolicySeen { version, void_refund_percent: 60, void_window_ms: 1, set, set_at_ms: 0 }
+}
+
 /// The ledger's second order. It belongs to another account, was issued for the payment "three",
 /// and is voided.
 pub(crate) fn voided_order() -> OrderSeen {
@@ -150,14 +160,13 @@ pub(crate) fn second_payment_refund() -> RefundSeen {
 
 /// The payment of the voided order, three quarters of which were refunded.
 pub(crate) fn refunded_payment() -> PaymentSeen {
-    let settled = SettlementSeen { reference: "back".into(), place: at(9), settled_at_ms: 90 };
     let refund = RefundSeen {
         payment: name("three"),
         order: OTHER_ORDER,
         amount_idr: AMOUNT_IDR * 3 / 4,
         due: at(8),
         due_at_ms: 80,
-        settled: Some(settled),
+        settled: Some(settlement("back", 9)),
         payout: Some(ledger().payout_of(&name("three")).into()),
         ..refund(RefundReason::Void)
     };
@@ -174,16 +183,7 @@ pub(crate) fn refunded_payment() -> PaymentSeen {
 /// The checker's model with all these records. Each entry's time in milliseconds is ten times its
 /// index.
 pub(crate) fn ledger() -> Ledger {
-    let capacity = 100;
-    let face_value_idr = AMOUNT_IDR / i64::from(QUANTITY);
-    let payment_window_ms = 60_000;
-    let open = Request::OpenSeries {
-        series: SERIES,
-        first_number: FIRST_NUMBER,
-        capacity,
-        face_value_idr,
-        payment_window_ms,
-    };
+    let open = open_series(FIRST_NUMBER, 100);
     let other = Request::PlaceOrder {
         order: OTHER_ORDER,
         account: "other".into(),
@@ -196,9 +196,7 @@ pub(crate) fn ledger() -> Ledger {
         amount_idr: AMOUNT_IDR,
         details: None,
     };
-    let payment = name("three");
-    let reference = "back".into();
-    let settle = Request::SettleRefund { payment, amount_idr: AMOUNT_IDR * 3 / 4, reference };
+    let settle = settle("three", AMOUNT_IDR * 3 / 4);
     let void = Request::VoidOrder { order: OTHER_ORDER };
     let mut ledger = Ledger::default();
     for (log_index, request) in [
@@ -255,6 +253,11 @@ pub(crate) fn run_check(
     with_case(evidence, shard, check).conclude()
 }
 
+/// Runs a check on calls, without any other evidence.
+pub(crate) fn check_calls(ops: Vec<Op>, check: impl Fn(&Case) -> Finding) -> Finding {
+    run_check(&Evidence::default(), &shard_with(ops), check)
+}
+
 pub(crate) fn with_case<T>(evidence: &Evidence, shard: &Shard, look: impl Fn(&Case) -> T) -> T {
     let reach = CommitProgress::of(&evidence.shown);
     let codes = SerialCodes::new(KEY);
@@ -280,19 +283,42 @@ pub(crate) fn place(quantity: u32) -> Request {
     Request::PlaceOrder { order: ORDER, account: "buyer".into(), series: SERIES, quantity }
 }
 
+pub(crate) fn open_series(first_number: u64, capacity: u64) -> Request {
+    Request::OpenSeries {
+        series: SERIES,
+        first_number,
+        capacity,
+        face_value_idr: AMOUNT_IDR / i64::from(QUANTITY),
+        payment_window_ms: 60_000,
+    }
+}
+
+pub(crate) fn settle(payment_id: &str, amount_idr: i64) -> Request {
+    Request::SettleRefund { payment: name(payment_id), amount_idr, reference: "back".into() }
+}
+
+/// The reversal "r" of the payment "one".
+pub(crate) fn reverse(kind: ReversalKind, amount: ReversedAmount) -> Request {
+    Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount }
+}
+
+pub(crate) fn get_payment() -> Request {
+    Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable }
+}
+
+pub(crate) fn verify(code: &str, document: Option<[u8; 32]>) -> Request {
+    Request::VerifySerial { code: code.into(), consistency: Consistency::Linearizable, document }
+}
+
+/// A command's first execution.
+pub(crate) fn logged(log_index: u64, request: Request, answer: Answer) -> Command {
+    let place = at(log_index);
+    Command { place, request, reply: Reply { place, replayed: false, answer } }
+}
+
 pub(crate) fn call(op: u64, [at_ns, ended_ns]: [u64; 2], request: Request, outcome: Outcome) -> Op {
     let purpose = Purpose::Traffic;
-    let invoke = Invoke {
-        op: OpId(op),
-        at_ns,
-        intended_ns: at_ns,
-        session: 1,
-        node: 1,
-        purpose,
-        through_rest: false,
-        batch: 0,
-        request,
-    };
+    let invoke = Invoke::unary(OpId(op), at_ns, purpose, request);
     let nth = u32::try_from(op).expect("few");
     Op { nth, invoke, answers: smallvec![Answered { at_ns: ended_ns, outcome, is_late: false }] }
 }
@@ -303,6 +329,22 @@ pub(crate) fn written(log_index: u64, answer: WriteAnswer) -> Outcome {
         receipt: Receipt { place: at(log_index), replayed: false, term: 1 },
         answer,
     })
+}
+
+pub(crate) fn placed_at(log_index: u64) -> Outcome {
+    written(log_index, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 })
+}
+
+/// The call that reports the payment "one", which issues the order's stamps.
+pub(crate) fn paid_at(log_index: u64) -> Op {
+    let answer = WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: None };
+    call(1, [1, 2], pay("one"), written(log_index, answer))
+}
+
+/// Calls that are numbered from 1, and take place at the time of their number.
+pub(crate) fn calls(called: &[(Request, Outcome)]) -> Vec<Op> {
+    let numbered = (1..).zip(called.iter().cloned());
+    numbered.map(|(op, (request, outcome))| call(op, [op, op], request, outcome)).collect()
 }
 
 pub(crate) fn read(answer: ReadAnswer) -> Outcome {
@@ -323,6 +365,19 @@ pub(crate) fn three_nodes() -> Evidence {
     let mut evidence = Evidence { processes: [1, 2, 3].map(ready).to_vec(), ..Evidence::default() };
     evidence.facts.nodes = vec![1, 2, 3];
     evidence
+}
+
+pub(crate) fn started(node: u16, at_ns: u64) -> ProcessEvent {
+    ProcessEvent { at_ns, node, step: ProcessStep::Started { pid: 7 } }
+}
+
+pub(crate) fn exited(
+    node: u16,
+    at_ns: u64,
+    code: Option<i32>,
+    signal: Option<i32>,
+) -> ProcessEvent {
+    ProcessEvent { at_ns, node, step: ProcessStep::Exited { code, signal } }
 }
 
 /// One stage of a fault that found its node leading in term 1.

@@ -59,14 +59,11 @@ fn missing_condition(evidence: &Evidence, finding: &Finding) -> Option<&'static 
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{FaultEvent, NodeRole};
 
     use super::*;
 
     fn with_fault(kind: &str, stage: FaultStage) -> Evidence {
-        let kind = kind.into();
-        let role = NodeRole::Leader;
-        let event = FaultEvent { at_ns: 1, fault: 1, stage, kind, node: 1, role, term: 1 };
+        let event = crate::fixtures::stage(1, kind, 1, stage, 1);
         Evidence { faults: vec![event], ..Evidence::default() }
     }
 

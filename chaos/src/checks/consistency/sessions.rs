@@ -303,8 +303,8 @@ mod tests {
     use crate::Evidence;
     use crate::evidence::Command;
     use crate::fixtures::{
-        ORDER, OTHER_ORDER, at, call, ledger, name, order, pay, payment, place, read, refund,
-        refused, run_check, shard_with, written,
+        ORDER, OTHER_ORDER, at, call, check_calls, get_payment, ledger, name, order, pay, payment,
+        place, placed_at, read, refund, refused, reverse, run_check, shard_with, verify, written,
     };
 
     #[test]
@@ -338,14 +338,7 @@ mod tests {
     #[test]
     fn observed_states_must_follow_valid_transitions() {
         use OrderState::{AwaitingPayment, Cancelled, Issued, Voided};
-        let placed = || {
-            call(
-                1,
-                [1, 1],
-                place(3),
-                written(2, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }),
-            )
-        };
+        let placed = || call(1, [1, 1], place(3), placed_at(2));
         let rows: [(Vec<Op>, u64, &[u64]); 6] = [
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Voided)], 2, &[]),
             (vec![placed(), seen(2, ORDER, 9, Issued), seen(3, ORDER, 5, AwaitingPayment)], 2, &[]),
@@ -360,8 +353,7 @@ mod tests {
             (vec![seen(2, ORDER, 5, Issued), seen(3, OTHER_ORDER, 5, Cancelled)], 0, &[]),
         ];
         for (ops, checked, broken) in rows {
-            let finding =
-                run_check(&Evidence::default(), &shard_with(ops.clone()), transitions_are_valid);
+            let finding = check_calls(ops.clone(), transitions_are_valid);
             let named: Vec<u64> =
                 finding.shown.iter().flat_map(|shown| shown.ops.clone()).collect();
             assert_eq!((finding.checked, named.as_slice()), (checked, broken), "{ops:?}");
@@ -371,11 +363,6 @@ mod tests {
     #[test]
     fn every_kind_of_response_reveals_the_state() {
         use OrderState::{Cancelled, Expired, Issued, Voided};
-        let verify = || Request::VerifySerial {
-            code: "".into(),
-            consistency: Consistency::Linearizable,
-            document: None,
-        };
         let void = || Request::VoidOrder { order: ORDER };
         let noticed = |outcome| (pay("two"), written(9, WriteAnswer::Noticed { outcome }));
         let issued = ReadAnswer::SerialIssued { order: ORDER, issued_at_ms: 50 };
@@ -388,14 +375,13 @@ mod tests {
             (noticed(PaymentOutcome::AlreadyPaid), Issued),
             (noticed(PaymentOutcome::NoStock), Expired),
             (noticed(PaymentOutcome::OrderCancelled), Cancelled),
-            ((verify(), read(issued)), Issued),
-            ((verify(), read(voided)), Voided),
+            ((verify("", None), read(issued)), Issued),
+            ((verify("", None), read(voided)), Voided),
         ] {
             let answered = call(2, [2, 2], request, outcome);
             let broken = |other| {
                 let ops = vec![seen(1, ORDER, 4, other), answered.clone()];
-                run_check(&Evidence::default(), &shard_with(ops), transitions_are_valid).violations
-                    > 0
+                check_calls(ops, transitions_are_valid).violations > 0
             };
             let other = if state == Cancelled { Issued } else { Cancelled };
             assert_eq!((broken(state), broken(other)), (false, true), "{answered:?}");
@@ -407,11 +393,8 @@ mod tests {
         let refund = RefundSeen { due: at(7), ..refund(RefundReason::Void) };
         let paid_back =
             PaymentSeen { refund: Some(refund.into()), ..payment(PaymentOutcome::Applied) };
-        let request = Request::GetPayment {
-            payment: paid_back.payment.clone(),
-            consistency: Consistency::Linearizable,
-        };
-        let answered = call(1, [1, 1], request, read(ReadAnswer::Payment(Box::new(paid_back))));
+        let answered =
+            call(1, [1, 1], get_payment(), read(ReadAnswer::Payment(Box::new(paid_back))));
         use OrderState::{AwaitingPayment, Issued, Voided};
         for (index, state, violations) in [
             (4, AwaitingPayment, 0),
@@ -422,7 +405,7 @@ mod tests {
         ] {
             let ops = vec![answered.clone(), seen(2, ORDER, index, state)];
             assert_eq!(
-                run_check(&Evidence::default(), &shard_with(ops), transitions_are_valid).violations,
+                check_calls(ops, transitions_are_valid).violations,
                 violations,
                 "{state:?} at {index}"
             );
@@ -440,14 +423,7 @@ mod tests {
             }];
             let payment = name("one");
             let mut ledger = ledger();
-            let kind = ReversalKind::Refund;
-            let amount = ReversedAmount::Part(amount_idr);
-            let reverse = Request::ReversePayment {
-                payment: payment.clone(),
-                reference: "r".into(),
-                kind,
-                amount,
-            };
+            let reverse = reverse(ReversalKind::Refund, ReversedAmount::Part(amount_idr));
             for request in
                 [reverse, Request::refund_step(&payment, RefundStep::FailTransfer("r".into()))]
             {

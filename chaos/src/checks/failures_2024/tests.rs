@@ -4,14 +4,13 @@ use stampede_chaos_history::{
     OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt, RefundReason, RefundSeen,
     StampingSeen, Written,
 };
-use stampede_chaos_model::Reply;
 use stampede_chaos_util::stats::MS;
 
 use super::*;
 use crate::evidence::Op;
 use crate::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, records, refund, scan, shard_with,
-    unknown, with_case, written,
+    AMOUNT_IDR, ORDER, at, call, fault, logged, name, order, paid_at, pay, payment, records,
+    refund, scan, shard_with, unknown, with_case, written,
 };
 
 /// How often the run reached a failure's situation, and how often the failure happened.
@@ -35,11 +34,6 @@ fn counted(ops: Vec<Op>, records: ScanRecords) -> [Tally; 3] {
     counted_with(ops, Vec::new(), records)
 }
 
-fn logged(log_index: u64, request: Request, answer: Answer) -> Command {
-    let place = at(log_index);
-    Command { place, request, reply: Reply { place, replayed: false, answer } }
-}
-
 /// As `counted`, with a log.
 fn counted_with(ops: Vec<Op>, commands: Vec<Command>, records: ScanRecords) -> [Tally; 3] {
     let scans = [(1, scan(1, 9))].into_iter().collect();
@@ -51,18 +45,6 @@ fn counted_with(ops: Vec<Op>, commands: Vec<Command>, records: ScanRecords) -> [
     })
 }
 
-fn paid(log_index: u64) -> Op {
-    call(
-        1,
-        [1, 2],
-        pay("one"),
-        written(
-            log_index,
-            WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: None },
-        ),
-    )
-}
-
 #[test]
 fn accepted_payment_has_serials_or_a_refund() {
     use PaymentOutcome::{AlreadyPaid, Applied};
@@ -71,28 +53,28 @@ fn accepted_payment_has_serials_or_a_refund() {
     let of_another = OrderSeen { paid_by: Some(name("two")), ..issued() };
     let owed = refund(RefundReason::AlreadyPaid);
     for (op, records, expected) in [
-        (paid(5), records(&[issued()], &[payment(Applied)], &[]), (1, 0)),
-        (paid(5), records(&[], &[payment(AlreadyPaid)], &[owed]), (1, 0)),
-        (paid(5), records(&[], &[], &[]), (1, 1)),
-        (paid(5), records(&[], &[payment(Applied)], &[]), (1, 1)),
-        (paid(5), records(&[unserved], &[payment(Applied)], &[]), (1, 1)),
-        (paid(5), records(&[of_another], &[payment(Applied)], &[]), (1, 1)),
-        (paid(5), records(&[issued()], &[payment(AlreadyPaid)], &[]), (1, 1)),
-        (paid(9), records(&[], &[], &[]), (1, 1)),
+        (paid_at(5), records(&[issued()], &[payment(Applied)], &[]), (1, 0)),
+        (paid_at(5), records(&[], &[payment(AlreadyPaid)], &[owed]), (1, 0)),
+        (paid_at(5), records(&[], &[], &[]), (1, 1)),
+        (paid_at(5), records(&[], &[payment(Applied)], &[]), (1, 1)),
+        (paid_at(5), records(&[unserved], &[payment(Applied)], &[]), (1, 1)),
+        (paid_at(5), records(&[of_another], &[payment(Applied)], &[]), (1, 1)),
+        (paid_at(5), records(&[issued()], &[payment(AlreadyPaid)], &[]), (1, 1)),
+        (paid_at(9), records(&[], &[], &[]), (1, 1)),
         // The replica is lagging.
-        (paid(10), records(&[], &[], &[]), (1, 0)),
+        (paid_at(10), records(&[], &[], &[]), (1, 0)),
         (call(1, [1, 2], pay("one"), unknown()), records(&[], &[], &[]), (0, 0)),
     ] {
         assert_eq!(counted(vec![op.clone()], records)[0], expected, "{op:?}");
     }
     let too_few = OrderSeen { quantity: 4, ..issued() };
     assert_eq!(
-        counted(vec![paid(5)], records(&[too_few], &[payment(Applied)], &[]))[0],
+        counted(vec![paid_at(5)], records(&[too_few], &[payment(Applied)], &[]))[0],
         (1, 1),
         "one stamp is missing"
     );
     let refunds_alone = records(&[], &[], &[refund(RefundReason::AlreadyPaid)]);
-    assert_eq!(counted(vec![paid(5)], refunds_alone)[0], (1, 1), "a refund without its payment");
+    assert_eq!(counted(vec![paid_at(5)], refunds_alone)[0], (1, 1), "a refund without its payment");
 }
 
 #[test]
@@ -247,7 +229,7 @@ fn orders_and_payments_both_continue_during_an_outage() {
     // faults at that time.
     let happens_beside = |faults: u32, orders: [usize; 2], payments: [usize; 2]| {
         let mut evidence = an_outage();
-        let slow = |number| crate::fixtures::fault(number, "slow-leader", 1, 90 * MS..150 * MS);
+        let slow = |number| fault(number, "slow-leader", 1, 90 * MS..150 * MS);
         evidence.faults.extend((0..faults).flat_map(slow));
         evidence.facts.bounds.first_success_ms = 10;
         for (request, [accepted, not]) in
@@ -376,7 +358,7 @@ fn payment_refused_in_the_log_is_not_counted() {
 fn lost_payment_is_reported_with_its_name_and_calls() {
     let evidence =
         Evidence { scans: [(1, scan(1, 9))].into_iter().collect(), ..Evidence::default() };
-    let shard = shard_with(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
+    let shard = shard_with(vec![paid_at(5), call(2, [3, 4], pay("one"), unknown())]);
     let reported =
         with_case(&evidence, &shard, |case| OrderFailures::of(case).findings[0].shown[0].clone());
     assert_eq!(reported.ops, [1, 2]);
@@ -387,13 +369,8 @@ fn lost_payment_is_reported_with_its_name_and_calls() {
 fn adjacent_faults_do_not_excuse_an_outage() {
     let mut evidence = an_outage();
     evidence.facts.bounds.first_success_ms = 10;
-    for (fault, from_ms, to_ms) in [(1, 50, 100), (2, 100, 200), (3, 200, 250)] {
-        evidence.faults.extend(crate::fixtures::fault(
-            fault,
-            "slow-leader",
-            1,
-            from_ms * MS..to_ms * MS,
-        ));
+    for (number, from_ms, to_ms) in [(1, 50, 100), (2, 100, 200), (3, 200, 250)] {
+        evidence.faults.extend(fault(number, "slow-leader", 1, from_ms * MS..to_ms * MS));
     }
     let unanswered = call(1, [120 * MS, 130 * MS], pay("one"), unknown());
     evidence.moments.resize_with(TRIED_MIN, || CallSummary::of(&unanswered));

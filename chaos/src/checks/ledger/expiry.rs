@@ -164,14 +164,13 @@ fn placed(case: &Case) -> Set<OrderId> {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::ProcessEvent;
-    use stampede_chaos_model::Reply;
     use stampede_chaos_proto::admin::Totals;
 
     use super::*;
-    use crate::evidence::{Command, Expiry};
+    use crate::evidence::Expiry;
     use crate::fixtures::{
-        ORDER, at, call, order, place, records, run_check, scan, shard_with, unknown,
+        ORDER, at, call, exited, logged, order, place, records, run_check, scan, shard_with,
+        started, unknown,
     };
 
     const WINDOW_MS: i64 = 60_000;
@@ -182,12 +181,7 @@ mod tests {
         let shown = shown_ms.map(|at_ms| (9, at_ms * MS)).into_iter().collect();
         let mut shard = shard_with(vec![call(1, [2_000 * MS, 2_001 * MS], place(3), unknown())]);
         let answer = Answer::Placed { amount_idr: 1, expires_at_ms: 1 };
-        let reply = Reply { place: at(2), replayed: false, answer };
-        shard.commands.extend(is_placed.then(|| Command {
-            place: at(2),
-            request: place(3),
-            reply,
-        }));
+        shard.commands.extend(is_placed.then(|| logged(2, place(3), answer)));
         shard
             .expired
             .extend(expires.then_some((ORDER, Expiry { place: at(8), window_ms: WINDOW_MS })));
@@ -198,10 +192,8 @@ mod tests {
 
     #[test]
     fn outage_needs_all_nodes_down_for_some_seconds() {
-        let event = |at_ms, node, step| ProcessEvent { at_ns: at_ms * MS, node, step };
-        let start = |at_ms, node| event(at_ms, node, ProcessStep::Started { pid: 1 });
-        let exit =
-            |at_ms, node| event(at_ms, node, ProcessStep::Exited { code: None, signal: None });
+        let start = |at_ms, node| started(node, at_ms * MS);
+        let exit = |at_ms, node| exited(node, at_ms * MS, None, None);
         let processes = vec![
             start(0, 1),
             start(0, 2),

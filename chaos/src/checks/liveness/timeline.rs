@@ -337,7 +337,9 @@ mod tests {
     use stampede_chaos_history::{FaultEvent, ProcessEvent, StatusSample};
 
     use super::*;
-    use crate::fixtures::{fault, three_nodes};
+    use crate::fixtures::{
+        ORDER, call, exited, fault, pay, place, placed_at, three_nodes, unknown, written,
+    };
 
     fn ready(at_ns: u64, node: u16) -> ProcessEvent {
         ProcessEvent { at_ns, node, step: ProcessStep::Ready }
@@ -360,11 +362,7 @@ mod tests {
 
     #[test]
     fn node_in_repair_counts_only_while_every_node_is_up() {
-        let exit = |node| ProcessEvent {
-            at_ns: 90,
-            node,
-            step: ProcessStep::Exited { code: None, signal: Some(9) },
-        };
+        let exit = |node| exited(node, 90, None, Some(9));
         let healthy_ns = |causes: [&str; 2]| {
             let faults = fault(1, "lose-tail-in-outage", 2, 100..290).to_vec();
             let mut evidence = evidence(
@@ -454,13 +452,13 @@ mod tests {
         let kill = fault(1, "kill-leader", 1, 100..150);
         let write =
             |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
-        let pauses = |other_ns: [u64; 2]| {
-            let other = fault(2, "pause-follower", 2, other_ns[0]..other_ns[1]);
+        let pauses = |other_ns: Range<u64>| {
+            let other = fault(2, "pause-follower", 2, other_ns);
             let evidence = evidence([kill.clone(), other].concat(), &[ready(150, 1)]);
             write_pauses(&evidence, &[90, 130, 135, 140, 180].map(write))
         };
-        assert_eq!(pauses([160, 170]), [40]);
-        assert!(pauses([140, 170]).is_empty() && pauses([80, 110]).is_empty());
+        assert_eq!(pauses(160..170), [40]);
+        assert!(pauses(140..170).is_empty() && pauses(80..110).is_empty());
     }
 
     #[test]
@@ -496,7 +494,6 @@ mod tests {
 
     #[test]
     fn issue_time_is_the_first_acknowledgement() {
-        use crate::fixtures::{ORDER, call, pay, place, unknown, written};
         use stampede_chaos_history::WriteAnswer;
         let paid = |outcome| written(5, WriteAnswer::Recorded { outcome, serials: None });
         let applied = || paid(PaymentOutcome::Applied);
@@ -512,12 +509,7 @@ mod tests {
             call(3, [10, 70], pay("one"), applied()),
             call(4, [10, 20], pay("two"), paid(PaymentOutcome::AlreadyPaid)),
             call(5, [10, 30], pay("one"), unknown()),
-            call(
-                6,
-                [10, 20],
-                place(3),
-                written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }),
-            ),
+            call(6, [10, 20], place(3), placed_at(5)),
             call(7, [10, 90], other, applied()),
             call(
                 8,
@@ -533,7 +525,6 @@ mod tests {
 
     #[test]
     fn last_new_order_ends_the_arrivals() {
-        use crate::fixtures::{call, pay, place, unknown};
         let summary = |at_ns, purpose, request| {
             let mut op = call(1, [at_ns, at_ns], request, unknown());
             op.invoke.purpose = purpose;

@@ -196,29 +196,13 @@ mod tests {
 
     use super::super::execute;
     use super::*;
-    use crate::fixtures::{AMOUNT_IDR, ORDER, SERIES, at, name, place};
+    use crate::fixtures::{at, open_series, pay, place};
 
     /// An order is placed at index 2, repeated at 3 and paid at 4.
     fn faults(seen: PresentState) -> Vec<String> {
-        let capacity = 9;
-        let face_value_idr = 10_000;
-        let payment_window_ms = 1_000;
-        let open = Request::OpenSeries {
-            series: SERIES,
-            first_number: 1,
-            capacity,
-            face_value_idr,
-            payment_window_ms,
-        };
-        let pay = Request::RecordPayment {
-            payment: name("one"),
-            order: ORDER,
-            amount_idr: AMOUNT_IDR,
-            details: None,
-        };
         let mut ledger = Ledger::default();
         let mut check = PresentCheck::new(vec![(at(2), seen)]);
-        for (log_index, request) in (1..).zip([open, place(3), place(3), pay]) {
+        for (log_index, request) in (1..).zip([open_series(1, 9), place(3), place(3), pay("one")]) {
             let executed = execute(
                 &mut ledger,
                 log_index,

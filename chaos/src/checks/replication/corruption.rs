@@ -232,23 +232,19 @@ mod tests {
     use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole};
 
     use super::*;
-    use crate::fixtures;
-
-    fn event(fault: u32, stage: FaultStage, kind: &str, node: u16, at_ns: u64) -> FaultEvent {
-        FaultEvent { role: NodeRole::Follower, ..fixtures::stage(fault, kind, node, stage, at_ns) }
-    }
+    use crate::fixtures::{exited, stage, started};
 
     /// Counts violations and inconclusive reasons when node 2 is corrupted from 10 to 20 and `node`
     /// exits.
     fn check(node: u16, at_ns: u64, code: Option<i32>, signal: Option<i32>) -> (u64, usize) {
         const FLIP: &str = "flip-log-follower";
         let faults = vec![
-            event(4, FaultStage::Injected, "kill-follower", 1, 1),
-            event(5, FaultStage::Healed, FLIP, 2, 12),
-            event(3, FaultStage::Healed, FLIP, 3, 13),
-            event(3, FaultStage::Injected, FLIP, 2, 10),
-            event(3, FaultStage::Effective, FLIP, 2, 11),
-            event(3, FaultStage::Healed, FLIP, 2, 20),
+            stage(4, "kill-follower", 1, FaultStage::Injected, 1),
+            stage(5, FLIP, 2, FaultStage::Healed, 12),
+            stage(3, FLIP, 3, FaultStage::Healed, 13),
+            stage(3, FLIP, 2, FaultStage::Injected, 10),
+            stage(3, FLIP, 2, FaultStage::Effective, 11),
+            stage(3, FLIP, 2, FaultStage::Healed, 20),
         ];
         let processes = exit(node, at_ns, code, signal);
         let finding = check_run(faults, processes);
@@ -257,7 +253,7 @@ mod tests {
     }
 
     fn exit(node: u16, at_ns: u64, code: Option<i32>, signal: Option<i32>) -> Vec<ProcessEvent> {
-        vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code, signal } }]
+        vec![exited(node, at_ns, code, signal)]
     }
 
     fn check_run(faults: Vec<FaultEvent>, processes: Vec<ProcessEvent>) -> Finding {
@@ -278,7 +274,7 @@ mod tests {
         for (code, signal, violations) in
             [(Some(UNUSABLE), None, 0), (Some(STORAGE_CORRUPT), None, 1), (None, Some(SIGKILL), 1)]
         {
-            let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
+            let faults = vec![stage(1, "wrong-id-follower", 2, FaultStage::Injected, 10)];
             let processes = exit(2, 15, code, signal);
             assert_eq!(check_run(faults, processes).violations, violations);
         }
@@ -298,7 +294,7 @@ mod tests {
             ..StatusSample::default()
         };
         let broken = |sample: StatusSample| {
-            let fault = |stage, at_ms: u64| event(3, stage, "flip-log-follower", 2, at_ms * MS);
+            let fault = |step, at_ms: u64| stage(3, "flip-log-follower", 2, step, at_ms * MS);
             let faults = vec![fault(FaultStage::Injected, 5_000), fault(FaultStage::Healed, 6_000)];
             // The node may have been killed before it wrote the last committed entries.
             let statuses = vec![says(4_000, 7, 3, 100), says(4_900, 7, 3, 120), sample];
@@ -355,7 +351,7 @@ mod tests {
             ("old-disk-follower", Some(STORAGE_IO), None, 0),
             ("kill-follower", Some(STORAGE_CORRUPT), None, 1),
         ] {
-            let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
+            let faults = vec![stage(1, kind, 2, FaultStage::Injected, 10)];
             let processes = exit(2, 15, code, signal);
             assert_eq!(check_stopped_run(faults, processes).violations, violations, "{kind}");
         }
@@ -367,8 +363,8 @@ mod tests {
             for (history_is_cut, is_healed, violations) in
                 [(true, false, 0), (true, true, 1), (false, false, 1)]
             {
-                let mut faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
-                faults.extend(is_healed.then(|| event(1, FaultStage::Healed, kind, 2, 20)));
+                let mut faults = vec![stage(1, kind, 2, FaultStage::Injected, 10)];
+                faults.extend(is_healed.then(|| stage(1, kind, 2, FaultStage::Healed, 20)));
                 let processes = exit(2, 15, Some(0), None);
                 let finding = corruption_is_reported(&Evidence {
                     faults,
@@ -384,9 +380,8 @@ mod tests {
     #[test]
     fn stopped_run_still_requires_the_corruption_code() {
         for (code, violations) in [(STORAGE_CORRUPT, 0), (101, 1)] {
-            let faults = vec![event(1, FaultStage::Injected, "flip-log-follower", 2, 10)];
-            let step = ProcessStep::Exited { code: Some(code), signal: None };
-            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step }];
+            let faults = vec![stage(1, "flip-log-follower", 2, FaultStage::Injected, 10)];
+            let processes = exit(2, 15, Some(code), None);
             assert_eq!(check_stopped_run(faults, processes).violations, violations, "{code}");
         }
     }
@@ -394,7 +389,7 @@ mod tests {
     #[test]
     fn open_wrong_start_excuses_no_other_node_or_earlier_exit() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
-            let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
+            let faults = vec![stage(1, "wrong-id-follower", 2, FaultStage::Injected, 10)];
             let processes = exit(node, at_ns, Some(STORAGE_CORRUPT), None);
             assert_eq!(check_stopped_run(faults, processes).violations, 1, "{node} {at_ns}");
         }
@@ -410,7 +405,7 @@ mod tests {
                 (Some(101), 1),
                 (Some(STORAGE_CORRUPT), 1),
             ] {
-                let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
+                let faults = vec![stage(1, kind, 2, FaultStage::Injected, 10)];
                 let processes = exit(2, 15, code, None);
                 let finding = check_run(faults, processes);
                 assert_eq!(finding.violations, violations, "{kind} {code:?}");
@@ -421,7 +416,7 @@ mod tests {
     #[test]
     fn failed_disk_is_not_blamed_for_unrelated_exits() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
-            let faults = vec![event(1, FaultStage::Injected, "fail-disk-follower", 2, 10)];
+            let faults = vec![stage(1, "fail-disk-follower", 2, FaultStage::Injected, 10)];
             let processes = exit(node, at_ns, Some(101), None);
             assert_eq!(check_run(faults, processes).violations, 0, "{node} {at_ns}");
         }
@@ -441,12 +436,8 @@ mod tests {
                     ..StatusSample::default()
                 }
             };
-            let faults = vec![event(1, FaultStage::Injected, kind, 2, 0)];
-            let processes = vec![ProcessEvent {
-                at_ns: restart_s * SECOND,
-                node: 2,
-                step: ProcessStep::Started { pid: 7 },
-            }];
+            let faults = vec![stage(1, kind, 2, FaultStage::Injected, 0)];
+            let processes = vec![started(2, restart_s * SECOND)];
             let statuses = (0..10).map(says).collect();
             let finding = corruption_is_reported(&Evidence {
                 faults,

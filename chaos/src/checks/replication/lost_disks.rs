@@ -184,9 +184,10 @@ fn old_id_stays_unused(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{Appended, FaultEvent, ProcessEvent};
+    use stampede_chaos_history::{Appended, FaultEvent};
 
     use super::*;
+    use crate::fixtures::{stage, started};
 
     /// A status of node 3.
     fn status(at_ns: u64, member: u64, role: NodeRole, term: u64) -> StatusSample {
@@ -211,23 +212,13 @@ mod tests {
 
     /// Node 3 loses its disk at 100, is started at 150, and is seen to refuse at 200.
     fn lost(its_own: &[StatusSample], others: &[StatusSample]) -> Evidence {
-        let step = |at_ns, stage| FaultEvent {
-            at_ns,
-            fault: 1,
-            stage,
-            kind: "lose-disk-follower".into(),
-            node: 3,
-            role: NodeRole::Follower,
-            term: 5,
-        };
-        let started =
-            |at_ns| ProcessEvent { at_ns, node: 3, step: ProcessStep::Started { pid: 7 } };
+        let step = |at_ns, step| stage(1, "lose-disk-follower", 3, step, at_ns);
         let was = [status(50, 3, NodeRole::Follower, 5), leads(60, 5)];
         let mut statuses = [&was[..], its_own, others].concat();
         statuses.sort_by_key(|sample| sample.at_ns);
         Evidence {
             faults: vec![step(100, FaultStage::Injected), step(200, FaultStage::Effective)],
-            processes: vec![started(0), started(150), started(300)],
+            processes: vec![started(3, 0), started(3, 150), started(3, 300)],
             statuses,
             ..Evidence::default()
         }
@@ -315,9 +306,7 @@ mod tests {
             &[status(150, 4, NodeRole::Learner, 5), status(400, 4, NodeRole::Follower, 5)],
             &[],
         );
-        evidence
-            .processes
-            .insert(1, ProcessEvent { at_ns: 110, node: 2, step: ProcessStep::Started { pid: 8 } });
+        evidence.processes.insert(1, started(2, 110));
         assert_eq!(wiped_nodes_rejoin(&evidence).violations, 0);
         let at = |at_ns| status(at_ns, 4, NodeRole::Learner, 5);
         let losses = Losses::from_evidence(&evidence);

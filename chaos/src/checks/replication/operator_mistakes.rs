@@ -63,32 +63,21 @@ fn explains_exit(mistake: ActionKind, code: i32) -> bool {
 #[cfg(test)]
 mod tests {
     use stampede_chaos_history::cluster::repair::ListedRepair;
-    use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, ProcessEvent, StatusSample};
+    use stampede_chaos_history::{FaultStage, NodeRole, StatusSample};
 
     use super::*;
+    use crate::fixtures::{exited, stage};
     use crate::replication::raft::raft_invariants;
     use crate::replication::repairs::repairs_match_faults;
 
     /// Node 1 has this fault from 100 to 200.
     fn hit_by(kind: &str) -> Evidence {
-        let event = |at_ns, stage| FaultEvent {
-            at_ns,
-            fault: 1,
-            stage,
-            kind: kind.into(),
-            node: 1,
-            role: NodeRole::Follower,
-            term: 5,
-        };
+        let event = |at_ns, step| stage(1, kind, 1, step, at_ns);
         Evidence {
             faults: vec![event(100, FaultStage::Injected), event(200, FaultStage::Healed)],
-            processes: vec![exit(110, None, Some(SIGKILL))],
+            processes: vec![exited(1, 110, None, Some(SIGKILL))],
             ..Evidence::default()
         }
-    }
-
-    fn exit(at_ns: u64, code: Option<i32>, signal: Option<i32>) -> ProcessEvent {
-        ProcessEvent { at_ns, node: 1, step: ProcessStep::Exited { code, signal } }
     }
 
     fn follower(at_ns: u64, term: u64, snapshot_index: u64) -> StatusSample {
@@ -131,7 +120,7 @@ mod tests {
             ("lost-snapshots-all", STORAGE_IO, 1),
         ] {
             let mut evidence = hit_by(kind);
-            evidence.processes.push(exit(150, Some(code), None));
+            evidence.processes.push(exited(1, 150, Some(code), None));
             assert_eq!(correction_is_enough(&evidence).violations, violations, "{kind:?} {code}");
         }
     }

@@ -241,9 +241,10 @@ pub(crate) fn response_terms_are_current(case: &Case) -> Finding {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{Appended, FaultEvent, FaultStage};
+    use stampede_chaos_history::{Appended, FaultStage};
 
     use super::*;
+    use crate::fixtures::{stage, started};
 
     fn sample(term: u64, voted_for: u64, leader: u64) -> StatusSample {
         StatusSample { node: 2, term, voted_for, leader, ..StatusSample::default() }
@@ -280,13 +281,8 @@ mod tests {
 
     #[test]
     fn lost_disk_resets_state_from_the_next_start() {
-        let lost = 100;
-        let start = 150;
-        let kind = "lose-disk-follower".into();
-        let stage = FaultStage::Injected;
-        let role = NodeRole::Follower;
-        let fault = FaultEvent { at_ns: lost, fault: 1, stage, kind, node: 2, role, term: 3 };
-        let process = ProcessEvent { at_ns: start, node: 2, step: ProcessStep::Started { pid: 7 } };
+        let fault = stage(1, "lose-disk-follower", 2, FaultStage::Injected, 100);
+        let process = started(2, 150);
         let at = |at_ns, term| StatusSample { at_ns, ..sample(term, 0, 0) };
         let violations = |looks: &[(u64, u64)]| {
             let statuses = looks.iter().map(|(at_ns, term)| at(*at_ns, *term)).collect();

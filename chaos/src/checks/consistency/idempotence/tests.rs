@@ -10,13 +10,9 @@ use super::*;
 use crate::case::groups;
 use crate::evidence::Answered;
 use crate::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, call, name, pay, place, refused, run_check, serials, shard_with,
-    unknown, written,
+    ORDER, SERIES, calls, check_calls, name, open_series, pay, place, placed_at, refused, reverse,
+    run_check, serials, settle, shard_with, unknown, written,
 };
-
-fn placed(log_index: u64) -> Outcome {
-    written(log_index, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 })
-}
 
 fn replayed(outcome: Outcome) -> Outcome {
     match outcome {
@@ -28,17 +24,9 @@ fn replayed(outcome: Outcome) -> Outcome {
     }
 }
 
-fn calls(called: &[(Request, Outcome)]) -> Vec<Op> {
-    (1..)
-        .zip(called)
-        .map(|(op, (request, outcome))| call(op, [op, op], request.clone(), outcome.clone()))
-        .collect()
-}
-
 /// Returns the number of items checked, and the ops that each violation names.
 fn same_id(called: &[(Request, Outcome)]) -> (u64, Vec<Vec<u64>>) {
-    let finding =
-        run_check(&Evidence::default(), &shard_with(calls(called)), same_id_same_response);
+    let finding = check_calls(calls(called), same_id_same_response);
     (finding.checked, finding.shown.into_iter().map(|shown| shown.ops).collect())
 }
 
@@ -47,18 +35,18 @@ fn id_has_one_body_one_response_and_one_first_execution() {
     let other_answer = || written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 60_020 });
     type Row = ([(Request, Outcome); 2], u64, &'static [&'static [u64]]);
     let rows: [Row; 10] = [
-        ([(place(3), placed(5)), (place(3), replayed(placed(5)))], 1, &[]),
-        ([(place(3), placed(5)), (place(3), replayed(placed(6)))], 1, &[&[1, 2]]),
-        ([(place(3), placed(5)), (place(3), replayed(other_answer()))], 1, &[&[1, 2]]),
-        ([(place(3), placed(5)), (place(2), replayed(placed(5)))], 1, &[&[1, 2]]),
-        ([(place(3), placed(5)), (place(3), placed(5))], 1, &[&[1, 2]]),
+        ([(place(3), placed_at(5)), (place(3), replayed(placed_at(5)))], 1, &[]),
+        ([(place(3), placed_at(5)), (place(3), replayed(placed_at(6)))], 1, &[&[1, 2]]),
+        ([(place(3), placed_at(5)), (place(3), replayed(other_answer()))], 1, &[&[1, 2]]),
+        ([(place(3), placed_at(5)), (place(2), replayed(placed_at(5)))], 1, &[&[1, 2]]),
+        ([(place(3), placed_at(5)), (place(3), placed_at(5))], 1, &[&[1, 2]]),
         // A different body is refused. The same body is never refused once it was accepted.
-        ([(place(3), placed(5)), (place(2), refused("ORDER_ID_REUSED"))], 1, &[]),
-        ([(place(3), placed(5)), (place(3), refused("STOCK_EXHAUSTED"))], 0, &[&[1, 2]]),
-        ([(place(3), refused("STOCK_EXHAUSTED")), (place(3), placed(10))], 0, &[]),
+        ([(place(3), placed_at(5)), (place(2), refused("ORDER_ID_REUSED"))], 1, &[]),
+        ([(place(3), placed_at(5)), (place(3), refused("STOCK_EXHAUSTED"))], 0, &[&[1, 2]]),
+        ([(place(3), refused("STOCK_EXHAUSTED")), (place(3), placed_at(10))], 0, &[]),
         // The refusal and the success name the same log position. V11 reports that conflict.
-        ([(place(3), refused("STOCK_EXHAUSTED")), (place(3), placed(9))], 0, &[]),
-        ([(place(3), placed(5)), (place(2), unknown())], 0, &[]),
+        ([(place(3), refused("STOCK_EXHAUSTED")), (place(3), placed_at(9))], 0, &[]),
+        ([(place(3), placed_at(5)), (place(2), unknown())], 0, &[]),
     ];
     for (called, checked, broken) in rows {
         let (looked_at, named) = same_id(&called);
@@ -71,8 +59,7 @@ fn id_has_one_body_one_response_and_one_first_execution() {
 fn reversal_has_one_effect_by_webhook_and_by_call() {
     let kind = ReversalKind::Refund;
     let amount = ReversedAmount::Part(1);
-    let request =
-        Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
+    let request = reverse(kind, amount);
     let effect =
         ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided: 0, loss_idr: 1 };
     let reversal = ReversalSeen {
@@ -97,10 +84,10 @@ fn reversal_has_one_effect_by_webhook_and_by_call() {
 
 #[test]
 fn late_response_belongs_to_the_same_call() {
-    let mut ops = calls(&[(place(3), placed(5))]);
+    let mut ops = calls(&[(place(3), placed_at(5))]);
     let late = Answered { is_late: true, ..ops[0].answers[0].clone() };
     ops[0].answers.push(late);
-    let finding = run_check(&Evidence::default(), &shard_with(ops), same_id_same_response);
+    let finding = check_calls(ops, same_id_same_response);
     assert_eq!((finding.checked, finding.violations), (1, 0));
 }
 
@@ -152,31 +139,19 @@ fn omitted_codes_do_not_make_responses_differ() {
 #[test]
 fn each_kind_of_write_has_its_own_id() {
     let document = [7; 32];
-    let settle = |amount_idr| Request::SettleRefund {
-        payment: name("one"),
-        amount_idr,
-        reference: "back".into(),
-    };
     let policy =
         |void_window_ms| Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms };
-    let open = |capacity| Request::OpenSeries {
-        series: *b"A24",
-        first_number: 1,
-        capacity,
-        face_value_idr: 10_000,
-        payment_window_ms: 60_000,
-    };
     let requests = [
-        open(1),
-        open(2),
+        open_series(1, 1),
+        open_series(1, 2),
         place(1),
         place(2),
         pay("one"),
         Request::CancelOrder { order: ORDER },
         Request::VoidOrder { order: ORDER },
         Request::StampDocument { order: ORDER, document },
-        settle(1),
-        settle(2),
+        settle("one", 1),
+        settle("one", 2),
         policy(1),
         policy(2),
     ];

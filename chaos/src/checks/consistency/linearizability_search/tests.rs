@@ -4,13 +4,13 @@ use stampede_chaos_history::{
     OrderSeen, PaymentReversed, ProviderEvent, ProviderStep, ReversalEffect, ReversalKind,
     ReversalSeen, ReversedAmount, SerialsSeen,
 };
-use stampede_chaos_model::{Answer, Reply};
+use stampede_chaos_model::Answer;
 
 use super::*;
 use crate::evidence::{Command, Shard};
 use crate::fixtures::{
-    FIRST_NUMBER, ORDER, at, call, name, order, pay, place, read, refused, serials, shard_with,
-    unknown, written,
+    FIRST_NUMBER, ORDER, at, call, logged, name, order, pay, place, read, refused, reverse,
+    serials, shard_with, unknown, written,
 };
 
 type Called = (Request, Outcome);
@@ -181,36 +181,17 @@ fn read_returns_the_current_state() {
 
 #[test]
 fn unknown_call_takes_effect_after_sending_or_never() {
-    let sent = (pay("one"), unknown());
+    let sent = || (pay("one"), unknown());
+    let sees_issued = || seen(OrderState::Issued, 0);
+    let sees_waiting = || seen(OrderState::AwaitingPayment, 0);
     for (called, expected) in [
-        (vec![placed(), sent.clone(), seen(OrderState::Issued, 0)], true),
-        (vec![placed(), sent.clone(), seen(OrderState::AwaitingPayment, 0)], true),
+        (vec![placed(), sent(), sees_issued()], true),
+        (vec![placed(), sent(), sees_waiting()], true),
+        (vec![placed(), sent(), sees_waiting(), sees_issued()], true),
+        (vec![placed(), sent(), sees_issued(), sees_waiting()], false),
+        (vec![placed(), sees_issued(), sent()], false),
         (
-            vec![
-                placed(),
-                sent.clone(),
-                seen(OrderState::AwaitingPayment, 0),
-                seen(OrderState::Issued, 0),
-            ],
-            true,
-        ),
-        (
-            vec![
-                placed(),
-                sent.clone(),
-                seen(OrderState::Issued, 0),
-                seen(OrderState::AwaitingPayment, 0),
-            ],
-            false,
-        ),
-        (vec![placed(), seen(OrderState::Issued, 0), sent.clone()], false),
-        (
-            vec![
-                placed(),
-                sent.clone(),
-                seen_with(7),
-                paid("one", PaymentOutcome::Applied, Some(8)),
-            ],
+            vec![placed(), sent(), seen_with(7), paid("one", PaymentOutcome::Applied, Some(8))],
             false,
         ),
         (vec![placed(), issued(), (VOID, unknown()), voided(5)], true),
@@ -218,7 +199,7 @@ fn unknown_call_takes_effect_after_sending_or_never() {
     ] {
         assert_eq!(explained(&in_turn(&called)), Some(expected), "{called:?}");
     }
-    let mut forged = in_turn(&[placed(), sent, seen(OrderState::Issued, 0)]);
+    let mut forged = in_turn(&[placed(), sent(), sees_issued()]);
     forged[1].invoke.purpose = Purpose::Forged;
     assert_eq!(explained(&forged), Some(false), "a forged notification issues nothing");
 }
@@ -242,9 +223,7 @@ fn reversal_voids_an_order_only_if_it_voids_stamps_and_none_is_used() {
     let reversed = |stamps_voided| {
         let effect =
             ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided, loss_idr: 0 };
-        let request =
-            Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
-        (request, written(1, WriteAnswer::ReversalNoticed(effect)))
+        (reverse(kind, amount), written(1, WriteAnswer::ReversalNoticed(effect)))
     };
     for (called, expected) in [
         (vec![placed(), issued(), reversed(3), seen(OrderState::Voided, 0)], true),
@@ -287,10 +266,7 @@ fn voiding_refund() -> Command {
     };
     let reversed = PaymentReversed { payment: name("one"), order: ORDER, reversal };
     let answer = Answer::Reversed(Box::new(reversed));
-    let amount = ReversedAmount::Rest;
-    let request =
-        Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
-    Command { place, request, reply: Reply { place, replayed: false, answer } }
+    logged(7, reverse(kind, ReversedAmount::Rest), answer)
 }
 
 /// The lost history refunded `one` as the order's second payment. After the restore, `one` is the

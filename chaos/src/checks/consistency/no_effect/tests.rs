@@ -1,23 +1,17 @@
 //! Tests of the check that refused calls have no effect (V9).
 
-use stampede_chaos_history::{
-    Consistency, OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer,
-};
-use stampede_chaos_model::{Answer, Reply};
+use stampede_chaos_history::{OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer};
+use stampede_chaos_model::Answer;
 
 use super::*;
 use crate::evidence::Evidence;
 use crate::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, pay, place, read, refused, run_check, shard_with, unknown,
-    written,
+    AMOUNT_IDR, ORDER, at, call, check_calls, get_payment, logged, name, pay, place, placed_at,
+    read, refused, run_check, shard_with, unknown, written,
 };
 
-fn placed() -> Outcome {
-    written(5, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 })
-}
-
 fn replayed_at(log_index: u64) -> Outcome {
-    let Outcome::Written(mut answer) = placed() else { unreachable!() };
+    let Outcome::Written(mut answer) = placed_at(5) else { unreachable!() };
     answer.receipt.place = at(log_index);
     answer.receipt.replayed = true;
     Outcome::Written(answer)
@@ -26,11 +20,9 @@ fn replayed_at(log_index: u64) -> Outcome {
 /// An order that was placed at log index 5.
 fn command(is_replay: bool) -> Command {
     let answer = Answer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 };
-    Command {
-        place: at(5),
-        request: place(3),
-        reply: Reply { place: at(5), replayed: is_replay, answer },
-    }
+    let mut command = logged(5, place(3), answer);
+    command.reply.replayed = is_replay;
+    command
 }
 
 /// Counts violations and inconclusive reasons. Index 5 was reported at `shown_ns`, if ever.
@@ -60,17 +52,9 @@ fn stamping_without_a_call_is_left_to_v31_only_if_its_buyer_uses_a_sealer() {
             series: *b"A24",
             quantity: 1,
         };
-        let reply = Reply {
-            place: at(6),
-            replayed: false,
-            answer: Answer::Stamped { series: *b"A24", number: 1 },
-        };
-        let stamping = Command {
-            place: at(6),
-            request: Request::StampDocument { order: ORDER, document: [7; 32] },
-            reply,
-        };
-        caused(Some(call(1, [10, 20], placing, placed())), stamping, None, |evidence| {
+        let stamp = Request::StampDocument { order: ORDER, document: [7; 32] };
+        let stamping = logged(6, stamp, Answer::Stamped { series: *b"A24", number: 1 });
+        caused(Some(call(1, [10, 20], placing, placed_at(5))), stamping, None, |evidence| {
             evidence
                 .facts
                 .required_documents
@@ -89,7 +73,7 @@ fn stamping_without_a_call_is_left_to_v31_only_if_its_buyer_uses_a_sealer() {
 fn effect_needs_a_call_that_may_have_caused_it() {
     let sent = |outcome| Some(call(1, [10, 20], place(3), outcome));
     for (op, shown_ns, expected) in [
-        (sent(placed()), Some(20), 0),
+        (sent(placed_at(5)), Some(20), 0),
         (sent(unknown()), Some(30), 0),
         (sent(unknown()), None, 0),
         // A call that is sent just as the index is reported may still be the cause.
@@ -127,11 +111,7 @@ fn command_without_effect_must_have_been_sent_in_time() {
     assert_eq!(caused(not_done(), command(true), Some(9), |_| {}), (1, 0));
     assert_eq!(caused(None, command(true), None, |_| {}), (1, 0));
     let refused = Answer::Refused { reason: "STOCK_EXHAUSTED".into(), differs: vec![] };
-    let command = Command {
-        reply: Reply { place: at(5), replayed: false, answer: refused },
-        ..command(false)
-    };
-    assert_eq!(caused(not_done(), command, None, |_| {}), (0, 0));
+    assert_eq!(caused(not_done(), logged(5, place(3), refused), None, |_| {}), (0, 0));
 }
 
 #[test]
@@ -173,31 +153,28 @@ fn violation_says_why_no_call_is_the_cause() {
     }
 }
 
+/// A refusal without a log position.
+fn nowhere(reason: &str) -> Outcome {
+    Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 0 }
+}
+
 fn refusals_of(op: Op) -> u64 {
-    run_check(&Evidence::default(), &shard_with(vec![op]), refused_had_no_effect).violations
+    check_calls(vec![op], refused_had_no_effect).violations
 }
 
 #[test]
 fn unlisted_refusal_names_its_call_and_node() {
     let op = call(1, [10, 20], place(3), refused("CREDENTIALS_INVALID"));
-    let finding = run_check(&Evidence::default(), &shard_with(vec![op]), refused_had_no_effect);
+    let finding = check_calls(vec![op], refused_had_no_effect);
     let text = &finding.shown[0].text;
     assert!(text.starts_with("the call \"place order ") && text.contains(" to node "), "{text}");
 }
 
 #[test]
 fn refusal_needs_a_listed_reason_and_a_position() {
-    let nowhere = |reason: &str| Outcome::Refused {
-        reason: reason.into(),
-        field: "".into(),
-        place: None,
-        term: 1,
-    };
     let list = |as_of| Request::ListOrders(Box::new(OrderList { as_of, ..OrderList::default() }));
     let payments =
         |as_of| Request::ListPayments(Box::new(PaymentList { as_of, ..PaymentList::default() }));
-    let look =
-        || Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
     for (request, outcome, expected) in [
         (place(3), refused("STOCK_EXHAUSTED"), 0),
         (place(3), refused(ACCOUNT_QUOTA_EXCEEDED), 0),
@@ -210,8 +187,8 @@ fn refusal_needs_a_listed_reason_and_a_position() {
         (list(None), nowhere("LIST_EXPIRED"), 1),
         (payments(Some(5)), nowhere("LIST_EXPIRED"), 0),
         (payments(None), nowhere("LIST_EXPIRED"), 1),
-        (look(), nowhere("ORDER_UNKNOWN"), 1),
-        (look(), read(ReadAnswer::Absent), 0),
+        (get_payment(), nowhere("ORDER_UNKNOWN"), 1),
+        (get_payment(), read(ReadAnswer::Absent), 0),
     ] {
         assert_eq!(
             refusals_of(call(1, [10, 20], request.clone(), outcome.clone())),
@@ -223,12 +200,6 @@ fn refusal_needs_a_listed_reason_and_a_position() {
 
 #[test]
 fn forged_notification_is_refused_unprocessed() {
-    let nowhere = |reason: &str| Outcome::Refused {
-        reason: reason.into(),
-        field: "".into(),
-        place: None,
-        term: 0,
-    };
     let accepted = written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
     // V17 reports a forged notification that was accepted.
     for (outcome, expected) in
@@ -259,9 +230,8 @@ fn low_disks_reject_orders_and_their_batches_but_never_payments() {
 fn step_without_a_kept_position_may_be_reported_as_a_later_replay() {
     let violations = |step: RefundStep, replayed_index| {
         let request = Request::refund_step(&name("one"), step);
-        let reply = Reply { place: at(5), replayed: false, answer: Answer::StepTaken };
         let op = call(1, [10, 20], request.clone(), replayed_at(replayed_index));
-        caused(Some(op), Command { place: at(5), request, reply }, Some(20), |_| {}).0
+        caused(Some(op), logged(5, request, Answer::StepTaken), Some(20), |_| {}).0
     };
     let unclaim = || RefundStep::Unclaim("b".into());
     let claim = || RefundStep::Claim("b".into());

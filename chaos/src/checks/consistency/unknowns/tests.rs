@@ -1,16 +1,16 @@
 //! Tests of the check that unknown outcomes are resolved (V12).
 
 use stampede_chaos_history::{
-    Bounds, Consistency, OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, Read, RefundReason,
-    RefundSeen, RunFacts, SettlementSeen, WriteAnswer,
+    Bounds, Consistency, OrderSeen, PaymentOutcome, PaymentSeen, Read, RefundReason, RefundSeen,
+    RunFacts, SettlementSeen, WriteAnswer,
 };
 use stampede_chaos_model::{Answer, Reply};
 
 use super::*;
 use crate::evidence::{Answered, Evidence};
 use crate::fixtures::{
-    ORDER, OTHER_ORDER, at, call, name, order, pay, payment, place, refund, run_check, shard_with,
-    unknown, written,
+    ORDER, OTHER_ORDER, at, call, get_payment, logged, open_series, order, pay, payment, place,
+    placed_at, policy, refund, run_check, settle, shard_with, unknown, written,
 };
 
 const HEAL_MS: u64 = 100;
@@ -46,27 +46,24 @@ fn asked(purpose: Purpose, times: [u64; 2], (request, outcome): (Request, Outcom
     op
 }
 
-/// Counts checks, violations and inconclusive reasons for an order that was given up at 20 ms,
-/// followed by `others`.
+fn check(ops: Vec<Op>) -> Finding {
+    run_check(&evidence(), &shard_with(ops), unknowns_become_known)
+}
+
+/// Checks an order that was given up at 20 ms, followed by `others`.
+fn after_giving_up(others: Vec<Op>) -> Finding {
+    check([vec![call(1, ms([10, 20]), place(3), unknown())], others].concat())
+}
+
+/// Counts the checks, violations and inconclusive reasons of [`after_giving_up`].
 fn known(others: Vec<Op>) -> (u64, u64, usize) {
-    let given_up = call(1, ms([10, 20]), place(3), unknown());
-    let finding = run_check(
-        &evidence(),
-        &shard_with([vec![given_up], others].concat()),
-        unknowns_become_known,
-    );
+    let finding = after_giving_up(others);
     (finding.checked, finding.violations, finding.inconclusive.len())
 }
 
 #[test]
 fn fresh_write_delay_at_one_node_is_not_counted() {
-    let late = |purpose| {
-        known(vec![asked(
-            purpose,
-            [700, 710],
-            (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 })),
-        )])
-    };
+    let late = |purpose| known(vec![asked(purpose, [700, 710], (place(3), placed_at(5)))]);
     assert_eq!([Purpose::FreshWrite, Purpose::Retry].map(late), [(1, 0, 0), (1, 1, 0)]);
 }
 
@@ -88,7 +85,7 @@ fn absence_is_not_final_without_a_fresh_write() {
 #[test]
 fn retry_or_linearizable_read_resolves_an_unknown() {
     let absent = || look(ReadAnswer::Absent);
-    let placed = || (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }));
+    let placed = || (place(3), placed_at(5));
     let stale = (Request::GetOrder { order: ORDER, consistency: Consistency::Stale }, absent().1);
     let of_another = (
         Request::GetOrder { order: OTHER_ORDER, consistency: Consistency::Linearizable },
@@ -117,12 +114,7 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
 #[test]
 fn messages_describe_late_and_unresolved_outcomes() {
     let message_for = |others: Vec<Op>| {
-        let given_up = call(1, ms([10, 20]), place(3), unknown());
-        let finding = run_check(
-            &evidence(),
-            &shard_with([vec![given_up], others].concat()),
-            unknowns_become_known,
-        );
+        let finding = after_giving_up(others);
         finding
             .shown
             .into_iter()
@@ -164,8 +156,7 @@ fn bound_counts_from_heal_call_end_or_lookup() {
     let given_up_at = |ended_ms: u64, known_ms: u64| {
         let given_up = call(1, ms([10, ended_ms]), place(3), unknown());
         let message_for = asked(Purpose::Retry, [ended_ms, known_ms], absent());
-        run_check(&evidence(), &shard_with(vec![given_up, message_for]), unknowns_become_known)
-            .violations
+        check(vec![given_up, message_for]).violations
     };
     assert_eq!((given_up_at(1_000, 1_500), given_up_at(1_000, 1_501)), (0, 1));
 }
@@ -173,14 +164,9 @@ fn bound_counts_from_heal_call_end_or_lookup() {
 #[test]
 fn late_response_resolves_a_call_but_no_read_resolves_a_stamp() {
     let mut late = call(1, ms([10, 20]), place(3), unknown());
-    let outcome = written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
+    let outcome = placed_at(5);
     late.answers.push(Answered { at_ns: 90 * MS, outcome, is_late: true });
-    assert_eq!(
-        run_check(&evidence(), &shard_with(vec![late.clone()]), unknowns_become_known)
-            .inconclusive
-            .len(),
-        0
-    );
+    assert_eq!(check(vec![late.clone()]).inconclusive.len(), 0);
     let stamp = call(
         1,
         ms([10, 20]),
@@ -188,59 +174,28 @@ fn late_response_resolves_a_call_but_no_read_resolves_a_stamp() {
         unknown(),
     );
     let read = asked(Purpose::Retry, [30, 40], look(ReadAnswer::Absent));
-    assert_eq!(
-        run_check(&evidence(), &shard_with(vec![stamp, read]), unknowns_become_known)
-            .inconclusive
-            .len(),
-        1
-    );
+    assert_eq!(check(vec![stamp, read]).inconclusive.len(), 1);
     // A completed write was never unknown, and a lost read needs no resolution.
     let done = call(1, ms([10, 20]), CANCEL, written(5, WriteAnswer::Cancelled));
     let lost_read = call(1, ms([10, 20]), look(ReadAnswer::Absent).0, unknown());
-    assert_eq!(
-        run_check(&evidence(), &shard_with(vec![done, lost_read]), unknowns_become_known).checked,
-        0
-    );
+    assert_eq!(check(vec![done, lost_read]).checked, 0);
 }
 
 #[test]
 fn each_kind_of_write_is_resolved_by_its_record() {
-    let policy = PolicySeen {
-        version: 1,
-        void_refund_percent: 60,
-        void_window_ms: 1,
-        set: None,
-        set_at_ms: 0,
-    };
     let read = |answer| Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer });
-    let get_payment =
-        || Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
-    let settle =
-        || Request::SettleRefund { payment: name("one"), amount_idr: 1, reference: "back".into() };
     let set = || Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms: 1 };
-    let first_number = 1;
-    let capacity = 10;
-    let face_value_idr = 10_000;
-    let payment_window_ms = 60_000;
-    let open = || Request::OpenSeries {
-        series: *b"A24",
-        first_number,
-        capacity,
-        face_value_idr,
-        payment_window_ms,
-    };
     for (request, question, outcome) in [
         (pay("one"), get_payment(), read(ReadAnswer::Absent)),
-        (settle(), get_payment(), read(ReadAnswer::Absent)),
-        (set(), Request::GetPolicy, read(ReadAnswer::Policy(policy))),
+        (settle("one", 1), get_payment(), read(ReadAnswer::Absent)),
+        (set(), Request::GetPolicy, read(ReadAnswer::Policy(policy(1, None)))),
         (CANCEL, look(ReadAnswer::Absent).0, read(ReadAnswer::Absent)),
         (Request::VoidOrder { order: ORDER }, look(ReadAnswer::Absent).0, read(ReadAnswer::Absent)),
-        (open(), open(), written(5, WriteAnswer::SeriesOpened)),
+        (open_series(1, 10), open_series(1, 10), written(5, WriteAnswer::SeriesOpened)),
     ] {
         let given_up = call(1, ms([10, 20]), request.clone(), unknown());
         let message_for = asked(Purpose::Ask, [200, 210], (question, outcome));
-        let finding =
-            run_check(&evidence(), &shard_with(vec![given_up, message_for]), unknowns_become_known);
+        let finding = check(vec![given_up, message_for]);
         assert_eq!((finding.checked, finding.inconclusive.len()), (1, 0), "{request:?}");
     }
 }
@@ -253,16 +208,8 @@ fn came_after(
     (question, answer): (Request, ReadAnswer),
     log_index: u64,
 ) -> u64 {
-    came_as(
-        request.clone(),
-        asked_ms,
-        (question, answer),
-        Command {
-            place: at(log_index),
-            request,
-            reply: Reply { place: at(log_index), replayed: false, answer: Answer::Cancelled },
-        },
-    )
+    let command = logged(log_index, request.clone(), Answer::Cancelled);
+    came_as(request, asked_ms, (question, answer), command)
 }
 
 fn came_as(
@@ -321,24 +268,11 @@ fn absence_is_inferred_from_the_record_state() {
     let stamped = OrderSeen { stamped: 1, ..order(OrderState::Issued) };
     let payment_is = |refund| {
         let seen = PaymentSeen { refund, ..payment(PaymentOutcome::AlreadyPaid) };
-        let question =
-            Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
-        (question, ReadAnswer::Payment(Box::new(seen)))
+        (get_payment(), ReadAnswer::Payment(Box::new(seen)))
     };
     let settled = SettlementSeen { reference: "back".into(), place: at(4), settled_at_ms: 40 };
     let due = || refund(RefundReason::AlreadyPaid);
-    let policy_is = |version| {
-        let seen = PolicySeen {
-            version,
-            void_refund_percent: 60,
-            void_window_ms: 1,
-            set: None,
-            set_at_ms: 0,
-        };
-        (Request::GetPolicy, ReadAnswer::Policy(seen))
-    };
-    let settle =
-        || Request::SettleRefund { payment: name("one"), amount_idr: 1, reference: "back".into() };
+    let policy_is = |version| (Request::GetPolicy, ReadAnswer::Policy(policy(version, None)));
     let set = || Request::SetPolicy { version: 2, void_refund_percent: 60, void_window_ms: 1 };
     let void = || Request::VoidOrder { order: ORDER };
     for (request, shown, is_denied) in [
@@ -346,9 +280,13 @@ fn absence_is_inferred_from_the_record_state() {
         (CANCEL, order_is(OrderState::Cancelled), false),
         (void(), order_is(OrderState::Issued), true),
         (void(), order_is(OrderState::Voided), false),
-        (settle(), payment_is(None), true),
-        (settle(), payment_is(Some(due().into())), true),
-        (settle(), payment_is(Some(RefundSeen { settled: Some(settled), ..due() }.into())), false),
+        (settle("one", 1), payment_is(None), true),
+        (settle("one", 1), payment_is(Some(due().into())), true),
+        (
+            settle("one", 1),
+            payment_is(Some(RefundSeen { settled: Some(settled), ..due() }.into())),
+            false,
+        ),
         (set(), policy_is(1), true),
         (set(), policy_is(2), false),
         (place(3), order_is(OrderState::AwaitingPayment), false),

@@ -1,15 +1,14 @@
 //! Tests of the durability check (V1).
 
 use stampede_chaos_history::{
-    OrderSeen, PaymentSeen, PolicySeen, RefundReason, RefundSeen, SerialsSeen, SettlementSeen,
-    StampingSeen,
+    OrderSeen, PaymentSeen, RefundReason, RefundSeen, SerialsSeen, StampingSeen,
 };
 use stampede_chaos_proto::admin::Series;
 
 use super::*;
 use crate::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, at, call, name, order, pay, payment, place, records, refund,
-    run_check, scan, serials, shard_with, written,
+    AMOUNT_IDR, ORDER, SERIES, at, call, open_series, order, pay, payment, place, policy, records,
+    refund, run_check, scan, serials, settle, settlement, shard_with, written,
 };
 
 const PLACED: WriteAnswer = WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 };
@@ -145,9 +144,8 @@ fn stamp_must_be_on_its_document() {
 #[test]
 fn settlement_must_be_stored_unchanged() {
     let settled = |index, reference: &str, amount_idr| {
-        let settled =
-            SettlementSeen { reference: reference.into(), place: at(index), settled_at_ms: 70 };
-        RefundSeen { amount_idr, settled: Some(settled), ..refund(RefundReason::AlreadyPaid) }
+        let settled = Some(settlement(reference, index));
+        RefundSeen { amount_idr, settled, ..refund(RefundReason::AlreadyPaid) }
     };
     for (refunds, expected) in [
         (vec![settled(7, "back", AMOUNT_IDR)], false),
@@ -157,11 +155,7 @@ fn settlement_must_be_stored_unchanged() {
         (vec![refund(RefundReason::AlreadyPaid)], true),
         (vec![], true),
     ] {
-        let request = Request::SettleRefund {
-            payment: name("one"),
-            amount_idr: AMOUNT_IDR,
-            reference: "back".into(),
-        };
+        let request = settle("one", AMOUNT_IDR);
         let lost = is_lost(&records(&[], &[], &refunds), request, 7, WriteAnswer::RefundSettled);
         assert_eq!(lost, expected, "{refunds:?}");
     }
@@ -173,30 +167,12 @@ fn series_and_policies_must_be_stored() {
         series: vec![Series { series_code: series_code.into(), ..Series::default() }],
         ..scan(1, 9)
     };
-    let first_number = 1;
-    let capacity = 10;
-    let face_value_idr = 10_000;
-    let payment_window_ms = 60_000;
-    let open = Request::OpenSeries {
-        series: SERIES,
-        first_number,
-        capacity,
-        face_value_idr,
-        payment_window_ms,
-    };
+    let open = open_series(1, 10);
     let none = ScanRecords::default();
     let opened = |scan: &Scan| !is_lost_of(scan, &none, open.clone(), 1, WriteAnswer::SeriesOpened);
     assert!(opened(&series("A24")) && !opened(&series("B24")) && !opened(&scan(1, 9)));
-    let policy = |version, index| {
-        let seen = PolicySeen {
-            version,
-            void_refund_percent: 60,
-            void_window_ms: 1,
-            set: Some(at(index)),
-            set_at_ms: 60,
-        };
-        Scan { policies: vec![seen], ..scan(1, 9) }
-    };
+    let policy =
+        |version, index| Scan { policies: vec![policy(version, Some(at(index)))], ..scan(1, 9) };
     let set = Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms: 1 };
     let is_set = |scan: &Scan| !is_lost_of(scan, &none, set.clone(), 6, WriteAnswer::PolicySet);
     assert!(

@@ -1,24 +1,18 @@
 //! Tests of the check that a payment is issued or refunded (V5).
 
-use stampede_chaos_history::{Consistency, PolicySeen, SettlementSeen};
+use stampede_chaos_history::Consistency;
 
 use super::*;
 use crate::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, read, records, refund, scan, written,
+    AMOUNT_IDR, ORDER, at, call, calls, get_payment, name, order, pay, payment, policy, read,
+    records, refund, scan, settlement, verify, written,
 };
 
 const LOOK: Request = Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable };
 
-fn ops(called: &[(Request, Outcome)]) -> Vec<Op> {
-    (1..)
-        .zip(called)
-        .map(|(op, (request, outcome))| call(op, [op, op], request.clone(), outcome.clone()))
-        .collect()
-}
-
 /// The ops that each violation names.
 fn broken_by(called: &[(Request, Outcome)]) -> Vec<Vec<u64>> {
-    let ops = ops(called);
+    let ops = calls(called);
     let mut finding = Finding::default();
     let (mistakes, transfers, revocable) = Default::default();
     let mut seen = Observations::new(&mistakes, &transfers, &revocable);
@@ -36,15 +30,8 @@ fn noticed(payment_id: &str, outcome: PaymentOutcome) -> (Request, Outcome) {
 }
 
 fn shown_payment(outcome: PaymentOutcome, refund: Option<RefundSeen>) -> (Request, Outcome) {
-    let request =
-        Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
-    (
-        request,
-        read(ReadAnswer::Payment(Box::new(PaymentSeen {
-            refund: refund.map(Box::new),
-            ..payment(outcome)
-        }))),
-    )
+    let seen = PaymentSeen { refund: refund.map(Box::new), ..payment(outcome) };
+    (get_payment(), read(ReadAnswer::Payment(Box::new(seen))))
 }
 
 fn shown_order(state: OrderState, stamped: u32) -> (Request, Outcome) {
@@ -52,14 +39,7 @@ fn shown_order(state: OrderState, stamped: u32) -> (Request, Outcome) {
 }
 
 fn verified(answer: ReadAnswer) -> (Request, Outcome) {
-    (
-        Request::VerifySerial {
-            code: "".into(),
-            consistency: Consistency::Linearizable,
-            document: None,
-        },
-        read(answer),
-    )
+    (verify("", None), read(answer))
 }
 
 #[test]
@@ -85,11 +65,7 @@ fn payment_has_one_outcome_and_order_one_applied_payment() {
 #[test]
 fn refund_never_changes_and_is_settled_once() {
     let due = || refund(RefundReason::AlreadyPaid);
-    let settled = |reference: &str| {
-        let settled =
-            SettlementSeen { reference: reference.into(), place: at(7), settled_at_ms: 70 };
-        RefundSeen { settled: Some(settled), ..due() }
-    };
+    let settled = |reference| RefundSeen { settled: Some(settlement(reference, 7)), ..due() };
     for (shown, expected) in [
         (vec![due(), due()], vec![]),
         (vec![due(), RefundSeen { amount_idr: 1, ..due() }], vec![vec![1, 2]]),
@@ -259,13 +235,7 @@ fn voided_order_stays_voided_on_caught_up_replicas() {
 
 #[test]
 fn policy_version_is_stored_once() {
-    let policy = |version| PolicySeen {
-        version,
-        void_refund_percent: 75,
-        void_window_ms: 1,
-        set: Some(at(1)),
-        set_at_ms: 10,
-    };
+    let policy = |version| policy(version, Some(at(1)));
     for (versions, violations) in [([1, 2, 3], 0), ([1, 2, 1], 1)] {
         let replica = Scan { policies: versions.map(policy).to_vec(), ..scan(1, 9) };
         let evidence =

@@ -1,28 +1,30 @@
 //! Tests of V29: a correct recovery, and one violation of each rule.
 
 use stampede_chaos_history::{
-    Consistency, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, ReadAnswer, Record, Request,
-    Return, ReversalEffect, ReversalKind, ReversedAmount, WriteAnswer,
+    Outcome, PaymentOutcome, ProviderEvent, ProviderStep, ReadAnswer, Record, Request, Return,
+    ReversalEffect, ReversalKind, ReversedAmount, WriteAnswer,
 };
 
 use super::*;
 use crate::evidence::Op;
 use crate::fixtures::{
-    AMOUNT_IDR, ORDER, OTHER_ORDER, QUANTITY, SERIES, call, name, pay, read, refused, written,
+    self, AMOUNT_IDR, ORDER, OTHER_ORDER, QUANTITY, SERIES, call, name, pay, read, refused, written,
 };
 
 const KEPT_THROUGH: u64 = 10;
 const RESTORED_NS: u64 = 100;
 const OPEN: Range<u64> = 11..50;
 
+/// A call, with the time at which it was sent.
+type Called = (u64, Request, Outcome);
+
 struct Run {
-    /// The calls, each with the time at which it was sent.
-    calls: Vec<(u64, Request, Outcome)>,
+    calls: Vec<Called>,
     books: Vec<(i64, ProviderStep)>,
     ending: Ending,
 }
 
-fn stamp(at_ns: u64, log_index: u64, document: u8, code: &str) -> (u64, Request, Outcome) {
+fn stamp(at_ns: u64, log_index: u64, document: u8, code: &str) -> Called {
     let answer = WriteAnswer::Stamped { series: SERIES, number: 0, code: code.into() };
     (
         at_ns,
@@ -31,27 +33,23 @@ fn stamp(at_ns: u64, log_index: u64, document: u8, code: &str) -> (u64, Request,
     )
 }
 
-fn void(at_ns: u64, log_index: u64, order: OrderId) -> (u64, Request, Outcome) {
+fn void(at_ns: u64, log_index: u64, order: OrderId) -> Called {
     (at_ns, Request::VoidOrder { order }, written(log_index, WriteAnswer::Voided { refund_idr: 1 }))
 }
 
-fn settle(at_ns: u64, log_index: u64) -> (u64, Request, Outcome) {
-    let request =
-        Request::SettleRefund { payment: name("two"), amount_idr: 1, reference: "back".into() };
-    (at_ns, request, written(log_index, WriteAnswer::RefundSettled))
+fn settle(at_ns: u64, log_index: u64) -> Called {
+    (at_ns, fixtures::settle("two", 1), written(log_index, WriteAnswer::RefundSettled))
 }
 
-fn reverse(at_ns: u64, log_index: u64) -> (u64, Request, Outcome) {
+fn reverse(at_ns: u64, log_index: u64) -> Called {
     let kind = ReversalKind::Chargeback;
-    let amount = ReversedAmount::Part(1);
-    let request =
-        Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
+    let request = fixtures::reverse(kind, ReversedAmount::Part(1));
     let effect =
         ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided: 0, loss_idr: 1 };
     (at_ns, request, written(log_index, WriteAnswer::ReversalNoticed(effect)))
 }
 
-fn redeem(outcome: Outcome) -> (u64, Request, Outcome) {
+fn redeem(outcome: Outcome) -> Called {
     let stamping = Some(Box::new(([1; 32], SERIES, 0)));
     (
         130,
@@ -65,13 +63,8 @@ fn redeem(outcome: Outcome) -> (u64, Request, Outcome) {
     )
 }
 
-fn verify(at_ns: u64, answer: ReadAnswer) -> (u64, Request, Outcome) {
-    let request = Request::VerifySerial {
-        code: "lost".into(),
-        consistency: Consistency::Linearizable,
-        document: Some([1; 32]),
-    };
-    (at_ns, request, read(answer))
+fn verify(at_ns: u64, answer: ReadAnswer) -> Called {
+    (at_ns, fixtures::verify("lost", Some([1; 32])), read(answer))
 }
 
 fn stamped(document_matches: bool) -> ReadAnswer {
@@ -85,7 +78,7 @@ fn paid_out() -> ProviderStep {
 /// The restore loses an order that has one stamped document. The payment arrives before the order
 /// is placed again, and the buyer then stamps a second document.
 fn correct_run() -> Run {
-    let place = crate::fixtures::place(QUANTITY);
+    let place = fixtures::place(QUANTITY);
     let calls = vec![
         stamp(10, 20, 1, "lost"),
         void(20, 21, OTHER_ORDER),

@@ -8,7 +8,7 @@ use stampede_chaos_model::LoggedCommand;
 use super::*;
 use crate::fixtures::{
     FIRST_NUMBER, KEY, ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment,
-    refunded_payment, second_payment, second_payment_refund, voided_order,
+    refunded_payment, second_payment, second_payment_refund, verify, voided_order,
 };
 
 const CONSISTENCY: Consistency = Consistency::Linearizable;
@@ -98,13 +98,8 @@ fn serial_verification_must_match_the_model() {
         voided_at_ms,
     };
     let asked = |at: u64, asked: Option<Digest>, answer: ReadAnswer| {
-        let code = SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER + at).into();
-        mismatch_in(
-            &ledger,
-            &Request::VerifySerial { code, consistency: CONSISTENCY, document: asked },
-            answer,
-        )
-        .is_some()
+        let code = SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER + at);
+        mismatch_in(&ledger, &verify(&code, asked), answer).is_some()
     };
     for (at, document, answer, expected) in [
         (0, None, stamped(false), false),
@@ -130,12 +125,9 @@ fn serial_verification_must_match_the_model() {
     ] {
         assert_eq!(asked(at, document, answer.clone()), expected, "{at} {answer:?}");
     }
-    let forged =
-        Request::VerifySerial { code: "forged".into(), consistency: CONSISTENCY, document: None };
+    let forged = verify("forged", None);
     assert_eq!(mismatch_in(&ledger, &forged, issued(ORDER)), None, "V3 checks forged codes");
-    let code: stampede_chaos_history::Text =
-        SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER - 1).into();
-    let before = Request::VerifySerial { code, consistency: CONSISTENCY, document: None };
+    let before = verify(&SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER - 1), None);
     assert_eq!(mismatch_in(&ledger, &before, ReadAnswer::SerialUnknown), None);
 }
 
