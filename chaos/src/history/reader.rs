@@ -49,6 +49,12 @@ impl HistoryReader {
     pub fn open(path: &Path) -> Result<Self, HistoryError> {
         Self::new(File::open(path)?)
     }
+
+    /// The records before the first that cannot be read. V20 reports such a history, so the other
+    /// checks need not.
+    pub fn readable(path: &Path) -> impl Iterator<Item = Record> + use<> {
+        Self::open(path).into_iter().flatten().map_while(Result::ok)
+    }
 }
 
 impl<R: Read> HistoryReader<R> {

@@ -80,8 +80,7 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {
     let calls = calls.map(|call| call.map_err(in_file("uploads.bin")));
     let mut seen = Observed::new(calls, items, &codes, &public_key)?;
     if let Some(loss) = &evidence.loss {
-        // V20 reports a history that cannot be read to its end.
-        let history = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
+        let history = HistoryReader::readable(&folder.history());
         seen.restore = Restore::read(history, loss.restore.restored_ns, loss.kept_through());
     }
     let faults = timeline::windows(evidence);

@@ -38,8 +38,7 @@ fn ended_in_disaster(folder: &RunFolder, evidence: &Evidence) -> bool {
 /// The time after which correct responses could look wrong, because the evidence that explains them
 /// is missing. Only a run with a disaster has such a time. `evidence` must have its log.
 pub(super) fn checkable_until_ns(folder: &RunFolder, evidence: &Evidence) -> Option<u64> {
-    // V20 reports a history that cannot be read to its end.
-    let mut records = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
+    let mut records = HistoryReader::readable(&folder.history());
     if ended_in_disaster(folder, evidence) {
         let last_node = evidence.facts.nodes.len().checked_sub(1)?;
         return records.filter_map(|record| node_lost_ns(&record)).nth(last_node);

@@ -111,7 +111,7 @@ pub(crate) fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
 pub(crate) fn check_whole_history(folder: &RunFolder, findings: &mut [Finding]) {
     let unique = findings.iter_mut().find(|it| it.id == Invariant::UniqueSerials.id());
     if let Some(unique) = unique.filter(|it| it.violations == 0) {
-        let records = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
+        let records = HistoryReader::readable(&folder.history());
         unique.merge(claims_do_not_overlap(claims_in_responses(records)));
     }
 }

@@ -99,9 +99,7 @@ pub(super) fn date_divergences(folder: &RunFolder, evidence: &Evidence, findings
     let Some(finding) = violated else { return };
 
     let mut first_digests = Map::default();
-    // V20 reports a history that cannot be read to its end.
-    let records = HistoryReader::open(&folder.history()).into_iter().flatten();
-    for record in records.map_while(Result::ok) {
+    for record in HistoryReader::readable(&folder.history()) {
         let (at_ns, index, digest) = match record {
             Record::Digest { at_ns, log_index, digest, .. } => (at_ns, log_index, digest),
             Record::Status(sample) => (sample.at_ns, sample.applied_index, sample.digest),

@@ -72,7 +72,7 @@ pub(crate) fn refunds_are_paid_once(
 }
 
 fn read_books(folder: &RunFolder) -> Books {
-    Books::from_records(HistoryReader::open(&folder.history()).into_iter().flatten().flatten())
+    Books::from_records(HistoryReader::readable(&folder.history()))
 }
 
 /// Finds refunds that were paid twice, in the provider's books alone.

@@ -48,8 +48,7 @@ pub(crate) fn clients_lose_nothing_twice(
     let loss = evidence.loss.as_ref()?;
     let log = &evidence.log;
     let open = log.recovery_began?..log.recovery_finished.unwrap_or(u64::MAX);
-    // V20 reports a history that cannot be read to its end.
-    let records = HistoryReader::open(&folder.history()).into_iter().flatten().flatten();
+    let records = HistoryReader::readable(&folder.history());
     // In a stopped run, later responses may follow an end of the recovery that the log lacks.
     let records = records.take_while(|record| {
         let (Record::Return(answer) | Record::LateReturn(answer)) = record else { return true };
