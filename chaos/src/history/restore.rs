@@ -96,6 +96,19 @@ pub struct RestoreFacts {
     pub new_audit_head: Option<String>,
     /// `None` if the watcher had not passed `kept_through`, or got no definite response.
     pub lost_cursor: Option<CursorRefusal>,
+    /// The basis that the restore announced for the gap of each series. Runs of early releases lack
+    /// this field and the following ones.
+    #[serde(default)]
+    pub bases: BTreeMap<String, GapBasis>,
+    /// With serial leases, the highest ceiling of each series that a lost cluster showed.
+    #[serde(default)]
+    pub ceilings: BTreeMap<String, u64>,
+    /// Whether a restore was refused while the old cluster ran, if one was tried.
+    pub refused_beside_old: Option<bool>,
+    pub spare: Option<SpareFacts>,
+    /// The operator's commands after `init`, in their order.
+    #[serde(default)]
+    pub steps: Vec<RecoveryStep>,
 }
 
 impl RestoreFacts {
@@ -119,6 +132,11 @@ impl RestoreFacts {
             serde_json::to_string_pretty(self).map_err(io::Error::other)?,
         )
     }
+
+    pub fn note_ceiling(&mut self, series: String, ceiling: u64) {
+        let highest = self.ceilings.entry(series).or_default();
+        *highest = ceiling.max(*highest);
+    }
 }
 
 /// What a gap's end was derived from.
@@ -128,22 +146,6 @@ pub enum GapBasis {
     Lease,
     Floor,
     Sealed,
-}
-
-/// The fields of `restore.json` that are not in [`RestoreFacts`]. Runs of earlier releases lack
-/// these fields, and get the default values.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct RecoveryFacts {
-    /// The basis that the restore announced for the gap of each series.
-    pub bases: BTreeMap<String, GapBasis>,
-    /// With serial leases, the highest ceiling of each series that a lost cluster showed.
-    pub ceilings: BTreeMap<String, u64>,
-    /// Whether a restore was refused while the old cluster ran, if one was tried.
-    pub refused_beside_old: Option<bool>,
-    pub spare: Option<SpareFacts>,
-    /// The operator's commands after `init`, in their order.
-    pub steps: Vec<RecoveryStep>,
 }
 
 /// What the third cluster of a complication told its clients.
@@ -183,32 +185,6 @@ impl RecoveryStep {
     pub const RECONCILE: &str = "reconcile";
 }
 
-impl RecoveryFacts {
-    /// Reads `restore.json`. Fails if the run had no restore.
-    pub fn read(folder: &RunFolder) -> io::Result<Self> {
-        serde_json::from_slice(&std::fs::read(folder.restore())?).map_err(io::Error::other)
-    }
-
-    /// Writes these facts and `restore` together to `restore.json`.
-    pub fn write_with(&self, restore: &RestoreFacts, folder: &RunFolder) -> io::Result<()> {
-        #[derive(Serialize)]
-        struct Both<'a> {
-            #[serde(flatten)]
-            restore: &'a RestoreFacts,
-            #[serde(flatten)]
-            recovery: &'a RecoveryFacts,
-        }
-        let text = serde_json::to_string_pretty(&Both { restore, recovery: self })
-            .map_err(io::Error::other)?;
-        std::fs::write(folder.restore(), text)
-    }
-
-    pub fn note_ceiling(&mut self, series: String, ceiling: u64) {
-        let highest = self.ceilings.entry(series).or_default();
-        *highest = ceiling.max(*highest);
-    }
-}
-
 impl RunFolder {
     /// The file that holds the [`RestoreFacts`].
     #[must_use]
@@ -234,20 +210,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn file_has_both_parts_and_may_lack_the_second() {
-        let temporary = tempfile::tempdir().unwrap();
-        let folder = RunFolder::create(&temporary.path().join("run")).unwrap();
-        let restore = RestoreFacts { kept_at_least: 7, ..RestoreFacts::default() };
-        restore.write(&folder).unwrap();
-        assert_eq!(RecoveryFacts::read(&folder).unwrap(), RecoveryFacts::default());
+    fn early_file_lacks_the_recovery_and_a_ceiling_never_falls() {
+        let mut facts = RestoreFacts { kept_at_least: 7, ..RestoreFacts::default() };
+        let mut early = serde_json::to_value(&facts).unwrap();
+        for key in ["bases", "ceilings", "refused_beside_old", "spare", "steps"] {
+            early.as_object_mut().unwrap().remove(key).unwrap();
+        }
+        assert_eq!(serde_json::from_value::<RestoreFacts>(early).unwrap(), facts);
 
-        let mut recovery =
-            RecoveryFacts { refused_beside_old: Some(true), ..RecoveryFacts::default() };
-        recovery.note_ceiling("EM1".into(), 900);
-        recovery.note_ceiling("EM1".into(), 500);
-        recovery.write_with(&restore, &folder).unwrap();
-        assert_eq!(RestoreFacts::read(&folder).unwrap(), Some(restore));
-        assert_eq!(RecoveryFacts::read(&folder).unwrap(), recovery);
-        assert_eq!(recovery.ceilings["EM1"], 900);
+        facts.note_ceiling("EM1".into(), 900);
+        facts.note_ceiling("EM1".into(), 500);
+        assert_eq!(facts.ceilings["EM1"], 900);
     }
 }

@@ -8,7 +8,6 @@
 //! Every other response must still be true of the new cluster. What the lost responses revealed is
 //! kept here for V24.
 
-use stampede_chaos_history::restore::RecoveryFacts;
 use stampede_chaos_history::{
     Invoke, OrderId, OrderSeen, Outcome, PaymentName, ReadAnswer, Record, Request, RestoreFacts,
     SeriesCode, Text, WriteAnswer,
@@ -48,7 +47,6 @@ pub struct Verification {
 #[derive(Debug)]
 pub struct Loss {
     pub restore: RestoreFacts,
-    pub(crate) recovery: RecoveryFacts,
     pub(crate) open_orders: OpenOrders,
     pub serials: Vec<LostSerials>,
     pub verifications: Vec<Verification>,
@@ -66,10 +64,9 @@ pub struct Loss {
 impl Loss {
     pub(super) fn new(restore: RestoreFacts) -> Self {
         let (serials, verifications, responses, refunds) = Default::default();
-        let (recovery, open_orders, has_receipts) = Default::default();
+        let (open_orders, has_receipts) = Default::default();
         Self {
             restore,
-            recovery,
             open_orders,
             serials,
             verifications,

@@ -25,7 +25,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use stampede_chaos_history::restore::RecoveryFacts;
 use stampede_chaos_history::{
     DelimitedReader, EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent,
     RealTotals, RestoreFacts, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
@@ -135,9 +134,6 @@ impl Evidence {
         evidence.gaps.extend(evidence.facts.problems.clone());
         let nodes = evidence.facts.nodes.clone();
         evidence.loss = RestoreFacts::read(folder)?.map(Loss::new);
-        if let Some(loss) = &mut evidence.loss {
-            loss.recovery = RecoveryFacts::read(folder)?;
-        }
         evidence.earlier_runs = EarlierRun::read_all(folder).ok();
         let exports = Exports::find(folder, &evidence);
         let calls = || evidence.read_calls(folder, scratch, &exports.log, None);

@@ -174,7 +174,7 @@ fn sales_of_other_clusters(loss: &Loss) -> impl Iterator<Item = Sale> {
         end: lost.end,
         order: lost.order,
     });
-    let spare = loss.recovery.spare.iter().flat_map(|spare| &spare.sales).filter_map(|sale| {
+    let spare = loss.restore.spare.iter().flat_map(|spare| &spare.sales).filter_map(|sale| {
         let series = series_code(&sale.series)?;
         let order = order_id(&sale.order)?;
         Some(Sale { series, first: sale.first_number, end: sale.end_number, order })

@@ -12,7 +12,7 @@
 //! it a few orders.
 //!
 //! The history records the disaster as one fault that hits every node. The checker gets the rest
-//! from [`RestoreFacts`] and [`RecoveryFacts`].
+//! from [`RestoreFacts`].
 
 mod complication;
 mod cursor;
@@ -29,7 +29,7 @@ use stampede_chaos_cluster::{
     AdminApi, Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through,
 };
 use stampede_chaos_collect::{LogTail, audit};
-use stampede_chaos_history::restore::{Complication, RecoveryFacts};
+use stampede_chaos_history::restore::Complication;
 use stampede_chaos_history::{
     FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder,
 };
@@ -72,7 +72,7 @@ struct Remains {
 /// What the tool learns on the way to the restore.
 #[derive(Default)]
 struct Notes {
-    facts: RecoveryFacts,
+    facts: RestoreFacts,
     /// The cluster id of a restore that should have been refused.
     unused_restore: Option<String>,
     /// Orders that were unpaid just before the backup. The third cluster has them too.
@@ -122,8 +122,9 @@ impl Rehearsal<'_> {
         self.cluster.nodes().iter().try_for_each(|node| self.record(FaultStage::Healed, node))?;
 
         let is_cursor_lost = exported.cursor.from_index > kept_through + 1;
-        let facts = RestoreFacts {
+        notes.facts = RestoreFacts {
             announced,
+            bases,
             floors,
             kept_at_least: remains.index,
             exported_ns: exported.at_ns,
@@ -135,12 +136,12 @@ impl Rehearsal<'_> {
             } else {
                 None
             },
+            ..notes.facts
         };
-        notes.facts.bases = bases;
         // Write the facts now, because a guard may end the run during the steps. The log and event
         // files already belong to the new cluster, and the checker needs the facts to interpret
         // them.
-        notes.facts.write_with(&facts, self.folder).context("writing restore.json")?;
+        notes.facts.write(self.folder).context("writing restore.json")?;
         aftermath.note(
             self.take_steps(kept_through, &mut notes.facts.steps)
                 .await
@@ -151,7 +152,7 @@ impl Rehearsal<'_> {
                 .await
                 .context("bringing the old cluster back"),
         );
-        notes.facts.write_with(&facts, self.folder).context("writing restore.json")
+        notes.facts.write(self.folder).context("writing restore.json")
     }
 
     async fn lose_old_cluster(
@@ -262,7 +263,7 @@ impl Rehearsal<'_> {
         timeout(FORM_DEADLINE, leased).await.context("a series got no serial lease")?
     }
 
-    async fn note_ceilings(&self, node: &Node, facts: &mut RecoveryFacts) -> anyhow::Result<()> {
+    async fn note_ceilings(&self, node: &Node, facts: &mut RestoreFacts) -> anyhow::Result<()> {
         if self.scenario.cluster.has_serial_leases() {
             for series in list_series(node).await?.series {
                 facts.note_ceiling(series.series_code, series.ceiling);

@@ -1,19 +1,19 @@
 //! The part of V24 for a spare cluster that shares the restored history, such as an earlier restore
 //! or an old cluster that is still alive. The evidence is the spare cluster's responses.
 
-use stampede_chaos_history::Announcement;
-use stampede_chaos_history::restore::{Complication, RecoveryFacts, SpareFacts};
+use stampede_chaos_history::restore::{Complication, SpareFacts};
+use stampede_chaos_history::{Announcement, RestoreFacts};
 
 use crate::Finding;
 
-pub(super) fn check(recovery: &RecoveryFacts, announced: &Announcement, finding: &mut Finding) {
-    if recovery.refused_beside_old == Some(false) {
+pub(super) fn check(restore: &RestoreFacts, finding: &mut Finding) {
+    if restore.refused_beside_old == Some(false) {
         finding.violated(&[], None, || {
             "a restore succeeded while the old cluster's members were answering".to_owned()
         });
     }
-    if let Some(spare) = &recovery.spare {
-        sales_are_allowed(spare, announced, finding);
+    if let Some(spare) = &restore.spare {
+        sales_are_allowed(spare, &restore.announced, finding);
         outdated_cluster_halts(spare, finding);
     }
 }
@@ -71,15 +71,15 @@ mod tests {
     use super::*;
 
     /// The restore's gap is from 100 to 200.
-    fn checked(recovery: &RecoveryFacts) -> Finding {
-        let gaps = vec![AnnouncedGap {
+    fn checked(mut restore: RestoreFacts) -> Finding {
+        restore.announced.gaps = vec![AnnouncedGap {
             series: "EM1".into(),
             first_number: 100,
             end_number: 200,
             sealed: false,
         }];
         let mut finding = Finding::default();
-        check(recovery, &Announcement { gaps, ..Announcement::default() }, &mut finding);
+        check(&restore, &mut finding);
         finding
     }
 
@@ -98,7 +98,7 @@ mod tests {
             halted,
             last_refusal: None,
         };
-        checked(&RecoveryFacts { spare: Some(spare), ..RecoveryFacts::default() })
+        checked(RestoreFacts { spare: Some(spare), ..RestoreFacts::default() })
     }
 
     #[test]
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn restore_beside_live_members_must_be_refused() {
         let violations = |refused_beside_old| {
-            checked(&RecoveryFacts { refused_beside_old, ..Default::default() }).violations
+            checked(RestoreFacts { refused_beside_old, ..Default::default() }).violations
         };
         assert_eq!([None, Some(true), Some(false)].map(violations), [0, 0, 1]);
     }

@@ -8,7 +8,7 @@
 mod complication;
 mod leases;
 
-use stampede_chaos_history::restore::{GapBasis, RecoveryFacts, RecoveryStep};
+use stampede_chaos_history::restore::{GapBasis, RecoveryStep};
 use stampede_chaos_history::{ReconcileRun, RestoreFacts};
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_model::{LoggedCommand, describe, order_text, series_text};
@@ -43,7 +43,7 @@ pub(crate) fn loss_is_as_announced(
     let all_claims: Vec<Claim> = claims.iter().copied().chain(other_claims(loss)).collect();
     finding.checked += all_claims.len() as u64;
     finding.merge(claims_do_not_overlap(all_claims));
-    complication::check(&loss.recovery, &loss.restore.announced, &mut finding);
+    complication::check(&loss.restore, &mut finding);
     kept_history_is_the_old_one(&loss.restore, &mut finding);
     log_records_the_restore(evidence, replay, &loss.restore, &mut finding);
     gaps_are_as_ordered(evidence, loss, &mut finding);
@@ -51,8 +51,8 @@ pub(crate) fn loss_is_as_announced(
     lost_serials_are_in_gaps(loss, &mut finding);
     lost_serials_verify_as_such(evidence, loss, &mut finding);
     lost_cursor_is_refused(&loss.restore, &mut finding);
-    steps_succeed(&loss.recovery, &mut finding);
-    if !loss.recovery.ceilings.is_empty() && loss.open_orders.paid == 0 {
+    steps_succeed(&loss.restore, &mut finding);
+    if !loss.restore.ceilings.is_empty() && loss.open_orders.paid == 0 {
         finding.mark_inconclusive(
             "no order that was open at the recovery point got its stamps after the restore",
         );
@@ -65,7 +65,7 @@ pub(crate) fn loss_is_as_announced(
 
 /// The serials that the discarded history and a spare cluster issued.
 pub(crate) fn other_claims(loss: &Loss) -> impl Iterator<Item = Claim> {
-    let spare_sales = loss.recovery.spare.iter().flat_map(|spare| &spare.sales);
+    let spare_sales = loss.restore.spare.iter().flat_map(|spare| &spare.sales);
     loss.serials.iter().map(Claim::from).chain(spare_sales.filter_map(Claim::from_spare_sale))
 }
 
@@ -166,7 +166,6 @@ fn log_records_the_restore(
 /// floor, the restore retires the series.
 fn gaps_are_as_ordered(evidence: &Evidence, loss: &Loss, finding: &mut Finding) {
     let restore = &loss.restore;
-    let recovery = &loss.recovery;
     for (code, (first_number, capacity)) in &evidence.series {
         let series = series_text(*code);
         let series_end = first_number.saturating_add(*capacity);
@@ -179,8 +178,8 @@ fn gaps_are_as_ordered(evidence: &Evidence, loss: &Loss, finding: &mut Finding) 
             .filter(|gap| gap.series == series && gap.first_number < gap.end_number)
         {
             finding.checked += 1;
-            let basis = recovery.bases.get(&series).copied();
-            if let Some(ceiling) = recovery.ceilings.get(&series) {
+            let basis = restore.bases.get(&series).copied();
+            if let Some(ceiling) = restore.ceilings.get(&series) {
                 leases::gap_follows_the_lease(gap, basis, *ceiling, series_end, finding);
             } else if basis == Some(GapBasis::Lease) {
                 finding.violated(&[], None, || {
@@ -234,7 +233,7 @@ fn gaps_are_as_announced(evidence: &Evidence, loss: &Loss, finding: &mut Finding
                 .fold(skipped, u64::saturating_add);
             // A sale that was put back counts both as issued and as skipped.
             let used = taken.saturating_sub(series.restored);
-            let floor = loss.recovery.ceilings.get(code).or_else(|| restore.floors.get(code));
+            let floor = restore.ceilings.get(code).or_else(|| restore.floors.get(code));
             let ordered =
                 floor.map_or(series.capacity, |floor| floor.saturating_sub(series.first_number));
             let is_kept = series
@@ -326,8 +325,8 @@ fn lost_cursor_is_refused(restore: &RestoreFacts, finding: &mut Finding) {
 
 /// Checks that each documented recovery step succeeded. `reconcile` may report differences, because
 /// under load the ledger has payments that the statement lacks.
-fn steps_succeed(recovery: &RecoveryFacts, finding: &mut Finding) {
-    for RecoveryStep { command, exit } in &recovery.steps {
+fn steps_succeed(restore: &RestoreFacts, finding: &mut Finding) {
+    for RecoveryStep { command, exit } in &restore.steps {
         finding.checked += 1;
         match *exit {
             Some(0) => {}
@@ -400,12 +399,12 @@ mod tests {
             ("reconcile", Some(8), (0, 1)),
             ("recover status", None, (0, 1)),
         ] {
-            let recovery = RecoveryFacts {
+            let restore = RestoreFacts {
                 steps: vec![RecoveryStep { command: command.into(), exit }],
                 ..Default::default()
             };
             let mut finding = Finding::default();
-            steps_succeed(&recovery, &mut finding);
+            steps_succeed(&restore, &mut finding);
             assert_eq!(
                 (finding.violations, finding.inconclusive.len()),
                 expected,
