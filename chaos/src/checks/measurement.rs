@@ -21,6 +21,7 @@ pub(crate) enum Objective {
     DrainedWithin,
     BulkTime,
     WebhookDelay,
+    SurgeWebhookDelay,
     OthersKeep,
     NodesStayReady,
     LeaderStays,
@@ -39,6 +40,9 @@ impl Objective {
             Self::DrainedWithin => ("drained_within", "from the surge's end to an empty queue"),
             Self::BulkTime => ("within", "duration of the bulk load"),
             Self::WebhookDelay => ("delivered_within", "p95 delay of a portal's webhooks"),
+            Self::SurgeWebhookDelay => {
+                ("surge_delivered_within", "p95 delay of a surge's webhooks")
+            }
             Self::OthersKeep => ("others_keep", "rate that a portal kept in the flood"),
             Self::NodesStayReady => ("nodes_stay_ready", "readiness probes that passed"),
             Self::LeaderStays => ("leader_stays", "status samples in the first leader's term"),

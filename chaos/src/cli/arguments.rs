@@ -38,7 +38,7 @@ pub(crate) enum Command {
     /// Find how many purchases a second a cluster takes within a latency goal.
     #[command(after_help = help::CAPACITY)]
     Capacity(Box<CapacityArguments>),
-    /// List the built-in scenarios, each with the hypothesis that it tests.
+    /// List the built-in scenarios with their hypotheses, those for operators first.
     Scenarios {
         #[command(flatten)]
         output: Output,
@@ -101,6 +101,9 @@ pub(crate) enum Command {
         /// contacted.
         #[arg(long, conflicts_with = "node_binary")]
         cluster: Option<PathBuf>,
+        /// Leave out the features and faults that the cluster cannot run, as `run` does.
+        #[arg(long, requires = "cluster")]
+        skip_unsupported: bool,
     },
     /// Validate the checker: it must find every planted bug, and pass the bug-free build.
     #[command(hide = true)]
@@ -226,6 +229,10 @@ pub(crate) struct RunArguments {
     /// same program, limited to that release's feature level, which needs drill-controls).
     #[arg(long, conflicts_with_all = ["cluster", "target"])]
     pub(crate) previous_binary: Option<PathBuf>,
+    /// Leave out the features and faults that an existing cluster cannot run, instead of refusing
+    /// the scenario.
+    #[arg(long)]
+    pub(crate) skip_unsupported: bool,
     /// Print one progress line a second instead of the full-screen view.
     #[arg(long)]
     pub(crate) plain: bool,

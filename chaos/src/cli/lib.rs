@@ -84,8 +84,8 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
         Command::Export { run } => runs::find(&run)
             .map_or_else(|error| Ok(usage(&error)), |run| stampede_chaos_export::run(&run)),
         Command::Shrink(arguments) => shrink_run(arguments, revision),
-        Command::Plan { scenario, seed, node_binary, cluster } => {
-            plan::run(&scenario, seed, node_binary.as_deref(), cluster.as_deref())
+        Command::Plan { scenario, seed, node_binary, cluster, skip_unsupported } => {
+            plan::run(&scenario, seed, node_binary.as_deref(), cluster.as_deref(), skip_unsupported)
         }
         Command::PlantedBugs {
             planted_binary,

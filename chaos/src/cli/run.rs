@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use anyhow::ensure;
 use stampede_chaos_checks::verdict::Exit;
 use stampede_chaos_cluster::{Binaries, ClusterFile, Health, Nodes};
 use stampede_chaos_commands::external::plan_on_test_cluster;
@@ -10,7 +11,7 @@ use stampede_chaos_faults::conflicts;
 use stampede_chaos_run::production::NotStarted;
 use stampede_chaos_run::progress::ProgressMode;
 use stampede_chaos_run::{self as run, Options, tui};
-use stampede_chaos_scenario::{Scenario, Share};
+use stampede_chaos_scenario::{Scenario, Share, validate};
 use stampede_chaos_util::{say, say_aside};
 
 use crate::arguments::RunArguments;
@@ -48,7 +49,7 @@ fn drill(
     }
     let mut nodes = match drill.cluster_file(&tool)? {
         Some(file) => {
-            scenario = fit_to_cluster(scenario, &file)?;
+            scenario = fit_to_cluster(scenario, &file, arguments.skip_unsupported)?;
             Nodes::Found { file: Box::new(file), tool }
         }
         None => Nodes::Started(local_binaries(arguments, &scenario, &tool)?),
@@ -93,22 +94,29 @@ fn drill(
 pub(crate) fn fit_to_cluster(
     scenario: Scenario,
     file: &ClusterFile,
+    may_skip: bool,
 ) -> Result<Scenario, NotStarted> {
     let mut scenario = file.resized(scenario);
-    if scenario.drop_local_features() {
-        say!(
-            "note       the surge, automatic refunds, sealers, portals and the stopped series need \
-             local nodes: left out"
-        );
-    }
-    if scenario.drop_dead_machine() {
-        say!("note       a dead machine needs local nodes: left out");
-    }
+    let Err(problem) = file.serves(&scenario) else { return Ok(scenario) };
 
-    let unfit =
-        |error| NotStarted::unfit(format!("this cluster cannot run the scenario: {error:#}"));
-    file.serves(&scenario).map_err(unfit)?;
-    Ok(scenario)
+    let had_faults = scenario.faults.kinds().next().is_some();
+    let skipped = scenario.skip_unsupported(|part| file.serves(part).is_ok()).join(", ");
+    let rest = file.serves(&scenario).and_then(|()| validate(&scenario)).and_then(|()| {
+        let has_faults = scenario.faults.kinds().next().is_some();
+        ensure!(has_faults || !had_faults, "{problem:#}, and no other fault would be left");
+        Ok(())
+    });
+
+    let reason = match (rest, may_skip) {
+        (Ok(()), true) => {
+            say!("note       left out, because this cluster cannot run them: {skipped}");
+            return Ok(scenario);
+        }
+        (Ok(()), false) => format!("{problem:#}; --skip-unsupported leaves out {skipped}"),
+        (Err(error), true) => format!("{error:#}"),
+        (Err(_), false) => format!("{problem:#}"),
+    };
+    Err(NotStarted::unfit(format!("this cluster cannot run the scenario: {reason}")))
 }
 
 /// Decides whether the run may start on an external cluster, and fits the scenario to it.
@@ -119,6 +127,13 @@ fn admit(
     scenario: &mut Scenario,
     seed: u64,
 ) -> Result<(), NotStarted> {
+    if file.is_test_cluster && !health.is_test_cluster() {
+        // The cluster has customers, whatever its file says.
+        let mut live = file.clone();
+        live.is_test_cluster = false;
+        *scenario = fit_to_cluster(scenario.clone(), &live, arguments.skip_unsupported)?;
+    }
+
     let drill = &arguments.drill;
     drill.leave_out_down(health, 0, file)?;
     for node in health.down() {
@@ -156,7 +171,7 @@ fn local_binaries(
     tool: &Path,
 ) -> Result<Binaries, NotStarted> {
     if scenario.balancer_program().is_some() && !scenario.cluster.tls {
-        let reason = "calls.balancer.program needs TLS: set cluster.tls = true, or pass --tls";
+        let reason = "balancer.program needs TLS: set cluster.tls = true, or pass --tls";
         return Err(NotStarted { exit: Exit::Usage, reason: reason.to_owned() });
     }
 
@@ -173,6 +188,57 @@ fn local_binaries(
 fn command_line(scenario: &str, arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
     let command = arguments.drill.command_line(&format!("run {scenario}"), nodes, seed);
     let previous = path_flag("previous-binary", arguments.previous_binary.as_deref());
+    let skip = if arguments.skip_unsupported { " --skip-unsupported" } else { "" };
     let fail_on = arguments.gate.fail_on.flag();
-    format!("{command}{previous}{fail_on}")
+    format!("{command}{previous}{skip}{fail_on}")
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_chaos_scenario::BUILT_IN;
+
+    use super::*;
+
+    fn fit(scenario: &Scenario, may_skip: bool) -> Result<Scenario, String> {
+        let text = include_str!("../../clusters/ssh.toml")
+            .replace("tls_dir =", "# tls_dir =")
+            .replace("10.0.0.", "127.0.0.");
+        let file = ClusterFile::parse(text, Path::new(".")).unwrap();
+        fit_to_cluster(scenario.clone(), &file, may_skip).map_err(|refusal| refusal.reason)
+    }
+
+    #[test]
+    fn name_changes_no_run_and_the_flag_is_advised_only_where_it_helps() {
+        for (name, text) in BUILT_IN {
+            let scenario = Scenario::parse(text).unwrap();
+            let renamed = Scenario::parse(&text.replace(&format!("\"{name}\"\nhyp"), "'x'\nhyp"));
+            let renamed = renamed.unwrap();
+            let named_back = |run: Scenario| Scenario { name: name.to_owned(), ..run };
+
+            assert_eq!(named_back(renamed.clone()), scenario);
+            let expected = plan::plan(&scenario, 7).replacen(name, "x", 1);
+            assert_eq!(plan::plan(&renamed, 7), expected);
+            for may_skip in [false, true] {
+                assert_eq!(fit(&renamed, may_skip).map(named_back), fit(&scenario, may_skip));
+            }
+
+            if let Err(reason) = fit(&scenario, false) {
+                let is_advised = reason.contains("--skip-unsupported");
+                assert_eq!(is_advised, fit(&scenario, true).is_ok(), "{name}: {reason}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_unsupported_parts_are_skipped_and_never_every_fault() {
+        let load = |name| Scenario::load(name).unwrap().0;
+        let whole = load("casn2024-leader-kill");
+        let skipped = "leaves out [refunds], [documents], [portals], [surge], calls.stop_series";
+        assert!(fit(&whole, false).unwrap_err().ends_with(skipped));
+        let rest = fit(&whole, true).unwrap();
+        assert_eq!((rest.surge, rest.faults), (None, whole.faults));
+
+        assert_eq!(fit(&load("maintenance"), true).unwrap().faults.kinds().count(), 2);
+        assert!(fit(&load("power-cut"), true).unwrap_err().contains("no other fault"));
+    }
 }

@@ -54,7 +54,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_network::{Dialer, Role};
 use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede_chaos_scenario::{Clients, Surge};
+use stampede_chaos_scenario::{Clients, SurgeBuyers};
 use stampede_chaos_util::task_group::TaskGroup;
 
 use balancer::BalancerClient;
@@ -112,7 +112,8 @@ pub struct Call {
 
 impl Call {
     fn is_surge_order(&self) -> bool {
-        matches!(self.request, Request::PlaceOrder { .. }) && Surge::BUYERS.contains(&self.session)
+        matches!(self.request, Request::PlaceOrder { .. })
+            && SurgeBuyers::Impatient.numbers().contains(&self.session)
     }
 }
 

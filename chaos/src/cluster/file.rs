@@ -332,24 +332,33 @@ impl ClusterFile {
             "[portals] is supported only on nodes that the tool starts itself"
         );
         ensure!(
+            !scenario.calls.stop_series,
+            "calls.stop_series is supported only on nodes that the tool starts itself"
+        );
+        ensure!(
+            self.is_test_cluster
+                || scenario.surge.is_none_or(|it| it.times_capacity.get().is_none()),
+            "surge.times_capacity would overload a cluster with customers: set it to false, and \
+             give the peak in surge.orders"
+        );
+        ensure!(
             scenario.disaster.is_none(),
             "a disaster is supported only on nodes that the tool starts itself"
         );
         ensure!(
-            scenario.balancer().is_none_or(|balancer| balancer.purchases.is_none())
-                || scenario.balancer_program().is_some(),
-            "calls.balancer.purchases is supported only on nodes that the tool starts itself, or \
-             with calls.balancer.program"
+            scenario.purchases().is_none() || scenario.balancer_program().is_some(),
+            "balancer.purchases is supported only on nodes that the tool starts itself, or \
+             with balancer.program"
         );
         if scenario.balancer_program().is_some() {
             ensure!(
                 self.balancer.is_some(),
-                "calls.balancer.program needs your load balancer's addresses: add [balancer] with \
+                "balancer.program needs your load balancer's addresses: add [balancer] with \
                  portals and public to this cluster file"
             );
             ensure!(
                 !self.is_test_cluster || self.gateways.is_some(),
-                "calls.balancer.program sends notifications: add midtrans_keys_file and \
+                "balancer.program sends notifications: add midtrans_keys_file and \
                  xendit_tokens_file, or remove test_cluster for a live drill"
             );
         }
@@ -823,7 +832,7 @@ mod tests {
         scenario.cluster.tls = false;
 
         assert!(file.serves(&scenario).unwrap_err().to_string().contains("dead-machine"));
-        assert!(scenario.drop_dead_machine());
+        assert_eq!(scenario.skip_unsupported(|part| file.serves(part).is_ok()), ["dead-machine"]);
         file.serves(&scenario).unwrap();
         assert!(!scenario.requires(ActionKind::DeadMachine.on(FaultTarget::Leader)));
 

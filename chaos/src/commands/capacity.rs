@@ -33,9 +33,7 @@ phases = {{ warm_up = "1s", faults = "1s", settle = "0s" }}
 bounds.known = "2min"
 
 [traffic]
-arrivals = "steady"
-orders = "500/s"
-stamps_per_order_min = 1
+like = "plain"
 stamps_per_order_max = 1
 think_time_max = "0s"
 notice_delay_max = "0s"

@@ -4,7 +4,10 @@ use std::fmt::Write;
 
 use stampede_chaos_faults as faults;
 use stampede_chaos_faults::plan::PlannedFault;
-use stampede_chaos_scenario::{ActionKind, BackEnd, Disaster, Mechanism, Scenario, Span};
+use stampede_chaos_scenario::limits::CAPACITY_PROBE_LENGTH;
+use stampede_chaos_scenario::{
+    ActionKind, BackEnd, Disaster, Mechanism, Multiple, Rate, Scenario, Span,
+};
 use stampede_chaos_util::stats::tenths;
 use stampede_chaos_util::words::how_often;
 
@@ -62,7 +65,30 @@ pub fn plan_on_live_cluster(
     )
 }
 
-fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
+/// Writes every source of load, each with its own limit.
+fn write_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
+    let traffic = &scenario.traffic;
+    if let Some(rate) = scenario.probe_rate_max() {
+        let length = CAPACITY_PROBE_LENGTH.as_secs();
+        let buyers = length * u64::from(rate.per_second());
+        writeln!(
+            text,
+            "probe      first measures the capacity, at full load: up to {buyers} buyers in \
+             {length} s, or {rate}"
+        )?;
+    }
+    if traffic.prefill > 0 {
+        writeln!(text, "prefill    {} orders at full load, before the warm-up", traffic.prefill)?;
+    }
+
+    let up_to = if traffic.times_capacity == Multiple::OFF { "" } else { "up to " };
+    writeln!(
+        text,
+        "traffic    {up_to}{} buyers, and more if a busy machine delays the faults; {:?}",
+        scenario.buyers(),
+        traffic.arrivals
+    )?;
+    writeln!(text, "           on average {}", rate(traffic.times_capacity, traffic.orders))?;
     if let Some((rate, at)) = scenario.curve_peak() {
         let when = match at.checked_sub(scenario.phases.warm_up.get()) {
             Some(at) => format!("{:.1} s after the start of the fault phase", at.as_secs_f64()),
@@ -70,14 +96,17 @@ fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Re
         };
         writeln!(text, "           the peak is {}/s, {when}", tenths(rate))?;
     }
-    if let Some(surge) = scenario.surge() {
+    if let Some(surge) = scenario.surge {
         writeln!(
             text,
-            "           a surge adds up to {} for {}, from {} into the fault phase",
-            surge.orders,
+            "           a surge adds {}, for {}, from {} into the fault phase",
+            rate(surge.times_capacity, surge.orders),
             Span::from(surge.length()),
             surge.at
         )?;
+    }
+    if let Some(rate) = scenario.calls.account_buyers {
+        writeln!(text, "           further buyers, {rate}, stamp from their accounts")?;
     }
     if let Some(refunds) = scenario.refunds {
         writeln!(text, "           the nodes pay at least {} refunds", refunds.at_least)?;
@@ -85,7 +114,7 @@ fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Re
     if let Some(documents) = scenario.documents {
         writeln!(text, "           further buyers, {}, send PDFs to sealers", documents.buyers)?;
     }
-    if let Some(purchases) = scenario.balancer().and_then(|balancer| balancer.purchases) {
+    if let Some(purchases) = scenario.purchases() {
         writeln!(text, "           further buyers, {}, use a load balancer", purchases.rate)?;
     }
     if let Some(portals) = scenario.portals {
@@ -103,6 +132,13 @@ fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Re
     Ok(())
 }
 
+fn rate(times_capacity: Multiple, orders: Rate) -> String {
+    match times_capacity.get() {
+        Some(times) => format!("{times} times the capacity, but at most {orders}"),
+        None => orders.to_string(),
+    }
+}
+
 fn write_plan(
     text: &mut String,
     scenario: &Scenario,
@@ -114,21 +150,7 @@ fn write_plan(
     writeln!(text, "scenario   {}, seed {seed}", scenario.name)?;
     writeln!(text, "hypothesis {}", scenario.hypothesis)?;
     write_cluster(text, scenario, subject)?;
-    writeln!(
-        text,
-        "traffic    {} buyers, {} on average, {:?}",
-        scenario.buyers(),
-        traffic.orders,
-        traffic.arrivals
-    )?;
-    if let Some(share) = traffic.capacity_share {
-        writeln!(
-            text,
-            "           these are upper limits: the run first measures the cluster's capacity, \
-             and sends {share} of it"
-        )?;
-    }
-    write_further_traffic(text, scenario)?;
+    write_traffic(text, scenario)?;
     if traffic.uses_rest() {
         writeln!(
             text,
@@ -148,6 +170,9 @@ fn write_plan(
         "phases     warm-up {}, faults {}, settle {}",
         phases.warm_up, phases.faults, phases.settle
     )?;
+    for (index, setting) in scenario.derived_settings().iter().enumerate() {
+        writeln!(text, "{:<10} {setting}", if index == 0 { "settings" } else { "" })?;
+    }
     writeln!(text, "faults     (each targets the node that has the role when the fault fires)")?;
     let plan = faults::plan::plan(scenario, seed);
     if plan.faults.is_empty() && plan.when.is_empty() {
@@ -350,6 +375,19 @@ mod tests {
             scenario.faults.when[0].faults[1].kind = kind.to_owned().try_into().unwrap();
             let text = plan(&scenario, 7);
             assert_eq!(text.matches(expected).count(), 2, "{text}");
+        }
+    }
+
+    #[test]
+    fn plan_states_each_load_and_the_derived_settings() {
+        let text = plan(&Scenario::load("casn2024-leader-kill").unwrap().0, 7);
+        for expected in [
+            "up to 80000 buyers in 10 s, or 8000/s",
+            "on average 0.3 times the capacity, but at most 2400/s",
+            "a surge adds 3 times the capacity, but at most 12000/s",
+            "clients.attempt_deadline = \"2s\"",
+        ] {
+            assert!(text.contains(expected), "{text}");
         }
     }
 

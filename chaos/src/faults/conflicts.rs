@@ -113,9 +113,7 @@ mod tests {
         let text = format!(
             "name = 'mine'
              hypothesis = 'it holds'
-             cluster.nodes = 3
-             phases = {{ warm_up = '2s', faults = '10s', settle = '6s' }}
-             traffic.like = 'ordinary'
+             phases.faults = '10s'
              {keys}"
         );
         find(&Scenario::parse(&text).unwrap(), 1).join("\n")

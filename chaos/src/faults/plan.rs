@@ -79,7 +79,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
 
     // Random faults follow a surge, so that no slow restart delays a fault that is set for its
     // peak.
-    let from_ms = scenario.surge().map_or(0, |surge| surge.drained_by().ms());
+    let from_ms = scenario.surge.map_or(0, |surge| surge.drained_by().ms());
     let phase_ms = scenario.phases.faults.ms().saturating_sub(from_ms);
     let slot_ms = phase_ms / u64::try_from(alone.len()).unwrap_or(u64::MAX).max(1);
     let mut drawn: Vec<DrawnFault> = Vec::new();
@@ -282,7 +282,7 @@ mod tests {
     #[test]
     fn default_drill_kills_a_leader_at_the_peak_and_then_lets_the_queue_drain() {
         let scenario = rush();
-        let surge = scenario.surge().unwrap();
+        let surge = scenario.surge.unwrap();
         let peak = surge.at.get() + surge.ramp.get()..surge.at.get() + surge.length();
 
         for seed in 0..50 {

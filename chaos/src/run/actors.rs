@@ -64,7 +64,8 @@ impl BackgroundActors {
             && scenario.disaster.is_none()
             && scenario.traffic.prefill == 0;
         let clerks_workload = Arc::clone(workload);
-        let sets_refund_policy = scenario.calls.is_some() && scenario.refunds.is_none();
+        let sets_refund_policy =
+            scenario.calls.account_buyers.is_some() && scenario.refunds.is_none();
         let clerk = tokio::spawn(async move {
             if has_approvals && clerks_workload.client.has_second_clerk {
                 incidents::enter_with_approval(&clerks_workload).await?;
@@ -105,8 +106,7 @@ fn start_series_operator(
     scenario: &Scenario,
 ) -> JoinHandle<Result<(), HistoryClosed>> {
     let workload = Arc::clone(workload);
-    let stops_series = scenario.calls.is_some_and(|calls| calls.stop_series);
-    let series = scenario.traffic.series.last().filter(|_| stops_series).cloned();
+    let series = scenario.traffic.series.last().filter(|_| scenario.calls.stop_series).cloned();
     let traffic_length = scenario.traffic_length();
 
     tokio::spawn(async move {

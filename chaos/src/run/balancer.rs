@@ -17,7 +17,7 @@ use crate::limits;
 /// An external cluster's metrics addresses are unknown, so it gets no probes. It gets only the
 /// purchases through its own load balancer.
 pub(crate) fn settings(scenario: &Scenario, cluster: &Cluster) -> Option<Balancer> {
-    let balancer = scenario.balancer()?;
+    let balancer = scenario.balancer?;
     if cluster.nodes().iter().all(Node::is_local) {
         return Some(balancer);
     }

@@ -246,7 +246,7 @@ pub fn run(
 
 fn worker_threads(options: &Options) -> usize {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let overloads = options.scenario.surge().is_some() || options.capacity.is_some();
+    let overloads = options.scenario.surge.is_some() || options.capacity.is_some();
     if overloads { cores.max(limits::SURGE_THREADS_MIN) } else { cores }
 }
 

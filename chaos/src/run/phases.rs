@@ -245,8 +245,7 @@ async fn start_workload(
 }
 
 fn rotates_serial_key(scenario: &Scenario, cluster: &Cluster) -> bool {
-    scenario.calls.is_some_and(|calls| calls.rotate_serial_key)
-        && cluster.nodes().iter().all(Node::is_local)
+    scenario.calls.rotate_serial_key && cluster.nodes().iter().all(Node::is_local)
 }
 
 /// Returns the traffic for the sealers, if the scenario has any.
@@ -329,7 +328,7 @@ fn initial_facts(
             "traffic": scenario.traffic_length().as_millis().to_string() + " ms",
             "faults": planned.faults,
             "when": planned.when,
-            "surge": scenario.surge(),
+            "surge": scenario.surge,
             "balancer": balancer::settings(scenario, cluster),
         }),
     }

@@ -20,17 +20,20 @@ pub(crate) async fn size_load(
     progress: &Progress,
 ) -> anyhow::Result<Scenario> {
     let scenario = &options.scenario;
-    if scenario.traffic.times_served.is_none() && scenario.traffic.capacity_share.is_none() {
-        return Ok(scenario.clone());
-    }
+    let Some(rate_max) = scenario.probe_rate_max() else { return Ok(scenario.clone()) };
     progress.enter("pace");
     progress.say(&format!(
         "measuring the cluster's capacity for {} s",
         CAPACITY_PROBE_LENGTH.as_secs()
     ));
-    let capacity_per_s =
-        capacity_probe::measure_capacity(workload, scenario, options.seed, facts.started_at_ms)
-            .await?;
+    let capacity_per_s = capacity_probe::measure_capacity(
+        workload,
+        scenario,
+        rate_max,
+        options.seed,
+        facts.started_at_ms,
+    )
+    .await?;
     let sized = scenario.where_served(capacity_per_s);
     let orders_per_s = sized.traffic.orders.per_second();
     let orders_per_s_max = scenario.traffic.orders.per_second();
@@ -38,7 +41,7 @@ pub(crate) async fn size_load(
     progress.say(&format!("load: {sizing}"));
     facts.sizing = Some(sizing);
     facts.plan["buyers"] = json!(sized.buyers());
-    facts.plan["surge"] = json!(sized.surge());
+    facts.plan["surge"] = json!(sized.surge);
     facts.provoked = provoked(&sized);
     Ok(sized)
 }

@@ -29,13 +29,6 @@ const DAY_SWING: f64 = 0.7;
 /// The busiest hour of the day.
 const DAY_PEAK_HOURS: f64 = 20.0;
 
-/// The shape of a surge. The ramp's start and end are fractions of the total time, and the peak is
-/// a multiple of the base rate. The ramp is slow enough to reveal the cluster's capacity, wherever
-/// that lies between the base rate and the peak.
-const SURGE_RAMP_START: f64 = 0.15;
-const SURGE_RAMP_END: f64 = 0.4;
-const SURGE_PEAK: f64 = 3.0;
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Arrivals {
@@ -45,14 +38,7 @@ pub enum Arrivals {
     Curve,
     /// The same rate throughout.
     Steady,
-    /// A base rate, a ramp, and three times the base rate for the last three fifths of the time.
-    Surge,
 }
-
-/// The mean rate of a surge, as a multiple of its base rate.
-const SURGE_MEAN: f64 = SURGE_RAMP_START
-    + (SURGE_RAMP_END - SURGE_RAMP_START) * f64::midpoint(1.0, SURGE_PEAK)
-    + SURGE_PEAK * (1.0 - SURGE_RAMP_END);
 
 impl Arrivals {
     /// The share of all arrivals that have come when `elapsed` (0 to 1) of the time has passed.
@@ -61,14 +47,6 @@ impl Arrivals {
         let elapsed = elapsed.clamp(0.0, 1.0);
         match self {
             Self::Steady | Self::Curve => elapsed,
-            Self::Surge => {
-                let before = elapsed.min(SURGE_RAMP_START);
-                let during = (elapsed - SURGE_RAMP_END).max(0.0);
-                let length = SURGE_RAMP_END - SURGE_RAMP_START;
-                let climbed = (elapsed - SURGE_RAMP_START).clamp(0.0, length);
-                let climbing = climbed + (SURGE_PEAK - 1.0) * climbed * climbed / (2.0 * length);
-                (before + climbing + SURGE_PEAK * during) / SURGE_MEAN
-            }
             Self::Casn2024 => {
                 let (length_hours, total) = CASN2024_TOTALS[CASN2024_TOTALS.len() - 1];
                 applicants_by(elapsed * length_hours) / total
@@ -98,12 +76,6 @@ fn activity_by(hour: f64) -> f64 {
     let per_hour = std::f64::consts::TAU / 24.0;
     let wave = |hour: f64| (per_hour * (hour - DAY_PEAK_HOURS)).sin() / per_hour;
     hour + DAY_SWING * (wave(hour) - wave(0.0))
-}
-
-/// The mean rate of a surge that peaks at `highest` arrivals a second.
-#[must_use]
-pub(crate) fn mean_of_surge(highest: u32) -> u32 {
-    round_down((f64::from(highest) * SURGE_MEAN / SURGE_PEAK).round())
 }
 
 impl Scenario {
@@ -159,7 +131,7 @@ mod tests {
 
     #[test]
     fn arrivals_are_monotonic_and_complete() {
-        for arrivals in [Arrivals::Casn2024, Arrivals::Steady, Arrivals::Surge] {
+        for arrivals in [Arrivals::Casn2024, Arrivals::Steady] {
             let (mut scenario, _) = Scenario::load("smoke").unwrap();
             scenario.traffic.arrivals = arrivals;
             let times = (0..=10_000).map(|step| scenario.traffic_length() * step / 10_000);
@@ -167,16 +139,6 @@ mod tests {
             assert!(counts.is_sorted());
             assert_eq!(counts[10_000], scenario.buyers());
             assert_eq!(counts[0], 0);
-        }
-    }
-
-    #[test]
-    fn surge_ramps_to_three_times_base_rate() {
-        let in_a_tenth_from =
-            |share| Arrivals::Surge.share_by(share + 0.1) - Arrivals::Surge.share_by(share);
-        let ratio = |share| in_a_tenth_from(share) / in_a_tenth_from(0.0);
-        for (share, times) in [(0.05, 1.0), (0.225, 2.0), (0.4, 3.0), (0.9, 3.0)] {
-            assert!((ratio(share) - times).abs() < 1e-9, "{share}: {}", ratio(share));
         }
     }
 

@@ -23,7 +23,6 @@ pub struct Disaster {
     pub lag: Span,
     /// The series that go on selling from a floor, such as `["EM1"]`. Without serial leases, the
     /// restore retires all other series.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub floors: BTreeSet<String>,
     /// The new series to which a retired series' buyers turn, such as `{ EM1 = "EN1" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

@@ -70,12 +70,7 @@ fn key_and_message(mut error: toml::de::Error) -> (String, String) {
 
 fn reword(text: &str, key: &str, message: &str) -> Option<String> {
     if let Some(name) = message.strip_prefix("missing field ") {
-        let advice = if key == "traffic" {
-            "add it, or add like = \"ordinary\" to take every omitted key from that preset"
-        } else {
-            "add it"
-        };
-        return Some(format!("the key {name} is missing; {advice}"));
+        return Some(format!("the key {name} is missing; add it"));
     }
     if message == "wanted string or table" || message.ends_with("expected string only") {
         let expected = if key.ends_with(".limit") {
@@ -101,9 +96,7 @@ fn reword(text: &str, key: &str, message: &str) -> Option<String> {
 /// Suggests the name that is closest to `given`. `expected` has each known name in backticks.
 fn suggest(key: &str, given: &str, expected: &str) -> String {
     let mut known: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
-    // The parser does not list these two keys as expected, because they are removed before the rest
-    // of their table is read.
-    known.extend((key == "traffic").then_some("like"));
+    // The parser does not list this key, because it is removed before the rest of its table is read.
     known.extend((key == "required").then_some(Required::SNAPSHOT_INSTALLS));
     // A similar name may be that of a far more destructive fault, so faults have their own advice.
     let is_similar = |name: &&str| similarity(given, name) >= limits::SUGGESTION_SIMILARITY_MIN;
@@ -256,8 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_key_is_named_with_the_preset_that_has_it() {
-        assert_explained("like = 'ordinary'", "", "`arrivals` is missing; add it, or add like = ");
+    fn missing_key_is_named() {
         assert_explained("at = '2s'", "", "the key `at` is missing");
     }
 

@@ -14,7 +14,7 @@ pub mod arrivals;
 mod check;
 mod crash_point;
 mod curve;
-mod default_drill;
+mod derived;
 mod disaster;
 mod documents;
 mod errors;
@@ -22,12 +22,12 @@ mod failure;
 mod faults;
 mod former;
 mod guards;
-mod implied;
 mod kinds;
 mod lasts;
 pub mod limits;
 mod names;
 mod network;
+pub mod optional;
 mod parameters;
 mod refunds;
 mod traffic;
@@ -35,7 +35,7 @@ mod units;
 mod when;
 
 use std::collections::BTreeSet;
-use std::ops::Not;
+use std::mem::take;
 use std::path::Path;
 use std::time::Duration;
 
@@ -60,13 +60,13 @@ pub use lasts::Lasts;
 pub use network::{BackEnd, Network, Packets};
 pub use parameters::{Limit, Parameters};
 pub use refunds::{Mishap, RefundTimes, Refunds};
-pub(crate) use traffic::calls::Calls;
-pub use traffic::calls::{Balancer, BalancerProgram, Purchases};
+pub use traffic::balancer::{Balancer, BalancerProgram, Purchases};
+pub use traffic::calls::Calls;
 pub use traffic::merge;
 pub use traffic::portals::{Flood, Portals, Webhooks};
-pub use traffic::surge::Surge;
-pub use traffic::{Bulk, Clients, Policy, Series, Shares, Traffic};
-pub use units::{Rate, Share, Size, Span};
+pub use traffic::surge::{Surge, SurgeBuyers};
+pub use traffic::{Bulk, Clients, Policy, Preset, Series, Shares, Traffic};
+pub use units::{Multiple, Rate, Share, Size, Span};
 pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
 
 /// The name in the tool's client certificates.
@@ -150,9 +150,11 @@ pub struct Scenario {
     /// traffic provokes.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub provokes: BTreeSet<FailureOf2024>,
+    #[serde(default)]
     pub cluster: Cluster,
+    #[serde(default)]
     pub phases: Phases,
-    #[serde(deserialize_with = "traffic::with_preset")]
+    #[serde(default, deserialize_with = "traffic::with_preset")]
     pub traffic: Traffic,
     /// See "A recorded curve" in the manual.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -172,7 +174,11 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub portals: Option<Portals>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub calls: Option<Calls>,
+    pub surge: Option<Surge>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub balancer: Option<Balancer>,
+    #[serde(default)]
+    pub calls: Calls,
     #[serde(default)]
     pub required: Required,
     #[serde(default)]
@@ -184,19 +190,22 @@ pub struct Scenario {
 }
 
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Cluster {
     /// The number of nodes, from 1 to 7.
     pub nodes: u16,
     /// Share of one core that each node may use.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu: Option<Share>,
     /// If `true`, every port requires TLS, and the nodes enforce roles.
-    #[serde(default, skip_serializing_if = "Not::not")]
     pub tls: bool,
     /// Settings that the tool merges into each node's configuration.
-    #[serde(default)]
     pub config: toml::Table,
+}
+
+impl Default for Cluster {
+    fn default() -> Self {
+        Self { nodes: 3, cpu: None, tls: false, config: toml::Table::new() }
+    }
 }
 
 impl Cluster {
@@ -223,16 +232,26 @@ impl Cluster {
 
 /// The phases of a run. Traffic runs through all three.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Phases {
     /// The time before the first fault. The latency in this phase is the baseline.
     pub warm_up: Span,
     /// The length of the fault phase. With a bulk load, the phase ends earlier if the load
     /// finishes. With a recorded curve, the default is what the other phases leave of its length.
-    #[serde(default)]
     pub faults: Span,
     /// The time for which buyers keep arriving after the heal.
     pub settle: Span,
+}
+
+impl Default for Phases {
+    fn default() -> Self {
+        Self {
+            warm_up: Span::from_millis(2_000),
+            // Validation refuses this, unless a curve supplies the length.
+            faults: Span::default(),
+            settle: Span::from_millis(6_000),
+        }
+    }
 }
 
 /// Bounds for V12, V14, V15, V22 and V23; see `docs/drills/invariants.md`.
@@ -310,6 +329,16 @@ impl Scenario {
     /// The file cannot be read, or has an unknown key, a value without its unit or a value out of
     /// range.
     pub fn load(path_or_name: &str) -> anyhow::Result<(Self, String)> {
+        let (scenario, text) = Self::load_unchecked(path_or_name)?;
+        validate(&scenario).with_context(|| format!("scenario {path_or_name}"))?;
+        Ok((scenario, text))
+    }
+
+    /// Like [`Self::load`], but leaves it to the caller to [`validate`] the values.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has an unknown key or a value without its unit.
+    pub fn load_unchecked(path_or_name: &str) -> anyhow::Result<(Self, String)> {
         let path = Path::new(path_or_name);
         let text = match BUILT_IN.iter().find(|(name, _)| *name == path_or_name) {
             _ if path.is_file() => {
@@ -324,36 +353,41 @@ impl Scenario {
                 BUILT_IN.map(|(name, _)| name).join(", ")
             ),
         };
-        let scenario = Self::parse(&text).with_context(|| format!("scenario {path_or_name}"))?;
+        let scenario = Self::read(&text).with_context(|| format!("scenario {path_or_name}"))?;
         Ok((scenario, text))
     }
 
     /// # Errors
     /// As [`Self::load`].
     pub fn parse(text: &str) -> anyhow::Result<Self> {
-        // The text is first read as it is, so that an error has its line number.
-        let given: Self =
-            toml::from_str(text).map_err(|error| anyhow!(errors::explain(text, error)))?;
+        let scenario = Self::read(text)?;
+        validate(&scenario)?;
+        Ok(scenario)
+    }
 
-        let file: toml::Table = text.parse()?;
-        let mut whole = implied::settings(&file, &given);
+    /// Parses the file of a run by release 0.6.0 or earlier, with the meaning that it had then.
+    ///
+    /// # Errors
+    /// As [`Self::load`].
+    pub fn parse_former(text: &str) -> anyhow::Result<Self> {
+        Self::parse(&former::upgrade(text.parse()?)?.to_string())
+    }
+
+    fn read(text: &str) -> anyhow::Result<Self> {
+        let explain = |error| anyhow!(errors::explain(text, error));
+        let file: toml::Table = toml::from_str(text).map_err(explain)?;
+        former::refuse_former_keys(&file)?;
+
+        // The text is first read as it is, so that an error has its line number.
+        let given: Self = toml::from_str(text).map_err(explain)?;
+
+        let mut whole = derived::all(&given);
         merge(&mut whole, &curve::defaults(&given)?);
         merge(&mut whole, &file);
 
         let mut scenario: Self = whole.try_into()?;
         scenario.apply_curve_factors()?;
-        validate(&scenario)?;
         Ok(scenario)
-    }
-
-    /// Parses the scenario in a run's folder, which an earlier release may have written.
-    ///
-    /// # Errors
-    /// As [`Self::load`].
-    pub fn parse_stored(text: &str) -> anyhow::Result<Self> {
-        let mut file: toml::Table = text.parse()?;
-        former::upgrade_faults(&mut file);
-        Self::parse(&file.to_string())
     }
 
     /// Sets `cluster.tls` in a scenario's text, and returns the result as [`Self::load`] does.
@@ -380,13 +414,13 @@ impl Scenario {
     }
 
     #[must_use]
-    pub fn balancer(&self) -> Option<Balancer> {
-        self.calls?.balancer
+    pub fn purchases(&self) -> Option<Purchases> {
+        self.balancer?.purchases
     }
 
     #[must_use]
     pub fn balancer_program(&self) -> Option<BalancerProgram> {
-        self.balancer()?.program
+        self.balancer?.program
     }
 
     /// How long buyers arrive.
@@ -395,23 +429,25 @@ impl Scenario {
         self.phases.warm_up.get() + self.phases.faults.get() + self.phases.settle.get()
     }
 
-    /// Scales the arrival rate to a measured capacity of `per_s` orders a second.
+    /// The rate up to which the run measures the capacity, because a higher capacity would raise no
+    /// rate. `None` if all rates are fixed, so that the run measures nothing.
+    #[must_use]
+    pub fn probe_rate_max(&self) -> Option<Rate> {
+        let for_traffic = self.traffic.times_capacity.capacity_for(self.traffic.orders);
+        let for_surge = self.surge.and_then(|it| it.times_capacity.capacity_for(it.orders));
+        for_traffic.max(for_surge)
+    }
+
+    /// Fixes the rates for a measured capacity of `per_s` orders a second.
     #[must_use]
     pub fn where_served(&self, per_s: u32) -> Self {
-        let mut paced = self.clone();
-        if let Some(times) = self.traffic.times_served {
-            let mean = Rate::new(arrivals::mean_of_surge(per_s.saturating_mul(times)));
-            paced.traffic.orders = mean.min(self.traffic.orders);
+        let mut sized = self.clone();
+        let traffic = &mut sized.traffic;
+        traffic.orders = take(&mut traffic.times_capacity).of(per_s, traffic.orders);
+        if let Some(surge) = &mut sized.surge {
+            surge.orders = take(&mut surge.times_capacity).of(per_s, surge.orders);
         }
-        if let Some(share) = self.traffic.capacity_share {
-            let mean = u64::from(per_s) * u64::from(share.ppm()) / u64::from(Share::WHOLE);
-            paced.traffic.orders =
-                Rate::new(u32::try_from(mean).unwrap_or(per_s).max(1)).min(self.traffic.orders);
-        }
-        if let Some(surge) = paced.calls.as_mut().and_then(|calls| calls.surge.as_mut()) {
-            surge.scale_to(per_s);
-        }
-        paced
+        sized
     }
 
     /// The total number of buyers.

@@ -22,9 +22,9 @@ pub(crate) const CURVE_CELL_CHARS_SHOWN: usize = 40;
 pub(crate) const WALL_TIME_MAX: Duration = Duration::from_secs(4 * 60 * 60);
 /// Arrival rate of the open-loop schedule.
 pub const ORDERS_PER_S_MAX: u32 = 100_000;
-/// Size of a surge, as a multiple of the cluster's capacity.
-pub(crate) const SURGE_FACTOR_MAX: u32 = 10;
-/// Length of a surge's ramp, and of its peak. At any rate, its buyers then fit `Surge::BUYERS`.
+/// Rate of the traffic or of a surge, as a multiple of the cluster's capacity.
+pub(crate) const TIMES_CAPACITY_MAX: u32 = 10;
+/// Length of a surge's ramp, and of its peak. At any rate, its buyers then fit their numbers.
 pub(crate) const SURGE_PART_MAX: Duration = Duration::from_secs(2 * 60);
 /// Length of the capacity probe.
 pub const CAPACITY_PROBE_LENGTH: Duration = Duration::from_secs(10);

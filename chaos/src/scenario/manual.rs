@@ -9,7 +9,7 @@ use std::fs;
 use serde_json::{Value, json};
 use stampede_chaos_util::manual::assert_table_is_current;
 
-use crate::{ActionKind, Alerts, FaultTarget, Mechanism, Scenario};
+use crate::{ActionKind, Alerts, DisasterKind, FaultTarget, Mechanism, Scenario, derived};
 
 const CRATE: &str = env!("CARGO_MANIFEST_DIR");
 const KEYS_PAGE: &str = "docs/reference/scenario-keys.md";
@@ -19,17 +19,16 @@ const FAULTS_PAGE: &str = "docs/drills/faults.md";
 const SKELETON: &str = r#"
 name = ""
 hypothesis = ""
-cluster.nodes = 3
-phases = { warm_up = "1s", faults = "1s", settle = "1s" }
+phases.faults = "1s"
 disaster = {}
 refunds = {}
 documents = {}
 portals = { flood = {}, webhooks = {} }
-calls = { surge = {}, balancer = { purchases = {} } }
+surge = {}
+balancer.purchases = {}
 guards = { real_traffic = {}, money_at_risk = { above_idr = 1, lasts = "1s" } }
 
 [traffic]
-like = "ordinary"
 bulk = {}
 series = [{ code = "", first_number = 1, capacity = 1, face_value_idr = 1, share = "1%" }]
 
@@ -83,8 +82,9 @@ fn assert_table(page: &str, name: &str, header: &str, rows: &str) {
 }
 
 /// Checks the tables of the struct `name` and of the structs in it. `given` is its part of the
-/// skeleton, and `parsed` is the same part with the defaults.
-fn assert_keys(source: &str, name: &str, given: &Value, parsed: &Value) {
+/// skeleton, `parsed` is the same part with the defaults, and `derived` has those that features
+/// change.
+fn assert_keys(source: &str, name: &str, given: &Value, parsed: &Value, derived: &Value) {
     // The first entry of a list stands for all.
     let given = given.get(0).unwrap_or(given);
     let parsed = parsed.get(0).unwrap_or(parsed);
@@ -101,16 +101,19 @@ fn assert_keys(source: &str, name: &str, given: &Value, parsed: &Value) {
         let is_text = field_type.contains("FaultKind") || field_type.contains("Lasts");
         let inner_type = field_type.trim_end_matches('>').rsplit('<').next().unwrap();
         if !is_text && source.contains(&format!("pub struct {inner_type} {{")) {
-            assert_keys(source, inner_type, &given[key], &parsed[key]);
+            assert_keys(source, inner_type, &given[key], &parsed[key], &derived[key]);
             continue;
         }
 
-        let default = match &parsed[key] {
+        let mut default = match &parsed[key] {
             _ if !given[key].is_null() => "required".to_owned(),
             Value::Null if field_type == "bool" => "`false`".to_owned(),
             Value::Null => "none".to_owned(),
             value => format!("`{value}`"),
         };
+        if !derived[key].is_null() {
+            default += ", or [derived](#derived-defaults)";
+        }
         rows += &row(key, &default, &comment);
     }
 
@@ -123,17 +126,21 @@ fn assert_keys(source: &str, name: &str, given: &Value, parsed: &Value) {
 fn generated_scenario_keys_are_current() {
     let source = source();
     let given: Value = toml::from_str(SKELETON).unwrap();
-    let scenario: Scenario = toml::from_str(SKELETON).unwrap();
+    let mut scenario: Scenario = toml::from_str(SKELETON).unwrap();
     let mut parsed = json!(scenario);
     // An empty `[alerts]` is not serialised.
     parsed["alerts"] = json!(Alerts::default());
+    // Only this kind of disaster derives its floors.
+    scenario.disaster.as_mut().unwrap().kind = DisasterKind::LoseMajority;
+    let derived = json!(derived::all(&scenario));
 
     for (name, path) in [
         ("Scenario", ""),
         ("Parameters", "/faults/at"),
         ("Threshold", "/faults/when/0/state/entries_behind"),
     ] {
-        assert_keys(&source, name, given.pointer(path).unwrap(), parsed.pointer(path).unwrap());
+        let [given, parsed] = [&given, &parsed].map(|whole| whole.pointer(path).unwrap());
+        assert_keys(&source, name, given, parsed, &derived);
     }
 }
 

@@ -2,14 +2,75 @@
 
 use super::*;
 
-fn smoke_with(from: &str, to: &str) -> String {
-    let text = BUILT_IN.iter().find(|(name, _)| *name == "smoke").expect("built in").1;
-    assert!(text.contains(from), "the smoke scenario has no {from}");
-    text.replacen(from, to, 1)
+/// The shortest scenario, with these further keys.
+pub(crate) fn mine(keys: &str) -> String {
+    format!("name = 'mine'\nhypothesis = 'it holds'\nphases.faults = '20s'\n{keys}")
 }
 
-fn error_of(text: &str) -> String {
-    format!("{:#}", Scenario::parse(text).expect_err("must be refused"))
+/// A built-in scenario, with the keys of `change` merged in.
+fn changed(name: &str, change: &str) -> Result<Scenario, String> {
+    let mut file: toml::Table = Scenario::load(name).unwrap().1.parse().unwrap();
+    merge(&mut file, &change.parse().unwrap());
+    Scenario::parse(&file.to_string()).map_err(|error| format!("{error:#}"))
+}
+
+/// Asserts that each change of a built-in scenario is refused, with these words.
+#[track_caller]
+pub(crate) fn assert_refused(name: &str, rows: &[(&str, &str)]) {
+    for (change, expected) in rows {
+        let error = changed(name, change).expect_err(change);
+        assert!(error.contains(expected), "{change}: {error}");
+    }
+}
+
+/// Writes out the values of each table in turn, and then those of all.
+pub(crate) fn assert_defaults_can_be_written_out(text: &str) {
+    /// The values of each table on their own, each under the path of its table.
+    fn parts(whole: &toml::Table) -> Vec<toml::Table> {
+        let mut all = vec![whole.clone().into_iter().filter(|(_, it)| !it.is_table()).collect()];
+        for (key, value) in whole {
+            let inner = value.as_table().map(parts).unwrap_or_default().into_iter();
+            all.extend(inner.map(|part| [(key.clone(), part.into())].into_iter().collect()));
+        }
+        all
+    }
+    let resolved = |text: &str| {
+        let mut scenario = Scenario::parse(text).unwrap();
+        scenario.network.back_end = Some(scenario.back_end());
+        scenario.required.faults.extend(scenario.required_counts());
+        scenario
+    };
+
+    let scenario = resolved(text);
+    let file: toml::Table = text.parse().unwrap();
+    let whole = toml::Table::try_from(&scenario).unwrap();
+    for part in parts(&whole) {
+        let mut longer = file.clone();
+        merge(&mut longer, &part);
+        assert_eq!(resolved(&longer.to_string()), scenario, "{part}");
+    }
+    assert_eq!(resolved(&whole.to_string()), scenario);
+}
+
+#[test]
+fn writing_out_the_defaults_changes_no_shipped_scenario() {
+    let soak = ("soak", include_str!("../../scenarios/soak.toml"));
+    for (_, text) in BUILT_IN.into_iter().chain([soak]) {
+        assert_defaults_can_be_written_out(text);
+    }
+}
+
+#[test]
+fn first_scenario_of_the_manual_has_six_keys() {
+    let page = include_str!("../../../docs/drills/scenarios.md");
+    let text = page.split("```").nth(1).unwrap().strip_prefix("toml").unwrap();
+    assert_eq!(text.matches(" = ").count(), 6);
+
+    let scenario = Scenario::parse(text).unwrap();
+    let Phases { warm_up, settle, .. } = scenario.phases;
+    assert_eq!((scenario.cluster.nodes, warm_up.ms(), settle.ms()), (3, 2_000, 6_000));
+    assert_eq!(scenario.traffic, Scenario::load("isolate-leader").unwrap().0.traffic);
+    assert!(scenario.requires(scenario.faults.at[0].kind));
 }
 
 #[test]
@@ -43,9 +104,45 @@ fn built_in_scenarios_have_enough_orders_around_their_faults() {
 }
 
 #[test]
-fn unknown_key_is_named_in_error() {
-    let error = error_of(&smoke_with("[phases]", "[phases]\ncool_down = \"3s\""));
-    assert!(error.contains("cool_down"), "{error}");
+fn error_names_the_key_and_what_it_may_be() {
+    assert_refused(
+        "smoke",
+        &[
+            ("phases.cool_down = '3s'", "unknown key `cool_down`"),
+            ("phases.warm_up = '2'", "not a duration"),
+            ("phases.warm_up = 2", "phases.warm_up"),
+            ("provokes = ['out-of-ink']", "out-of-ink"),
+            ("cluster.cpu = '0.5%'", "cluster.cpu must be 1% to 100%, but is 0.5%"),
+            ("traffic.like = 'sunday'", "`sunday`; expected one of "),
+            ("traffic.shares.cancl = '3%'", "cancl"),
+            ("traffic.payment_window = '10ms'", "traffic.payment_window must be 1s to"),
+            ("traffic.repeat_delay_max = '10min'", "guards.wall_time must be 10m"),
+            ("traffic.reconcile = true", "traffic.reconcile needs"),
+            ("traffic.times_capacity = 0", "traffic.times_capacity: must be above 0 and at most"),
+            ("traffic.times_capacity = 11", "or false for a fixed rate, but is 11"),
+            ("traffic.times_capacity = nan", "must be above 0"),
+            ("traffic.times_capacity = '30%'", "must be above 0"),
+            ("surge.times_capacity = true", "must be above 0"),
+            ("surge.lasts = '0s'", "surge.lasts must be"),
+            ("surge.drained_within = '5min'", "but phases.faults is"),
+            ("calls.stamp_bulk = true", "needs [traffic.bulk]"),
+            ("required.snapshot_instals = 1", "snapshot_instals"),
+            ("required.kill-leader = 100", "required.kill-leader"),
+            ("guards.quorum_margin = 2", "guards.quorum_margin must be 0 to 1, but is 2"),
+            ("guards.no_contact = '10ms'", "guards.no_contact must be 1s to"),
+            ("guards.money_at_risk = { above_idr = 1, lasts = '5s', after = '1s' }", "after"),
+            ("guards.money_at_risk = { above_idr = 1, lasts = '5h' }", "lasts must be 0s to 4h"),
+        ],
+    );
+}
+
+#[test]
+fn optional_keys_take_effect() {
+    let with = |change| changed("smoke", change).unwrap();
+    assert!(with("cluster.cpu = '20%'").needs_groups());
+    assert_eq!(with("required.snapshot_installs = 2").required.snapshot_installs, 2);
+    assert_eq!(with("guards.quorum_margin = 1").guards.nodes_left_min(3), Some(3));
+    assert_eq!(with("").guards.nodes_left_min(3), None);
 }
 
 #[test]
@@ -57,10 +154,9 @@ fn traffic_preset_fills_omitted_keys() {
         Shares { through_rest: Share::from_percent(30), ..bridge.traffic.shares },
         pause.traffic.shares
     );
-    let error = error_of(&smoke_with("\"ordinary\"", "\"sunday\""));
-    assert!(error.contains("ordinary") && error.contains("sunday"), "{error}");
-    let error = error_of(&smoke_with("[traffic.shares]", "[traffic.shares]\ncancl = \"3%\""));
-    assert!(error.contains("cancl"), "{error}");
+
+    let plain = with_faults("traffic.like = 'plain'").unwrap().traffic;
+    assert_eq!((plain.shares, plain.policy, plain.audit_interval), (Shares::default(), None, None));
 }
 
 #[test]
@@ -88,15 +184,7 @@ fn fault_parameters_and_cluster_size_are_validated() {
 }
 
 fn with_faults(tables: &str) -> Result<Scenario, String> {
-    let text = format!(
-        "name = 'mine'
-        hypothesis = 'it holds'
-        cluster.nodes = 3
-        phases = {{ warm_up = '2s', faults = '20s', settle = '6s' }}
-        traffic.like = 'ordinary'
-        {tables}"
-    );
-    Scenario::parse(&text).map_err(|error| format!("{error:#}"))
+    Scenario::parse(&mine(tables)).map_err(|error| format!("{error:#}"))
 }
 
 /// A scenario with one timed fault, which has the keys in `more` too.
@@ -224,67 +312,32 @@ fn limit_must_match_fault_kind() {
 }
 
 #[test]
-fn surge_scales_with_capacity_up_to_scenario_limit() {
-    let (scenario, _) = Scenario::load("overload-3x").expect("built in");
-    // The base rate is the capacity and the peak three times that, so the mean is 2.45 times.
-    assert_eq!(scenario.where_served(1_000).traffic.orders.per_second(), 2_450);
-    assert_eq!(scenario.where_served(1_000_000).traffic.orders, scenario.traffic.orders);
-    let error = error_of(&smoke_with("[traffic]", "[traffic]\ntimes_served = 3"));
-    assert!(error.contains("traffic.times_served needs arrivals = \"surge\""), "{error}");
-}
+fn rates_follow_the_capacity_up_to_their_limits() {
+    let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
+    let rates = |capacity| {
+        let sized = scenario.where_served(capacity);
+        assert_eq!(sized.probe_rate_max(), None, "`shrink` relies on fixed rates");
+        [sized.traffic.orders, sized.surge.unwrap().orders].map(Rate::per_second)
+    };
+    assert_eq!([0, 1_000, u32::MAX].map(rates), [[1, 1], [300, 3_000], [2_400, 12_000]]);
+    assert_eq!(rates(scenario.probe_rate_max().unwrap().per_second()), rates(u32::MAX));
 
-#[test]
-fn capacity_share_scales_the_rate_up_to_the_scenarios_limit() {
-    let scenario = Scenario::parse(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"25%\""))
-        .expect("valid");
-    let rates = [1, 400, 2_000, u32::MAX]
-        .map(|capacity| scenario.where_served(capacity).traffic.orders.per_second());
-    assert_eq!(rates, [1, 100, 500, 500]);
     let (fixed, _) = Scenario::load("smoke").expect("built in");
     assert_eq!(fixed.where_served(1), fixed);
 }
 
 #[test]
-fn capacity_share_rejects_zero_excess_and_ambiguity() {
-    let error = error_of(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"0%\""));
-    assert!(error.contains("traffic.capacity_share must be above 0%"), "{error}");
-    let error = error_of(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"101%\""));
-    assert!(error.contains("capacity_share"), "{error}");
-    let error = error_of(&smoke_with(
-        "[traffic]",
-        "[traffic]\narrivals = \"surge\"\ntimes_served = 3\ncapacity_share = \"9%\"",
-    ));
-    assert!(error.contains("both set the rate"), "{error}");
-}
-
-#[test]
-fn cluster_cpu_limit_is_validated() {
-    let with = |cpu: &str| {
-        Scenario::parse(&smoke_with("nodes = 3\n", &format!("nodes = 3\ncpu = \"{cpu}\"\n")))
-    };
-    assert!(with("20%").expect("valid").needs_groups());
-    let error = format!("{:#}", with("0.5%").expect_err("a hundredth at least"));
-    assert!(error.contains("cluster.cpu must be 1% to 100%, but is 0.5%"), "{error}");
-}
-
-#[test]
 fn provoked_failures_combine_traffic_and_declared_ones() {
     use FailureOf2024::{BurnedStamp, PaidButNoQuota, PaidTwice, Unknown};
-    let provoked =
-        |text: &str| Scenario::parse(text).unwrap().provoked().into_iter().collect::<Vec<_>>();
-    let by_buyers = smoke_with("provokes = [\"unreachable\"]\n", "");
-    assert_eq!(provoked(&by_buyers), [PaidButNoQuota, PaidTwice, Unknown]);
-    let few = by_buyers
-        .replace("orders = \"500/s\"", "orders = \"5/s\"")
-        .replace("[traffic.shares]", "[traffic.shares]\nsettle_refund = \"0%\"");
+    let provoked = |keys| with_faults(keys).unwrap().provoked().into_iter().collect::<Vec<_>>();
+    assert_eq!(provoked(""), [PaidButNoQuota, PaidTwice, Unknown]);
     assert_eq!(
-        provoked(&few),
+        provoked("traffic = { orders = '5/s', shares.settle_refund = '0%' }"),
         [PaidButNoQuota],
         "two double payments may both meet an order that was not issued"
     );
-    let named = smoke_with("\"unreachable\"", "\"burned-stamp\"");
-    assert_eq!(provoked(&named), [PaidButNoQuota, PaidTwice, BurnedStamp, Unknown]);
-    assert!(error_of(&smoke_with("\"unreachable\"", "\"out-of-ink\"")).contains("out-of-ink"));
+    let named = provoked("provokes = ['burned-stamp']");
+    assert_eq!(named, [PaidButNoQuota, PaidTwice, BurnedStamp, Unknown]);
 }
 
 #[test]
@@ -339,14 +392,12 @@ fn conditions_and_their_overlapping_faults_are_validated() {
 #[test]
 fn beside_faults_need_hosts_of_another_group() {
     let with = |kind: &str, lasts: &str| {
-        let random = |kind: &str, more: &str| {
-            format!(
-                "[[faults.random]]\nkind = \"{kind}\"\ncount = 2\nlasts_min = \"1s\"\n{more}\n\n"
-            )
-        };
-        let host = random("isolate-leader", &format!("lasts_max = \"{lasts}\""));
-        let faults = host + &random(kind, "lasts_max = \"1s\"\nbeside = true") + "[required]";
-        Scenario::parse(&smoke_with("[required]", &faults)).map_err(|error| format!("{error:#}"))
+        with_faults(&format!(
+            "faults.random = [
+                {{ kind = 'isolate-leader', count = 2, lasts = '1s..{lasts}' }},
+                {{ kind = '{kind}', count = 2, lasts = '1s', beside = true }},
+            ]"
+        ))
     };
     assert!(with("kill-follower", "2s").is_ok());
     for (kind, lasts, expected) in [
@@ -420,62 +471,12 @@ fn packet_faults_need_switch_and_valid_parameters() {
 }
 
 #[test]
-fn value_without_unit_is_rejected() {
-    let error = error_of(&smoke_with("warm_up = \"2s\"", "warm_up = \"2\""));
-    assert!(error.contains("warm_up") && error.contains("not a duration"), "{error}");
-    let error = error_of(&smoke_with("warm_up = \"2s\"", "warm_up = 2"));
-    assert!(error.contains("warm_up"), "{error}");
-}
-
-#[test]
-fn out_of_range_error_names_key_and_range() {
-    let error = error_of(&smoke_with("payment_window = \"4s\"", "payment_window = \"10ms\""));
-    assert!(error.contains("traffic.payment_window must be 1s to"), "{error}");
-}
-
-#[test]
-fn unknown_requirement_is_named_in_error() {
-    let error =
-        error_of(&smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_instals = 1\n"));
-    assert!(error.contains("snapshot_instals"), "{error}");
-    let text = smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_installs = 2\n");
-    assert_eq!(Scenario::parse(&text).expect("valid").required.snapshot_installs, 2);
-}
-
-#[test]
 fn invalid_series_code_is_rejected() {
     let (_, text) = Scenario::load("casn2024-leader-kill").unwrap();
     for code in ["ILO", "em1", "EM", "EMÉ"] {
-        let error = error_of(&text.replace("EM1", code));
+        let error = Scenario::parse(&text.replace("EM1", code)).unwrap_err().to_string();
         assert!(error.contains("traffic.series: code"), "{error}");
     }
-}
-
-#[test]
-fn guards_are_validated() {
-    let with =
-        |guard: &str| Scenario::parse(&smoke_with("[guards]", &format!("[guards]\n{guard}")));
-    let money =
-        |more: &str| format!("money_at_risk = {{ above_idr = 5000000, lasts = \"5s\"{more} }}");
-    let guards = with(&format!("quorum_margin = 1\nno_contact = \"20s\"\n{}", money("")))
-        .expect("valid")
-        .guards;
-    assert_eq!((guards.nodes_left_min(3), Guards::default().nodes_left_min(3)), (Some(3), None));
-    for (guard, expected) in [
-        ("quorum_margin = 2".to_owned(), "guards.quorum_margin must be 0 to 1, but is 2"),
-        ("no_contact = \"10ms\"".to_owned(), "guards.no_contact must be 1s to"),
-        (money(", after = \"1s\""), "after"),
-        (money("").replace("5s", "5h"), "guards.money_at_risk.lasts must be 0s to 4h"),
-    ] {
-        let error = format!("{:#}", with(&guard).expect_err(expected));
-        assert!(error.contains(expected), "{error}");
-    }
-}
-
-#[test]
-fn delays_longer_than_wall_time_are_rejected() {
-    let error = error_of(&smoke_with("repeat_delay_max = \"2s\"", "repeat_delay_max = \"10min\""));
-    assert!(error.contains("guards.wall_time must be 10m"), "{error}");
 }
 
 #[test]
@@ -489,41 +490,17 @@ fn stay_max_covers_longest_delays() {
 }
 
 #[test]
-fn more_required_faults_than_planned_are_rejected() {
-    let error = error_of(&smoke_with("kill-leader = 1", "kill-leader = 100"));
-    assert!(error.contains("required.kill-leader"), "{error}");
-}
-
-#[test]
 fn tls_changes_nothing_else_and_a_rotation_needs_it() {
     let (mut smoke, text) = Scenario::load("smoke").unwrap();
     smoke.cluster.tls = true;
     assert_eq!(Scenario::with_tls(&text).unwrap().0, smoke);
-
-    let text_of = |name| Scenario::load(name).unwrap().1;
-    let rotation = Scenario::parse(&text_of("certificate-rotation").replace("tls = true", ""))
-        .unwrap_err()
-        .to_string();
-    assert!(rotation.contains("rotate-certificates needs cluster.tls"), "{rotation}");
+    assert_refused("certificate-rotation", &[("cluster.tls = false", "needs cluster.tls")]);
 }
 
 #[test]
-fn unsupported_incidents_are_refused() {
-    let refusal = |name: &str, change: fn(&mut Traffic)| {
-        let (mut scenario, _) = Scenario::load(name).unwrap();
-        change(&mut scenario.traffic);
-        validate(&scenario).unwrap_err().to_string()
-    };
-    let add_mistakes = |traffic: &mut Traffic| traffic.shares.wrong_entry = traffic.shares.void;
-    assert!(refusal("lose-majority", add_mistakes).contains("a disaster cannot be combined"));
-    assert!(
-        refusal("smoke", |traffic| traffic.reconcile = true).contains("traffic.reconcile needs")
-    );
-    let reconcile_lost_notices = |traffic: &mut Traffic| {
-        traffic.shares.lost_notice = Share::from_percent(3);
-        traffic.reconcile = true;
-    };
-    assert!(refusal("isolate-leader-switch", reconcile_lost_notices).contains("network.back_end"));
+fn reconciliation_needs_the_proxies() {
+    let change = "traffic = { reconcile = true, shares.lost_notice = '3%' }";
+    assert_refused("isolate-leader-switch", &[(change, "network.back_end")]);
 }
 
 #[test]
@@ -535,46 +512,47 @@ fn rest_is_off_by_default_and_allowed_in_an_upgrade() {
 
 #[test]
 fn invalid_bulk_loads_and_repeats_are_rejected() {
-    let (_, text) = Scenario::load("casn2024-full").unwrap();
-    for (from, to, expected) in [
-        ("orders = 3963832", "orders = 0", "traffic.bulk.orders must be"),
-        ("order_max = 3", "order_max = 300", "times traffic.stamps_per_order_max"),
-        ("batch = 1000", "batch = 1001", "traffic.bulk.batch"),
-        ("senders = 6", "senders = 0", "traffic.bulk.senders"),
-        ("C24", "C2024", "traffic.bulk.series"),
-        ("C24", "EM1", "choose another code"),
-        ("forged_notice", "lost_notice", "lost notifications"),
-        ("20s", "0s", "faults.at.every"),
-        ("kill-leader = 1", "kill-leader = 46", "only 45 are planned"),
-    ] {
-        let error = error_of(&text.replace(from, to));
-        assert!(error.contains(expected), "{error}");
-    }
+    assert_refused(
+        "casn2024-full",
+        &[
+            ("traffic.bulk.orders = 0", "traffic.bulk.orders must be"),
+            ("traffic.stamps_per_order_max = 300", "times traffic.stamps_per_order_max"),
+            ("traffic.bulk.batch = 1001", "traffic.bulk.batch"),
+            ("traffic.bulk.senders = 0", "traffic.bulk.senders"),
+            ("traffic.bulk.series = 'C2024'", "traffic.bulk.series"),
+            ("traffic.bulk.series = 'EM1'", "choose another code"),
+            ("traffic.shares.lost_notice = '5%'", "lost notifications"),
+            (
+                "faults.at = [{ kind = 'kill-all', at = '0s', lasts = '1s', every = '0s' }]",
+                "at.every",
+            ),
+            ("required.kill-leader = 46", "only 45 are planned"),
+            ("calls.stamp_bulk = true\ntraffic.stamps_per_order_max = 5", "order_max must be"),
+            ("calls.stamp_bulk = true\ntraffic.bulk.orders = 7000000", "times traffic.bulk.orders"),
+        ],
+    );
+    changed("casn2024-full", "calls.stamp_bulk = true").unwrap();
 }
 
 #[test]
 fn invalid_refunds_are_rejected() {
-    let (_, text) = Scenario::load("refund-rush").unwrap();
-    for (from, to, expected) in [
-        ("at_least = 10000", "at_least = 0", "refunds.at_least must be"),
-        ("[refunds]", "[refunds]\nstall_max = \"5s\"", "refunds.stall_max must be"),
-        ("low_balance = \"2s\"", "low_balance = \"1min\"", "refunds.low_balance must be"),
-        (
-            "daily_cap_idr = 10000000",
-            "daily_cap_idr = 10000",
-            "refunds.daily_cap_idr must be 60000",
-        ),
-        ("bounce = \"2%\"", "bounce = \"60%\"", "refunds.shares.bounce must be at most 50%"),
-        ("status_lag = \"3s\"", "", "must be set together"),
-        ("status_lag = \"3s\"", "status_lag = \"30s\"", "refunds.status_lag must be"),
-        ("timeout = \"1s\"", "timeout = \"20s\"", "stalled_status hides a refund for"),
-        ("bounce = ", "bounces = ", "bounces"),
-        ("wrong_amount", "lost_notice", "traffic.shares.lost_notice"),
-        ("[guards]", "[network]\nback_end = \"switch\"\n[guards]", "cannot reach the provider"),
-    ] {
-        let error = error_of(&text.replace(from, to));
-        assert!(error.contains(expected), "{error}");
-    }
+    assert_refused(
+        "refund-rush",
+        &[
+            ("refunds.at_least = 0", "refunds.at_least must be"),
+            ("refunds.stall_max = '5s'", "refunds.stall_max must be"),
+            ("refunds.low_balance = '1min'", "refunds.low_balance must be"),
+            ("refunds.daily_cap_idr = 10000", "refunds.daily_cap_idr must be 60000"),
+            ("refunds.shares.bounce = '60%'", "refunds.shares.bounce must be at most 50%"),
+            ("refunds.shares.lagging_status = '0%'", "must be set together"),
+            ("refunds.status_lag = '30s'", "refunds.status_lag must be"),
+            ("cluster.config.refunds.request_timeout = '20s'", "stalled_status hides a refund for"),
+            ("refunds.shares.bounces = '2%'", "bounces"),
+            ("traffic.shares.lost_notice = '4%'", "traffic.shares.lost_notice"),
+            ("network.back_end = 'switch'", "cannot reach the provider"),
+        ],
+    );
+    assert_refused("smoke", &[("refunds.shares.lagging_status = '5%'", "must be set together")]);
 }
 
 #[test]
@@ -611,21 +589,18 @@ fn refund_scenarios_require_what_they_ask_for() {
 
 #[test]
 fn invalid_documents_are_rejected() {
-    let (_, text) = Scenario::load("stamp-documents").unwrap();
-    for (from, to, expected) in [
-        ("[documents]", "[documents]\nsealers = 1", "documents.sealers must be 2 to"),
-        ("buyers = \"20/s\"", "buyers = \"0/s\"", "documents.buyers"),
-        ("buyers = \"20/s\"", "buyers = \"9000/s\"", "documents.buyers"),
-        ("preview = \"10%\"", "preview = \"90%\"", "together must be at most 100%"),
-        ("preview = ", "previews = ", "previews"),
-        ("[guards]", "[network]\nback_end = \"switch\"\n[guards]", "the sealers cannot reach"),
-    ] {
-        let error = error_of(&text.replace(from, to));
-        assert!(error.contains(expected), "{error}");
-    }
-    let error =
-        error_of(&Scenario::load("leader-kill").unwrap().1.replace("kill-leader", "kill-sealer"));
-    assert!(error.contains("kill-sealer needs [documents]"), "{error}");
+    assert_refused(
+        "stamp-documents",
+        &[
+            ("documents.sealers = 1", "documents.sealers must be 2 to"),
+            ("documents.buyers = '0/s'", "documents.buyers"),
+            ("documents.buyers = '9000/s'", "documents.buyers"),
+            ("documents.shares.preview = '90%'", "together must be at most 100%"),
+            ("documents.shares.previews = '1%'", "previews"),
+            ("network.back_end = 'switch'", "the sealers cannot reach"),
+        ],
+    );
+    assert!(with_fault("kill-sealer", "").unwrap_err().contains("kill-sealer needs [documents]"));
 }
 
 #[test]
@@ -657,10 +632,7 @@ fn portals_are_checked() {
             "only gRPC calls carry a portal's key",
         ),
     ] {
-        let mut file: toml::Table = Scenario::load(name).unwrap().1.parse().unwrap();
-        merge(&mut file, &change.parse().unwrap());
-        let error = format!("{:#}", Scenario::parse(&file.to_string()).unwrap_err());
-        assert!(error.contains(expected), "{error}");
+        assert_refused(name, &[(change, expected)]);
     }
 }
 

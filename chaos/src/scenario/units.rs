@@ -8,6 +8,8 @@ use std::time::Duration;
 use serde::{Deserialize, Deserializer, Serialize};
 use stampede_chaos_util::quoted;
 
+use crate::limits::TIMES_CAPACITY_MAX;
+
 pub use stampede_chaos_util::share::Share;
 
 /// A duration: `"400ms"`, `"5s"`, `"2min"`.
@@ -111,6 +113,66 @@ impl From<Rate> for String {
 impl fmt::Display for Rate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/s", self.0)
+    }
+}
+
+/// A multiple of the measured capacity, such as `0.3` or `3`, or `false` for a fixed rate. It is
+/// kept in parts per million.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(try_from = "toml::Value", into = "toml::Value")]
+pub struct Multiple(Option<u32>);
+
+impl Multiple {
+    pub const OFF: Self = Self(None);
+
+    pub(crate) const fn whole(times: u32) -> Self {
+        Self(Some(times * Share::WHOLE))
+    }
+
+    /// `None` for a fixed rate.
+    #[must_use]
+    pub fn get(self) -> Option<f64> {
+        self.0.map(|ppm| f64::from(ppm) / f64::from(Share::WHOLE))
+    }
+
+    /// This multiple of the capacity, but at most `limit`.
+    pub(crate) fn of(self, capacity_per_s: u32, limit: Rate) -> Rate {
+        let Some(ppm) = self.0 else { return limit };
+        let scaled = u64::from(capacity_per_s) * u64::from(ppm) / u64::from(Share::WHOLE);
+        Rate(u32::try_from(scaled).unwrap_or(u32::MAX).max(1)).min(limit)
+    }
+
+    /// The lowest capacity at which [`Self::of`] reaches `limit`. `None` for a fixed rate.
+    pub(crate) fn capacity_for(self, limit: Rate) -> Option<Rate> {
+        let capacity = (u64::from(limit.0) * u64::from(Share::WHOLE)).div_ceil(self.0?.into());
+        Some(Rate(u32::try_from(capacity).unwrap_or(u32::MAX)))
+    }
+}
+
+impl TryFrom<toml::Value> for Multiple {
+    type Error = String;
+
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "checked range")]
+    fn try_from(value: toml::Value) -> Result<Self, String> {
+        if value.as_bool() == Some(false) {
+            return Ok(Self::OFF);
+        }
+
+        let times: f64 = value.clone().try_into().unwrap_or_default();
+        let ppm = (times * f64::from(Share::WHOLE)).round();
+        if ppm >= 1.0 && times <= f64::from(TIMES_CAPACITY_MAX) {
+            return Ok(Self(Some(ppm as u32)));
+        }
+        Err(format!(
+            "must be above 0 and at most {TIMES_CAPACITY_MAX}, or false for a fixed rate, but is \
+             {value}"
+        ))
+    }
+}
+
+impl From<Multiple> for toml::Value {
+    fn from(multiple: Multiple) -> Self {
+        multiple.get().map_or(Self::Boolean(false), Self::Float)
     }
 }
 

@@ -57,6 +57,19 @@ impl FaultsWhen {
         })
     }
 
+    /// Keeps the faults that `is_kept` accepts with their index, each at its original time.
+    pub fn retain(&mut self, is_kept: impl Fn(usize, &FaultWhen) -> bool) {
+        let mut before = Span::default();
+        let timed = self.fire_after().zip(&self.faults).enumerate();
+        let kept = timed.filter(|(index, (_, fault))| is_kept(*index, fault));
+        let moved = kept.map(|(_, (at, fault))| {
+            let after = at.get().saturating_sub(before.get()).into();
+            before = at;
+            FaultWhen { after, ..*fault }
+        });
+        self.faults = moved.collect();
+    }
+
     /// The last moment of the phase at which the condition may fire.
     #[must_use]
     pub fn fires_within(&self, phase: Span) -> Span {

@@ -54,8 +54,7 @@ impl LoadBalancer {
         epoch_ms: u64,
     ) -> BoxFuture<'a, ()> {
         Box::pin(async move {
-            let Some(purchases) = scenario.balancer().and_then(|balancer| balancer.purchases)
-            else {
+            let Some(purchases) = scenario.purchases() else {
                 return;
             };
             let start = Instant::now();

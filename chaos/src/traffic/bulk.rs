@@ -154,7 +154,7 @@ impl BulkLoad {
             }
         })
         .await?;
-        if self.scenario.calls.is_some_and(|calls| calls.stamp_bulk) {
+        if self.scenario.calls.stamp_bulk {
             self.stamp(session, &issued).await?;
         }
         Ok(())

@@ -3,16 +3,18 @@
 //! capacity and a surge exceeds it.
 //!
 //! The probe runs before the arrivals, as a closed loop with enough concurrent buyers to keep the
-//! cluster busy. Its buyers are recorded and checked like all others.
+//! cluster busy. Its buyers are recorded and checked like all others, and never get ahead of the
+//! rate that the plan states.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures_util::future::BoxFuture;
 use stampede_chaos_history::HistoryClosed;
 use stampede_chaos_scenario::limits::{CAPACITY_PROBE_LENGTH, CAPACITY_PROBE_WARM_UP};
-use stampede_chaos_scenario::{Scenario, Share, Span};
+use stampede_chaos_scenario::{Rate, Scenario, Share, Span};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -29,14 +31,16 @@ const FIRST_BUYER: u32 = 1 << 29;
 pub fn measure_capacity<'a>(
     workload: &'a Arc<Workload>,
     scenario: &'a Scenario,
+    rate_max: Rate,
     seed: u64,
     epoch_ms: u64,
 ) -> BoxFuture<'a, anyhow::Result<u32>> {
     Box::pin(async move {
         let (scenario, concurrency) = probe_scenario(scenario);
         let scenario = Arc::new(scenario);
-        let next = Arc::new(AtomicU32::new(FIRST_BUYER));
-        let end = Instant::now() + CAPACITY_PROBE_LENGTH;
+        let next = Arc::new(AtomicU32::new(0));
+        let start = Instant::now();
+        let end = start + CAPACITY_PROBE_LENGTH;
         let mut buyers = JoinSet::new();
         for _ in 0..concurrency {
             let workload = Arc::clone(workload);
@@ -44,8 +48,14 @@ pub fn measure_capacity<'a>(
             let next = Arc::clone(&next);
             buyers.spawn(async move {
                 while Instant::now() < end {
+                    let nth = next.fetch_add(1, Ordering::Relaxed);
+                    let Some(after) = earliest_start(nth, rate_max) else { break };
+                    if start.elapsed() < after {
+                        sleep_until(start + after).await;
+                    }
+
                     let now_ns = workload.client.recorder().now_ns();
-                    let number = next.fetch_add(1, Ordering::Relaxed);
+                    let number = FIRST_BUYER + nth;
                     let plan = plan::buyer(&scenario, seed, number, epoch_ms + now_ns / 1_000_000);
                     buyer::buy(&workload, plan, now_ns).await?;
                 }
@@ -71,14 +81,20 @@ pub fn measure_capacity<'a>(
     })
 }
 
-/// Returns the scenario that the probe's buyers follow, and the number of buyers. Before a surge,
-/// they behave like the surge's buyers, because V22 compares the probe's goodput with the surge's.
-/// With `capacity_share`, they never pause, so that the probe measures the cluster and not the
-/// think time.
+/// The time before which this buyer may not start. `None` if the probe is over by then.
+fn earliest_start(nth: u32, rate_max: Rate) -> Option<Duration> {
+    let after = Duration::from_secs(nth.into()) / rate_max.per_second();
+    (after < CAPACITY_PROBE_LENGTH).then_some(after)
+}
+
+/// Returns the scenario that the probe's buyers follow, and the number of buyers. With a bound on
+/// the goodput, they behave like all others, because V22 compares the probe's goodput with the
+/// surge's. Otherwise they never pause, so that the probe measures the cluster and not the think
+/// time.
 fn probe_scenario(scenario: &Scenario) -> (Scenario, u32) {
     let mut probe = scenario.clone();
     let traffic = &mut probe.traffic;
-    if traffic.capacity_share.is_none() {
+    if scenario.bounds.goodput_share.is_some() {
         return (probe, limits::SURGE_PROBE_BUYERS);
     }
     for pause in [
@@ -91,4 +107,18 @@ fn probe_scenario(scenario: &Scenario) -> (Scenario, u32) {
     }
     traffic.shares.pay_late = Share::default();
     (probe, limits::CAPACITY_PROBE_BUYERS)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn probe_starts_no_more_buyers_than_the_plan_states() {
+        let rate_max = Scenario::load("leader-kill").unwrap().0.probe_rate_max().unwrap();
+        let starts: Vec<_> = (0..).map_while(|nth| earliest_start(nth, rate_max)).collect();
+
+        assert_eq!(starts.iter().filter(|after| after.as_secs() == 0).count(), 2_400);
+        assert_eq!(starts.len(), 24_000);
+    }
 }

@@ -9,7 +9,7 @@ pub(crate) const SURGE_PROBE_BUYERS: u32 = 1_000;
 /// few enough that a cluster at 300 orders a second still answers each call within a typical
 /// deadline.
 pub(crate) const CAPACITY_PROBE_BUYERS: u32 = 200;
-/// Concurrent buyers of a surge, in seconds of arrivals at its peak. Further buyers stay away, so
+/// Impatient buyers of a surge, in seconds of arrivals at its peak. Further buyers stay away, so
 /// that a machine that has become busy since the capacity probe can still clear the backlog.
 pub(crate) const SURGE_BACKLOG_S_MAX: u32 = 2;
 

@@ -1,21 +1,21 @@
-//! The buyers of `[calls.surge]`. They differ from ordinary buyers only in how they order.
+//! The buyers of `[surge]`. Impatient buyers differ from ordinary ones only in how they order.
 //!
-//! Each order is a single call with a deadline, because a node adapts its limit to such calls. On a
-//! stream, ten thousand orders could queue before the first is shed. A buyer whose order is shed
-//! leaves, so the overload ends when the surge does.
+//! An impatient buyer's order is a single call with a deadline, because a node adapts its limit to
+//! such calls. On a stream, ten thousand orders could queue before the first is shed. The buyer
+//! leaves if the order is shed, so the overload ends when the surge does.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use stampede_chaos_client::Transport;
 use stampede_chaos_history::{HistoryClosed, Outcome, Purpose};
-use stampede_chaos_scenario::{Scenario, Surge};
+use stampede_chaos_scenario::{Scenario, SurgeBuyers};
 use stampede_chaos_util::task_group::TaskGroup;
 use tokio::time::{Instant, sleep_until};
 
 use crate::plan::{self, Buyer};
 use crate::retry::{RetryableCall, is_known};
-use crate::{Workload, buyer, limits};
+use crate::{Workload, buyer, limits, spawn_buyer};
 
 /// Starts the surge's buyers on schedule. Must be called at the start of the warm-up.
 pub(crate) async fn run_arrivals(
@@ -24,17 +24,23 @@ pub(crate) async fn run_arrivals(
     seed: u64,
     epoch_ms: u64,
 ) {
-    let Some(surge) = scenario.surge() else { return };
+    let Some(surge) = scenario.surge else { return };
     let start = Instant::now() + scenario.phases.warm_up.get() + surge.at.get();
     let present = TaskGroup::new(surge.orders.per_second() * limits::SURGE_BACKLOG_S_MAX);
+    let scenario = Arc::new(scenario.clone());
 
-    for (after, number) in surge.arrivals().zip(Surge::BUYERS) {
+    for (after, number) in surge.arrivals().zip(surge.buyers.numbers()) {
         let intended = start + after;
         sleep_until(intended).await;
-        let Some(permit) = present.enter() else { continue };
-
         let intended_ns = workload.client.recorder().clock().ns_of(intended.into_std());
-        let plan = plan::buyer(scenario, seed, number, epoch_ms + intended_ns / 1_000_000);
+        let intended_ms = epoch_ms + intended_ns / 1_000_000;
+        if surge.buyers == SurgeBuyers::Ordinary {
+            spawn_buyer(workload, &scenario, seed, number, intended.into_std(), intended_ms);
+            continue;
+        }
+
+        let Some(permit) = present.enter() else { continue };
+        let plan = plan::buyer(&scenario, seed, number, intended_ms);
         let its_workload = Arc::clone(workload);
         workload.admit_buyer(async move {
             its_workload.note_closed(buy(&its_workload, plan, intended_ns).await);

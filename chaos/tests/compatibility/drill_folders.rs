@@ -2,6 +2,8 @@
 //! same result.
 
 use serde_json::{Map, Value, json};
+use stampede_chaos_commands::runs::{self, PastRun};
+use stampede_chaos_commands::shrink::FailedRun;
 
 use crate::support::json::assert_same_values;
 use crate::{feature_drills, tool};
@@ -112,6 +114,20 @@ fn a_released_drill_of_each_feature_reads_back_and_gets_the_same_verdict_again()
             let output = tool::run(folder, &recheck);
             assert!(verdict.exists(), "`{recheck}` wrote no verdict: {output:?}");
             assert_same_values(&recheck, &outcome(&released), &outcome(&tool::read_json(&verdict)));
+        }
+    }
+}
+
+#[test]
+fn shrink_reads_every_released_drill() {
+    let of_features = feature_drills::released();
+    let short = tool::released_drills();
+
+    for drills in of_features.iter().chain(&short) {
+        for run in feature_drills::runs(drills.path()) {
+            let mut run = PastRun::read(runs::find(&drills.path().join(run)).unwrap()).unwrap();
+            run.facts.exit = Some(1);
+            FailedRun::read(&run).unwrap();
         }
     }
 }

@@ -13,11 +13,7 @@ const COMMON: &str = r#"
 hypothesis = "every invariant holds"
 phases = { warm_up = "1s", faults = "3s", settle = "2s" }
 
-[cluster]
-nodes = 3
-
 [traffic]
-like = "ordinary"
 orders = "8/s"
 payment_window = "2s"
 "#;
@@ -28,9 +24,16 @@ account_buyers = "1/s"
 "#;
 
 const SURGE_BEHIND_A_BALANCER: &str = r#"
-[calls]
-balancer = { purchases = { rate = "5/s" } }
-surge = { at = "0s", ramp = "500ms", lasts = "1s", orders = "20/s", drained_within = "1500ms" }
+[balancer.purchases]
+rate = "5/s"
+
+[surge]
+at = "0s"
+ramp = "500ms"
+lasts = "1s"
+orders = "20/s"
+times_capacity = false
+drained_within = "1500ms"
 "#;
 
 const DOCUMENTS: &str = r#"

@@ -5,7 +5,7 @@ use std::fs;
 
 use serde::de::value::{Error, MapDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor};
-use stampede_chaos_scenario::{self as scenario, BUILT_IN, CrashPoint, FaultKind};
+use stampede_chaos_scenario::{self as scenario, BUILT_IN, CrashPoint, FaultKind, Scenario};
 
 use crate::support::contract::{self, Facts};
 use crate::tool;
@@ -74,7 +74,7 @@ fn names<T: DeserializeOwned>(prefix: &str) -> Vec<String> {
 /// For a private type, which only its place in a scenario can name.
 fn private_names(prefix: &str) -> Vec<String> {
     let path: Vec<_> = prefix.trim_end_matches(['.', ' ', '=']).split('.').collect();
-    names_at::<scenario::Scenario>(&path, prefix)
+    names_at::<Scenario>(&path, prefix)
 }
 
 fn names_at<T: DeserializeOwned>(path: &[&str], prefix: &str) -> Vec<String> {
@@ -86,11 +86,12 @@ fn names_at<T: DeserializeOwned>(path: &[&str], prefix: &str) -> Vec<String> {
 #[test]
 fn released_keys_and_values_are_accepted() {
     let today = [
-        names::<scenario::Scenario>(""),
+        names::<Scenario>(""),
         names::<scenario::FailureOf2024>("provokes = "),
         names::<scenario::Cluster>("cluster."),
         names::<scenario::Phases>("phases."),
         names::<scenario::Traffic>("traffic."),
+        names::<scenario::Preset>("traffic.like = "),
         names::<scenario::Arrivals>("traffic.arrivals = "),
         names::<scenario::Bulk>("traffic.bulk."),
         names::<scenario::Policy>("traffic.policy."),
@@ -119,10 +120,11 @@ fn released_keys_and_values_are_accepted() {
         names::<scenario::DisasterKind>("disaster.kind = "),
         private_names("disaster.complication = "),
         private_names("calls."),
-        private_names("calls.balancer."),
-        private_names("calls.balancer.program = "),
-        private_names("calls.balancer.purchases."),
-        private_names("calls.surge."),
+        private_names("balancer."),
+        private_names("balancer.program = "),
+        private_names("balancer.purchases."),
+        private_names("surge."),
+        private_names("surge.buyers = "),
         private_names("documents."),
         private_names("documents.shares."),
         private_names("portals."),
@@ -144,12 +146,17 @@ fn released_scenarios_are_still_built_in() {
 }
 
 #[test]
-fn released_scenario_files_still_load() {
+fn released_scenario_files_load_or_name_the_key_to_write() {
     let examples = tool::released_examples();
     for entry in fs::read_dir(examples.path().join("scenarios")).unwrap() {
-        tool::succeed(
-            examples.path(),
-            &format!("plan scenarios/{}", entry.unwrap().file_name().display()),
-        );
+        let path = entry.unwrap().path();
+        let output = tool::run(examples.path(), &format!("plan {}", path.display()));
+
+        if !output.status.success() {
+            let error = String::from_utf8_lossy(&output.stderr);
+            assert!(error.contains(": write "), "{error}");
+            // `shrink` reads the file like this from a run of that release.
+            Scenario::parse_former(&fs::read_to_string(path).unwrap()).unwrap();
+        }
     }
 }

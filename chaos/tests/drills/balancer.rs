@@ -1,4 +1,4 @@
-//! `calls.balancer.program`: a short drill through real nginx with the generated file.
+//! `balancer.program`: a short drill through real nginx with the generated file.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use crate::scenarios_hold::{base, run_scenario};
 use crate::support::requires::{has_balancer, has_network};
 
 pub const PURCHASES: &str = r#"
-[calls.balancer]
+[balancer]
 program = "nginx"
 purchases = { rate = "10/s", succeed = "99%", grace = "0s", wait_max = "4s" }
 "#;

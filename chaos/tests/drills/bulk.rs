@@ -8,8 +8,8 @@ use stampede_chaos_scenario::{Scenario, Span};
 
 use crate::support::{TOOL, machine, node_program};
 
-/// Appends `tables` to the scenario. Returns the verdict, and what the tool printed.
-fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
+/// Returns the verdict, and what the tool printed.
+fn drill(orders: u32, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
     node_program();
     let (mut scenario, _) = Scenario::load("casn2024-full").unwrap();
     let bulk = scenario.traffic.bulk.as_mut().unwrap();
@@ -29,8 +29,7 @@ fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verd
     change(&mut scenario);
 
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("small.toml"), toml::to_string(&scenario).unwrap() + tables)
-        .unwrap();
+    fs::write(folder.path().join("small.toml"), toml::to_string(&scenario).unwrap()).unwrap();
     let arguments = ["run", "small.toml", "--seed", "1", "--out", "run"];
     let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
     let printed = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
@@ -41,7 +40,8 @@ fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verd
 #[test]
 fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
     machine::reserve();
-    let (verdict, printed) = drill(2_003, "[calls]\nstamp_bulk = true", |scenario| {
+    let (verdict, printed) = drill(2_003, |scenario| {
+        scenario.calls.stamp_bulk = true;
         scenario.traffic.stamps_per_order_min = 2;
         scenario.traffic.stamps_per_order_max = 2;
     });
@@ -69,7 +69,7 @@ fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
 #[test]
 fn load_that_outlasts_the_fault_phase_is_inconclusive() {
     machine::reserve();
-    let (verdict, printed) = drill(3_963_832, "", |scenario| {
+    let (verdict, printed) = drill(3_963_832, |scenario| {
         scenario.phases.faults = Span::from_millis(1_000);
         scenario.faults.at.truncate(1);
         scenario.cluster.tls = true;

@@ -188,9 +188,7 @@ fn archive_is_complete_and_runs_demo_and_drill() {
     demo_takes_an_order(command, scratch.path());
 
     let listed = succeeds(command("stampede-chaos").arg("scenarios"));
-    let names: Vec<&str> =
-        listed.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
-    assert_eq!(names, BUILT_IN.map(|(name, _)| name));
+    assert!(BUILT_IN.iter().all(|(name, _)| listed.contains(&format!("  {name} "))), "{listed}");
     let planned = succeeds(command("stampede-chaos").args(["plan", "smoke"]));
     assert!(planned.contains("kill-all"), "{planned}");
 

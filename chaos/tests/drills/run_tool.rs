@@ -42,9 +42,7 @@ fn on_scenario(command: &str, keys: &str, node: &Path) -> Output {
     let scenario = format!(
         "name = 'mine'
          hypothesis = 'it holds'
-         cluster.nodes = 3
-         phases = {{ warm_up = '2s', faults = '10s', settle = '6s' }}
-         traffic.like = 'ordinary'
+         phases.faults = '10s'
          {keys}"
     );
     std::fs::write(folder.path().join("mine.toml"), scenario).unwrap();
@@ -244,8 +242,8 @@ fn unsupported_fault_is_rejected_before_the_run() {
 
 /// Starts a cluster of one stub node that ignores SIGTERM, in `folder`.
 async fn stub_cluster(folder: &Path) -> (Cluster, HistoryWriter) {
-    let (_, text) = Scenario::load("clean").unwrap();
-    let scenario = Scenario::parse(&text.replace("nodes = 3", "nodes = 1")).unwrap();
+    let (mut scenario, _) = Scenario::load("clean").unwrap();
+    scenario.cluster.nodes = 1;
     let (cluster, writer) = stub_node::cluster(&scenario, folder).await;
     cluster.node(1).start().await.unwrap();
     let said = folder.join("run/nodes/node-1/stdout.log");

@@ -112,7 +112,7 @@ fn purchases_are_measured_during_each_grey_failure() {
         return;
     }
     let faults = r#"
-        calls.balancer.purchases = { rate = "10/s", succeed = "99%", grace = "0s" }
+        balancer.purchases = { rate = "10/s", succeed = "99%", grace = "0s" }
         faults.at = [
             { kind = "block-ports-follower", at = "0s", lasts = "1s" },
             { kind = "slow-follower", at = "2s", lasts = "1s", delay = "20ms" },
@@ -128,9 +128,8 @@ fn purchases_are_measured_during_each_grey_failure() {
 
 /// The buyers and calls of a built-in scenario, with light traffic in which nothing is rare.
 fn with_calls_of(name: &str) -> ScenarioBuilder {
-    let built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
-    let mut calls = built_in["calls"].as_table().unwrap().clone();
-    calls.remove("surge");
+    let built_in = toml::Table::try_from(Scenario::load(name).unwrap().0).unwrap();
+    let calls = built_in["calls"].as_table().unwrap();
 
     let mut scenario = base().with(&format!("[calls]\n{calls}"));
     for (key, share) in built_in["traffic"]["shares"].as_table().unwrap() {

@@ -1,4 +1,4 @@
-//! `traffic.capacity_share`: a drill measures the cluster, scales its load, and reports both rates.
+//! `traffic.times_capacity`: a drill measures the cluster, scales its load, and reports both rates.
 
 use std::fs;
 use std::process::Command;
@@ -14,7 +14,7 @@ fn scenario() -> ScenarioBuilder {
     let traffic = r#"
         [traffic]
         orders = "100000/s"
-        capacity_share = "20%"
+        times_capacity = 0.2
         accounts = 1000
         payment_window = "2s"
         series = [{ code = "EM1", first_number = 1, capacity = 10000000, face_value_idr = 10000, share = "100%" }]

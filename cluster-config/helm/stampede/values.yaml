@@ -267,7 +267,7 @@ drill:
   # The URL of a Prometheus, and the alerts at which the drill stops and undoes its faults.
   prometheus: ""
   abortOnAlerts: []
-  # Further arguments of `stampede-chaos run`, such as [--fail-on, safety].
+  # Further arguments of `stampede-chaos run`, such as [--fail-on, safety] or [--skip-unsupported].
   args: []
   # Allows slow and lossy links. The drill may then add any container to the nodes' pods, and thus
   # read their keys. The namespace must allow the `privileged` Pod Security level.

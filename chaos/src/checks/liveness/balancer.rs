@@ -200,7 +200,7 @@ fn all_pass(objective: Objective, samples: usize, failed: usize, miss: Option<St
     if let Some(miss) = miss {
         finding.missed(&[], miss);
     } else if samples == 0 {
-        finding.unmeasured("the run has no samples for an objective of calls.balancer");
+        finding.unmeasured("the run has no samples for an objective of balancer");
     }
     finding
 }
@@ -266,7 +266,7 @@ mod tests {
     #[test]
     fn each_fault_is_checked_alone_from_its_grace_to_its_heal() {
         let (scenario, _) = Scenario::load("grey-failures").unwrap();
-        let bounds = scenario.balancer().unwrap().purchases.unwrap();
+        let bounds = scenario.balancer.unwrap().purchases.unwrap();
         let evidence = three_faults();
 
         let finding = purchases_succeed(&evidence, bounds, &attempts(400, &[4, 5, 105, 205, 304]));

@@ -2,11 +2,11 @@
 //! before payments. `shedding.rs` checks the order of shedding.
 //!
 //! Goodput is checked in scenarios with `bounds.goodput_share`. The issue rate during the surge
-//! (the fault phase, without the time in which queues fill) is compared with the run's peak. The
-//! peak is the higher of two rates:
+//! (without the time in which queues fill) is compared with the run's peak. The peak is the higher
+//! of two rates:
 //!
-//! - The best rate over any period of the arrivals that is as long as the warm-up. A shorter period
-//!   could show just a queue that drains between two flushes.
+//! - The best rate over any period of the arrivals that is as long as the time before the surge. A
+//!   shorter period could show just a queue that drains between two flushes.
 //! - The closed-loop capacity that was measured before the arrivals. It is needed because the
 //!   cluster is already overloaded for much of any such period.
 //!
@@ -24,7 +24,7 @@ use stampede_chaos_util::stats::{MS, tenths};
 
 use super::harness_lag::{lag_excuse, share_on_time};
 use super::shedding::payments_are_admitted;
-use super::surge::check_drain;
+use super::surge::{SurgeTimes, check_drain};
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
 use crate::{Evidence, Finding, Invariant};
@@ -37,8 +37,8 @@ const OVERLOAD: f64 = 2.0;
 /// Issued and offered rates of a run with a surge, in orders per second.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Goodput {
-    /// The best rate in any stretch of the arrivals that is as long as the warm-up, or in the
-    /// capacity probe before them.
+    /// The best rate in any stretch of the arrivals that is as long as the time before the surge,
+    /// or in the capacity probe before them.
     pub peak_per_s: f64,
     /// The rate in the surge, after its first quarter.
     pub surge_per_s: f64,
@@ -69,7 +69,7 @@ pub(crate) fn goodput(evidence: &Evidence) -> Option<Goodput> {
     evidence.facts.bounds.goodput_share?;
     let surge = surge(evidence)?;
     let arrivals = evidence.phase_start(Phase::WarmUp)?..surge.end;
-    let warm_up_ns = surge.start.saturating_sub(arrivals.start);
+    let before_surge_ns = surge.start.saturating_sub(arrivals.start);
     let surge = counted(&surge);
     let sorted_times = |asked, at_ns: fn(&CallSummary) -> u64, counts: fn(&CallSummary) -> bool| {
         let calls = evidence.moments.iter().filter(move |call| call.asked == asked && counts(call));
@@ -89,7 +89,7 @@ pub(crate) fn goodput(evidence: &Evidence) -> Option<Goodput> {
     );
     Some(Goodput {
         peak_per_s: tenths(
-            peak(&issues, &arrivals, warm_up_ns).max(probed_capacity(&issues, arrivals.start)),
+            peak(&issues, &arrivals, before_surge_ns).max(probed_capacity(&issues, arrivals.start)),
         ),
         surge_per_s: tenths(per_s(&issues, &surge)),
         offered_per_s: tenths(per_s(&offered, &surge)),
@@ -128,8 +128,14 @@ fn check_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
     }
 }
 
+/// The time at the peak of `[surge]`, or else the fault phase. Up to release 0.6.0, which did not
+/// record a surge's `buyers`, it was always the fault phase.
 fn surge(evidence: &Evidence) -> Option<Range<u64>> {
-    Some(evidence.phase_start(Phase::Faults)?..evidence.phase_start(Phase::Heal)?)
+    let fault_phase = evidence.phase_start(Phase::Faults)?..evidence.phase_start(Phase::Heal)?;
+    if evidence.facts.plan.pointer("/surge/buyers").is_none() {
+        return Some(fault_phase);
+    }
+    SurgeTimes::from_evidence(evidence).map(|surge| surge.peak)
 }
 
 /// The part of the surge after the load has settled.
@@ -231,6 +237,16 @@ mod tests {
         );
         assert_eq!(check(&falls_to(89)), (1, vec![]));
         assert_eq!(check(&falls_to(90)), (0, vec![]));
+    }
+
+    #[test]
+    fn goodput_is_measured_at_the_peak_of_a_surge() {
+        let mut evidence = run(|second| if (12..24).contains(&second) { 95 } else { 50 });
+        evidence.facts.plan = serde_json::json!({ "surge": { "at": "0s", "lasts": "12s" } });
+        assert_eq!(goodput(&evidence).unwrap().surge_per_s, 77.0, "as in a run of release 0.6.0");
+
+        evidence.facts.plan["surge"]["buyers"] = "ordinary".into();
+        assert_eq!(goodput(&evidence).unwrap().surge_per_s, 95.0);
     }
 
     #[test]

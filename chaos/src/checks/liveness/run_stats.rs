@@ -24,7 +24,7 @@ pub struct RunStats {
     pub longest_pause: Option<WritePause>,
     /// `None` if no node was restarted and became ready.
     pub slowest_restart: Option<Restart>,
-    /// Present if the scenario has `[calls.surge]`.
+    /// Present if the scenario has `[surge]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub surge: Option<SurgeResults>,
     /// Present if the run had a surge, and calls outside it.

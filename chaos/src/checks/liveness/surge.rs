@@ -1,4 +1,4 @@
-//! Part of V22: the results of `[calls.surge]`, and the objective that its backlog drains in time.
+//! Part of V22: the results of `[surge]`, and the objective that its backlog drains in time.
 //!
 //! The backlog is measured at the clients, so it includes requests that wait for a retry. It has
 //! drained when the last order or payment that was due in the surge has had its last attempt.
@@ -20,7 +20,7 @@ use crate::{Evidence, Finding};
 pub(super) struct SurgeTimes {
     /// The ramp and the peak.
     pub(super) whole: Range<u64>,
-    peak: Range<u64>,
+    pub(super) peak: Range<u64>,
     drained_within_ms: u64,
 }
 

@@ -6,7 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use stampede_chaos_history::wire::portals::{Delivery, Progress, Reaction, Secret, Seen};
+use stampede_chaos_history::wire::portals::{
+    DELIVERY_MS, Delivery, Progress, Reaction, SURGE_DELIVERY_MS, Secret, Seen,
+};
 use stampede_chaos_model::{LEDGER_RESTORED, REFUNDS_RELEASED, is_newer_type};
 use stampede_chaos_proto::v1::Event;
 use stampede_chaos_util::hash::Map;
@@ -99,26 +101,46 @@ pub(super) fn check(
             Some((read_through, progress)) => check.check_complete(progress, read_through, finding),
             None => finding.doubt(1, "portals were not followed to the end"),
         }
-        results
-            .delivery_ms
-            .extend(check.delays(portal, hold_ended_ms).map(|delays| (portal.to_owned(), delays)));
+
+        let delays = |is_in_surge| {
+            Some((portal.to_owned(), check.delays(portal, hold_ended_ms, is_in_surge)?))
+        };
+        results.delivery_ms.extend(delays(false));
+        results.surge_delivery_ms.extend(delays(true));
     }
 }
 
 /// Checks the objective that a healthy endpoint gets its webhooks in time, even if it refuses some
 /// of them or if other endpoints fail.
-pub(super) fn check_delays(results: &PortalResults, within_ms: u64, finding: &mut Finding) {
+pub(super) fn check_delays(
+    results: &PortalResults,
+    required: &BTreeMap<String, u64>,
+    finding: &mut Finding,
+) {
     let failing = results.failing_endpoints.as_ref();
     let has_failed = |portal: &str| failing.is_some_and(|failing| failing.contains(portal));
-    for (portal, delay) in results.delivery_ms.iter().filter(|(portal, _)| !has_failed(portal)) {
-        finding.checked += 1;
-        finding.measurements.time_ms(Objective::WebhookDelay, within_ms, delay.p95);
-        if delay.p95 > float(within_ms) {
-            let why = format!(
-                "the p95 of the webhooks' delay is {} ms for {portal}; the bound is {within_ms} ms",
-                delay.p95
-            );
-            finding.missed(&[], why);
+
+    for (key, objective, delays, when) in [
+        (DELIVERY_MS, Objective::WebhookDelay, &results.delivery_ms, ""),
+        (
+            SURGE_DELIVERY_MS,
+            Objective::SurgeWebhookDelay,
+            &results.surge_delivery_ms,
+            " in the surge",
+        ),
+    ] {
+        let Some(&within_ms) = required.get(key) else { continue };
+        for (portal, delay) in delays.iter().filter(|(portal, _)| !has_failed(portal)) {
+            finding.checked += 1;
+            finding.measurements.time_ms(objective, within_ms, delay.p95);
+            if delay.p95 > float(within_ms) {
+                let why = format!(
+                    "the p95 of the webhooks' delay{when} is {} ms for {portal}; the bound is \
+                     {within_ms} ms",
+                    delay.p95
+                );
+                finding.missed(&[], why);
+            }
         }
     }
 }
@@ -338,21 +360,27 @@ impl<'a> EventCheck<'a> {
         }
     }
 
-    /// The delays of the portal's webhooks. Events that were held after a restore, until an admin
-    /// resumed the endpoint, are left out. So are the events of a deliberate overload, or the
-    /// result would be the overload's length. A backlog that outlasts it delays later events too.
-    fn delays(&self, portal: &str, hold_ended_ms: Option<i64>) -> Option<Spread> {
+    /// The delays of the portal's webhooks, either in the surge or outside it. The events of the
+    /// set-up are left out, and so are those that were held after a restore, until an admin resumed
+    /// the endpoint.
+    fn delays(
+        &self,
+        portal: &str,
+        hold_ended_ms: Option<i64>,
+        is_in_surge: bool,
+    ) -> Option<Spread> {
         let was_held = |at: usize, at_ms: i64| {
             let waited_ms = self.events_of(portal)[at].time_ms..=at_ms;
             hold_ended_ms.is_some_and(|ended_ms| waited_ms.contains(&ended_ms))
         };
-        let is_from_overload = |at: usize| {
+        let is_in_period = |at: usize| {
             let time_ms = self.events_of(portal)[at].time_ms.cast_unsigned();
-            self.expected.overloads_ms.iter().any(|period| period.contains(&time_ms))
+            time_ms >= self.expected.arrivals_start_ms
+                && self.expected.surge_ms.contains(&time_ms) == is_in_surge
         };
 
         let answered = self.answered_at_ms.iter().filter(|((owner, at), at_ms)| {
-            *owner == portal && !was_held(*at, **at_ms) && !is_from_overload(*at)
+            *owner == portal && !was_held(*at, **at_ms) && is_in_period(*at)
         });
         let delay_ms = |at: usize, at_ms: i64| {
             (at_ms - self.events_of(portal)[at].time_ms).max(0).cast_unsigned()

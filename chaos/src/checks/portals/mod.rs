@@ -18,7 +18,7 @@ use std::io;
 use std::ops::Range;
 
 use stampede_chaos_history::wire::portals::{
-    DELIVERY_MS, Entry, FLOOD_MULTIPLE, KEPT_PPM, PORTALS, Seen,
+    DELIVERY_MS, Entry, FLOOD_MULTIPLE, KEPT_PPM, PORTALS, SURGE_DELIVERY_MS, Seen,
 };
 use stampede_chaos_history::{DelimitedReader, Place, RunFolder};
 use stampede_chaos_model::{
@@ -50,8 +50,10 @@ struct Expected {
     all_types_from: u64,
     /// The Unix times at which a webhook may come from a node with a wrong clock.
     wrong_clocks_ms: Vec<Range<u64>>,
-    /// The Unix times at which the tool overloaded the nodes on purpose.
-    overloads_ms: Vec<Range<u64>>,
+    /// The Unix time at which the set-up, with its prefill and capacity probe, was over.
+    arrivals_start_ms: u64,
+    /// The Unix times from the start of the surge until its queue had drained.
+    surge_ms: Range<u64>,
     /// By portal, in log order.
     events: BTreeMap<String, Vec<Event>>,
     /// Each `SetQuota`, with its log index and result.
@@ -168,12 +170,11 @@ pub(crate) fn check_portals(
                     .count();
                 results.counts.insert("leader_kills".to_owned(), kills as u64);
                 events::check(&seen, &expected, &mut results, &mut events_finding);
-                if let Some(within_ms) = required.get(DELIVERY_MS) {
-                    events::check_delays(&results, *within_ms, &mut events_finding);
-                }
+                events::check_delays(&results, required, &mut events_finding);
             }
             let counts = required.iter().filter(|(name, _)| {
-                ![PORTALS, FLOOD_MULTIPLE, KEPT_PPM, DELIVERY_MS].contains(&name.as_str())
+                ![PORTALS, FLOOD_MULTIPLE, KEPT_PPM, DELIVERY_MS, SURGE_DELIVERY_MS]
+                    .contains(&name.as_str())
             });
             for (name, least) in counts.filter(|(name, least)| results.count(name) < **least) {
                 let why = format!(
@@ -217,7 +218,10 @@ fn replay(log: &Log, evidence: &Evidence, seen: &[Seen]) -> io::Result<Expected>
     let levels = |index| (log.has_level_five(index), log.has_level_six(index));
     let mut expected = Expected::new(log.read_entries()?, levels, seen)?;
     expected.wrong_clocks_ms = wrong_clocks_ms(evidence);
-    expected.overloads_ms = overloads_ms(evidence);
+    expected.arrivals_start_ms = unix_ms(evidence, timeline::arrivals_start(evidence));
+    if let Some(surge) = surge::overloaded_ns(evidence) {
+        expected.surge_ms = unix_ms(evidence, surge.start)..unix_ms(evidence, surge.end);
+    }
     expected.allow_for_release(evidence);
     Ok(expected)
 }
@@ -231,25 +235,20 @@ fn first_index_after(calls: &[CallSummary], at_ns: u64) -> Option<u64> {
         .min()
 }
 
-/// The set-up, with its prefill and capacity probe, and the surge.
-fn overloads_ms(evidence: &Evidence) -> Vec<Range<u64>> {
-    let unix_ms = |at_ns: u64| evidence.facts.started_at_ms + at_ns / MS;
-    let set_up = 0..timeline::arrivals_start(evidence);
-    let periods = std::iter::once(set_up).chain(surge::overloaded_ns(evidence));
-    periods.map(|period| unix_ms(period.start)..unix_ms(period.end)).collect()
+fn unix_ms(evidence: &Evidence, at_ns: u64) -> u64 {
+    evidence.facts.started_at_ms + at_ns / MS
 }
 
 fn wrong_clocks_ms(evidence: &Evidence) -> Vec<Range<u64>> {
     /// Widens each period at both ends. A fault is recorded only after it begins, and a paused node
     /// can send a webhook long after signing it.
     const SLACK_MS: u64 = 10_000;
-    let unix_ms = |at_ns: u64| evidence.facts.started_at_ms + at_ns / MS;
     let mut periods = Vec::new();
     for fault in timeline::windows(evidence) {
         let mechanism = FaultKind::named(&fault.kind).map(|kind| kind.action.mechanism());
         if mechanism == Some(Mechanism::Clocks) {
-            let from_ms = unix_ms(fault.injected_ns).saturating_sub(SLACK_MS);
-            periods.push(from_ms..unix_ms(fault.undone_ns) + SLACK_MS);
+            let from_ms = unix_ms(evidence, fault.injected_ns).saturating_sub(SLACK_MS);
+            periods.push(from_ms..unix_ms(evidence, fault.undone_ns) + SLACK_MS);
         }
     }
     periods

@@ -12,6 +12,9 @@ pub struct PortalResults {
     pub(crate) counts: BTreeMap<String, u64>,
     /// By portal, the time from an event to its first delivery that was accepted or refused.
     pub(crate) delivery_ms: BTreeMap<String, Spread>,
+    /// The same for the events of a surge, which `delivery_ms` leaves out.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) surge_delivery_ms: BTreeMap<String, Spread>,
     /// The portals whose endpoints the drill made fail. No objective bounds their delays.
     /// Absent in verdicts of older tools.
     pub(crate) failing_endpoints: Option<BTreeSet<String>>,

@@ -122,7 +122,7 @@ struct Record {
     progress: Progress,
     mixed_through: u64,
     all_types_from: u64,
-    overloads_ms: Vec<Range<u64>>,
+    surge_ms: Range<u64>,
     /// Further events of the model, which neither the feed nor the endpoint got.
     withheld: Vec<Event>,
     /// The facts of the run, with its releases.
@@ -142,7 +142,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
         deliveries,
         mixed_through: 0,
         all_types_from: 0,
-        overloads_ms: Vec::new(),
+        surge_ms: 0..0,
         withheld: Vec::new(),
         evidence: Evidence::default(),
         alter_other: |_| {},
@@ -185,7 +185,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     let mut expected = Expected {
         mixed_through: record.mixed_through,
         all_types_from: record.all_types_from,
-        overloads_ms: record.overloads_ms,
+        surge_ms: record.surge_ms,
         ..expected(&seen)
     };
     let modelled = expected.events.get_mut("a").unwrap();
@@ -193,7 +193,8 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     modelled.sort_by_key(events::log_index);
     expected.allow_for_release(&record.evidence);
     events::check(&seen, &expected, &mut results, &mut finding);
-    events::check_delays(&results, 1_000, &mut finding);
+    let bounds = [(DELIVERY_MS.to_owned(), 1_000), (SURGE_DELIVERY_MS.to_owned(), 2_000)];
+    events::check_delays(&results, &bounds.into(), &mut finding);
     texts(finding)
 }
 
@@ -369,15 +370,16 @@ fn delay_of_a_healthy_endpoint_is_an_objective() {
 }
 
 #[test]
-fn overload_excuses_the_delay_of_its_own_events_only() {
-    let with_late = |nth: usize| {
+fn events_of_a_surge_have_their_own_bound() {
+    let with_late = |nth: usize, late_ms: i64| {
         faults_after(|it| {
-            it.overloads_ms.push(0..7 * STEP_MS.cast_unsigned());
-            it.deliveries[nth].received_at_ms += 1_000;
+            it.surge_ms = 0..7 * STEP_MS.cast_unsigned();
+            it.deliveries[nth].received_at_ms += late_ms;
         })
     };
-    assert_eq!(with_late(0), [""; 0]);
-    assert_only(&with_late(1), "the p95 of the webhooks' delay is 1005 ms for a");
+    assert_eq!(with_late(0, 1_000), [""; 0]);
+    assert_only(&with_late(0, 2_000), "the webhooks' delay in the surge is 2005 ms for a");
+    assert_only(&with_late(1, 1_000), "the p95 of the webhooks' delay is 1005 ms for a");
 }
 
 #[test]

@@ -4,7 +4,9 @@
 //! states. Either `faults` or `lasting` adds the schedule.
 
 use anyhow::Context;
-use stampede_chaos_scenario::{Arrivals, BackEnd, Faults, Policy, Rate, Scenario, Share, Span};
+use stampede_chaos_scenario::{
+    Arrivals, BackEnd, Calls, Faults, Policy, Rate, Scenario, Share, Span,
+};
 
 use super::draft::{Draft, configure, use_deployed_profile};
 use super::faults;
@@ -46,7 +48,7 @@ impl Generator {
 
     pub(super) fn draw(&self, seed: u64) -> Draft<'_> {
         let bare = Scenario {
-            calls: None,
+            calls: Calls::default(),
             refunds: None,
             documents: None,
             portals: None,
@@ -117,7 +119,7 @@ impl Generator {
 
     fn choose_features(&self, draft: &mut Draft<'_>) {
         let parts = &self.parts;
-        draft.offer("calls", 60, |scenario| scenario.calls = scenario.calls.or(parts.calls));
+        draft.offer("calls", 60, |scenario| scenario.calls = parts.calls);
         draft.offer("documents", 50, |scenario| scenario.documents = parts.documents);
         draft.offer("refunds", 60, |scenario| {
             scenario.refunds = parts.refunds;
@@ -251,7 +253,7 @@ mod tests {
             let scenario = generator.draw(seed).scenario;
             validate(&scenario).unwrap_or_else(|error| panic!("seed {seed}: {error:#}"));
             let length_s = scenario.traffic_length().as_secs();
-            let expected_s = if scenario.balancer().is_some() { 70..=90 } else { 20..=40 };
+            let expected_s = if scenario.balancer.is_some() { 70..=90 } else { 20..=40 };
             assert!(expected_s.contains(&length_s), "seed {seed}: {length_s} s");
 
             assert!(conflicts::find(&scenario, seed).is_empty(), "seed {seed}");

@@ -1,12 +1,12 @@
 //! Explored scenarios that look for outages: lasting faults, with a load balancer in front.
 //!
 //! A brief fault ends before an outage can show, and an ordinary buyer avoids a bad node. These
-//! scenarios have `[calls.balancer]`, with which an outage violates V14.
+//! scenarios have `[balancer]`, with which an outage violates V14.
 
 use rand::seq::SliceRandom;
 use serde::Deserialize;
 use stampede_chaos_scenario::{
-    ActionKind, BackEnd, Balancer, BalancerProgram, FaultAt, Purchases, Scenario, Share, Span,
+    ActionKind, BackEnd, Balancer, BalancerProgram, FaultAt, Purchases, Share, Span,
 };
 
 use super::draft::{Draft, use_deployed_profile};
@@ -23,11 +23,11 @@ pub(super) struct Lasting {
 }
 
 impl Lasting {
-    /// Chooses the load balancer and the whole fault schedule. The draft must have `[calls]`.
+    /// Chooses the load balancer and the whole fault schedule.
     pub(super) fn choose(&self, draft: &mut Draft<'_>) {
         draft.offer("lasting-faults", 100, |scenario| {
             use_deployed_profile(scenario);
-            set_balancer(scenario, Balancer::default());
+            scenario.balancer = Some(Balancer::default());
         });
         // Purchases exclude portals and refunds, so some seeds do without them.
         if draft.chance(80) {
@@ -54,7 +54,7 @@ impl Lasting {
 fn choose_purchases(draft: &mut Draft<'_>) {
     let simulated = Balancer { purchases: Some(Purchases::default()), ..Balancer::default() };
     draft.offer("purchases", 100, |scenario| {
-        set_balancer(scenario, simulated);
+        scenario.balancer = Some(simulated);
         scenario.clients.attempt_deadline = Span::from_millis(limits::PURCHASE_MS_MAX);
         scenario.traffic.payment_window = Span::from_millis(limits::PURCHASE_WINDOW_MS);
         // A late payer would prolong the run by that window.
@@ -64,16 +64,12 @@ fn choose_purchases(draft: &mut Draft<'_>) {
     let program = draft.pick(&[BalancerProgram::Haproxy, BalancerProgram::Nginx]);
     draft.offer(program.name(), 45, |scenario| {
         scenario.cluster.tls = true;
-        set_balancer(scenario, Balancer { program: Some(program), ..simulated });
+        scenario.balancer = Some(Balancer { program: Some(program), ..simulated });
     });
 
     // Only these back ends can block a node's ports.
     let back_end = draft.pick(&[BackEnd::Switch, BackEnd::Nftables]);
     draft.offer(back_end.name(), 70, |scenario| scenario.network.back_end = Some(back_end));
-}
-
-fn set_balancer(scenario: &mut Scenario, balancer: Balancer) {
-    scenario.calls.as_mut().expect("the draft has [calls]").balancer = Some(balancer);
 }
 
 /// Extends the fault phase by one of the faults that can run, and by the time to recover from it.

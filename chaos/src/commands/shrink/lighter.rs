@@ -3,22 +3,12 @@
 
 use std::time::Duration;
 
+use stampede_chaos_scenario::optional::Removal;
 use stampede_chaos_scenario::{Rate, Scenario, Span, validate};
 
 /// Below this, halving the buyers saves nothing.
 const ORDERS_PER_S_MIN: u32 = 10;
 const PHASE_MIN: Duration = Duration::from_secs(1);
-
-pub(super) type Removal = fn(&mut Scenario);
-
-/// The optional tables of a scenario.
-pub(super) const FEATURES: [(&str, Removal); 5] = [
-    ("disaster", |scenario| scenario.disaster = None),
-    ("refunds", |scenario| scenario.refunds = None),
-    ("documents", |scenario| scenario.documents = None),
-    ("portals", |scenario| scenario.portals = None),
-    ("calls", |scenario| scenario.calls = None),
-];
 
 /// Returns `None` if the scenario lacks the feature, or is invalid without it.
 pub(super) fn without(scenario: &Scenario, remove: Removal) -> Option<Scenario> {
@@ -45,7 +35,7 @@ pub(super) fn shorter(scenario: &Scenario) -> Option<Scenario> {
         .map(|when| when.fires_within(scenario.phases.faults).get() + when.length().get());
     let needed = timed
         .chain(conditional)
-        .chain(scenario.surge().map(|surge| surge.drained_by().get()))
+        .chain(scenario.surge.map(|surge| surge.drained_by().get()))
         .max()
         .map_or(PHASE_MIN, |end| end + scenario.bounds.first_success.get());
     let half = scenario.phases.faults.get() / 2;
@@ -69,6 +59,7 @@ pub(super) fn fewer_buyers(scenario: &Scenario) -> Option<Scenario> {
 #[cfg(test)]
 mod tests {
     use stampede_chaos_faults::plan::plan;
+    use stampede_chaos_scenario::optional::FEATURES;
 
     use super::*;
     use crate::shrink::pieces::Pieces;
@@ -110,9 +101,9 @@ mod tests {
             let unneeded = features.filter(|(_, remove)| without(&scenario, *remove).is_some());
             unneeded.map(|(table, _)| table).collect()
         };
-        assert!(removable("portal-webhooks").contains(&"portals"));
-        assert!(!removable("stamp-documents").contains(&"documents"), "it kills sealers");
-        assert!(!removable("smoke").contains(&"disaster"), "it has none");
+        assert!(removable("portal-webhooks").contains(&"[portals]"));
+        assert!(!removable("stamp-documents").contains(&"[documents]"), "it kills sealers");
+        assert!(!removable("smoke").contains(&"[disaster]"), "it has none");
     }
 
     #[test]

@@ -23,10 +23,11 @@ use stampede_chaos_checks::invariant::Invariant;
 use stampede_chaos_checks::verdict::{Exit, FailOn};
 use stampede_chaos_cluster::{Binaries, node_version};
 use stampede_chaos_faults::plan::Plan;
-use stampede_chaos_history::Sizing;
+use stampede_chaos_history::Release;
 use stampede_chaos_run as run;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_scenario::Scenario;
+use stampede_chaos_scenario::optional::FEATURES;
 use stampede_chaos_util::say;
 
 use crate::doctor;
@@ -97,10 +98,7 @@ impl FailedRun {
         };
         let broken = verdict.findings().into_iter().filter(|finding| is_failed(finding, fail_on));
         let violated: Vec<String> = broken.map(|finding| finding.id).collect();
-        let text = std::fs::read_to_string(run.folder.scenario())
-            .context("reading the run's scenario.toml")?;
-        let scenario = Scenario::parse_stored(&text).context("parsing the run's scenario.toml")?;
-        let scenario = at_the_runs_rate(scenario, run.facts.sizing);
+        let scenario = scenario_of(run).context("reading the run's scenario.toml")?;
         let plan = serde_json::from_value(run.facts.plan.clone())
             .context("parsing the plan in run.json")?;
         Ok(Self {
@@ -132,14 +130,18 @@ fn is_failed(finding: &Finding, fail_on: FailOn) -> bool {
     }
 }
 
-/// If the run derived its order rate from the measured capacity, makes that rate a fixed part of
-/// the scenario. Every trial then has the same load, and halving the rate has an effect.
-fn at_the_runs_rate(mut scenario: Scenario, sizing: Option<Sizing>) -> Scenario {
-    if let (Some(_), Some(sizing)) = (scenario.traffic.capacity_share, sizing) {
-        scenario = scenario.where_served(sizing.capacity_per_s);
-        scenario.traffic.capacity_share = None;
-    }
-    scenario
+/// The scenario as it ran. Its rates are fixed, so that every trial has the same load, and halving
+/// the rate has an effect.
+fn scenario_of(run: &PastRun) -> anyhow::Result<Scenario> {
+    let text = std::fs::read_to_string(run.folder.scenario())?;
+    let tool = run.facts.versions.get("stampede-chaos").and_then(|text| Release::parse(text));
+    let is_former = tool.is_none_or(|tool| tool <= Release::new(0, 6));
+    let scenario = if is_former { Scenario::parse_former(&text) } else { Scenario::parse(&text) }?;
+
+    Ok(match run.facts.sizing {
+        Some(sizing) => scenario.where_served(sizing.capacity_per_s),
+        None => scenario,
+    })
 }
 
 /// Prints each candidate, then prints and saves the smallest scenario. Returns `Held` if it found a
@@ -229,12 +231,12 @@ fn violations_to_reproduce(violated: &[String]) -> BTreeSet<String> {
 
 /// Removes each feature that the failure does not need.
 fn remove_features(trials: &mut Trials<'_>) {
-    for (table, remove) in lighter::FEATURES {
+    for (name, remove) in FEATURES {
         if trials.tally.stopped.is_none()
             && let Some(smallest) = &trials.tally.smallest
             && let Some(candidate) = lighter::without(&smallest.scenario, remove)
         {
-            trials.test(&candidate, &format!("without [{table}]"));
+            trials.test(&candidate, &format!("without {name}"));
         }
     }
 }
@@ -352,14 +354,6 @@ mod tests {
             fail_on: FailOn::Any,
             build: Some("version 1".into()),
         }
-    }
-
-    #[test]
-    fn sized_run_is_shrunk_at_its_measured_rate() {
-        let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
-        let sizing = Sizing { capacity_per_s: 1_000, orders_per_s: 300, orders_per_s_max: 2_400 };
-        let traffic = at_the_runs_rate(scenario, Some(sizing)).traffic;
-        assert_eq!((traffic.orders.per_second(), traffic.capacity_share), (300, None));
     }
 
     fn planted() -> Binaries {

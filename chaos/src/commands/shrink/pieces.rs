@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use stampede_chaos_faults::plan::{Plan, PlannedFault};
 use stampede_chaos_scenario::limits::NAME_CHARS_MAX;
-use stampede_chaos_scenario::{FaultAt, FaultKind, FaultWhen, Faults, Scenario, Span};
+use stampede_chaos_scenario::{FaultAt, FaultKind, Faults, Scenario, Span};
 
 const SMALLEST: &str = "-smallest";
 
@@ -64,9 +64,7 @@ impl Pieces {
         }
         let mut when = scenario.faults.when;
         for (condition, one) in when.iter_mut().enumerate() {
-            let is_kept =
-                |fault: usize| kept().any(|piece| piece == Piece::When { condition, fault });
-            one.faults = retain_with_times(one.fire_after().zip(&one.faults), is_kept);
+            one.retain(|fault, _| kept().any(|piece| piece == Piece::When { condition, fault }));
         }
         when.retain(|one| !one.faults.is_empty());
         scenario.faults = Faults { random: Vec::new(), at, when };
@@ -97,21 +95,6 @@ fn fault_at(planned: &PlannedFault) -> FaultAt {
     let at = Span::from_millis(planned.at_ms);
     let fault = FaultAt::new(planned.fault, at, Span::from_millis(planned.lasts_ms));
     FaultAt { choice: Some(planned.choice), beside: planned.beside.is_some(), ..fault }
-}
-
-/// Filters a condition's faults, and adjusts their delays so that each fires at its original time.
-fn retain_with_times<'a>(
-    faults: impl Iterator<Item = (Span, &'a FaultWhen)>,
-    is_kept: impl Fn(usize) -> bool,
-) -> Vec<FaultWhen> {
-    let mut before = Span::default();
-    let kept = faults.enumerate().filter(|(fault, _)| is_kept(*fault));
-    kept.map(|(_, (at, fault))| {
-        let after = at.get().saturating_sub(before.get()).into();
-        before = at;
-        FaultWhen { after, ..*fault }
-    })
-    .collect()
 }
 
 #[cfg(test)]

@@ -8,12 +8,13 @@ use stampede_chaos_proto::v1::{Event, Position};
 /// The portal that floods the cluster.
 pub const NOISY: &str = "noisy";
 
-/// These four keys of `RunFacts::required_portals` hold settings of the run. All other keys hold
+/// These keys of `RunFacts::required_portals` hold settings of the run. All other keys hold
 /// minimum counts.
 pub const PORTALS: &str = "portals";
 pub const FLOOD_MULTIPLE: &str = "flood_multiple";
 pub const KEPT_PPM: &str = "kept_ppm";
 pub const DELIVERY_MS: &str = "delivery_ms";
+pub const SURGE_DELIVERY_MS: &str = "surge_delivery_ms";
 
 /// The name of the portal at this index.
 pub fn portal_name(index: u32) -> String {

@@ -61,68 +61,49 @@ fn check_leases(disaster: &Disaster, has_leases: bool) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{Share, Traffic};
+    use crate::tests::assert_refused;
 
     #[test]
     fn invalid_disaster_is_refused_by_key() {
-        let (_, text) = Scenario::load("lose-majority").unwrap();
-        let floors = "floors = [\"EM1\"]";
-        let successors = "successors.EM2 = \"EN2\"";
-        for (from, to, expected) in [
-            ("nodes = 3", "nodes = 2", "lose-majority needs a cluster of at least 3"),
-            ("lag = \"1500ms\"", "lag = \"0s\"", "disaster.lag must be"),
-            ("kill-leader", "isolate-leader", "cannot be combined with network faults"),
-            (floors, "floors = [\"EM3\"]", "EM3 is not in traffic.series"),
-            (successors, "successors.EM1 = \"EN1\"", "EM1 has a floor"),
-            (successors, "successors.EM2 = \"EM1\"", "EM1 is already used"),
-            (successors, "successors.EM2 = \"new\"", "disaster.successors: code must be"),
-            (floors, "complication = \"reverted-disks\"", "disaster.complication needs"),
-            ("nodes = 3", "nodes = 3\nconfig.backup.serial_leases = true", "serial_leases needs"),
-        ] {
-            let error = format!("{:#}", Scenario::parse(&text.replace(from, to)).expect_err(to));
-            assert!(error.contains(expected), "{error}");
-        }
-    }
-
-    #[test]
-    fn corrections_and_lost_notifications_are_refused() {
-        let changes: [fn(&mut Traffic); 3] = [
-            |traffic| traffic.shares.wrong_entry = Share::from_percent(1),
-            |traffic| traffic.shares.wrong_settlement = Share::from_percent(1),
-            |traffic| traffic.shares.lost_notice = Share::from_percent(1),
-        ];
-        for change in changes {
-            let (mut scenario, _) = Scenario::load("lose-majority").unwrap();
-            change(&mut scenario.traffic);
-
-            let error = crate::validate(&scenario).unwrap_err().to_string();
-            assert!(error.contains("disaster"), "{error}");
-        }
+        let cut = "faults.random = [{ kind = 'isolate-leader', count = 1, lasts = '1s' }]";
+        assert_refused(
+            "lose-majority",
+            &[
+                ("cluster.nodes = 2", "lose-majority needs a cluster of at least 3"),
+                ("disaster.lag = '0s'", "disaster.lag must be"),
+                (cut, "cannot be combined with network faults"),
+                ("disaster.floors = ['EM3']", "EM3 is not in traffic.series"),
+                ("disaster.successors.EM1 = 'EN1'", "EM1 has a floor"),
+                ("disaster.successors.EM2 = 'EM1'", "EM1 is already used"),
+                ("disaster.successors.EM2 = 'new'", "disaster.successors: code must be"),
+                ("disaster.complication = 'reverted-disks'", "disaster.complication needs"),
+                ("cluster.config.backup.serial_leases = true", "serial_leases needs"),
+                ("traffic.shares.wrong_entry = '1%'", "a disaster cannot be combined"),
+                ("traffic.shares.wrong_settlement = '1%'", "a disaster cannot be combined"),
+                ("traffic.shares.lost_notice = '1%'", "cannot be combined with a disaster"),
+            ],
+        );
     }
 
     #[test]
     fn leases_and_complications_exclude_floors() {
-        let floors = "[disaster]\nfloors = [\"EM2\"]";
-        for (name, from, to, expected) in [
-            ("restore-from-backup", "[disaster]", floors, "every series goes on"),
-            (
-                "revert-all-disks",
-                "[disaster]",
-                floors,
-                "cannot be combined with disaster.complication",
-            ),
+        let floors = "disaster.floors = ['EM2']";
+        let with_leases = format!("{floors}\ncluster.config.backup.serial_leases = true");
+        for (name, change, expected) in [
+            ("restore-from-backup", with_leases.as_str(), "every series goes on"),
+            ("revert-all-disks", floors, "cannot be combined with disaster.complication"),
             (
                 "restore-from-backup",
-                "[disaster]",
-                "[disaster]\ncomplication = 'earlier-restore'",
-                "cannot be combined with portals.webhooks",
+                "disaster.complication = 'earlier-restore'",
+                "portals.webhooks",
             ),
-            ("restore-twice", "serial_leases = true", "", "earlier-restore needs"),
+            (
+                "restore-twice",
+                "cluster.config.backup.serial_leases = false",
+                "earlier-restore needs",
+            ),
         ] {
-            let (_, text) = Scenario::load(name).unwrap();
-            let error = format!("{:#}", Scenario::parse(&text.replace(from, to)).expect_err(name));
-            assert!(error.contains(expected), "{error}");
+            assert_refused(name, &[(change, expected)]);
         }
     }
 }

@@ -1,12 +1,12 @@
-//! Validation of the `[documents]` and `[calls]` tables.
+//! Validation of the `[documents]`, `[calls]` and `[balancer]` tables.
 
 use anyhow::{Context, ensure};
 
 use super::check_range;
-use crate::{ActionKind, Balancer, Scenario, Share, limits};
+use crate::{ActionKind, Scenario, Share, limits};
 
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
-    let Some(calls) = scenario.calls else { return Ok(()) };
+    let calls = scenario.calls;
     if let Some(buyers) = calls.account_buyers {
         check_range(
             "calls.account_buyers",
@@ -15,8 +15,8 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
             limits::ACCOUNT_BUYERS_PER_S_MAX,
         )?;
     }
-    if let Some(purchases) = calls.balancer.and_then(|balancer| balancer.purchases) {
-        let key = "calls.balancer.purchases";
+    if let Some(purchases) = scenario.purchases() {
+        let key = "balancer.purchases";
         check_range(
             &format!("{key}.rate"),
             purchases.rate.per_second(),
@@ -25,10 +25,9 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
         )?;
         ensure!(
             purchases.wait_max.is_none() || scenario.balancer_program().is_some(),
-            "{key}.wait_max needs calls.balancer.program, without which no purchase is retried"
+            "{key}.wait_max needs balancer.program, without which no purchase is retried"
         );
     }
-    check_balancer_program(scenario)?;
     ensure!(
         !calls.stop_series || scenario.traffic.series.len() > 1,
         "calls.stop_series needs a second series in traffic.series, because the first must stay on \
@@ -54,14 +53,6 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn check_balancer_program(scenario: &Scenario) -> anyhow::Result<()> {
-    let Some(Balancer { program: Some(_), purchases, .. }) = scenario.balancer() else {
-        return Ok(());
-    };
-    ensure!(purchases.is_some(), "calls.balancer.program needs [calls.balancer.purchases]");
-    Ok(())
-}
-
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(documents) = &scenario.documents else {
         let kills_one = scenario.faults.have(ActionKind::KillSealer);
@@ -77,27 +68,4 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         "documents.shares: all but reference and from_order together must be at most 100%"
     );
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn stamping_needs_a_bulk_load_that_the_checker_can_hold() {
-        let (_, text) = Scenario::load("casn2024-full").unwrap();
-        let stamped = text + "[calls]\nstamp_bulk = true";
-        Scenario::parse(&stamped).unwrap();
-        for (text, expected) in [
-            (stamped.replace("order_max = 3", "order_max = 5"), "stamps_per_order_max must be"),
-            (stamped.replace("orders = 3963832", "orders = 7000000"), "times traffic.bulk.orders"),
-            (
-                Scenario::load("smoke").unwrap().1.replace("[calls]", "[calls]\nstamp_bulk = true"),
-                "needs [traffic.bulk]",
-            ),
-        ] {
-            let error = format!("{:#}", Scenario::parse(&text).unwrap_err());
-            assert!(error.contains(expected), "{error}");
-        }
-    }
 }

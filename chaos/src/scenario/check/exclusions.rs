@@ -117,7 +117,6 @@ const EXCLUSIONS: &[Exclusion] = &[
         excludes: &[DISASTER, UPGRADE],
         reason: "the operator's calls need one history, at feature level 6 from its start",
     },
-    Exclusion { any_of: &[CAPACITY_SHARE], excludes: &[TIMES_SERVED], reason: "both set the rate" },
     Exclusion {
         any_of: &[GROWTH, MEMORY],
         excludes: &[DISK_FAULTS],
@@ -133,10 +132,6 @@ const EXCLUSIONS: &[Exclusion] = &[
 const BULK: Feature = Feature("`traffic.bulk`", |it| it.traffic.bulk.is_some());
 const PREFILL: Feature = Feature("`traffic.prefill`", |it| it.traffic.prefill > 0);
 const RECONCILE: Feature = Feature("`traffic.reconcile`", |it| it.traffic.reconcile);
-const CAPACITY_SHARE: Feature =
-    Feature("`traffic.capacity_share`", |it| it.traffic.capacity_share.is_some());
-const TIMES_SERVED: Feature =
-    Feature("`traffic.times_served`", |it| it.traffic.times_served.is_some());
 const REST: Feature = Feature("`traffic.shares.through_rest`", |it| it.traffic.uses_rest());
 const STREAM: Feature = Feature("`traffic.shares.through_stream`", |it| {
     it.traffic.shares.through_stream > Share::default()
@@ -159,14 +154,11 @@ const WEBHOOKS: Feature = Feature("`portals.webhooks`", |it| {
 });
 const FLOOD: Feature =
     Feature("`portals.flood`", |it| it.portals.is_some_and(|portals| portals.flood.is_some()));
-const SURGE: Feature = Feature("`calls.surge`", |it| it.surge().is_some());
-const STOP_SERIES: Feature =
-    Feature("`calls.stop_series`", |it| it.calls.is_some_and(|calls| calls.stop_series));
-const PURCHASES: Feature = Feature("`calls.balancer.purchases`", |it| {
-    it.balancer().is_some_and(|balancer| balancer.purchases.is_some())
-});
+const SURGE: Feature = Feature("`surge`", |it| it.surge.is_some());
+const STOP_SERIES: Feature = Feature("`calls.stop_series`", |it| it.calls.stop_series);
+const PURCHASES: Feature = Feature("`balancer.purchases`", |it| it.purchases().is_some());
 const BALANCER_PROGRAM: Feature =
-    Feature("`calls.balancer.program`", |it| it.balancer_program().is_some());
+    Feature("`balancer.program`", |it| it.balancer_program().is_some());
 
 const DISASTER: Feature = Feature("a disaster", |it| it.disaster.is_some());
 const COMPLICATION: Feature = Feature("`disaster.complication`", |it| {
@@ -296,10 +288,8 @@ mod tests {
             Scenario::parse(&format!(
                 "name = 'mine'
                 hypothesis = 'it holds'
-                cluster.nodes = 3
                 network.back_end = '{back_end}'
-                phases = {{ warm_up = '2s', faults = '20s', settle = '6s' }}
-                traffic.like = 'ordinary'
+                phases.faults = '20s'
                 faults.at = [{{ kind = '{kind}', at = '1s', lasts = '1s' }}]
                 [refunds]
                 [documents]

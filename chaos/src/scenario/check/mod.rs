@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 
-use super::{Arrivals, Scenario, Share, Span};
+use super::{Scenario, Share, Span};
 use crate::limits;
 
 /// Validates a scenario's values and their combinations.
@@ -73,20 +73,6 @@ fn check_name(name: &str) -> anyhow::Result<()> {
 fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     check_range("traffic.orders", traffic.orders.per_second(), 1, limits::ORDERS_PER_S_MAX)?;
-    if let Some(times) = traffic.times_served {
-        ensure!(
-            traffic.arrivals == Arrivals::Surge,
-            "traffic.times_served needs arrivals = \"surge\""
-        );
-        check_range("traffic.times_served", times, 1, limits::SURGE_FACTOR_MAX)?;
-    }
-    if let Some(share) = traffic.capacity_share {
-        ensure!(
-            share.ppm() > 0,
-            "traffic.capacity_share must be above 0%; remove it to run at the fixed rate of \
-             traffic.orders"
-        );
-    }
     check_range(
         "traffic.stamps_per_order_min",
         traffic.stamps_per_order_min,

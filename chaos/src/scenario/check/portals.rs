@@ -42,8 +42,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 fn check_account_quota(scenario: &Scenario, quota: u32) -> anyhow::Result<()> {
-    let has_account_buyers = scenario.calls.is_some_and(|calls| calls.account_buyers.is_some());
-    if has_account_buyers || scenario.documents.is_some() {
+    if scenario.calls.account_buyers.is_some() || scenario.documents.is_some() {
         ensure!(
             quota >= STAMPS_PER_ACCOUNT,
             "portals.account_quota must be at least {STAMPS_PER_ACCOUNT} with [documents] or \

@@ -1,5 +1,6 @@
 //! The `[traffic]` and `[clients]` tables: arrival rate, buyer behaviour, deadlines and retries.
 
+pub(super) mod balancer;
 pub(super) mod calls;
 pub(super) mod portals;
 pub(super) mod surge;
@@ -10,28 +11,52 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
 use toml::{Table, Value};
 
-use super::{Arrivals, Rate, Share, Span};
+use super::{Arrivals, Multiple, Rate, Share, Span};
 
-/// The presets that `like` can name.
-const PRESETS: [(&str, &str); 1] =
-    [("ordinary", include_str!("../../../scenarios/traffic/ordinary.toml"))];
+/// A set of defaults for `[traffic]`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Preset {
+    #[default]
+    Ordinary,
+    Plain,
+}
+
+impl Preset {
+    /// The keys that this preset adds to the plain traffic.
+    pub(crate) fn additions(self) -> Table {
+        match self {
+            Self::Ordinary => built_in(include_str!("../../../scenarios/traffic/ordinary.toml")),
+            Self::Plain => Table::new(),
+        }
+    }
+
+    fn keys(self) -> Table {
+        let mut keys = built_in(include_str!("../../../scenarios/traffic/plain.toml"));
+        merge(&mut keys, &self.additions());
+        keys
+    }
+}
+
+fn built_in(text: &str) -> Table {
+    text.parse().expect("built-in presets are valid TOML")
+}
 
 /// Deserialises `[traffic]`, taking omitted keys from the preset that `like` names.
 pub(crate) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Traffic, D::Error> {
-    let mut given = Table::deserialize(deserializer)?;
-    let mut whole = match given.remove("like") {
-        None => Table::new(),
-        Some(like) => {
-            let kind = PRESETS.iter().find(|(name, _)| like.as_str() == Some(name));
-            let names = PRESETS.map(|(name, _)| name).join(", ");
-            let (_, text) = kind.ok_or_else(|| {
-                D::Error::custom(format!("like must be one of {names}, but is {like}"))
-            })?;
-            text.parse().expect("built-in presets are valid TOML")
-        }
-    };
+    let given = Table::deserialize(deserializer)?;
+    // An unknown name is reported below, with its key.
+    let like: Option<Preset> = given.get("like").and_then(|name| name.clone().try_into().ok());
+
+    let mut whole = like.unwrap_or_default().keys();
     merge(&mut whole, &given);
     whole.try_into().map_err(D::Error::custom)
+}
+
+impl Default for Traffic {
+    fn default() -> Self {
+        Preset::default().keys().try_into().expect("a preset has every key")
+    }
 }
 
 /// Merges tables recursively. Values in `from` win.
@@ -47,10 +72,13 @@ pub fn merge(into: &mut Table, from: &Table) {
 #[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Traffic {
-    /// `steady` keeps the arrival rate constant. `surge` ramps up to three times the base rate.
-    /// `casn2024` follows the published totals of Indonesia's 2024 civil-service registration, with
-    /// an assumed daily cycle. The name of a CSV file replays a
-    /// [recorded curve](#a-recorded-curve).
+    /// The preset that supplies the omitted keys. The defaults here are those of `ordinary`. With
+    /// `plain`, every share and `void_delay_max` are zero, and there is no auditor and no policy.
+    #[serde(default)]
+    pub like: Preset,
+    /// `steady` keeps the arrival rate constant. `casn2024` follows the published totals of
+    /// Indonesia's 2024 civil-service registration, with an assumed daily cycle. The name of a
+    /// CSV file replays a [recorded curve](#a-recorded-curve).
     pub arrivals: Arrivals,
     /// Plays a recorded curve this many times faster. Its rates stay the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,14 +91,10 @@ pub struct Traffic {
     pub column: Option<String>,
     /// Mean arrival rate. With a recorded curve, the default is the curve's mean.
     pub orders: Rate,
-    /// With `arrivals = "surge"`, sets the peak rate to this multiple of the measured capacity.
-    /// `orders` is then the upper limit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub times_served: Option<u32>,
-    /// Sets the mean rate to this share of the capacity, which the tool measures before the
-    /// warm-up. `orders` is then the upper limit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub capacity_share: Option<Share>,
+    /// Sets the mean rate to this multiple of the measured capacity, such as `0.3`, but at most to
+    /// `orders`. With `false`, the rate is `orders`.
+    #[serde(default)]
+    pub times_capacity: Multiple,
     /// Paid orders that fill the ledger before the warm-up. Some are sent again during the run.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub prefill: u32,
@@ -93,7 +117,7 @@ pub struct Traffic {
     /// Longest time from a payment's response to a void.
     #[serde(default)]
     pub void_delay_max: Span,
-    /// How often a simulated auditor starts to read a list. Without it there is no auditor.
+    /// How often a simulated auditor starts to read a list.
     pub audit_interval: Option<Span>,
     /// How long the provider retries a payment's notification. By default, the provider never gives
     /// up.

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::wire::portals::{
-    DELIVERY_MS, FLOOD_MULTIPLE, KEPT_PPM, NOISY, PORTALS, Reaction, portal_index, portal_name,
+    DELIVERY_MS, FLOOD_MULTIPLE, KEPT_PPM, NOISY, PORTALS, Reaction, SURGE_DELIVERY_MS,
+    portal_index, portal_name,
 };
 use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
 
@@ -80,6 +81,8 @@ pub struct Webhooks {
     /// The objective: the 95th percentile of the time from an event to a healthy endpoint. Events
     /// before the warm-up, and from a surge until its queue has drained, do not count.
     pub(crate) delivered_within: Span,
+    /// The same objective for the events from a surge's start until its queue has drained.
+    pub(crate) surge_delivered_within: Option<Span>,
     /// The fourth endpoint subscribes to only some event types, and must receive no others. It
     /// answers `order.paid` with 400 until the drain phase, but still counts as healthy.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -93,6 +96,7 @@ impl Default for Webhooks {
             lost_responses: Share::from_percent(1),
             // The events after a surge wait until its backlog of webhooks is delivered.
             delivered_within: Span::from_millis(15_000),
+            surge_delivered_within: None,
             selective: false,
         }
     }
@@ -137,10 +141,9 @@ impl Scenario {
             ]);
         }
         if let Some(webhooks) = webhooks {
-            required.push((
-                DELIVERY_MS,
-                u32::try_from(webhooks.delivered_within.ms()).unwrap_or(u32::MAX),
-            ));
+            let ms = |bound: Span| u32::try_from(bound.ms()).unwrap_or(u32::MAX);
+            required.push((DELIVERY_MS, ms(webhooks.delivered_within)));
+            required.extend(webhooks.surge_delivered_within.map(|it| (SURGE_DELIVERY_MS, ms(it))));
             let reactions =
                 [Reaction::Accepted, Reaction::Error, Reaction::LostResponse, Reaction::Silence];
             let kills = self.requires(FaultKind::KILL_LEADER);

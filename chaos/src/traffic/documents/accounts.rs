@@ -63,7 +63,7 @@ pub fn run_arrivals<'a>(
     epoch_ms: u64,
 ) -> BoxFuture<'a, ()> {
     Box::pin(async move {
-        let Some(rate) = scenario.calls.and_then(|calls| calls.account_buyers) else { return };
+        let Some(rate) = scenario.calls.account_buyers else { return };
         let large = Arc::new(Mutex::new(LargeAccount::new(workload, scenario, (seed, epoch_ms))));
         let start = Instant::now();
         for nth in 0.. {

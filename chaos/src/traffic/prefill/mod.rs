@@ -110,10 +110,7 @@ impl Prefill {
         if let Some(policy) = &scenario.traffic.policy {
             operator::set_policy(workload, policy).await?;
         }
-        let accounts = scenario
-            .calls
-            .and_then(|calls| calls.account_buyers)
-            .map_or(0, |_| limits::OLD_ACCOUNT_BUYERS);
+        let accounts = scenario.calls.account_buyers.map_or(0, |_| limits::OLD_ACCOUNT_BUYERS);
         let with_account = |nth| {
             Box::pin(AccountBuyer::new(workload, scenario, (self.seed, self.epoch_ms), nth).run())
         };

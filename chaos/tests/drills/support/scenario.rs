@@ -13,10 +13,8 @@ election_timeout_max = "800ms"
 
 const STEADY_TRAFFIC: &str = r#"
 [traffic]
-arrivals = "steady"
+like = "plain"
 orders = "30/s"
-stamps_per_order_min = 1
-stamps_per_order_max = 3
 accounts = 100
 payment_window = "1s"
 think_time_max = "50ms"
@@ -33,8 +31,7 @@ pub struct ScenarioBuilder(Table);
 impl ScenarioBuilder {
     /// Starts a scenario for three nodes.
     pub fn new(name: &str, hypothesis: &str) -> Self {
-        Self(Table::new())
-            .with(&format!("name = {name:?}\nhypothesis = {hypothesis:?}\ncluster.nodes = 3"))
+        Self(Table::new()).with(&format!("name = {name:?}\nhypothesis = {hypothesis:?}"))
     }
 
     /// Merges in more TOML. Tables are merged key by key, and any other value is replaced.
@@ -67,7 +64,7 @@ impl ScenarioBuilder {
 
     /// The built-in mix of buyers, at this rate.
     pub fn ordinary_traffic(self, orders: &str) -> Self {
-        self.with(&format!("traffic = {{ like = 'ordinary', orders = {orders:?} }}"))
+        self.with(&format!("traffic.orders = {orders:?}"))
     }
 
     /// Light traffic in one series, from buyers who only order and pay, without much delay.

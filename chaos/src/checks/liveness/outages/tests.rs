@@ -50,7 +50,7 @@ impl Run {
             Attempt { at_ns: nth * SECOND / 10, failure, waited_ns: Some(1), ..Attempt::default() }
         };
         let purchases = (0..400).map(purchase).collect();
-        let balancer = Scenario::load("grey-failures").unwrap().0.balancer().unwrap();
+        let balancer = Scenario::load("grey-failures").unwrap().0.balancer.unwrap();
         Self { balancer, purchases, ..Self::plain(|_, _, _| ()) }.with_fault(1, "pause-leader", 5)
     }
 

@@ -9,7 +9,7 @@ const REMOVED_MEASURES: [&str; 5] =
 
 /// Gives each fault its true name. A condition that is left without a measure fires as soon as an
 /// order awaits payment.
-pub(crate) fn upgrade_faults(file: &mut Table) {
+pub(super) fn upgrade_faults(file: &mut Table) {
     let Some(Value::Table(faults)) = file.get_mut("faults") else { return };
     let mut former_kinds = Vec::new();
 
@@ -64,16 +64,14 @@ mod tests {
             let text = format!(
                 "name = 'mine'
                 hypothesis = 'it holds'
-                cluster.nodes = 3
-                phases = {{ warm_up = '2s', faults = '20s', settle = '6s' }}
-                traffic.like = 'ordinary'
+                phases.faults = '20s'
                 faults.at = [{{ {keys}, at = '1s', lasts = '1s' }}]
                 required.{former} = 1"
             );
             let error = Scenario::parse(&text).unwrap_err().to_string();
             assert!(error.contains(name), "{error}");
 
-            let stored = Scenario::parse_stored(&text).unwrap();
+            let stored = Scenario::parse_former(&text).unwrap();
             assert_eq!(stored.required_counts(), [(FaultKind::named(name).unwrap(), 1)].into());
         }
     }
@@ -84,7 +82,7 @@ mod tests {
         let text = text.replace("orders_awaiting_payment", "term");
         assert!(Scenario::parse(&text).is_err());
 
-        let stored = Scenario::parse_stored(&text).unwrap();
+        let stored = Scenario::parse_former(&text).unwrap();
         assert!(stored.faults.when[0].state.0.keys().eq([&Measure::OrdersAwaitingPayment]));
     }
 }
