@@ -275,14 +275,25 @@ impl Shard {
 
     /// Finds the logged command behind a response to `request` that names `place`.
     ///
-    /// A document call can be a replay of a different kind of request. The command at `place` would
-    /// then not match, so the repeat in the log is returned instead.
+    /// A document call can be a replay of a different kind of request, and a refund's step can be a
+    /// replay of the same step with another read index. The command at `place` would then not
+    /// match, so the repeat in the log is returned instead.
     pub(crate) fn named_by(
         &self,
         place: Place,
         request: &Request,
         is_replay: bool,
     ) -> Option<&Command> {
+        if is_replay && matches!(request, Request::Refund { .. }) {
+            let first = self.execution(place, request)?;
+            let is_repeat = |command: &&Command| {
+                command.reply.replayed
+                    && command.reply.place == place
+                    && command.request == *request
+            };
+            let repeat = || self.commands.iter().find(is_repeat).unwrap_or(first);
+            return Some(if first.request == *request { first } else { repeat() });
+        }
         if !matches!(request, Request::Document(_)) {
             return if is_replay { self.execution(place, request) } else { self.at(place) };
         }
@@ -332,10 +343,12 @@ impl Shard {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::StampingSeen;
+    use stampede_chaos_history::{RefundStep, StampingSeen};
+    use stampede_chaos_model::Answer;
 
     use super::*;
     use crate::evidence::{Scratch, Sorter};
+    use crate::fixtures::{at, name};
 
     /// The last group is not full.
     const COUNT: u8 = 70;
@@ -371,5 +384,23 @@ mod tests {
             shards.read(group, take).unwrap();
         }
         assert!(orders.into_iter().eq(0..COUNT));
+    }
+
+    #[test]
+    fn late_copy_of_a_step_is_compared_with_its_repeat_in_the_log() {
+        let step = |read_index| {
+            Request::clerk_step(&name("one"), read_index, RefundStep::Unclaim("rival".into()))
+        };
+        let command = |log_index, read_index, replayed| Command {
+            place: at(log_index),
+            request: step(read_index),
+            reply: Reply { place: at(10), replayed, answer: Answer::StepTaken },
+        };
+        let commands = vec![command(10, 9, false), command(20, 5, true)];
+        let mut shard = Shard { commands, ..Shard::default() };
+        shard.index_commands();
+
+        let found = |read_index| shard.named_by(at(10), &step(read_index), true).unwrap().place;
+        assert_eq!([9, 5, 7].map(found), [at(10), at(20), at(10)]);
     }
 }
