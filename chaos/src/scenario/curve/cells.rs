@@ -34,13 +34,25 @@ impl fmt::Display for Cell<'_> {
     }
 }
 
-pub(super) fn is_date(text: &str) -> bool {
-    DATES.iter().any(|format| date_s(text, format).is_some())
+/// Whether the text can only be a time.
+pub(super) fn is_time(text: &str) -> bool {
+    let is_clock = text.contains(':') && clock(text).is_some();
+    is_clock || DATES.iter().any(|format| date_s(text, format).is_some())
+}
+
+/// Whether a column with this name holds times.
+pub(super) fn is_name_of_time(name: &str) -> bool {
+    let is_known = ["t", "time", "timestamp"].contains(&name.to_lowercase().as_str());
+    is_known || (unit_s(name).is_some() && period(name).is_none())
+}
+
+fn unit_s(name: &str) -> Option<f64> {
+    name.split(|c: char| !c.is_alphabetic()).find_map(seconds_in)
 }
 
 /// Returns the seconds since the first cell. The column's `name` may give the unit of numbers.
 pub(super) fn times_s(name: &str, cells: &[Cell]) -> anyhow::Result<Vec<f64>> {
-    let unit_s = name.split(|c: char| !c.is_alphabetic()).find_map(seconds_in);
+    let unit_s = unit_s(name);
     if let Some(first) = cells.first().filter(|_| unit_s.is_none()) {
         let mut numbers = MARKS.into_iter().filter_map(|marks| number(first.text, marks));
         ensure!(
@@ -52,17 +64,31 @@ pub(super) fn times_s(name: &str, cells: &[Cell]) -> anyhow::Result<Vec<f64>> {
 
     let dates = DATES.map(|format| read_all(cells, |text| date_s(text, format)));
     let numbers = MARKS.map(|marks| read_all(cells, |text| elapsed_s(text, marks, unit_s)));
+    // Indonesians write a time of day as 08.15, which is also a number.
+    let is_dotted =
+        |text: &&str| unit_s.is_none() && text.rfind('.').is_some_and(|at| at + 3 == text.len());
+    let clocks = read_all(cells, |text| Some(text).filter(is_dotted).and_then(clock_s));
+
     // Round to milliseconds, so that the result does not depend on the size of the first time.
     let since_first = |times: Vec<f64>| {
         times.iter().map(|at_s| ((at_s - times[0]) * 1_000.0).round() / 1_000.0).collect()
     };
-    let readings = dates.into_iter().chain(numbers).map(since_first).collect();
+    let readings = dates.into_iter().chain(numbers).chain([clocks]).map(since_first).collect();
     agree(cells, readings, "time", "2026-09-05 08:00:00")
 }
 
 /// Returns rates a second. The column's `name` may give another period, as in `orders/min`.
 pub(super) fn rates(name: &str, cells: &[Cell]) -> anyhow::Result<Vec<f64>> {
-    let period_s = period_s(name).unwrap_or(1.0);
+    // The labels of a Prometheus series may hold a path.
+    let period = period(name.split('{').next().unwrap_or_default());
+    let has_units = cells.iter().all(|cell| cell.text.contains('/'));
+    let Some(period_s) = period.filter(|_| !has_units).map_or(Some(1.0), |word| seconds_in(&word))
+    else {
+        bail!(
+            "the column {name:?} has an unknown period; name it like \"orders\" or \"orders/min\""
+        )
+    };
+
     let readings = MARKS.map(|marks| read_all(cells, |text| rate(text, marks, period_s)));
     agree(cells, readings.into(), "rate", "1234.5, without a thousands separator")
 }
@@ -111,11 +137,15 @@ fn clock(text: &str) -> Option<NaiveTime> {
     CLOCKS.iter().find_map(|format| NaiveTime::parse_from_str(text, format).ok())
 }
 
+fn clock_s(text: &str) -> Option<f64> {
+    let since_midnight = clock(text)? - NaiveTime::MIN;
+    Some(float(since_midnight.num_milliseconds().unsigned_abs()) / 1_000.0)
+}
+
 /// Reads a time of day, a number of `unit_s`, or a duration such as `90s`.
 fn elapsed_s(text: &str, marks: [char; 2], unit_s: Option<f64>) -> Option<f64> {
     if text.contains(':') {
-        let since_midnight = clock(text)? - NaiveTime::MIN;
-        return Some(float(since_midnight.num_milliseconds().unsigned_abs()) / 1_000.0);
+        return clock_s(text);
     }
     match number(text, marks) {
         Some(number) if number >= EPOCH_MS_MIN => Some(number / 1_000.0),
@@ -142,7 +172,7 @@ fn rate(text: &str, marks: [char; 2], column_period_s: f64) -> Option<f64> {
         "" => column_period_s,
         "ops" | "rps" | "reqps" => 1.0,
         _ if unit.contains(' ') => return None,
-        _ => period_s(unit)?,
+        _ => seconds_in(&period(unit)?)?,
     };
     Some(number(digits, marks)? * scale / period_s)
 }
@@ -164,18 +194,17 @@ fn number(text: &str, [decimal, thousands]: [char; 2]) -> Option<f64> {
     (number.is_finite() && number >= 0.0).then_some(number)
 }
 
-/// The period in a unit or a name such as `req/s` or `orders per minute`.
-fn period_s(text: &str) -> Option<f64> {
-    let (_, period) = text.rsplit_once('/').or(text.rsplit_once("per"))?;
-    seconds_in(period.trim_matches([' ', '_', ')', ']']))
+/// The word after `/` or `per`, in a unit or a name such as `req/s` or `Orders Per Minute`.
+fn period(text: &str) -> Option<String> {
+    let text = text.to_lowercase().replace('/', " per ");
+    let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
+    words.find(|word| *word == "per")?;
+    Some(words.next().unwrap_or_default().to_owned())
 }
 
+/// The length of a unit such as `min`, or of a period such as `5m`.
 fn seconds_in(unit: &str) -> Option<f64> {
-    match unit.to_lowercase().as_str() {
-        "ms" | "milliseconds" => Some(0.001),
-        "s" | "sec" | "second" | "seconds" => Some(1.0),
-        "m" | "min" | "minute" | "minutes" => Some(60.0),
-        "h" | "hour" | "hours" => Some(3_600.0),
-        _ => None,
-    }
+    let count = if unit.starts_with(|c: char| c.is_ascii_digit()) { "" } else { "1" };
+    let length = humantime::parse_duration(&format!("{count}{}", unit.to_lowercase())).ok()?;
+    (!length.is_zero()).then_some(length.as_secs_f64())
 }

@@ -54,12 +54,11 @@ pub(super) fn read(path: &Path, column: Option<&str>) -> anyhow::Result<Vec<[f64
 
 pub(super) fn points(text: &str, column: Option<&str>) -> anyhow::Result<Vec<[f64; 2]>> {
     let (header, mut rows) = split(text)?;
-    let is_time = |at: &usize| {
-        let name = header.cell(*at).text.to_lowercase();
-        name == "time" || name == "timestamp" || cells::is_date(rows[0].cell(*at).text)
-    };
-    let time = (0..rows[0].cells.len()).find(is_time).unwrap_or(0);
+    let mut columns = 0..rows[0].cells.len();
+    let by_cell = columns.clone().find(|at| cells::is_time(rows[0].cell(*at).text));
+    let time = by_cell.or(columns.find(|at| cells::is_name_of_time(header.cell(*at).text)));
     let rate = rate_column(&header, &rows, time, column)?;
+    let time = time.unwrap_or(0);
 
     rows.retain(|row| !MISSING.contains(&row.cell(rate).text.to_lowercase().as_str()));
     let cells_of = |column| Vec::from_iter(rows.iter().map(|row| row.cell(column)));
@@ -116,10 +115,11 @@ fn split(text: &str) -> anyhow::Result<(Row, Vec<Row>)> {
     bail!("no line begins with a time and a rate; save it as CSV, like `2026-09-05 08:00:00,120`")
 }
 
+/// Without a known column of times, the first of two columns holds them.
 fn rate_column(
     header: &Row,
     rows: &[Row],
-    time: usize,
+    time: Option<usize>,
     wanted: Option<&str>,
 ) -> anyhow::Result<usize> {
     let width = if header.cells.is_empty() { rows[0].cells.len() } else { header.cells.len() };
@@ -130,8 +130,13 @@ fn rate_column(
 
     let has_number = |row: &Row, at| row.cell(at).text.starts_with(|c: char| c.is_ascii_digit());
     let series: Vec<usize> = (0..width)
-        .filter(|at| *at != time && rows.iter().any(|row| has_number(row, *at)))
+        .filter(|at| *at != time.unwrap_or(0) && rows.iter().any(|row| has_number(row, *at)))
         .collect();
+    ensure!(
+        time.is_some() || series.len() <= 1,
+        "it is unclear which column has the times; name it \"time\", \"minute\" or \"hour\""
+    );
+
     let names: Vec<&str> = series.iter().map(|at| header.cell(*at).text).collect();
     let is_wanted = |at: &&usize| wanted.is_none_or(|name| name == header.cell(**at).text);
 

@@ -17,12 +17,19 @@ fn every_export_gives_the_same_points() {
          05/09/2026 08.03;30\n;",
         "rate,when\n30,9/13/26 12:02 AM\n\"1,200\",9/13/26 12:00 AM\n10.5,9/12/26 11:59 PM",
         "2026-09-05T08:00:00+0700\t1.05e1\n2026-09-05T01:01:00Z\t1 200\n2026-09-05T01:03:00Z\t30",
-        "minute,orders per minute,note\n0,630,calm\n1,72000,\n3,1800,",
+        "minute,Orders Per Minute (avg),note\n0,630,calm\n1,72000,\n3,1800,",
+        "ms,orders/5m\n0,3150\n60000,360000\n180000,9000",
         "08:00, 10.5\r08:01, 1200\r08:03:00, 30",
     ] {
         assert_eq!(points(text, None).expect(text), POINTS, "{text}");
     }
-    assert_eq!(points("t,a,b\n0s,1,10.5\n1min,2,1200\n3min,,30", Some("b")).unwrap(), POINTS);
+    for text in [
+        "t,a,b\n0s,1,10.5\n1min,2,1200\n3min,,30",
+        "No,Jam,b\n1,08:00,10.5\n2,08:01,1200\n3,08:03,30",
+        "#,Minute,b\n1,0,10.5\n2,1,1200\n3,3,30",
+    ] {
+        assert_eq!(points(text, Some("b")).expect(text), POINTS, "{text}");
+    }
 }
 
 #[test]
@@ -32,6 +39,9 @@ fn unclear_file_is_refused_with_its_line() {
         ("05/09/2026,1\n06/09/2026,2", "line 2: \"06/09/2026\" can be read in two ways"),
         ("t,r\n46270.25,1\n46270.5,2", "line 2: \"46270.25\" may be seconds or"),
         ("t,r\n2026-13-05,1\n2026-12-06,2", "line 2: \"2026-13-05\" is not a time"),
+        ("08.00,1\n08.15,2", "line 2: \"08.15\" can be read in two ways"),
+        ("t,pesanan per menit\n0,1\n1,2", "has an unknown period"),
+        ("No,Jam,Pesanan\n1,8,5\n2,9,6", "unclear which column has the times"),
         ("0,1\n1,-2", "line 2: \"-2\" is not a rate"),
         ("0,1\n1,12 ms", "line 2: \"12 ms\" is not a rate"),
         ("0,1\n1,2\nTotal\u{1b},3", "line 3: \"Total\\u{1b}\" is not a time"),
