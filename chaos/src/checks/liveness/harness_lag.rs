@@ -39,6 +39,11 @@ pub(crate) fn lag_excuse(evidence: &Evidence, window: Range<u64>) -> Option<Stri
     if !evidence.moments.iter().any(|call| call.is_write() && window.contains(&call.invoked_ns)) {
         return Some("no write was sent in that period".into());
     }
+    machine_excuse(evidence, window)
+}
+
+/// Like [`lag_excuse`], for a period in which buyers may only have waited.
+pub(super) fn machine_excuse(evidence: &Evidence, window: Range<u64>) -> Option<String> {
     if let Some(lag_ms) = send_lags_ms(evidence, &window).max().filter(|lag_ms| is_late(*lag_ms)) {
         return Some(format!("{SENT_LATE} up to {lag_ms} ms late"));
     }

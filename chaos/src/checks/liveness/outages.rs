@@ -12,7 +12,7 @@ use stampede_chaos_scenario::{Balancer, FaultKind};
 use stampede_chaos_util::slowdown::is_busy;
 use stampede_chaos_util::stats::grouped;
 
-use super::harness_lag::{busy_excuse, lag_excuse, share_on_time};
+use super::harness_lag::{busy_excuse, machine_excuse, share_on_time};
 use super::shares::{Group, Second, Shares, span};
 use super::surge::overloaded_ns;
 use super::timeline::{Window, windows, without_majority};
@@ -94,7 +94,10 @@ impl Sales<'_> {
         // An overloaded cluster may shed one class of calls entirely (G10).
         let surge = Vec::from_iter(overloaded_ns(evidence));
         let carried_max = shares.capacity_per_s.saturating_mul(limits::OVERLOAD_PERCENT_MIN) / 100;
-        let excess = orders.iter().filter(|second| second.arrived > carried_max);
+        let is_backlog =
+            |second: &Second| second.arrived == 0 && second.due == shares.capacity_per_s;
+        let excess =
+            orders.iter().filter(|second| second.arrived > carried_max || is_backlog(second));
         let overloads: Vec<_> =
             excess.map(|second| second.time.clone()).chain(surge.clone()).collect();
 
@@ -175,7 +178,7 @@ impl Sales<'_> {
 
         let lag = |second: &Second| {
             let is_late = share_on_time(self.evidence, &second.time) < limits::ON_TIME_SHARE_MIN;
-            lag_excuse(self.evidence, second.time.clone()).filter(|_| is_late)
+            machine_excuse(self.evidence, second.time.clone()).filter(|_| is_late)
         };
         let lags: Vec<_> = outage.iter().filter_map(lag).collect();
         let on_time_s = length_s.saturating_sub(lags.len());
@@ -185,11 +188,13 @@ impl Sales<'_> {
 
 fn describe(name: &str, outage: &[Second]) -> String {
     let length_s = outage.len();
-    let served = grouped(outage.iter().map(|second| second.served).sum());
-    let arrived = grouped(outage.iter().map(|second| second.arrived).sum());
+    let served: u64 = outage.iter().map(|second| second.served).sum();
+    let due: u64 = outage.iter().map(|second| second.due).sum();
     format!(
-        "{SALES_DOWN} for {length_s} s although a majority was healthy: {arrived} {name} arrived, \
-         and {served} were served"
+        "{SALES_DOWN} for {length_s} s although a majority was healthy: {} {name} were served, {} % \
+         of those that were due",
+        grouped(served),
+        100 * served / due
     )
 }
 

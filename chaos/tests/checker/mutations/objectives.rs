@@ -176,10 +176,14 @@ fn serve_only_a_few(run: &mut Run) {
     late.filter(|answer| answer.op.0 % 50 != 0).for_each(|answer| answer.at_ns += WAIT_NS);
 
     for record in &mut run.records {
-        if let Record::Phase { at_ns, phase } = record
-            && *phase >= Phase::Ask
-        {
-            *at_ns += WAIT_NS;
+        match record {
+            Record::Phase { at_ns, phase } if *phase >= Phase::Ask => *at_ns += WAIT_NS,
+            Record::Process(ProcessEvent {
+                at_ns,
+                step: ProcessStep::Exited { code: Some(0), .. },
+                ..
+            }) => *at_ns += WAIT_NS,
+            _ => {}
         }
     }
 }

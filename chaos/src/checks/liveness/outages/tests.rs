@@ -80,8 +80,8 @@ fn one_bad_node_of_five_in_rotation_for_ten_seconds_violates_safety() {
     assert!(run.is_violated());
     assert_eq!(
         run.check().shown[0].text,
-        "service stayed down for 10 s although a majority was healthy: 100 purchases arrived, and \
-         80 were served"
+        "service stayed down for 10 s although a majority was healthy: 80 purchases were served, \
+         80 % of those that were due"
     );
 
     assert_eq!(Run::new(5..14, 10).check().state(), "held");
@@ -207,7 +207,7 @@ fn one_kind_of_call_or_one_node_can_have_an_outage() {
         ("writes at node 2", starving(|call| call.node = 2)),
     ] {
         let [outage] = &run.check().shown[..] else { panic!("{name}") };
-        assert!(outage.text.ends_with(&format!("700 {name} arrived, and 35 were served")));
+        assert!(outage.text.contains(&format!(": 35 {name} were served, 5 % ")));
     }
 
     assert!(!starving(|call| call.node = 2).with_fault(1, "bridge", 5).is_violated());
