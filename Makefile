@@ -51,9 +51,9 @@ PYTHON_STUBS := $(CARGO_TARGET_DIR)/python-stubs
 SCENARIO ?= chaos/scenarios/casn2024-leader-kill.toml
 DRILL_ARGS ?=
 # Which verdicts make a drill fail: `safety`, `any-unless-busy` or `any`. `make drill` must pass on
-# any machine, so it alone defaults to `safety`.
+# any machine, and the explorer's scenarios leave no room to measure their bounds.
 FAIL_ON ?=
-GATE = --fail-on $(or $(FAIL_ON),$(if $(filter drill,$@),safety,any-unless-busy))
+GATE = --fail-on $(or $(FAIL_ON),$(if $(filter drill regression-drills,$@),safety,any-unless-busy))
 TEST ?=
 GROUP ?=
 CRATE ?=

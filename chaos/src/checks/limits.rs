@@ -38,6 +38,8 @@ pub(crate) const SERVED_PERCENT_MIN: u64 = 25;
 pub(crate) const PURCHASES_PERCENT_MIN: u64 = 90;
 /// The shortest outage on a quiet machine. `grey-failures` expects a recovery in half this time.
 pub(crate) const OUTAGE_S_MIN: usize = 10;
+/// Good seconds in a row that end an outage. Fewer can be a burst between two stalls.
+pub(crate) const RECOVERED_S: usize = 5;
 /// The seconds that each further fault adds to that time: the longest election timeout of any
 /// built-in scenario.
 pub(crate) const FAILOVER_S: usize = 2;

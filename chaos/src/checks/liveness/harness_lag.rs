@@ -9,18 +9,8 @@ use stampede_chaos_util::stats::MS;
 
 use crate::{Evidence, limits};
 
-/// The openings of the excuses that blame the machine.
-const SLOWED: &str = "other programs slowed the run";
-const SENT_LATE: &str = "the tool itself sent calls";
-const SYNCED_LATE: &str = "the machine's own disk took";
-
-/// Whether this reason for an inconclusive objective is a lack of CPU time or a slow disk.
-pub(crate) fn blames_machine(reason: &str) -> bool {
-    [SLOWED, SENT_LATE, SYNCED_LATE].iter().any(|excuse| reason.contains(excuse))
-}
-
 pub(crate) fn busy_excuse(slowdown: f64) -> String {
-    format!("{SLOWED} by a factor of {slowdown:.1}")
+    format!("other programs slowed the run by a factor of {slowdown:.1}")
 }
 
 /// Runs on external nodes, and those of older tools, record no slowdown and count as not slowed.
@@ -45,10 +35,13 @@ pub(crate) fn lag_excuse(evidence: &Evidence, window: Range<u64>) -> Option<Stri
 /// Like [`lag_excuse`], for a period in which buyers may only have waited.
 pub(super) fn machine_excuse(evidence: &Evidence, window: Range<u64>) -> Option<String> {
     if let Some(lag_ms) = send_lags_ms(evidence, &window).max().filter(|lag_ms| is_late(*lag_ms)) {
-        return Some(format!("{SENT_LATE} up to {lag_ms} ms late"));
+        return Some(format!("the tool itself sent calls up to {lag_ms} ms late"));
     }
     let sync_ms = slow_syncs(evidence, &window).map(|sync| length_ms(&sync)).max()?;
-    Some(format!("{SYNCED_LATE} {sync_ms} ms to sync {} bytes", limits::MACHINE_SYNC_BYTES))
+    Some(format!(
+        "the machine's own disk took {sync_ms} ms to sync {} bytes",
+        limits::MACHINE_SYNC_BYTES
+    ))
 }
 
 /// The share of `window`, from 0 to 1, in which neither the tool nor the machine was late. For

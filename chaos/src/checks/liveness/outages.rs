@@ -13,7 +13,7 @@ use stampede_chaos_util::slowdown::is_busy;
 use stampede_chaos_util::stats::grouped;
 
 use super::harness_lag::{busy_excuse, machine_excuse, share_on_time};
-use super::shares::{Group, Second, Shares, span};
+use super::shares::{Group, Second, Shares, collapses, span};
 use super::surge::overloaded_ns;
 use super::timeline::{Window, windows, without_majority};
 use crate::evidence::{OutcomeKind, RequestKind};
@@ -53,15 +53,14 @@ impl Sales<'_> {
         let faults = windows(self.evidence);
         let mut reported = Vec::new();
         for promise in self.promises(&faults) {
-            let stretches =
-                promise.seconds.split(|second| !second.is_below(promise.served_percent_min));
-
-            for outage in stretches {
+            for outage in collapses(&promise.seconds, promise.served_percent_min) {
                 let Some(time) = span(outage) else { continue };
                 // A fault in the middle of an outage may need a failover of its own.
                 let later = outage[0].time.end..time.end;
                 let failovers = faults.iter().filter(|fault| later.contains(&fault.fired_ns));
-                let length_s = outage.len().saturating_sub(failovers.count() * limits::FAILOVER_S);
+                let down =
+                    outage.iter().filter(|second| second.is_below(promise.served_percent_min));
+                let length_s = down.count().saturating_sub(failovers.count() * limits::FAILOVER_S);
                 if length_s < limits::OUTAGE_S_MIN || overlaps_any(&time, &reported) {
                     continue;
                 }

@@ -146,12 +146,39 @@ impl<'a> Shares<'a> {
     pub(super) fn longest_collapse(&self) -> Option<Range<u64>> {
         let longest = |group| {
             let seconds = self.seconds(group);
-            let collapses = seconds.split(|second| !second.is_below(limits::SERVED_PERCENT_MIN));
-            span(collapses.max_by_key(|collapse| collapse.len())?)
+            span(
+                collapses(&seconds, limits::SERVED_PERCENT_MIN)
+                    .into_iter()
+                    .max_by_key(|seconds| seconds.len())?,
+            )
         };
-        let collapses = [Group::Orders, Group::Payments].into_iter().filter_map(longest);
-        collapses.max_by_key(|collapse| collapse.end - collapse.start)
+        let times = [Group::Orders, Group::Payments].into_iter().filter_map(longest);
+        times.max_by_key(|time| time.end - time.start)
     }
+}
+
+/// The stretches in which less than `percent` was served. Each begins and ends with such a second.
+/// Better seconds end it only if they make up for it, or if `RECOVERED_S` of them come in a row.
+pub(super) fn collapses(seconds: &[Second], percent: u64) -> Vec<&[Second]> {
+    let mut found = Vec::new();
+    let mut rest = seconds;
+
+    while let Some(first) = rest.iter().position(|second| second.is_below(percent)) {
+        let mut last = first;
+        let mut total = Second::default();
+        for (nth, second) in rest.iter().enumerate().skip(first) {
+            total.served += second.served;
+            total.due += second.due;
+            if second.is_below(percent) {
+                last = nth;
+            } else if !total.is_below(percent) || nth - last >= limits::RECOVERED_S {
+                break;
+            }
+        }
+        found.push(&rest[first..=last]);
+        rest = &rest[last + 1..];
+    }
+    found
 }
 
 /// The time from the first of these seconds to the last.

@@ -8,7 +8,7 @@ use stampede_chaos_util::limits::SLOWDOWN_MIN;
 use stampede_chaos_util::slowdown::{Summary, is_busy};
 
 use super::{Objectives, Verdict, overall_ruling};
-use crate::liveness::harness_lag::{blames_machine, busy_excuse, read_slowdown};
+use crate::liveness::harness_lag::{busy_excuse, read_slowdown};
 
 /// The opening of the note on a busy machine.
 const BUSY: &str = "the machine was busy";
@@ -20,11 +20,10 @@ impl Verdict {
         self.notes.iter().find(|note| note.starts_with(BUSY))
     }
 
-    /// Whether the machine is all that keeps the run from holding.
+    /// Whether safety held on a busy machine, where no objective counts as missed. One late call or
+    /// slow sync is not enough, because it can hide a miss of any size.
     pub(super) fn is_only_machine_in_doubt(&self) -> bool {
-        self.only_objectives_failed() == Some(Objectives::Inconclusive)
-            && (self.busy_machine_note().is_some()
-                || self.doubts().iter().all(|reason| blames_machine(reason)))
+        self.only_objectives_failed().is_some() && self.busy_machine_note().is_some()
     }
 
     /// Notes the run's slowdown, unless it was low, and excuses the misses of a busy machine.

@@ -156,10 +156,7 @@ fn cannot_measure(id: &str, alter: impl FnOnce(&mut Run)) {
     let verdict = inconclusive(id, alter);
     let expected = (Some(Ruling::Held), Some(Objectives::Inconclusive));
     assert_eq!((verdict.safety, verdict.objectives), expected, "{}", summary(&verdict));
-
-    let is_machine = ["the tool itself", "own disk"].map(|why| summary(&verdict).contains(why));
-    let is_tolerated = verdict.exit_on(FailOn::AnyUnlessBusy) == Exit::Held;
-    assert_eq!(is_tolerated, is_machine.contains(&true), "{}", summary(&verdict));
+    assert_eq!(verdict.exit_on(FailOn::AnyUnlessBusy), Exit::Inconclusive);
 }
 
 fn inconclusive(id: &str, alter: impl FnOnce(&mut Run)) -> Verdict {

@@ -167,6 +167,20 @@ fn serving_under_a_quarter_is_an_outage_and_the_longest_pause() {
 }
 
 #[test]
+fn burst_ends_an_outage_only_if_it_makes_up_for_the_stall() {
+    let is_violated = |stall_s: u64, burst_s: u64, served: u64| {
+        let run = Run::plain(|call, second, nth| {
+            if second >= 5 && (second % (stall_s + burst_s) < stall_s || nth >= served) {
+                call.ended = OutcomeKind::NotDone;
+            }
+        });
+        run.is_violated()
+    };
+    assert!(is_violated(9, 1, 25) && is_violated(9, 2, 100) && is_violated(9, 4, 25));
+    assert!(!is_violated(9, 3, 100) && !is_violated(9, 5, 25));
+}
+
+#[test]
 fn buyers_who_wait_after_the_last_arrival_prolong_an_outage() {
     let mut run = Run::serving(0, 35..40);
     assert!(!run.is_violated());
