@@ -45,7 +45,7 @@ pub(crate) struct CapacityArguments {
     max_rate: Rate,
     /// The most purchases to make, each of which stays in the cluster.
     #[arg(long, value_name = "COUNT", default_value_t = 2_000_000)]
-    #[arg(value_parser = clap::value_parser!(u32).range(100..=CAPACITY_PURCHASES_MAX))]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=CAPACITY_PURCHASES_MAX))]
     max_purchases: u32,
     #[command(flatten)]
     output: Output,

@@ -43,6 +43,7 @@ mod webhook;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -167,6 +168,8 @@ pub struct Client {
     attempt_deadline: Duration,
     late_responses: Arc<LateResponses>,
     pub failed_calls: FailedCalls,
+    /// The calls that had to wait for a slot on their connection.
+    pub queued_calls: AtomicU64,
     pub rest_share: RestShare,
     pub receipts: Arc<Receipts>,
     /// Whether the tool has a second clerk's certificate, with which it sends approvals.
@@ -274,6 +277,7 @@ impl Client {
             attempt_deadline,
             late_responses,
             failed_calls: FailedCalls::default(),
+            queued_calls: AtomicU64::default(),
             rest_share: RestShare::default(),
             receipts,
             has_second_clerk: addresses.iter().all(|address| address.door.has_second_clerk()),
@@ -457,6 +461,9 @@ impl Client {
         let op = self.recorder.next_op();
         record_invoke(&self.recorder, op, &call, 0, beside)?;
         let sent = SentCall { op, recorder: &self.recorder, is_settled: false };
+        if slots.for_call(&call).available_permits() == 0 {
+            self.queued_calls.fetch_add(1, Ordering::Relaxed);
+        }
         let outcome =
             match tokio::time::timeout(deadline, Arc::clone(slots.for_call(&call)).acquire_owned())
                 .await

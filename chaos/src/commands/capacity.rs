@@ -3,7 +3,7 @@
 use anyhow::{Context, ensure};
 use stampede_chaos_cluster::{Health, Hold};
 use stampede_chaos_run::capacity::Goal;
-use stampede_chaos_run::limits::STEP_DRAIN_DEADLINE;
+use stampede_chaos_run::limits::{PURCHASE_BYTES, PURCHASE_PEAK_BYTES, STEP_DRAIN_DEADLINE};
 use stampede_chaos_scenario::{Scenario, Span};
 use stampede_chaos_util::stats::grouped;
 
@@ -21,6 +21,9 @@ pub fn scenario(goal: &Goal, nodes: usize, tls: bool) -> anyhow::Result<(Scenari
         usize::from(down) <= down_max,
         "--down {down} would take away the majority of {nodes} nodes: pass at most {down_max}"
     );
+    ensure!(goal.step >= 2 * goal.p99, "--step must be at least twice --p99");
+    let least = goal.purchases_min();
+    ensure!(purchases_max >= least, "--max-purchases allows no step: pass at least {least}");
 
     let wall_time = (goal.step + STEP_DRAIN_DEADLINE) * limits::CAPACITY_STEPS_MAX;
     let wall_time = Span::from(wall_time + limits::CAPACITY_SETTLING_MAX);
@@ -65,7 +68,8 @@ no_contact = "1min"
 #[must_use]
 pub fn plan(goal: &Goal, scenario: &Scenario, health: &Health, hold: Option<Hold>) -> String {
     let purchases = grouped(goal.purchases_max.into());
-    let stored_mb = (u64::from(goal.purchases_max) * limits::PURCHASE_BYTES).div_ceil(1_000_000);
+    let [rest_mb, peak_mb] = [PURCHASE_BYTES, PURCHASE_PEAK_BYTES]
+        .map(|bytes| grouped((u64::from(goal.purchases_max) * bytes).div_ceil(1_000_000)));
     let ledger = if health.has_drill_ledgers() { "a new drill ledger" } else { "the real ledger" };
     let absent = health.down();
     let mut lines = vec![
@@ -77,10 +81,9 @@ pub fn plan(goal: &Goal, scenario: &Scenario, health: &Health, hold: Option<Hold
             grouped(goal.per_s_max.into())
         ),
         format!(
-            "data       at most {purchases} orders (--max-purchases) stay in {ledger} for good, \
-             and take about {} MB on each node",
-            grouped(stored_mb)
+            "data       at most {purchases} orders (--max-purchases) stay in {ledger} for good"
         ),
+        format!("           on each node, about {rest_mb} MB, and {peak_mb} MB during compactions"),
     ];
 
     lines.extend(absent.iter().map(|node| format!("down       node {node} is down already")));

@@ -59,8 +59,6 @@ pub const CAPACITY_STEP_MAX: Duration = Duration::from_secs(5 * 60);
 pub const CAPACITY_P99_MAX: Duration = Duration::from_secs(5);
 /// The most orders of a search. The checker keeps a few hundred bytes of each in memory.
 pub const CAPACITY_PURCHASES_MAX: i64 = 20_000_000;
-/// The disk space of a paid order on a node, ledger and log: see `docs/reference/performance.md`.
-pub(crate) const PURCHASE_BYTES: u64 = 620;
 /// The space that a purchase may take in the run's folder, which holds the data of local nodes.
 pub(crate) const PURCHASE_FOLDER_KIB: u64 = 16;
 /// The guard of a capacity search on a live cluster, which trips at the second bad reading. The

@@ -46,6 +46,7 @@ pub enum Limit {
     SharedCpu,
     MaxRate,
     MaxPurchases,
+    DiskSpace,
     NodeNotDown,
     #[default]
     Stopped,
@@ -66,6 +67,8 @@ pub struct Step {
     pub is_met: bool,
     /// The p99 of the time from an intended arrival until the tool began the purchase.
     pub tool_lag_ms: f64,
+    /// The calls that waited in the tool, because its connections were full.
+    pub queued_calls: u64,
     /// The CPU use of the tool's machine.
     pub machine_cpu_percent: u64,
     /// The nodes that gave their metrics.
@@ -95,15 +98,21 @@ impl Capacity {
     pub fn headline(&self) -> String {
         let bound = if self.is_lower_bound { "at least " } else { "" };
         match self.per_s {
+            0 if self.steps.is_empty() => "not measured".to_owned(),
             0 => "no rate met the goal".to_owned(),
             per_s => format!("{bound}{} purchases a second", grouped(per_s.into())),
         }
     }
 
+    #[must_use]
+    pub fn goal_text(&self) -> String {
+        duration(float(self.p99_goal_ms)).replace(".00", "")
+    }
+
     /// The conditions and the limit of the result, as labelled lines.
     #[must_use]
     pub fn lines(&self) -> Vec<(&'static str, String)> {
-        let p99 = duration(float(self.p99_goal_ms));
+        let p99 = self.goal_text();
         let down: Vec<_> = self.nodes_down.iter().map(|node| format!("node {node}")).collect();
         let down = if down.is_empty() { "no node".to_owned() } else { down.join(" and ") };
         let route = if self.through_balancer { "the load balancer" } else { "direct calls" };
@@ -120,11 +129,14 @@ impl Capacity {
 }
 
 impl Limit {
-    /// Whether the search ended for a reason that is not the cluster's.
+    /// Whether the search ended before the cluster's speed was the limit.
     #[must_use]
-    pub const fn is_outside_cluster(self) -> bool {
-        use Limit::{MaxPurchases, MaxRate, NodeNotDown, SharedCpu, Stopped, Tool};
-        matches!(self, Tool | SharedCpu | MaxRate | MaxPurchases | NodeNotDown | Stopped)
+    pub const fn gives_lower_bound(self) -> bool {
+        use Limit::{DiskSpace, MaxPurchases, MaxRate, NodeNotDown, SharedCpu, Stopped, Tool};
+        matches!(
+            self,
+            Tool | SharedCpu | MaxRate | MaxPurchases | DiskSpace | NodeNotDown | Stopped
+        )
     }
 }
 

@@ -26,7 +26,7 @@ pub(crate) fn section(capacity: &Capacity) -> Markup {
     let goal_y = y(&latencies, goal_ms);
     let goal = html! {
         line.guide x1="0" y1=(goal_y) x2=(WIDTH) y2=(goal_y) {}
-        text x="4" y=(goal_y - 4.0) { "goal: " (duration(goal_ms)) }
+        text x="4" y=(goal_y - 4.0) { "goal: " (capacity.goal_text()) }
     };
     html! {
         h2 id="capacity" { "Capacity" }
@@ -35,8 +35,9 @@ pub(crate) fn section(capacity: &Capacity) -> Markup {
             (curve(capacity, "p99 of a purchase, in ms", [&rates, &latencies], p99, &goal))
         }
         p.hint {
-            "Each dot is a step: filled if it met the goal, and hollow if it missed it. A step in \
-             which over 1 % of the purchases failed has no p99, and is drawn at the top."
+            "Each dot is a step. It is hollow if it missed the p99, or served under 95 % of its \
+             rate. A step in which over 1 % of the purchases failed has no p99, and is drawn at \
+             the top. The vertical line is the result."
         }
         div.wide { (table(&capacity.steps)) }
     }
@@ -57,7 +58,7 @@ fn curve(
     let point = |step: &Step| (x(step.offered_per_s.into()), y(values, value(step)));
     let mut steps: Vec<&Step> = capacity.steps.iter().collect();
     steps.sort_by_key(|step| step.offered_per_s);
-    let points = steps.iter().map(|step| point(step));
+    let points = steps.iter().filter(|step| value(step).is_finite()).map(|step| point(step));
     let line: String = points.map(|(x, y)| format!("{x},{y} ")).collect();
     let limit_x = x(capacity.per_s.into());
 

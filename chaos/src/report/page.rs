@@ -67,8 +67,11 @@ fn body(
                 h2 { "Violations" }
                 (findings::violations(&all, &proof))
             }
-            h2 { "Figures" }
-            (summary::tiles(verdict))
+            // Figures over all steps of a search would describe none of its rates.
+            @if verdict.capacity.is_none() {
+                h2 { "Figures" }
+                (summary::tiles(verdict))
+            }
             (summary::surge(verdict))
             (summary::bounds(verdict))
             h2 { "Faults" }

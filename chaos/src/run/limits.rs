@@ -83,3 +83,7 @@ pub const STEP_DRAIN_DEADLINE: Duration = Duration::from_secs(30);
 pub(crate) const NOTABLE_DELAYS_IN_P99: f64 = 5.0;
 /// A CPU counts as used up from this share on, because threads also wait for each other.
 pub(crate) const CPU_FULL_PERCENT: u64 = 90;
+/// The disk space of a paid order on a node, in its ledger and its log.
+pub const PURCHASE_BYTES: u64 = 620;
+/// The same during compactions and snapshots. `docs/reference/performance.md` gives both figures.
+pub const PURCHASE_PEAK_BYTES: u64 = 3 * PURCHASE_BYTES;

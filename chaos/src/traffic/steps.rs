@@ -165,7 +165,9 @@ impl Purchases {
     pub fn sum_up(&self) -> Step {
         let ended = self.ended.lock();
         let length_ns = self.end_ns - self.start_ns;
-        let counted = self.start_ns + length_ns / u64::from(limits::STEP_PARTS)..self.end_ns;
+        let p99_goal_ns = u64::try_from(self.p99.as_nanos()).unwrap_or(length_ns);
+        let filling_ns = (length_ns / u64::from(limits::STEP_PARTS)).max(p99_goal_ns);
+        let counted = self.start_ns + filling_ns.min(length_ns)..self.end_ns;
 
         let mut latencies_ns = vec![u64::MAX; self.count as usize];
         let mut failures = BTreeMap::new();
@@ -187,7 +189,7 @@ impl Purchases {
         let p99_ns = p99(latencies_ns).filter(|p99_ns| *p99_ns < u64::MAX);
         let served_per_s = (served * 1_000 * MS).div_ceil((counted.end - counted.start).max(1));
         let served_per_s = u32::try_from(served_per_s).unwrap_or(u32::MAX);
-        let is_fast = p99_ns.is_some_and(|p99_ns| Duration::from_nanos(p99_ns) <= self.p99);
+        let is_fast = p99_ns.is_some_and(|p99_ns| p99_ns <= p99_goal_ns);
         let keeps_up = served_per_s >= self.per_s * limits::SERVED_PERCENT_MIN / 100;
         Step {
             offered_per_s: self.per_s,
@@ -211,12 +213,12 @@ fn p99(mut times_ns: Vec<u64>) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// A step of 100 buyers a second for 10 s. `end` gives each one's result from its arrival.
+    /// A step of 100 buyers a second for 10 s, with a goal of 3 s. `end` maps an arrival to its result.
     fn step(end: impl Fn(u64) -> Result<u64, String>) -> Step {
         let purchase =
             |intended_ns| Purchase { intended_ns, begun_ns: intended_ns, result: end(intended_ns) };
         let ended = Arc::new(Mutex::new((0..1_000).map(|nth| purchase(nth * 10 * MS)).collect()));
-        let p99 = Duration::from_secs(1);
+        let p99 = Duration::from_secs(3);
         Purchases { per_s: 100, p99, count: 1_000, start_ns: 0, end_ns: 10_000 * MS, ended }
             .sum_up()
     }
@@ -228,8 +230,8 @@ mod tests {
             step(|at| if at < count * 10 * MS { Err("OVERLOADED".into()) } else { Ok(at + MS) })
         };
 
-        assert_eq!(figures(step(|at| Ok(at + 1_000 * MS))), (true, 100, Some(1_000.0), 0));
-        assert_eq!(figures(step(|at| Ok(at + 1_010 * MS))), (false, 100, Some(1_010.0), 0));
+        assert_eq!(figures(step(|at| Ok(at + 3_000 * MS))), (true, 100, Some(3_000.0), 0));
+        assert_eq!(figures(step(|at| Ok(at + 3_010 * MS))), (false, 100, Some(3_010.0), 0));
         assert_eq!(figures(step(|at| Ok(at + at / 10))), (false, 91, Some(989.0), 0));
         assert_eq!(figures(failing(10)), (true, 100, Some(1.0), 10));
         assert_eq!(figures(failing(11)), (false, 100, None, 11));

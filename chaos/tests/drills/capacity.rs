@@ -13,7 +13,7 @@ use crate::support::{TOOL, node_program, verdict};
 /// A short search with one node down, at a rate that any machine serves.
 pub fn search(run: &Path) -> Command {
     let mut command = Command::new(TOOL);
-    command.args("capacity --p99 5s --down 1 --step 2s --max-rate 20/s -o json --out".split(' '));
+    command.args("capacity --p99 2s --down 1 --step 4s --max-rate 20/s -o json --out".split(' '));
     command.arg(run);
     command
 }
@@ -31,16 +31,17 @@ fn search_avoids_the_node_that_is_down_and_keeps_its_limits() {
     node_program();
     let folder = tempfile::tempdir().unwrap();
     let run = folder.path().join("run");
-    let refused = search(&run).args(["--nodes", "2"]).output().unwrap();
-    assert_eq!(refused.status.code(), Some(64), "it would take the majority: {refused:?}");
+    for flags in [["--nodes", "2"], ["--max-purchases", "180"]] {
+        assert_eq!(search(&run).args(flags).output().unwrap().status.code(), Some(64), "{flags:?}");
+    }
 
     // There is room for the warm-up and one step.
-    let output = search(&run).args(["--max-purchases", "110"]).output().unwrap();
+    let output = search(&run).args(["--max-purchases", "200"]).output().unwrap();
 
     let code = output.status.code().filter(|code| [0, 2].contains(code));
     let capacity = result_of(&output, code.unwrap_or_default(), &run);
     assert_eq!((capacity.limit, capacity.is_lower_bound), (Limit::MaxPurchases, true));
-    assert_eq!((capacity.steps.len(), capacity.steps[0].purchases), (1, 40));
+    assert_eq!((capacity.steps.len(), capacity.steps[0].purchases), (1, 80));
     assert_eq!(code == Some(0), capacity.per_s == 20, "{capacity:?}");
 
     let history = HistoryReader::open(&run.join("history.bin")).unwrap();
@@ -49,7 +50,7 @@ fn search_avoids_the_node_that_is_down_and_keeps_its_limits() {
         _ => None,
     });
     let of_steps: Vec<_> = calls.filter(|call| call.session >> 29 == 1).collect();
-    assert_eq!(of_steps.len(), 2 * 80, "each buyer orders and reads");
+    assert_eq!(of_steps.len(), 2 * 160, "each buyer orders and reads");
     assert!(of_steps.iter().all(|call| [call.node] != capacity.nodes_down[..]));
 
     let report = fs::read_to_string(run.join("report.html")).unwrap();

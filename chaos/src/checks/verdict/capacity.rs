@@ -18,6 +18,13 @@ impl Verdict {
             }
         });
 
+        // No buyer arrives until the nodes are down, so these times would measure the tool's wait.
+        self.stats.iter_mut().for_each(|stats| stats.longest_pause = None);
+        for fault in &mut self.fault_times {
+            fault.detected_after_ms = None;
+            fault.writes_after_ms = None;
+        }
+
         let findings = self.findings();
         self.verdict = overall_ruling(&findings);
         self.objectives = Some(Objectives::from_findings(&findings));

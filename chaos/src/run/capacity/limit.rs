@@ -13,7 +13,8 @@ pub(super) fn diagnose(capacity: &Capacity, step: &Step) -> (Limit, String) {
 
     // A faster machine would not lift a quota, or add stock.
     let is_refused = matches!(limit, Limit::Quota | Limit::Stock);
-    match resource(step, goal_ms, capacity.shares_cores).filter(|_| !is_refused) {
+    let cause = resource(step, goal_ms, capacity.shares_cores).or_else(|| queued(step, limit));
+    match cause.filter(|_| !is_refused) {
         Some((limit, cause)) => (limit, format!("{cause}; {symptom}")),
         None => (limit, symptom),
     }
@@ -70,6 +71,14 @@ fn resource(step: &Step, goal_ms: f64, shares_cores: bool) -> Option<(Limit, Str
     Some((Limit::NodeDisk, format!("the disk of node {}: a sync took over {sync}", slow.node)))
 }
 
+/// Slow responses fill the tool's connections too, so this comes last. Unless the cluster shed
+/// calls, it might have served more over further connections.
+fn queued(step: &Step, symptom: Limit) -> Option<(Limit, String)> {
+    let cause = format!("the tool itself: {} calls waited for a connection", step.queued_calls);
+    let is_notable = 100 * step.queued_calls > step.purchases.into();
+    (is_notable && symptom != Limit::Shed).then_some((Limit::Tool, cause))
+}
+
 #[cfg(test)]
 mod tests {
     use stampede_chaos_history::capacity::NodeUsage;
@@ -89,6 +98,7 @@ mod tests {
         assert_eq!(limit_after(|_| {}), Limit::Backlog);
         assert_eq!(limit_after(|step| step.p99_ms = Some(1_001.0)), Limit::P99);
         assert_eq!(limit_after(|step| step.p99_ms = None), Limit::FailedCalls);
+        assert_eq!(limit_after(|step| step.queued_calls = 1), Limit::Tool);
         assert_eq!(
             limit_after(|step| step.failures = [("OVERLOADED".into(), 9)].into()),
             Limit::Shed

@@ -9,6 +9,7 @@ mod limit;
 mod search;
 mod usage;
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -17,7 +18,7 @@ use stampede_chaos_history::capacity::{Capacity, Limit, Step};
 use stampede_chaos_history::{FaultStage, RunFolder};
 use stampede_chaos_traffic::limits::FRESH_ORDERS;
 use stampede_chaos_traffic::steps::{Buyers, buyers_in};
-use stampede_chaos_util::stats::grouped;
+use stampede_chaos_util::stats::{float, grouped};
 
 use crate::limits;
 use crate::progress::Progress;
@@ -35,6 +36,31 @@ pub struct Goal {
     pub per_s_max: u32,
     /// All orders of the run.
     pub purchases_max: u32,
+}
+
+impl Goal {
+    /// The orders outside the steps: those after the heal, and one that checks a load balancer.
+    const OTHER_ORDERS: u32 = FRESH_ORDERS + 1;
+
+    /// The orders of the warm-up and the first step, without which a search measures nothing.
+    #[must_use]
+    pub fn purchases_min(&self) -> u32 {
+        2 * buyers_in(limits::FIRST_RATE.min(self.per_s_max), self.step) + Self::OTHER_ORDERS
+    }
+
+    /// Checks that the steps may place this many orders in all. Those that are stored already
+    /// count in full, because their compaction may be yet to come.
+    fn check_room(&self, orders: u32, spare_disk_bytes: Option<f64>) -> Result<(), Ending> {
+        if orders.saturating_add(Self::OTHER_ORDERS) > self.purchases_max {
+            return Err((Limit::MaxPurchases, "--max-purchases allows no further step".to_owned()));
+        }
+        let needed_bytes = float(u64::from(orders) * limits::PURCHASE_PEAK_BYTES);
+        if spare_disk_bytes.is_some_and(|spare| spare < needed_bytes) {
+            let reason = "a further step could fill a node's disk to node.disk_floor";
+            return Err((Limit::DiskSpace, reason.to_owned()));
+        }
+        Ok(())
+    }
 }
 
 pub(crate) struct Searcher<'a> {
@@ -78,7 +104,7 @@ impl Searcher<'_> {
             ..Capacity::default()
         };
         (capacity.limit, capacity.reason) = self.search(&down, &mut capacity).await?;
-        capacity.is_lower_bound = capacity.limit.is_outside_cluster();
+        capacity.is_lower_bound = capacity.limit.gives_lower_bound();
         capacity.write(self.folder).context("writing capacity.json")?;
 
         self.progress.say("healing the cluster, and checking every purchase");
@@ -90,24 +116,21 @@ impl Searcher<'_> {
 
     /// Saves the result after each step, so that a stopped run has its steps too.
     async fn search(&mut self, down: &Down<'_>, capacity: &mut Capacity) -> anyhow::Result<Ending> {
-        let Goal { step: length, per_s_max, purchases_max, .. } = self.goal;
         if !down.takes_effect().await? {
             return Ok(not_down());
         }
 
-        let mut search = Search::new(per_s_max);
+        let p99 = capacity.goal_text();
+        self.progress.say(&format!("each step must keep up with its rate, within a p99 of {p99}"));
+        let mut search = Search::new(self.goal.per_s_max);
         // The first step does not count. It opens the connections, and gives a load balancer time
         // to notice the nodes that are down.
         let mut is_warm = false;
         while let Some(per_s) = search.next_rate() {
-            // One more order checks the route through the load balancer.
-            let orders = self.buyers.arrived.saturating_add(buyers_in(per_s, length));
-            if orders.saturating_add(FRESH_ORDERS + 1) > purchases_max {
-                let reason = format!("--max-purchases leaves no room for a step at {per_s}/s");
-                return Ok((Limit::MaxPurchases, reason));
-            }
-
-            let Some(step) = self.step(per_s, down).await else { return Ok(not_down()) };
+            let step = match self.step(per_s, down).await {
+                Ok(step) => step,
+                Err(ending) => return Ok(ending),
+            };
             self.progress.say(&progress_line(&step, is_warm));
             if std::mem::replace(&mut is_warm, true) {
                 search.record(per_s, step.is_met);
@@ -132,22 +155,29 @@ impl Searcher<'_> {
         })
     }
 
-    /// Returns `None` if a node that must be down took part in the step.
-    async fn step(&mut self, per_s: u32, down: &Down<'_>) -> Option<Step> {
+    /// Offers one rate, unless the search must end.
+    async fn step(&mut self, per_s: u32, down: &Down<'_>) -> Result<Step, Ending> {
         let workload = self.buyers.workload;
         let avoided = down.nodes();
         let nodes = self.cluster.nodes().iter();
         let nodes: Vec<&Node> = nodes.filter(|node| !avoided.contains(&node.id())).collect();
 
         let before = Reading::take(&nodes).await;
+        let orders = self.buyers.arrived.saturating_add(buyers_in(per_s, self.goal.step));
+        self.goal.check_room(orders, before.spare_disk_bytes())?;
+
         let purchases = tokio::select! {
             purchases = self.buyers.arrive(per_s, self.goal.step, self.goal.p99) => purchases,
-            () = down.wait_until(false) => return None,
+            () = down.wait_until(false) => return Err(not_down()),
         };
         let after = Reading::take(&nodes).await;
 
         workload.wait_finished(limits::STEP_DRAIN_DEADLINE).await;
-        (down.are_down().await != Some(false)).then(|| after.add_to(purchases.sum_up(), &before))
+        if down.are_down().await == Some(false) {
+            return Err(not_down());
+        }
+        let queued_calls = workload.client.queued_calls.swap(0, Ordering::Relaxed);
+        Ok(after.add_to(Step { queued_calls, ..purchases.sum_up() }, &before))
     }
 }
 
@@ -165,4 +195,21 @@ fn progress_line(step: &Step, counts: bool) -> String {
     format!(
         "offered {offered:>6}/s  served {served:>6}/s  p99 {p99:>7}  failed {failed:>6}  {result}"
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn step_needs_room_in_the_budget_and_on_every_disk() {
+        let step = Duration::from_secs(10);
+        let goal = Goal { p99: step, down: 0, step, per_s_max: 300, purchases_max: 5_021 };
+        let limit = |orders, spare| goal.check_room(orders, spare).err().map(|(limit, _)| limit);
+
+        assert_eq!(goal.purchases_min(), 5_021);
+        assert_eq!([limit(5_000, None), limit(5_000, Some(1e7))], [None; 2]);
+        assert_eq!(limit(5_001, None), Some(Limit::MaxPurchases));
+        assert_eq!(limit(5_000, Some(9e6)), Some(Limit::DiskSpace));
+    }
 }

@@ -32,6 +32,18 @@ impl Reading {
         Self { ticks, nodes: join_all(nodes.iter().map(|node| Page::fetch(node))).await }
     }
 
+    /// The least free space above its floor that a node reports.
+    pub(super) fn spare_disk_bytes(&self) -> Option<f64> {
+        let spare = |page: &Page| {
+            let value = |name| page.values(name, "").next().map(|(_, value)| value);
+            Some(
+                value("stampede_storage_disk_free_bytes")?
+                    - value("stampede_storage_disk_floor_bytes")?,
+            )
+        };
+        self.nodes.iter().flatten().filter_map(spare).min_by(f64::total_cmp)
+    }
+
     /// Adds the use since the reading `before` to the step.
     pub(super) fn add_to(&self, step: Step, before: &Self) -> Step {
         let ticks = self.ticks.iter().zip(&before.ticks).map(|(now, was)| now.saturating_sub(*was));

@@ -58,5 +58,5 @@ fn search_pauses_a_supervised_node_and_counts_no_step_if_it_can_only_kill() {
     std::fs::write(&path, file.to_string()).unwrap();
     let output = search_on(&found, "killed").args(["--confirm", "drill"]).output().unwrap();
     let capacity = result_of(&output, 2, &found.root.join("killed"));
-    assert_eq!((capacity.limit, capacity.steps), (Limit::NodeNotDown, Vec::new()));
+    assert_eq!((capacity.limit, &*capacity.headline()), (Limit::NodeNotDown, "not measured"));
 }
