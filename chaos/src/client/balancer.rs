@@ -40,7 +40,7 @@ impl Client {
         self.balancer = Some(BalancerClient {
             rest: Rest::new(address),
             webhook: Webhook::new(&address.webhook, &address.door, &Arc::new(gateways.clone())),
-            slots: ConnectionSlots::for_balancer(),
+            slots: ConnectionSlots::new(limits::REST_CALLS_IN_FLIGHT_MAX),
         });
     }
 

@@ -35,9 +35,6 @@ pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
 pub const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout of a call through a real load balancer. It allows for three attempts of 2.5 s.
 pub(crate) const BALANCER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Concurrent REST calls to a load balancer, and concurrent notifications. At 20 ms a call, this
-/// allows for 12,800 purchases a second.
-pub(crate) const BALANCER_CALLS_IN_FLIGHT_MAX: usize = 512;
 /// Concurrent webhook notifications to one node.
 pub(crate) const WEBHOOKS_IN_FLIGHT_MAX: u32 = 128;
 /// Size of a webhook response, which holds an outcome and its log position.

@@ -40,11 +40,6 @@ impl ConnectionSlots {
         }
     }
 
-    pub(crate) fn for_balancer() -> Self {
-        let slots = || Arc::new(Semaphore::new(limits::BALANCER_CALLS_IN_FLIGHT_MAX));
-        Self { webhook: slots(), rest_portal: slots(), ..Self::new(CONNECTION_CALLS_MAX) }
-    }
-
     /// The limit of the connection that carries this call.
     pub(crate) fn for_call(&self, call: &Call) -> &Arc<Semaphore> {
         match (call.way, &call.request) {

@@ -213,7 +213,8 @@ fn p99(mut times_ns: Vec<u64>) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// A step of 100 buyers a second for 10 s, with a goal of 3 s. `end` maps an arrival to its result.
+    /// A step of 100 buyers a second for 10 s, with a goal of 3 s. `end` maps an arrival to its
+    /// result.
     fn step(end: impl Fn(u64) -> Result<u64, String>) -> Step {
         let purchase =
             |intended_ns| Purchase { intended_ns, begun_ns: intended_ns, result: end(intended_ns) };

@@ -75,7 +75,7 @@ fn resource(step: &Step, goal_ms: f64, shares_cores: bool) -> Option<(Limit, Str
 /// calls, it might have served more over further connections.
 fn queued(step: &Step, symptom: Limit) -> Option<(Limit, String)> {
     let cause = format!("the tool itself: {} calls waited for a connection", step.queued_calls);
-    let is_notable = 100 * step.queued_calls > step.purchases.into();
+    let is_notable = 100 * step.queued_calls > u64::from(step.purchases);
     (is_notable && symptom != Limit::Shed).then_some((Limit::Tool, cause))
 }
 
