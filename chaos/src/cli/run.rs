@@ -195,7 +195,7 @@ fn command_line(scenario: &str, arguments: &RunArguments, nodes: &Nodes, seed: u
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_scenario::BUILT_IN;
+    use stampede_chaos_scenario::{BUILT_IN, FaultKind};
 
     use super::*;
 
@@ -238,7 +238,8 @@ mod tests {
         let rest = fit(&whole, true).unwrap();
         assert_eq!((rest.surge, rest.faults), (None, whole.faults));
 
-        assert_eq!(fit(&load("maintenance"), true).unwrap().faults.kinds().count(), 2);
+        let faults = fit(&load("maintenance"), true).unwrap().faults;
+        assert!(faults.kinds().map(FaultKind::name).eq(["drain-leader"]));
         assert!(fit(&load("power-cut"), true).unwrap_err().contains("no other fault"));
     }
 }

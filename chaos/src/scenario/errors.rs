@@ -96,7 +96,7 @@ fn reword(text: &str, key: &str, message: &str) -> Option<String> {
 /// Suggests the name that is closest to `given`. `expected` has each known name in backticks.
 fn suggest(key: &str, given: &str, expected: &str) -> String {
     let mut known: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
-    // The parser does not list this key, because it is removed before the rest of its table is read.
+    // The parser does not list this key, because it is removed before its table is read.
     known.extend((key == "required").then_some(Required::SNAPSHOT_INSTALLS));
     // A similar name may be that of a far more destructive fault, so faults have their own advice.
     let is_similar = |name: &&str| similarity(given, name) >= limits::SUGGESTION_SIMILARITY_MIN;
