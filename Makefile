@@ -91,7 +91,7 @@ drill: build ## Load three local nodes, kill their leaders and check the result 
 soak: build ## Run a 30-minute soak test: normal load, with a fault every 30 seconds (DRILL_ARGS="--seed 7")
 	$(BIN)/stampede-chaos run chaos/scenarios/soak.toml $(GATE) $(DRILL_ARGS)
 
-drills: build drill-tools ## Run every scenario except soak and casn2024-full with three seeds; about three hours on two cores (DRILL_ARGS="smoke --seeds 1")
+drills: build drill-tools ## Run every scenario except soak and casn2024-full with three seeds; under three hours on two cores (DRILL_ARGS="smoke --seeds 1")
 	$(BIN)/stampede-chaos suite $(GATE) $(if $(FIRST_SEED),--first-seed $(FIRST_SEED)) $(DRILL_ARGS)
 
 explore: build drill-tools ## Run random combinations of features and faults with new seeds, and shrink the failures (FOR=2h DRILL_ARGS=--no-shrink)

@@ -244,16 +244,13 @@ mod tests {
 
     /// The lengths of the runs add up, because a machine with two cores runs one drill at a time.
     #[test]
-    fn full_suite_takes_about_three_hours_on_two_cores() {
+    fn full_suite_takes_under_three_hours_on_two_cores() {
         let scenarios =
             BUILT_IN.iter().map(|(_, text)| Scenario::parse(text).unwrap()).filter(runs_by_default);
         let lengths = scenarios
             .map(|scenario| scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD);
         let minutes = 3 * lengths.sum::<Duration>().as_secs() / 60;
-        assert!(
-            minutes.abs_diff(180) <= 20,
-            "{minutes} minutes; correct the help of `make drills`"
-        );
+        assert!(minutes < 170, "{minutes} minutes");
     }
 
     #[test]
