@@ -146,6 +146,10 @@ fn admit(
         say!("note       no call goes through REST, because {reason}");
         scenario.traffic.shares.through_rest = Share::default();
     }
+    if scenario.calls.stop_series && !health.is_above_previous_level() {
+        say!("note       no series is stopped, because the cluster's feature level is too low");
+        scenario.calls.stop_series = false;
+    }
     if health.is_test_cluster() {
         say!("{}", plan_on_test_cluster(scenario, seed, health).trim_end());
         return Ok(());
@@ -233,7 +237,7 @@ mod tests {
     fn only_unsupported_parts_are_skipped_and_never_every_fault() {
         let load = |name| Scenario::load(name).unwrap().0;
         let whole = load("casn2024-leader-kill");
-        let skipped = "leaves out [refunds], [documents], [portals], [surge], calls.stop_series";
+        let skipped = "leaves out [refunds], [documents], [portals], [surge]";
         assert!(fit(&whole, false).unwrap_err().ends_with(skipped));
         let rest = fit(&whole, true).unwrap();
         assert_eq!((rest.surge, rest.faults), (None, whole.faults));

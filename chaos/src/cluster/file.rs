@@ -332,10 +332,6 @@ impl ClusterFile {
             "[portals] is supported only on nodes that the tool starts itself"
         );
         ensure!(
-            !scenario.calls.stop_series,
-            "calls.stop_series is supported only on nodes that the tool starts itself"
-        );
-        ensure!(
             self.is_test_cluster
                 || scenario.surge.is_none_or(|it| it.times_capacity.get().is_none()),
             "surge.times_capacity would overload a cluster with customers: set it to false, and \

@@ -22,6 +22,10 @@ pub fn search(run: &Path) -> Command {
 pub fn result_of(output: &Output, code: i32, run: &Path) -> Capacity {
     assert_eq!(output.status.code(), Some(code), "{output:?}");
     assert_eq!(verdict::broken(run), Vec::<String>::new());
+    printed_result(output)
+}
+
+pub fn printed_result(output: &Output) -> Capacity {
     let mut printed: Value = serde_json::from_slice(&output.stdout).unwrap();
     serde_json::from_value(printed["capacity"].take()).unwrap()
 }

@@ -14,6 +14,7 @@ use stampede_chaos_proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole,
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{DRILL_IDS, first_status, in_drill, is_unformed, lease, obstacle};
+use crate::previous::PREVIOUS_LEVEL;
 use crate::{ClusterFile, admin_client, limits};
 
 pub struct Health {
@@ -111,6 +112,12 @@ impl Health {
     #[must_use]
     pub fn obstacle(&self) -> Option<String> {
         obstacle(&self.statuses, DRILL_IDS.start, self.is_marked_as_test)
+    }
+
+    /// Whether the cluster has the commands that are newer than the previous release.
+    #[must_use]
+    pub fn is_above_previous_level(&self) -> bool {
+        self.statuses.iter().any(|status| status.level > PREVIOUS_LEVEL)
     }
 
     /// Whether the drill cannot harm customers of this cluster. The cluster file must say so, and
@@ -306,6 +313,12 @@ mod tests {
             error.contains("node 1 does not serve REST") && error.contains("set rest = false"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn new_commands_need_a_finalized_upgrade() {
+        let at = |level| health(|status| status.level = level).is_above_previous_level();
+        assert_eq!([0, 5, 6].map(at), [false, false, true]);
     }
 
     #[test]

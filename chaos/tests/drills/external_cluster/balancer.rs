@@ -12,7 +12,8 @@ fn purchases_use_the_operators_addresses() {
     let found = ExternalCluster::start();
     let path = found.root.join("cluster.toml");
     let file = fs::read_to_string(&path).unwrap();
-    let scenario = without_faults("1s").phases("1s", "1s", "1s").with(PURCHASES).to_string();
+    let scenario = without_faults("1s").phases("1s", "1s", "1s").with(PURCHASES);
+    let scenario = scenario.with("cluster.tls = false").to_string();
     let run = |name: &str, balancer: &str| {
         fs::write(&path, format!("{file}{balancer}")).unwrap();
         found.run_scenario(&scenario, name).args(["--confirm", "drill"]).output().unwrap()

@@ -4,7 +4,7 @@ use stampede_chaos_history::capacity::Limit;
 
 use super::live::{LiveCluster, scenario};
 use super::*;
-use crate::capacity::{result_of, search};
+use crate::capacity::{printed_result, result_of, search};
 
 fn search_on(cluster: &ExternalCluster, name: &str) -> Command {
     let mut command = search(&cluster.root.join(name));
@@ -57,6 +57,8 @@ fn search_pauses_a_supervised_node_and_counts_no_step_if_it_can_only_kill() {
     file["commands"].as_table_mut().unwrap().retain(|name, _| ["kill", "start"].contains(&name));
     std::fs::write(&path, file.to_string()).unwrap();
     let output = search_on(&found, "killed").args(["--confirm", "drill"]).output().unwrap();
-    let capacity = result_of(&output, 2, &found.root.join("killed"));
+    // Safety may be inconclusive too, because a restart can undo the kill before it has an effect.
+    assert_eq!(output.status.code(), Some(2), "{}", text(&output));
+    let capacity = printed_result(&output);
     assert_eq!((capacity.limit, &*capacity.headline()), (Limit::NodeNotDown, "not measured"));
 }
