@@ -78,7 +78,7 @@ struct EffectiveFault {
 /// hit them all, because otherwise it is a different fault.
 fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
     let mut faults: BTreeMap<u32, EffectiveFault> = BTreeMap::new();
-    for event in evidence.faults.iter().filter(|event| event.stage == FaultStage::Effective) {
+    for event in evidence.faults_at(FaultStage::Effective) {
         let fault = event.fault;
         let new = || EffectiveFault { fault, kind: event.kind.clone(), nodes: BTreeSet::new() };
         faults.entry(fault).or_insert_with(new).nodes.insert(event.node);
@@ -104,9 +104,8 @@ fn counts_for(evidence: &Evidence, fault: &EffectiveFault, required: &RequiredFa
 }
 
 fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
-    let fired = evidence.faults.iter().find(|event| {
-        event.fault == fault && event.node == node && event.stage == FaultStage::Injected
-    });
+    let mut injected = evidence.faults_at(FaultStage::Injected);
+    let fired = injected.find(|event| event.fault == fault && event.node == node);
     fired.map_or("unknown", |event| event.role.name())
 }
 

@@ -112,10 +112,8 @@ fn faults_explain_rebuilds(folder: &RunFolder, evidence: &Evidence) -> Finding {
 }
 
 fn was_damaged(evidence: &Evidence, node: u16) -> bool {
-    let own = evidence.faults.iter().filter(|event| event.node == node);
-    own.filter(|event| event.stage == FaultStage::Injected)
-        .filter_map(|event| FaultKind::named(&event.kind))
-        .any(|kind| kind.action.flips_bits())
+    let own = evidence.faults_at(FaultStage::Injected).filter(|event| event.node == node);
+    own.filter_map(|event| FaultKind::named(&event.kind)).any(|kind| kind.action.flips_bits())
 }
 
 /// Returns the cause of each rebuild of indexes or books, in any process of the node.

@@ -33,7 +33,7 @@ pub(crate) fn mark_unprovoked(evidence: &Evidence, mut findings: Vec<Finding>) -
 }
 
 fn missing_condition(evidence: &Evidence, finding: &Finding) -> Option<&'static str> {
-    let effective = || evidence.faults.iter().filter(|event| event.stage == FaultStage::Effective);
+    let effective = || evidence.faults_at(FaultStage::Effective);
     let has_effect = |is_wanted: fn(ActionKind) -> bool| {
         effective()
             .filter_map(|event| FaultKind::named(&event.kind))

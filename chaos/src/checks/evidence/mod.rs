@@ -23,11 +23,12 @@ mod unfinished;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
 use stampede_chaos_history::{
-    DelimitedReader, EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent,
-    RealTotals, RestoreFacts, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
+    DelimitedReader, EarlierRun, FaultEvent, FaultStage, Footprint, MachineSync, Phase,
+    ProcessEvent, RealTotals, RestoreFacts, RunFacts, RunFolder, SeriesCode, StatusSample, Text,
 };
 use stampede_chaos_model::Log;
 use stampede_chaos_proto::admin::GetBooksResponse;
@@ -256,6 +257,29 @@ impl Evidence {
     /// Whether the run ended while it was still collecting the log and its events.
     pub(crate) const fn exports_are_cut(&self) -> bool {
         self.history_is_cut && self.log.hole.is_some()
+    }
+
+    pub(crate) fn faults_at(&self, stage: FaultStage) -> impl Iterator<Item = &FaultEvent> {
+        self.faults.iter().filter(move |event| event.stage == stage)
+    }
+
+    /// The times at which the targets of a fault reached a stage.
+    pub(crate) fn stage_times(&self, fault: u32, stage: FaultStage) -> impl Iterator<Item = u64> {
+        self.faults_at(stage).filter(move |event| event.fault == fault).map(|event| event.at_ns)
+    }
+
+    /// The time from an injection until the fault's last target was healed, if ever.
+    pub(crate) fn until_healed(&self, injected: &FaultEvent) -> Range<u64> {
+        let healed_ns = self.stage_times(injected.fault, FaultStage::Healed).max();
+        injected.at_ns..healed_ns.unwrap_or(u64::MAX)
+    }
+
+    pub(crate) fn samples_of(&self, node: u16) -> impl DoubleEndedIterator<Item = &StatusSample> {
+        self.statuses.iter().filter(move |sample| sample.node == node)
+    }
+
+    pub(crate) fn processes_of(&self, node: u16) -> impl DoubleEndedIterator<Item = &ProcessEvent> {
+        self.processes.iter().filter(move |event| event.node == node)
     }
 
     /// When a phase began.

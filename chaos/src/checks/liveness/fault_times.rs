@@ -183,19 +183,12 @@ impl<'a> Impact<'a> {
         times.detected_after_ms = broken_ns.into_iter().chain(led_ns).min().map(after);
         times.new_leader_after_ms = led_ns.map(after);
         let Some(window @ &Window { healthy_ns: Some(healthy_ns), .. }) = window else { return };
-        let Some(write_ns) = self.first_write(fired_ns, healthy_ns).filter(in_time) else { return };
+        let write_ns = timeline::first_write(self.writes, fired_ns, healthy_ns);
+        let Some(write_ns) = write_ns.filter(in_time) else { return };
         times.writes_after_ms = Some(after(write_ns));
         times.recovered_after_ms = self
             .fast_from(window, healthy_ns, until_ns)
             .map(|quick_ns| after(quick_ns.max(write_ns)));
-    }
-
-    fn first_write(&self, fired_ns: u64, healthy_ns: u64) -> Option<u64> {
-        let at = self.writes.partition_point(|write| write.returned_ns < healthy_ns);
-        self.writes[at..]
-            .iter()
-            .find(|write| write.invoked_ns >= fired_ns)
-            .map(|write| write.returned_ns)
     }
 
     /// When latency was back to normal. `None` if it was not, or the rate is too low to tell.

@@ -112,8 +112,7 @@ fn effective_faults<'a>(
     evidence: &'a Evidence,
     windows: &'a [Window],
 ) -> impl Iterator<Item = (&'a FaultEvent, FaultKind, &'a Window)> {
-    let effective = evidence.faults.iter().filter(|event| event.stage == FaultStage::Effective);
-    effective.filter_map(|event| {
+    evidence.faults_at(FaultStage::Effective).filter_map(|event| {
         let window = windows.iter().find(|window| window.fault == event.fault)?;
         Some((event, FaultKind::named(&event.kind)?, window))
     })
@@ -132,11 +131,10 @@ fn unready(probes: &[Attempt], node: u16, during: &Range<u64>) -> Vec<Range<u64>
 
 /// The periods in which the other nodes followed this one, which may be unable to report itself.
 fn leading(evidence: &Evidence, node: u16, during: &Range<u64>) -> Vec<Range<u64>> {
-    let samples = &evidence.statuses;
-    let own = samples.iter().rfind(|sample| sample.node == node && sample.at_ns < during.end);
+    let own = evidence.samples_of(node).rfind(|sample| sample.at_ns < during.end);
     let member = own.map_or(node.into(), StatusSample::member);
 
-    let others = samples.iter().filter(|sample| sample.node != node);
+    let others = evidence.statuses.iter().filter(|sample| sample.node != node);
     periods(others.map(|sample| (sample.at_ns, sample.leader == member)), during)
 }
 

@@ -37,13 +37,7 @@ pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: 
 
 /// The period from when every node had noticed its low disk until the first had space again.
 fn all_disks_low(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
-    let times = |stage| {
-        evidence
-            .faults
-            .iter()
-            .filter(move |event| (event.fault, event.stage) == (fault, stage))
-            .map(|event| event.at_ns)
-    };
+    let times = |stage| evidence.stage_times(fault, stage);
     Some(times(FaultStage::Effective).max()?..times(FaultStage::Healed).min()?)
 }
 

@@ -203,9 +203,8 @@ fn overlaps_any(time: &Range<u64>, periods: &[Range<u64>]) -> bool {
 
 /// Whether the node reported its status in that time, and was not in repair.
 fn is_running(evidence: &Evidence, node: u16, time: &Range<u64>) -> bool {
-    evidence.statuses.iter().any(|sample| {
-        sample.node == node && time.contains(&sample.at_ns) && !sample.repair.is_in_progress()
-    })
+    let mut samples = evidence.samples_of(node);
+    samples.any(|sample| time.contains(&sample.at_ns) && !sample.repair.is_in_progress())
 }
 
 /// The periods of faults that spare no majority, even if every node stays up: for example, low
@@ -213,17 +212,10 @@ fn is_running(evidence: &Evidence, node: u16, time: &Range<u64>) -> bool {
 fn faults_on_majority(evidence: &Evidence) -> Vec<Range<u64>> {
     let nodes = u16::try_from(evidence.facts.nodes.len()).unwrap_or(u16::MAX).max(1);
     let minority = (nodes - 1) / 2;
-    let at_stage = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
-    let mut periods = Vec::new();
-
-    for fired in at_stage(FaultStage::Injected) {
-        if FaultKind::named(&fired.kind).is_none_or(|kind| kind.nodes_hit(nodes) > minority) {
-            let heals = at_stage(FaultStage::Healed).filter(|event| event.fault == fired.fault);
-            let healed_ns = heals.map(|event| event.at_ns).max().unwrap_or(u64::MAX);
-            periods.push(fired.at_ns..healed_ns);
-        }
-    }
-    periods
+    let on_majority = evidence.faults_at(FaultStage::Injected).filter(|fired| {
+        FaultKind::named(&fired.kind).is_none_or(|kind| kind.nodes_hit(nodes) > minority)
+    });
+    on_majority.map(|fired| evidence.until_healed(fired)).collect()
 }
 
 #[cfg(test)]

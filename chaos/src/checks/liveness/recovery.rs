@@ -19,7 +19,8 @@ use stampede_chaos_util::stats::{MS, percentile};
 
 use super::harness_lag::lag_excuse;
 use super::timeline::{
-    Acknowledged, Window, arrivals_end, arrivals_start, due_ns, windows, without_majority,
+    Acknowledged, Window, arrivals_end, arrivals_start, due_ns, first_write, windows,
+    without_majority,
 };
 use super::{hand_overs, low_disks, surge, write_stalls};
 use crate::evidence::{CallSummary, Known};
@@ -80,13 +81,8 @@ pub(crate) fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> 
             "no write succeeded for {pause_ms} ms although a majority was healthy; the bound is \
              {bound_ms} ms"
         );
-        record_miss(
-            evidence,
-            fault,
-            pause.start..due_ns(pause.start, bound_ms),
-            &why,
-            &mut finding,
-        );
+        let allowed = pause.start..due_ns(pause.start, bound_ms);
+        record_miss(evidence, fault, allowed, &why, &mut finding);
     }
     check_p99(evidence, &windows, &mut finding);
     hand_overs::check(evidence, &windows, &mut finding);
@@ -120,25 +116,14 @@ fn first_success(
     finding: &mut Finding,
 ) -> u64 {
     let bound_ms = evidence.facts.bounds.first_success_ms;
-    // Find the first acknowledgement after the majority became healthy. Its call may have been sent
-    // before then, but not before the fault.
-    let at = writes.partition_point(|write| write.returned_ns < healthy_ns);
-    let first_ns = writes[at..]
-        .iter()
-        .find(|write| write.invoked_ns >= window.fired_ns)
-        .map(|write| write.returned_ns);
+    let first_ns = first_write(writes, window.fired_ns, healthy_ns);
     let took_ns = first_ns.map(|first_ns| first_ns - healthy_ns);
     finding.measurements.time(Objective::FirstSuccess, bound_ms, took_ns);
     if took_ns.unwrap_or(u64::MAX) > bound_ms.saturating_mul(MS) {
         let took = took_ns.map_or("never".into(), |took_ns| format!("after {} ms", took_ns / MS));
         let why = format!("the first write succeeded {took}; the bound is {bound_ms} ms");
-        record_miss(
-            evidence,
-            window.fault,
-            window.fired_ns..due_ns(healthy_ns, bound_ms),
-            &why,
-            finding,
-        );
+        let allowed = window.fired_ns..due_ns(healthy_ns, bound_ms);
+        record_miss(evidence, window.fault, allowed, &why, finding);
     }
     first_ns.unwrap_or(u64::MAX)
 }
@@ -207,12 +192,7 @@ pub(crate) fn normal_latency_ns(evidence: &Evidence, writes: &[Acknowledged]) ->
 
 /// The 99th percentile from the warm-up to the first fault or the surge.
 fn baseline(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
-    let first_fault = evidence
-        .faults
-        .iter()
-        .filter(|event| event.stage == FaultStage::Injected)
-        .map(|event| event.at_ns)
-        .min()?;
+    let first_fault = evidence.faults_at(FaultStage::Injected).map(|event| event.at_ns).min()?;
     let from_ns = arrivals_start(evidence);
     let until_ns = surge::baseline_end(evidence, first_fault);
     p99(writes
@@ -372,9 +352,8 @@ fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
 /// sent. Such a node cannot even redirect it.
 fn node_cannot_respond(evidence: &Evidence, call: &CallSummary) -> bool {
     let before = |stage| {
-        evidence.faults.iter().filter(move |event| {
-            (event.node, event.stage) == (call.node, stage) && event.at_ns <= call.invoked_ns
-        })
+        let own = evidence.faults_at(stage).filter(|event| event.node == call.node);
+        own.filter(|event| event.at_ns <= call.invoked_ns)
     };
     let open = before(FaultStage::Injected)
         .filter(|fired| !before(FaultStage::Healed).any(|healed| healed.fault == fired.fault));
@@ -437,10 +416,7 @@ fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
 /// Whether the call's node had died of SIGKILL, which the machine may have sent. Any other exit is
 /// the node's own failure.
 fn was_killed(evidence: &Evidence, call: &CallSummary) -> bool {
-    let last = evidence
-        .processes
-        .iter()
-        .rfind(|event| event.node == call.node && event.at_ns <= call.invoked_ns);
+    let last = evidence.processes_of(call.node).rfind(|event| event.at_ns <= call.invoked_ns);
     last.is_some_and(|event| {
         matches!(event.step, ProcessStep::Exited { signal: Some(SIGKILL), .. })
     })

@@ -162,11 +162,7 @@ fn growth(evidence: &Evidence, node: u16, resource: Resource) -> Option<Growth> 
 
 /// The count in the node's last status at or before `at_ns`.
 fn orders_issued(evidence: &Evidence, node: u16, at_ns: u64) -> Option<u64> {
-    let before = evidence
-        .statuses
-        .iter()
-        .rev()
-        .filter(|status| status.node == node && status.at_ns <= at_ns);
+    let before = evidence.samples_of(node).rev().filter(|status| status.at_ns <= at_ns);
     before.flat_map(|status| &status.totals).map(|totals| totals.orders_issued).next()
 }
 

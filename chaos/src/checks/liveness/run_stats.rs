@@ -145,13 +145,14 @@ fn longest_pause(
 }
 
 fn active_faults(evidence: &Evidence, during: &Range<u64>) -> Vec<String> {
-    let events = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
     let was_healed_before = |injected: &FaultEvent| {
-        events(FaultStage::Healed)
+        evidence
+            .faults_at(FaultStage::Healed)
             .filter(|healed| healed.fault == injected.fault && healed.node == injected.node)
             .any(|healed| (injected.at_ns..during.start).contains(&healed.at_ns))
     };
-    let kinds: BTreeSet<String> = events(FaultStage::Injected)
+    let kinds: BTreeSet<String> = evidence
+        .faults_at(FaultStage::Injected)
         .filter(|injected| injected.at_ns < during.end && !was_healed_before(injected))
         .map(|injected| injected.kind.to_string())
         .collect();

@@ -27,7 +27,7 @@ const ASKED_MIN: usize = 50;
 #[must_use]
 pub(crate) fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> Finding {
     let mut finding = Finding::of(Invariant::SteadyState);
-    let at = |stage| evidence.faults.iter().filter(move |event| event.stage == stage);
+    let at = |stage| evidence.faults_at(stage);
     let Some(first_ns) = at(FaultStage::Injected).map(|event| event.at_ns).min() else {
         // No fault was injected.
         return finding;

@@ -57,6 +57,13 @@ pub(crate) fn acknowledged_writes(evidence: &Evidence) -> Vec<Acknowledged> {
     writes
 }
 
+/// The first acknowledgement, from `healthy_ns` on, of a write that was sent after a fault had
+/// fired. The write may have been sent before the majority was healthy.
+pub(super) fn first_write(writes: &[Acknowledged], fired_ns: u64, healthy_ns: u64) -> Option<u64> {
+    let at = writes.partition_point(|write| write.returned_ns < healthy_ns);
+    writes[at..].iter().find(|write| write.invoked_ns >= fired_ns).map(|write| write.returned_ns)
+}
+
 /// When each order's issue was first acknowledged.
 #[must_use]
 pub(crate) fn issues(ops: &[Op]) -> Vec<u64> {

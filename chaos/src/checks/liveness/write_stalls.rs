@@ -28,9 +28,9 @@ pub(crate) fn find_stalls(
     recovering: Vec<Range<u64>>,
 ) -> Vec<(u32, Range<u64>)> {
     let excused = [recovering, without_majority(evidence), low_disk_periods(evidence)].concat();
-    let fired = injected(evidence)
-        .map(|event| event.at_ns)
-        .chain(windows.iter().map(|window| window.fired_ns));
+    let injected = || evidence.faults_at(FaultStage::Injected);
+    let fired =
+        injected().map(|event| event.at_ns).chain(windows.iter().map(|window| window.fired_ns));
     let edges: BTreeSet<u64> =
         fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
     // An armed fault may trigger after the last arrival, because payments still come then. So
@@ -43,7 +43,7 @@ pub(crate) fn find_stalls(
             > evidence.facts.bounds.first_success_ms.saturating_mul(MS)
     };
     let first_stall = |stretch: Range<u64>| {
-        let fault = injected(evidence)
+        let fault = injected()
             .filter(|event| event.at_ns <= stretch.start)
             .max_by_key(|event| event.at_ns)?
             .fault;
@@ -58,23 +58,11 @@ pub(crate) fn find_stalls(
         .collect()
 }
 
-fn injected(evidence: &Evidence) -> impl Iterator<Item = &FaultEvent> {
-    evidence.faults.iter().filter(|event| event.stage == FaultStage::Injected)
-}
-
 /// The periods in which every disk is low, so that new orders are rightly rejected.
 pub(crate) fn low_disk_periods(evidence: &Evidence) -> Vec<Range<u64>> {
-    let until_healed = |fired: &FaultEvent| {
-        let healed = evidence
-            .faults
-            .iter()
-            .filter(|event| (event.fault, event.stage) == (fired.fault, FaultStage::Healed));
-        fired.at_ns..healed.map(|event| event.at_ns).max().unwrap_or(u64::MAX)
-    };
-    injected(evidence)
-        .filter(|event| *event.kind == *FaultKind::LOW_DISK_ALL.name())
-        .map(until_healed)
-        .collect()
+    let is_on_all_disks = |event: &&FaultEvent| *event.kind == *FaultKind::LOW_DISK_ALL.name();
+    let injected = evidence.faults_at(FaultStage::Injected).filter(is_on_all_disks);
+    injected.map(|event| evidence.until_healed(event)).collect()
 }
 
 /// The gaps between acknowledgements. The ends of `during` count as acknowledgements.

@@ -133,9 +133,8 @@ fn end_of_process<'a>(
     evidence: &'a Evidence,
     (_, node, times): &FaultPeriod,
 ) -> Option<&'a ProcessEvent> {
-    evidence.processes.iter().find(|event| {
-        event.node == *node && times.contains(&event.at_ns) && event.step != ProcessStep::Ready
-    })
+    let mut events = evidence.processes_of(*node);
+    events.find(|event| times.contains(&event.at_ns) && event.step != ProcessStep::Ready)
 }
 
 fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding) {
@@ -165,10 +164,7 @@ fn stops_applying(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding)
     let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);
     let goes_on_after = |at_ns: u64| {
         let then = at_ns.saturating_add(IN_FLIGHT_NS)..end_ns;
-        let mut samples = evidence
-            .statuses
-            .iter()
-            .filter(|sample| sample.node == *node && then.contains(&sample.at_ns));
+        let mut samples = evidence.samples_of(*node).filter(|sample| then.contains(&sample.at_ns));
         let first = samples.next()?;
         let had = first.last_log_index.max(first.applied_index);
         samples
@@ -193,7 +189,7 @@ fn keeps_vote_and_log(
     (number, node, times): &FaultPeriod,
     finding: &mut Finding,
 ) {
-    let node_samples = || evidence.statuses.iter().filter(|sample| sample.node == *node);
+    let node_samples = || evidence.samples_of(*node);
     let written_ns = times.start().saturating_sub(WRITTEN_WITHIN_NS);
     let committed = node_samples()
         .filter(|sample| sample.at_ns <= written_ns)

@@ -32,27 +32,18 @@ impl Losses {
     pub(crate) fn from_evidence(evidence: &Evidence) -> Self {
         let is_loss =
             |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.action.loses_disk());
-        let steps = |stage| {
-            evidence.faults.iter().filter(move |event| event.stage == stage && is_loss(&event.kind))
-        };
+        let steps = |stage| evidence.faults_at(stage).filter(move |event| is_loss(&event.kind));
         let losses = steps(FaultStage::Injected).filter_map(|lost| {
             let is_start = |step| matches!(step, ProcessStep::Started { .. });
-            let mut processes = evidence
-                .processes
-                .iter()
-                .filter(|event| event.node == lost.node && is_start(event.step));
-            let started = processes.find(|event| event.at_ns >= lost.at_ns)?;
+            let mut starts = evidence.processes_of(lost.node).filter(|event| is_start(event.step));
+            let started = starts.find(|event| event.at_ns >= lost.at_ns)?;
             let refused = steps(FaultStage::Effective)
                 .find(|event| (event.fault, event.node) == (lost.fault, lost.node));
-            let fault = lost.fault;
-            let node = lost.node;
-            let lost_ns = lost.at_ns;
-            let started_ns = started.at_ns;
             Some(Loss {
-                fault,
-                node,
-                lost_ns,
-                started_ns,
+                fault: lost.fault,
+                node: lost.node,
+                lost_ns: lost.at_ns,
+                started_ns: started.at_ns,
                 refused_ns: refused.map(|event| event.at_ns),
             })
         });
@@ -86,10 +77,7 @@ pub(crate) fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
         };
         let spent: BTreeSet<u64> = before().map(StatusSample::member).collect();
         let times = loss.started_ns..until_ns;
-        let its_own = evidence
-            .statuses
-            .iter()
-            .filter(|sample| sample.node == loss.node && times.contains(&sample.at_ns));
+        let its_own = evidence.samples_of(loss.node).filter(|sample| times.contains(&sample.at_ns));
         rejoins_as_new_member(evidence, loss, &spent, &its_own.collect::<Vec<_>>(), &mut finding);
         old_id_stays_unused(evidence, loss, old, &mut finding);
     }

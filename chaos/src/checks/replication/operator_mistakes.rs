@@ -32,8 +32,7 @@ fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
                 }
                 continue;
             }
-            let own_events = evidence.processes.iter().filter(|event| event.node == node);
-            for event in own_events.filter(|event| times.contains(&event.at_ns)) {
+            for event in evidence.processes_of(node).filter(|event| times.contains(&event.at_ns)) {
                 let ProcessStep::Exited { code, signal } = event.step else { continue };
                 let how = match code {
                     Some(code) if explains_exit(kind.action, code) => continue,

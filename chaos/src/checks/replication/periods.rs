@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use stampede_chaos_history::FaultStage;
+use stampede_chaos_history::{FaultEvent, FaultStage};
 use stampede_chaos_scenario::FaultKind;
 
 use crate::Evidence;
@@ -14,19 +14,17 @@ pub(super) fn fault_periods(
     evidence: &Evidence,
     is_wanted: impl Fn(FaultKind) -> bool,
 ) -> Vec<FaultPeriod> {
-    let is_wanted_name = |kind: &str| FaultKind::named(kind).is_some_and(&is_wanted);
-    let events = || evidence.faults.iter().filter(|event| is_wanted_name(&event.kind));
-    let begun = events().filter(|event| event.stage == FaultStage::Injected);
-    begun
-        .map(|begun| {
-            let is_its_end = |event: &&stampede_chaos_history::FaultEvent| {
-                event.stage == FaultStage::Healed
-                    && (event.fault, event.node) == (begun.fault, begun.node)
-            };
-            let end_ns = events().find(is_its_end).map_or(u64::MAX, |end| end.at_ns);
-            (begun.fault, begun.node, begun.at_ns..=end_ns)
-        })
-        .collect()
+    let events = |stage| {
+        evidence
+            .faults_at(stage)
+            .filter(|event| FaultKind::named(&event.kind).is_some_and(&is_wanted))
+    };
+    let period = |begun: &FaultEvent| {
+        let end = events(FaultStage::Healed)
+            .find(|end| (end.fault, end.node) == (begun.fault, begun.node));
+        (begun.fault, begun.node, begun.at_ns..=end.map_or(u64::MAX, |end| end.at_ns))
+    };
+    events(FaultStage::Injected).map(period).collect()
 }
 
 pub(super) fn is_during(periods: &[FaultPeriod], node: u16, at_ns: u64) -> bool {

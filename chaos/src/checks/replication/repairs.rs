@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use stampede_chaos_history::cluster::STORAGE_CORRUPT;
 use stampede_chaos_history::cluster::repair::ListedRepair;
-use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, ProcessStep, StatusSample};
+use stampede_chaos_history::{FaultStage, NodeRole, ProcessStep, StatusSample};
 use stampede_chaos_scenario::FaultKind;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::plain::plain;
@@ -57,10 +57,6 @@ pub(crate) fn repairs_match_faults(evidence: &Evidence) -> Finding {
     finding
 }
 
-fn samples_of(evidence: &Evidence, node: u16) -> impl DoubleEndedIterator<Item = &StatusSample> {
-    evidence.statuses.iter().filter(move |sample| sample.node == node)
-}
-
 /// The repairs that began during the run. Repairs in a node's first sample are older, and are left
 /// out.
 fn sightings(evidence: &Evidence) -> Vec<Sighting<'_>> {
@@ -97,10 +93,7 @@ fn is_explained(evidence: &Evidence, Sighting { repair, node, times }: &Sighting
     };
     let was_killed = || {
         let then = times.start().saturating_sub(LATE_STATUS_NS)..=*times.end();
-        let mut events = evidence
-            .processes
-            .iter()
-            .filter(|event| event.node == *node && then.contains(&event.at_ns));
+        let mut events = evidence.processes_of(*node).filter(|event| then.contains(&event.at_ns));
         events
             .any(|event| matches!(event.step, ProcessStep::Exited { code, .. } if code != Some(0)))
     };
@@ -121,17 +114,13 @@ fn loss_is_reported(
 ) {
     let then = || evidence.statuses.iter().filter(|sample| times.contains(&sample.at_ns));
     let node_samples = || then().filter(|sample| sample.node == *node);
-    let term = events_of(evidence, *fault)
-        .find(|event| event.stage == FaultStage::Injected)
-        .map_or(0, |event| event.term);
+    let injected = evidence.faults_at(FaultStage::Injected).find(|event| event.fault == *fault);
+    let term = injected.map_or(0, |event| event.term);
     let has_same_leader = !kind.action.is_in_outage() && then().all(|sample| sample.term <= term);
     if kind.action.reverts_disk() && evidence.may_trust_copies() && !has_same_leader {
         return;
     }
-    let mut events = evidence
-        .processes
-        .iter()
-        .filter(|event| event.node == *node && times.contains(&event.at_ns));
+    let mut events = evidence.processes_of(*node).filter(|event| times.contains(&event.at_ns));
     if events.any(|event| {
         matches!(event.step, ProcessStep::Exited { code: Some(STORAGE_CORRUPT | UNUSABLE), .. })
     }) {
@@ -161,32 +150,26 @@ fn loss_is_reported(
     });
 }
 
-fn events_of(evidence: &Evidence, fault: u32) -> impl Iterator<Item = &FaultEvent> {
-    evidence.faults.iter().filter(move |event| event.fault == fault)
-}
-
 /// Checks that while the old leader is down, a node in repair lists that leader in `waits_for`.
 fn names_the_leader(
     evidence: &Evidence,
     (fault, node, times): &FaultPeriod,
     finding: &mut Finding,
 ) {
-    let leaders = events_of(evidence, *fault)
-        .filter(|event| (event.stage, event.role) == (FaultStage::Planned, NodeRole::Leader));
+    let planned = evidence.faults_at(FaultStage::Planned).filter(|event| event.fault == *fault);
+    let leaders = planned.filter(|event| event.role == NodeRole::Leader);
     let Some(leader) = leaders.max_by_key(|event| event.term).map(|event| event.node) else {
         return;
     };
-    let mut later = evidence
-        .processes
-        .iter()
-        .filter(|event| event.node == leader && event.at_ns >= *times.start());
+    let mut later = evidence.processes_of(leader).filter(|event| event.at_ns >= *times.start());
     let Some(back) = later.find(|event| matches!(event.step, ProcessStep::Started { .. })) else {
         return;
     };
     let hold = *times.start()..back.at_ns;
-    let last = samples_of(evidence, *node).rfind(|sample| hold.contains(&sample.at_ns));
+    let last = evidence.samples_of(*node).rfind(|sample| hold.contains(&sample.at_ns));
     let Some(last) = last.filter(|sample| sample.repair.is_in_progress()) else { return };
-    let member = samples_of(evidence, leader)
+    let member = evidence
+        .samples_of(leader)
         .rfind(|sample| sample.at_ns < hold.end)
         .map_or(leader.into(), StatusSample::member);
     finding.checked += 1;
@@ -203,13 +186,13 @@ fn names_the_leader(
 
 fn repairs_finish(evidence: &Evidence, node: u16, finding: &mut Finding) {
     if let Some((sample, why)) =
-        samples_of(evidence, node).find_map(|sample| Some((sample, sample.repair.dead_end()?)))
+        evidence.samples_of(node).find_map(|sample| Some((sample, sample.repair.dead_end()?)))
     {
         finding.checked += 1;
         let text = format!("node {node} reports {why}");
         return finding.violated_at(sample.at_ns, Some(sample.applied_index), text);
     }
-    for (before, after) in samples_of(evidence, node).zip(samples_of(evidence, node).skip(1)) {
+    for (before, after) in evidence.samples_of(node).zip(evidence.samples_of(node).skip(1)) {
         let is_repair = before.repair.is_in_progress()
             || after.repair.since(&before.repair.listed).next().is_some();
         if is_repair && before.member() != after.member() {
@@ -221,7 +204,7 @@ fn repairs_finish(evidence: &Evidence, node: u16, finding: &mut Finding) {
             });
         }
     }
-    if samples_of(evidence, node).next_back().is_some_and(|last| last.repair.is_in_progress()) {
+    if evidence.samples_of(node).next_back().is_some_and(|last| last.repair.is_in_progress()) {
         finding.checked += 1;
         if evidence.history_is_cut {
             return finding
