@@ -141,7 +141,8 @@ mod tests {
     use stampede_chaos_history::{Appended, FaultEvent, NodeRole};
 
     use super::*;
-    use crate::fixtures;
+    use crate::evidence::{CallSummary, Known, RequestKind};
+    use crate::fixtures::{self, summary};
 
     #[test]
     fn condition_that_fired_too_rarely_is_inconclusive() {
@@ -252,15 +253,10 @@ mod tests {
 
     #[test]
     fn rest_must_be_acknowledged_if_the_scenario_asks_for_it() {
-        use crate::evidence::{CallSummary, Known};
-        use crate::fixtures::{call, place, unknown};
         let reasons = |requires_rest, through_rest, known| {
-            let summaries = vec![CallSummary {
-                through_rest,
-                known,
-                ..CallSummary::of(&call(1, [1, 2], place(3), unknown()))
-            }];
-            let mut evidence = Evidence { moments: summaries, ..Evidence::default() };
+            let call =
+                CallSummary { through_rest, ..summary(RequestKind::NewOrder, known, [1, 2]) };
+            let mut evidence = Evidence { moments: vec![call], ..Evidence::default() };
             evidence.facts.requires_rest = requires_rest;
             faults_took_effect(&evidence).inconclusive.len()
         };
@@ -276,18 +272,11 @@ mod tests {
 
     #[test]
     fn fresh_write_must_be_tried_after_the_heal() {
-        use crate::fixtures::{call, place, unknown};
         let reasons = |phase, purpose| {
-            let mut op = call(1, [1, 2], place(3), unknown());
-            op.invoke.purpose = purpose;
-            let summaries = vec![crate::evidence::CallSummary::of(&op)];
-            faults_took_effect(&Evidence {
-                phases: vec![(1, phase)],
-                moments: summaries,
-                ..Evidence::default()
-            })
-            .inconclusive
-            .len()
+            let call = summary(RequestKind::NewOrder, Known::Nothing, [1, 2]);
+            let moments = vec![CallSummary { purpose, ..call }];
+            let evidence = Evidence { phases: vec![(1, phase)], moments, ..Evidence::default() };
+            faults_took_effect(&evidence).inconclusive.len()
         };
         assert_eq!(reasons(Phase::Heal, Purpose::FreshWrite), 0);
         assert_eq!(reasons(Phase::Heal, Purpose::Traffic), 1);

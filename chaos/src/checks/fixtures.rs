@@ -8,15 +8,19 @@ use stampede_chaos_history::{
     Consistency, FaultEvent, FaultStage, Invoke, NodeRole, OpId, OrderId, OrderSeen, OrderState,
     Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, PolicySeen, ProcessEvent,
     ProcessStep, Purpose, Read, ReadAnswer, Receipt, RefundReason, RefundSeen, Request,
-    ReversalKind, ReversedAmount, SerialsSeen, SeriesCode, SettlementSeen, WriteAnswer, Written,
+    ReversalKind, ReversedAmount, SerialsSeen, SeriesCode, SettlementSeen, StatusSample,
+    WriteAnswer, Written,
 };
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_model::{Answer, Ledger, LoggedCommand, Reply};
 use stampede_chaos_proto::admin::ScanHeader;
+use stampede_chaos_util::stats::MS;
 
 use super::case::{CommitProgress, log_is_short};
 use super::{Case, Evidence, Finding};
-use crate::evidence::{Answered, CallSummary, Command, Op, Scan, ScanRecords, Shard};
+use crate::evidence::{
+    Answered, CallSummary, Command, Known, Op, RequestKind, Scan, ScanRecords, Shard,
+};
 
 pub(crate) const KEY: [u8; 32] = [0; 32];
 pub(crate) const SERIES: SeriesCode = *b"A24";
@@ -244,6 +248,29 @@ pub(crate) fn scan(node: u16, applied_index: u64) -> Scan {
     }
 }
 
+impl Finding {
+    /// Counts checks, violations and inconclusive reasons.
+    pub(crate) fn counts(&self) -> (u64, u64, usize) {
+        (self.checked, self.violations, self.inconclusive.len())
+    }
+
+    /// Counts violations and inconclusive reasons.
+    pub(crate) fn problems(&self) -> (u64, usize) {
+        (self.violations, self.inconclusive.len())
+    }
+
+    pub(crate) fn texts(&self) -> Vec<String> {
+        self.shown.iter().map(|shown| shown.text.clone()).collect()
+    }
+}
+
+/// Runs a part of a check on an empty finding.
+pub(crate) fn found_by(check: impl FnOnce(&mut Finding)) -> Finding {
+    let mut finding = Finding::default();
+    check(&mut finding);
+    finding
+}
+
 /// Runs a check on one shard.
 pub(crate) fn run_check(
     evidence: &Evidence,
@@ -323,6 +350,12 @@ pub(crate) fn call(op: u64, [at_ns, ended_ns]: [u64; 2], request: Request, outco
     Op { nth, invoke, answers: smallvec![Answered { at_ns: ended_ns, outcome, is_late: false }] }
 }
 
+/// The summary of a call with the given send and response times.
+pub(crate) fn summary(asked: RequestKind, known: Known, times_ms: [u64; 2]) -> CallSummary {
+    let op = call(1, times_ms.map(|at_ms| at_ms * MS), place(3), placed_at(0));
+    CallSummary { asked, known, ..CallSummary::of(&op) }
+}
+
 /// The response to a first execution at `log_index`, in term 1.
 pub(crate) fn written(log_index: u64, answer: WriteAnswer) -> Outcome {
     Outcome::Written(Written {
@@ -359,12 +392,24 @@ pub(crate) fn unknown() -> Outcome {
     Outcome::Unknown { why: "deadline".into() }
 }
 
+pub(crate) fn not_done(reason: &str) -> Outcome {
+    Outcome::NotDone { reason: reason.into() }
+}
+
 /// Three nodes that are ready from the start.
 pub(crate) fn three_nodes() -> Evidence {
-    let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
-    let mut evidence = Evidence { processes: [1, 2, 3].map(ready).to_vec(), ..Evidence::default() };
+    let processes = [1, 2, 3].map(|node| ready(node, 0)).to_vec();
+    let mut evidence = Evidence { processes, ..Evidence::default() };
     evidence.facts.nodes = vec![1, 2, 3];
     evidence
+}
+
+pub(crate) fn status(node: u16, at_ns: u64) -> StatusSample {
+    StatusSample { at_ns, node, ..StatusSample::default() }
+}
+
+pub(crate) fn ready(node: u16, at_ns: u64) -> ProcessEvent {
+    ProcessEvent { at_ns, node, step: ProcessStep::Ready }
 }
 
 pub(crate) fn started(node: u16, at_ns: u64) -> ProcessEvent {

@@ -229,13 +229,11 @@ pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{
-        Bounds, FaultEvent, Outcome, ProcessEvent, ProcessStep, RunFacts, StatusSample, WriteAnswer,
-    };
+    use stampede_chaos_history::{FaultEvent, Outcome, StatusSample, WriteAnswer};
 
     use super::*;
     use crate::evidence::CallSummary;
-    use crate::fixtures::{call, place, unknown, written};
+    use crate::fixtures::{self, call, place, status, three_nodes, unknown, written};
 
     /// A write with its send and response times in milliseconds.
     fn write(sent_ms: u64, ended_ms: u64, outcome: Outcome) -> CallSummary {
@@ -251,15 +249,7 @@ mod tests {
     }
 
     fn event(fault: u32, stage: FaultStage, at_ms: u64) -> FaultEvent {
-        FaultEvent {
-            at_ns: at_ms * MS,
-            fault,
-            stage,
-            kind: "kill-leader".into(),
-            node: 1,
-            role: NodeRole::Leader,
-            term: 1,
-        }
+        fixtures::stage(fault, "kill-leader", 1, stage, at_ms * MS)
     }
 
     /// The leader is killed at 1 s. Nothing is acknowledged until a leader of term 2 responds at
@@ -269,35 +259,29 @@ mod tests {
         let broken = write(1_010, 1_030, unknown());
         let slow = (0..30).map(|nth| write(1_050 + nth, 1_400 + nth * 20, done()));
         let after = (0..200).map(|nth| write(2_000 + nth * 10, 2_005 + nth * 10, done()));
-        let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
-        let status = |at_ms: u64, node, role| StatusSample {
-            at_ns: at_ms * MS,
-            node,
-            role,
-            term: 2,
-            ..StatusSample::default()
-        };
-        let facts = RunFacts {
-            nodes: vec![1, 2, 3],
-            bounds: Bounds { p99_floor_ms: 20, ..Bounds::default() },
-            ..RunFacts::default()
-        };
-        Evidence {
-            moments: before.chain([broken]).chain(slow).chain(after).collect(),
-            faults: vec![
-                event(1, FaultStage::Injected, 1_000),
-                event(1, FaultStage::Effective, 1_004),
-                event(1, FaultStage::Healed, 3_000),
-            ],
-            processes: [1, 2, 3].map(ready).to_vec(),
-            statuses: vec![
-                status(1_200, 3, NodeRole::Candidate),
-                status(1_300, 2, NodeRole::Leader),
-            ],
-            last_ns: 5_000 * MS,
-            facts,
-            ..Evidence::default()
-        }
+        let in_term_2 =
+            |at_ms: u64, node, role| StatusSample { role, term: 2, ..status(node, at_ms * MS) };
+
+        let mut evidence = three_nodes();
+        evidence.facts.bounds.p99_floor_ms = 20;
+        evidence.moments = before.chain([broken]).chain(slow).chain(after).collect();
+        evidence.faults = vec![
+            event(1, FaultStage::Injected, 1_000),
+            event(1, FaultStage::Effective, 1_004),
+            event(1, FaultStage::Healed, 3_000),
+        ];
+        evidence.statuses =
+            vec![in_term_2(1_200, 3, NodeRole::Candidate), in_term_2(1_300, 2, NodeRole::Leader)];
+        evidence.last_ns = 5_000 * MS;
+        evidence
+    }
+
+    /// A second fault follows at 1.35 s.
+    fn two_kills() -> Evidence {
+        let mut evidence = a_kill();
+        evidence.faults.push(event(2, FaultStage::Injected, 1_350));
+        evidence.faults.push(event(2, FaultStage::Effective, 1_351));
+        evidence
     }
 
     #[test]
@@ -322,12 +306,7 @@ mod tests {
 
     #[test]
     fn next_fault_ends_the_measurement() {
-        let mut evidence = a_kill();
-        evidence.faults.extend([
-            event(2, FaultStage::Injected, 1_350),
-            event(2, FaultStage::Effective, 1_351),
-        ]);
-        let first = &times(&evidence)[0];
+        let first = &times(&two_kills())[0];
         assert_eq!((first.new_leader_after_ms, first.writes_after_ms), (Some(300.0), None));
     }
 
@@ -387,17 +366,9 @@ mod tests {
         evidence.moments.push(write(990, 1_000, unknown()));
         assert_eq!(times(&evidence)[0].detected_after_ms, Some(0.0));
         let led_at = |at_ms, term| {
-            let mut evidence = a_kill();
-            evidence.statuses = vec![StatusSample {
-                at_ns: at_ms * MS,
-                role: NodeRole::Leader,
-                term,
-                ..StatusSample::default()
-            }];
-            evidence.faults.extend([
-                event(2, FaultStage::Injected, 1_350),
-                event(2, FaultStage::Effective, 1_351),
-            ]);
+            let mut evidence = two_kills();
+            evidence.statuses =
+                vec![StatusSample { role: NodeRole::Leader, term, ..status(0, at_ms * MS) }];
             times(&evidence)[0].new_leader_after_ms
         };
         assert_eq!(

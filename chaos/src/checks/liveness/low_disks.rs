@@ -108,23 +108,17 @@ fn check_calls(
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{
-        Bounds, FaultEvent, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer,
-    };
+    use stampede_chaos_history::{FaultEvent, PaymentOutcome, StatusSample, WriteAnswer};
     use stampede_chaos_util::stats::MS;
 
     use super::*;
-    use crate::fixtures;
+    use crate::fixtures::{self, found_by, not_done, status};
     use crate::liveness::recovery::bounded_recovery;
     use crate::liveness::timeline::windows;
 
     fn order(times_ms: [u64; 2], reason: &str) -> CallSummary {
-        CallSummary::of(&fixtures::call(
-            1,
-            times_ms.map(|ms| ms * MS),
-            fixtures::place(3),
-            Outcome::NotDone { reason: reason.into() },
-        ))
+        let times_ns = times_ms.map(|ms| ms * MS);
+        CallSummary::of(&fixtures::call(1, times_ns, fixtures::place(3), not_done(reason)))
     }
 
     fn refused() -> CallSummary {
@@ -146,23 +140,15 @@ mod tests {
 
     /// Every disk is low from 1 s to 4 s. The bound is 2 s.
     fn low(summaries: &[CallSummary]) -> Evidence {
-        let facts = RunFacts {
-            bounds: Bounds { first_success_ms: 2_000, ..Bounds::default() },
-            ..RunFacts::default()
-        };
-        Evidence {
-            moments: summaries.to_vec(),
-            faults: fault(1, "low-disk-all"),
-            facts,
-            ..Evidence::default()
-        }
+        let mut evidence = Evidence { moments: summaries.to_vec(), ..Evidence::default() };
+        evidence.faults = fault(1, "low-disk-all");
+        evidence.facts.bounds.first_success_ms = 2_000;
+        evidence
     }
 
     /// Counts checks, violations and inconclusive reasons.
     fn check(evidence: &Evidence) -> (u64, u64, usize) {
-        let mut finding = Finding::new("V14", "");
-        check_responses(evidence, &windows(evidence), &mut finding);
-        (finding.checked, finding.violations, finding.inconclusive.len())
+        found_by(|finding| check_responses(evidence, &windows(evidence), finding)).counts()
     }
 
     #[test]
@@ -180,8 +166,7 @@ mod tests {
     fn late_refusal_misses_an_objective_and_wrong_refusal_violates_safety() {
         let safety_violations = |orders: &[CallSummary]| {
             let evidence = low(&[orders, &[payment([1_000, 1_010])]].concat());
-            let mut finding = Finding::new("V14", "");
-            check_responses(&evidence, &windows(&evidence), &mut finding);
+            let finding = found_by(|it| check_responses(&evidence, &windows(&evidence), it));
             (finding.objectives.violations, finding.safety_violations())
         };
         let late = order([1_000, 3_001], "DISK_LOW");
@@ -235,15 +220,9 @@ mod tests {
     #[test]
     fn election_or_second_fault_is_inconclusive() {
         let sampled = |at_ms: u64| {
-            let statuses = [(1_000, 1), (at_ms, 2)].map(|(at_ms, term)| StatusSample {
-                at_ns: at_ms * MS,
-                term,
-                ..StatusSample::default()
-            });
-            check(&Evidence {
-                statuses: statuses.to_vec(),
-                ..low(&[refused(), payment([1_000, 1_010])])
-            })
+            let in_term = |term, at_ms: u64| StatusSample { term, ..status(0, at_ms * MS) };
+            let statuses = vec![in_term(1, 1_000), in_term(2, at_ms)];
+            check(&Evidence { statuses, ..low(&[refused(), payment([1_000, 1_010])]) })
         };
         assert_eq!([3_999, 4_000].map(sampled), [(0, 0, 1), (2, 0, 0)]);
         let faults = [fault(1, "low-disk-all"), fault(2, "isolate-leader")].concat();

@@ -169,26 +169,18 @@ mod tests {
     use stampede_chaos_history::MachineSync;
 
     use super::*;
-    use crate::evidence::OutcomeKind;
+    use crate::fixtures::summary;
 
     const S: u64 = 1_000 * MS;
 
     fn call(at_ns: u64, asked: RequestKind, known: Known) -> CallSummary {
+        let call = summary(asked, known, [0, 0]);
         CallSummary {
             invoked_ns: at_ns,
             intended_ns: at_ns,
             ended_ns: at_ns,
             known_ns: at_ns,
-            index: 0,
-            op: 0,
-            session: 0,
-            node: 1,
-            asked,
-            purpose: Purpose::Traffic,
-            ended: OutcomeKind::Written,
-            known,
-            in_batch: false,
-            through_rest: false,
+            ..call
         }
     }
 

@@ -171,6 +171,7 @@ mod tests {
     use stampede_chaos_history::{LedgerTotals, StatusSample};
 
     use super::*;
+    use crate::fixtures::status;
 
     /// One node, sampled at the times 0 to 89, that issues ten orders between samples. `alter`
     /// receives the time.
@@ -181,12 +182,7 @@ mod tests {
         for at_ns in 0..90 {
             let totals =
                 Some(LedgerTotals { orders_issued: 10 * at_ns, ..LedgerTotals::default() });
-            evidence.statuses.push(StatusSample {
-                at_ns,
-                node: 1,
-                totals,
-                ..StatusSample::default()
-            });
+            evidence.statuses.push(StatusSample { totals, ..status(1, at_ns) });
             let mut taken = Footprint {
                 pid: 7,
                 resident_bytes: 100 << 20,
@@ -243,7 +239,7 @@ mod tests {
     #[test]
     fn restart_makes_memory_and_descriptors_inconclusive() {
         let found = check(|at, taken| taken.pid += u32::from(at > 60));
-        assert_eq!((found.checked, found.violations, found.inconclusive.len()), (2, 0, 2));
+        assert_eq!(found.counts(), (2, 0, 2));
     }
 
     #[test]

@@ -181,59 +181,40 @@ impl<'a> AdmittedOrders<'a> {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::Purpose;
-
     use super::*;
-    use crate::evidence::OutcomeKind;
+    use crate::fixtures::{found_by, summary};
 
-    fn call(
-        op: u32,
-        node: u16,
-        asked: RequestKind,
-        (sent_ms, ended_ms): (u64, u64),
-        known: Known,
-    ) -> CallSummary {
-        CallSummary {
-            invoked_ns: sent_ms * MS,
-            intended_ns: sent_ms * MS,
-            ended_ns: ended_ms * MS,
-            known_ns: ended_ms * MS,
-            index: 0,
-            op,
-            session: op,
-            node,
-            asked,
-            purpose: Purpose::Traffic,
-            ended: OutcomeKind::NotDone,
-            known,
-            in_batch: false,
-            through_rest: false,
-        }
+    /// Call 1, to node 2.
+    fn call(asked: RequestKind, times_ms: [u64; 2], known: Known) -> CallSummary {
+        CallSummary { node: 2, ..summary(asked, known, times_ms) }
     }
 
-    fn order(node: u16, times_ms: (u64, u64), known: Known) -> CallSummary {
-        call(7, node, RequestKind::NewOrder, times_ms, known)
+    fn check(evidence: &Evidence, is_overload: bool) -> Finding {
+        found_by(|finding| payments_are_admitted(evidence, is_overload, finding))
+    }
+
+    fn order(node: u16, times_ms: [u64; 2], known: Known) -> CallSummary {
+        CallSummary { op: 7, node, ..summary(RequestKind::NewOrder, known, times_ms) }
     }
 
     /// The calls of each violation.
     fn found(payment: CallSummary, orders: &[CallSummary], is_overload: bool) -> Vec<Vec<u64>> {
         let evidence = Evidence { moments: [&[payment], orders].concat(), ..Evidence::default() };
-        let mut finding = Finding::new("V22", "");
-        payments_are_admitted(&evidence, is_overload, &mut finding);
+        let finding = check(&evidence, is_overload);
         assert_eq!(finding.checked, 1);
         finding.shown.into_iter().map(|shown| shown.ops).collect()
     }
 
     /// A payment that is shed at once.
     fn shed() -> CallSummary {
-        call(1, 2, RequestKind::Payment, (1_000, 1_001), Known::Shed)
+        call(RequestKind::Payment, [1_000, 1_001], Known::Shed)
     }
 
     #[test]
     fn payment_shed_right_after_an_admitted_order_is_a_violation() {
-        assert_eq!(found(shed(), &[order(2, (999, 1_900), Known::Executed)], false), [[1, 7]]);
+        assert_eq!(found(shed(), &[order(2, [999, 1_900], Known::Executed)], false), [[1, 7]]);
         assert_eq!(
-            found(shed(), &[order(2, (751, 900), Known::Executed)], false),
+            found(shed(), &[order(2, [751, 900], Known::Executed)], false),
             [[1, 7]],
             "a quarter of a second before"
         );
@@ -241,73 +222,67 @@ mod tests {
 
     #[test]
     fn single_call_about_an_existing_order_outranks_new_orders() {
-        let order = || order(2, (999, 1_900), Known::Executed);
-        let stamp = call(1, 2, RequestKind::OtherWrite, (1_000, 1_001), Known::Shed);
+        let order = || order(2, [999, 1_900], Known::Executed);
+        let stamp = call(RequestKind::OtherWrite, [1_000, 1_001], Known::Shed);
         assert_eq!(found(stamp, &[order()], false), [[1, 7]]);
-        assert_eq!(
-            found(stamp, &[], true),
-            Vec::<Vec<u64>>::new(),
-            "capacity is not guaranteed for such calls"
-        );
-        let read = call(1, 2, RequestKind::Read, (1_000, 1_001), Known::Shed);
+        assert!(found(stamp, &[], true).is_empty(), "capacity is not guaranteed for such calls");
+        let read = call(RequestKind::Read, [1_000, 1_001], Known::Shed);
         for other in [CallSummary { in_batch: true, ..stamp }, read] {
             let evidence = Evidence { moments: vec![other, order()], ..Evidence::default() };
-            let mut finding = Finding::new("V22", "");
-            payments_are_admitted(&evidence, false, &mut finding);
+            let finding = check(&evidence, false);
             assert_eq!((finding.checked, finding.violations), (0, 0), "{other:?}");
         }
     }
 
     #[test]
     fn order_admitted_under_other_conditions_proves_nothing() {
-        let batch = CallSummary { in_batch: true, ..order(2, (999, 1_900), Known::Executed) };
+        let batch = CallSummary { in_batch: true, ..order(2, [999, 1_900], Known::Executed) };
         let rows = [
-            (order(2, (999, 1_000), Known::Shed), "it was shed too"),
-            (order(3, (999, 1_900), Known::Executed), "at another node"),
+            (order(2, [999, 1_000], Known::Shed), "it was shed too"),
+            (order(3, [999, 1_900], Known::Executed), "at another node"),
             (
-                order(2, (750, 900), Known::Executed),
+                order(2, [750, 900], Known::Executed),
                 "so much earlier that the queue may have filled since",
             ),
             (
-                order(2, (1_002, 1_900), Known::Executed),
+                order(2, [1_002, 1_900], Known::Executed),
                 "after the payment: losing the leader frees capacity at once",
             ),
-            (order(2, (999, 1_900), Known::Replayed), "a replay needs no capacity"),
+            (order(2, [999, 1_900], Known::Replayed), "a replay needs no capacity"),
             (batch, "a batch has the priority of the payments in it"),
         ];
         for (order, why) in rows {
-            assert_eq!(found(shed(), &[order], false), Vec::<Vec<u64>>::new(), "{why}");
+            assert!(found(shed(), &[order], false).is_empty(), "{why}");
         }
     }
 
     #[test]
     fn under_overload_no_payment_is_shed_or_overtaken() {
         assert_eq!(found(shed(), &[], true), [[1]]);
-        let late = call(1, 2, RequestKind::Payment, (1_000, 6_000), Known::NotInTime);
-        let before = order(2, (999, 1_900), Known::Executed);
-        let later = order(2, (2_000, 3_000), Known::Executed);
+        let late = call(RequestKind::Payment, [1_000, 6_000], Known::NotInTime);
+        let before = order(2, [999, 1_900], Known::Executed);
+        let later = order(2, [2_000, 3_000], Known::Executed);
         assert_eq!(found(late, &[before, later], true), [[1, 7]]);
-        assert_eq!(found(late, &[before], true), Vec::<Vec<u64>>::new(), "everyone waited");
-        assert_eq!(found(late, &[later], false), Vec::<Vec<u64>>::new(), "a disk may have stalled");
+        assert!(found(late, &[before], true).is_empty(), "everyone waited");
+        assert!(found(late, &[later], false).is_empty(), "a disk may have stalled");
     }
 
     #[test]
     fn beside_a_flood_only_a_shed_payment_is_unsafe() {
-        let check = |rejected| {
+        let in_flood = |rejected| {
             let orders = [
-                order(2, (999, 1_900), Known::Executed),
-                order(2, (2_000, 3_000), Known::Executed),
+                order(2, [999, 1_900], Known::Executed),
+                order(2, [2_000, 3_000], Known::Executed),
             ];
             let mut evidence =
                 Evidence { moments: [&[rejected][..], &orders].concat(), ..Evidence::default() };
             evidence.facts.required_portals.insert("portals".into(), 3);
-            let mut finding = Finding::new("V22", "");
-            payments_are_admitted(&evidence, true, &mut finding);
+            let finding = check(&evidence, true);
             (finding.safety_violations(), finding.objectives.violations)
         };
-        let late = call(1, 2, RequestKind::Payment, (1_000, 6_000), Known::NotInTime);
+        let late = call(RequestKind::Payment, [1_000, 6_000], Known::NotInTime);
         let stamp_of_another_caller = CallSummary { asked: RequestKind::OtherWrite, ..shed() };
-        assert_eq!([shed(), late, stamp_of_another_caller].map(check), [(1, 0), (0, 1), (0, 0)]);
+        assert_eq!([shed(), late, stamp_of_another_caller].map(in_flood), [(1, 0), (0, 1), (0, 0)]);
     }
 
     #[test]
@@ -315,16 +290,14 @@ mod tests {
         let mut evidence = Evidence::default();
         evidence.facts.payments_shed = [(1, 0), (2, 5), (3, 0)].into();
         for (is_overload, violations) in [(true, 1), (false, 0)] {
-            let mut finding = Finding::new("V22", "");
-            payments_are_admitted(&evidence, is_overload, &mut finding);
-            assert_eq!(finding.violations, violations);
+            assert_eq!(check(&evidence, is_overload).violations, violations);
         }
     }
 
     #[test]
     fn overtaking_counts_only_for_payments_at_the_same_node() {
-        let late = |asked| call(1, 2, asked, (1_000, 6_000), Known::NotInTime);
-        let served_by = |node| [order(node, (1_000, 3_000), Known::Executed)];
+        let late = |asked| call(asked, [1_000, 6_000], Known::NotInTime);
+        let served_by = |node| [order(node, [1_000, 3_000], Known::Executed)];
         assert_eq!(found(late(RequestKind::Payment), &served_by(2), true), [[1, 7]]);
         assert!(found(late(RequestKind::Payment), &served_by(3), true).is_empty());
         assert!(found(late(RequestKind::OtherWrite), &served_by(2), true).is_empty());

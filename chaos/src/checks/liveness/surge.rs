@@ -176,32 +176,21 @@ impl SurgeResults {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixtures::{call, place, unknown};
+    use crate::fixtures::summary;
     use crate::liveness::overload::overload_is_shed_in_order;
-
-    fn attempt(asked: RequestKind, known: Known, [due_ms, ended_ms]: [u64; 2]) -> CallSummary {
-        CallSummary {
-            asked,
-            known,
-            purpose: Purpose::Traffic,
-            intended_ns: due_ms * MS,
-            known_ns: ended_ms * MS,
-            ..CallSummary::of(&call(1, [due_ms * MS, ended_ms * MS], place(3), unknown()))
-        }
-    }
 
     /// The ramp starts at 2 s, and the peak lasts from 3 s to 4 s. The queue must drain by 6 s.
     fn run(payment: Known, retry_ended_ms: u64) -> Evidence {
-        let retry = attempt(RequestKind::NewOrder, Known::Executed, [3_900, retry_ended_ms]);
+        let retry = summary(RequestKind::NewOrder, Known::Executed, [3_900, retry_ended_ms]);
         let mut evidence = Evidence {
             phases: vec![(1_000 * MS, Phase::Faults)],
             moments: vec![
-                attempt(RequestKind::NewOrder, Known::Shed, [1_500, 1_501]),
-                attempt(RequestKind::NewOrder, Known::Executed, [3_000, 3_100]),
-                attempt(RequestKind::Payment, payment, [3_500, 3_600]),
-                attempt(RequestKind::NewOrder, Known::Shed, [3_900, 3_901]),
+                summary(RequestKind::NewOrder, Known::Shed, [1_500, 1_501]),
+                summary(RequestKind::NewOrder, Known::Executed, [3_000, 3_100]),
+                summary(RequestKind::Payment, payment, [3_500, 3_600]),
+                summary(RequestKind::NewOrder, Known::Shed, [3_900, 3_901]),
                 CallSummary { purpose: Purpose::Retry, ..retry },
-                attempt(RequestKind::NewOrder, Known::Executed, [5_000, 9_000]),
+                summary(RequestKind::NewOrder, Known::Executed, [5_000, 9_000]),
             ],
             ..Evidence::default()
         };

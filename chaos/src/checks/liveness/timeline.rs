@@ -345,11 +345,12 @@ mod tests {
 
     use super::*;
     use crate::fixtures::{
-        ORDER, call, exited, fault, pay, place, placed_at, three_nodes, unknown, written,
+        ORDER, call, exited, fault, pay, place, placed_at, ready, status, three_nodes, unknown,
+        written,
     };
 
-    fn ready(at_ns: u64, node: u16) -> ProcessEvent {
-        ProcessEvent { at_ns, node, step: ProcessStep::Ready }
+    fn write(at_ns: u64) -> Acknowledged {
+        Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns }
     }
 
     /// Three nodes that are ready from the start, and again at the given events.
@@ -362,7 +363,7 @@ mod tests {
     #[test]
     fn majority_is_healthy_when_two_of_three_are_back() {
         let hits = (1..=3).flat_map(|node| fault(1, "kill-all", node, 100 + u64::from(node)..220));
-        let evidence = evidence(hits.collect(), &[ready(200, 1), ready(210, 3), ready(220, 2)]);
+        let evidence = evidence(hits.collect(), &[ready(1, 200), ready(3, 210), ready(2, 220)]);
         let window = &windows(&evidence)[0];
         assert_eq!((window.fired_ns, window.healthy_ns, window.targets), (103, Some(210), 3));
     }
@@ -374,16 +375,11 @@ mod tests {
             let faults = fault(1, "lose-tail-in-outage", 2, 100..290).to_vec();
             let mut evidence = evidence(
                 faults,
-                &[exit(1), exit(2), exit(3), ready(110, 2), ready(120, 3), ready(250, 1)],
+                &[exit(1), exit(2), exit(3), ready(2, 110), ready(3, 120), ready(1, 250)],
             );
             for (at_ns, cause) in [80, 130, 200].into_iter().zip(["", causes[0], causes[1]]) {
                 let repair = RepairSample { cause: cause.into(), ..RepairSample::default() };
-                evidence.statuses.push(StatusSample {
-                    at_ns,
-                    node: 2,
-                    repair,
-                    ..StatusSample::default()
-                });
+                evidence.statuses.push(StatusSample { repair, ..status(2, at_ns) });
             }
             windows(&evidence)[0].healthy_ns
         };
@@ -427,7 +423,7 @@ mod tests {
         // resumes.
         let pause = fault(1, "pause-leader", 1, 100..150);
         let kill = fault(2, "kill-follower", 2, 120..190);
-        let evidence = evidence([pause, kill].concat(), &[ready(190, 2)]);
+        let evidence = evidence([pause, kill].concat(), &[ready(2, 190)]);
         let healthy: Vec<_> =
             windows(&evidence).iter().map(|window| (window.fault, window.healthy_ns)).collect();
         assert_eq!(healthy, [(1, Some(100)), (2, Some(150))]);
@@ -438,7 +434,7 @@ mod tests {
         let isolate = fault(1, "isolate-follower", 2, 100..250);
         let kill = fault(2, "kill-follower", 2, 120..190);
         let other = fault(3, "kill-leader", 1, 195..260);
-        let evidence = evidence([isolate, kill, other].concat(), &[ready(190, 2), ready(260, 1)]);
+        let evidence = evidence([isolate, kill, other].concat(), &[ready(2, 190), ready(1, 260)]);
         assert_eq!(windows(&evidence)[2].healthy_ns, Some(250));
     }
 
@@ -457,11 +453,9 @@ mod tests {
     #[test]
     fn overlapped_leader_kill_has_no_write_pause() {
         let kill = fault(1, "kill-leader", 1, 100..150);
-        let write =
-            |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
         let pauses = |other_ns: Range<u64>| {
             let other = fault(2, "pause-follower", 2, other_ns);
-            let evidence = evidence([kill.clone(), other].concat(), &[ready(150, 1)]);
+            let evidence = evidence([kill.clone(), other].concat(), &[ready(1, 150)]);
             write_pauses(&evidence, &[90, 130, 135, 140, 180].map(write))
         };
         assert_eq!(pauses(160..170), [40]);
@@ -472,14 +466,14 @@ mod tests {
     fn slow_node_counts_as_healthy() {
         let slow = fault(1, "slow-leader", 1, 100..150);
         let kill = fault(2, "kill-follower", 2, 120..190);
-        let evidence = evidence([slow, kill].concat(), &[ready(190, 2)]);
+        let evidence = evidence([slow, kill].concat(), &[ready(2, 190)]);
         assert_eq!(windows(&evidence)[1].healthy_ns, Some(120));
     }
 
     #[test]
     fn killed_node_is_down_until_it_responds() {
         let kill = fault(1, "kill-follower", 2, 100..130);
-        let outages: Vec<_> = partial_outages(&evidence(kill.to_vec(), &[ready(150, 2)]));
+        let outages: Vec<_> = partial_outages(&evidence(kill.to_vec(), &[ready(2, 150)]));
         let mut late = outages.into_iter().filter(|outage| outage.start >= 100);
         assert_eq!((late.next(), late.next()), (Some(100..150), None));
     }
@@ -487,9 +481,7 @@ mod tests {
     #[test]
     fn pause_lasts_until_the_next_write_or_the_end() {
         let kill = fault(1, "kill-leader", 1, 100..150);
-        let evidence = evidence(kill.to_vec(), &[ready(150, 1)]);
-        let write =
-            |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
+        let evidence = evidence(kill.to_vec(), &[ready(1, 150)]);
         let pauses = |times: &[u64]| {
             write_pauses(&evidence, &times.iter().map(|at_ns| write(*at_ns)).collect::<Vec<_>>())
         };
@@ -550,8 +542,7 @@ mod tests {
     fn endless_pause_counts_as_ten_seconds() {
         let kill = fault(1, "kill-leader", 1, 100..150);
         let evidence =
-            Evidence { last_ns: 60_000 * MS, ..evidence(kill.to_vec(), &[ready(150, 1)]) };
-        let last = Acknowledged { intended_ns: 100, invoked_ns: 100, returned_ns: 100 };
-        assert_eq!(write_pauses(&evidence, &[last]), [10_000 * MS]);
+            Evidence { last_ns: 60_000 * MS, ..evidence(kill.to_vec(), &[ready(1, 150)]) };
+        assert_eq!(write_pauses(&evidence, &[write(100)]), [10_000 * MS]);
     }
 }

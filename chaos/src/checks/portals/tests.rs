@@ -4,7 +4,7 @@ use serde_json::json;
 use stampede_chaos_history::wire::portals::{
     Delivery, PortalFeedPage, Progress, QuotaSet, Reaction, Secret,
 };
-use stampede_chaos_history::{Outcome, Phase, Purpose, Request, WriteAnswer};
+use stampede_chaos_history::{Outcome, Phase, Request};
 use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
 use stampede_chaos_proto::admin::quota_limit::Limit;
 use stampede_chaos_proto::admin::{PortalQuota, QuotaLimit, QuotaTerms};
@@ -12,8 +12,8 @@ use stampede_chaos_proto::v1::{Position, ReadMark};
 
 use super::signature::{event_in, is_signed_with, signature};
 use super::*;
-use crate::evidence::{Command, OutcomeKind, RequestKind};
-use crate::fixtures::{self, SERIES, at, name};
+use crate::evidence::{OutcomeKind, RequestKind};
+use crate::fixtures::{self, AMOUNT_IDR, SERIES, at, found_by, name};
 
 const SECRETS: [&str; 2] = ["whsec_b2xk", "whsec_bmV3"];
 /// Entry n is at n times this many milliseconds.
@@ -41,17 +41,15 @@ fn expected(seen: &[Seen]) -> Expected {
     let order = [1; 16];
     let client = LoggedCommand::Client;
     let set = |version| LoggedCommand::SetQuota(Box::new(quota(version)));
-    let capacity = 9;
-    let face_value_idr = 10_000;
-    let payment_window_ms = 50_000;
+    let open = Request::OpenSeries {
+        series: SERIES,
+        first_number: 1,
+        capacity: 9,
+        face_value_idr: 10_000,
+        payment_window_ms: 50_000,
+    };
     let log = [
-        vec![client(Request::OpenSeries {
-            series: SERIES,
-            first_number: 1,
-            capacity,
-            face_value_idr,
-            payment_window_ms,
-        })],
+        vec![client(open)],
         vec![set(1)],
         vec![set(1), set(3)],
         vec![client(place(1, "a.x"))],
@@ -115,6 +113,12 @@ fn signed(delivery: Delivery, secrets: &[&str]) -> Delivery {
     Delivery { signatures: signatures.join(" "), ..delivery }
 }
 
+/// The webhooks of portal `a`, each signed with the secrets that were in force.
+fn deliveries_of(feed: &[Event]) -> Vec<Delivery> {
+    let signers = [&SECRETS[..1], &SECRETS, &SECRETS, &SECRETS[1..]];
+    feed.iter().zip(signers).map(|(event, secrets)| delivery("a", event, secrets)).collect()
+}
+
 /// What portal `a` saw. The endpoint of portal `b` is dead at first, and gets its event late.
 struct Record {
     feed: Vec<Event>,
@@ -134,9 +138,7 @@ struct Record {
 /// The violations and the inconclusive reasons of V32, after `alter`.
 fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     let feed = events_of("a");
-    let signers = [&SECRETS[..1], &SECRETS, &SECRETS, &SECRETS[1..]];
-    let deliveries =
-        feed.iter().zip(signers).map(|(event, secrets)| delivery("a", event, secrets)).collect();
+    let deliveries = deliveries_of(&feed);
     let mut record = Record {
         feed,
         deliveries,
@@ -164,10 +166,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
         secret("b", SECRETS[0], 1),
         secret("a", SECRETS[1], ROTATION),
     ];
-    seen.extend(
-        [("a", record.feed), ("b", others.clone())]
-            .map(|(portal, events)| Seen::Page(PortalFeedPage { portal: portal.into(), events })),
-    );
+    seen.extend([page("a", &record.feed), page("b", &others)]);
     seen.extend(record.deliveries.into_iter().map(Seen::Delivery));
     let late =
         Delivery { received_at_ms: 20 * STEP_MS, ..delivery("b", &others[0], &SECRETS[..1]) };
@@ -200,12 +199,8 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
 
 fn texts(finding: Finding) -> Vec<String> {
     let finding = finding.conclude();
-    finding
-        .shown
-        .into_iter()
-        .map(|shown| shown.text)
-        .chain(finding.inconclusive.iter().map(|why| format!("? {why}")))
-        .collect()
+    let doubts = finding.inconclusive.iter().map(|why| format!("? {why}"));
+    finding.texts().into_iter().chain(doubts).collect()
 }
 
 #[track_caller]
@@ -419,9 +414,7 @@ fn calls_about_quotas_agree_with_the_log() {
             list(5, &[("a", 1), ("b", 1)]),
         ];
         seen[at] = other;
-        let mut finding = Finding::of(Invariant::PortalShares);
-        quotas::check_calls(&seen, &expected(&seen), &mut finding);
-        texts(finding)
+        texts(found_by(|finding| quotas::check_calls(&seen, &expected(&seen), finding)))
     };
     assert_eq!(with(3, list(10, &[])), [""; 0]);
     assert_only(&with(1, set(1, (3, 0), false, "")), "the log does not explain");
@@ -435,25 +428,19 @@ fn calls_about_quotas_agree_with_the_log() {
 #[test]
 fn wrong_refusal_and_admitted_excess_are_named() {
     let check = |due: Option<&str>, seen: Option<&str>| {
-        let placed = Answer::Placed { amount_idr: 1, expires_at_ms: 1 };
+        let placed = Answer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 };
         let answer =
             due.map_or(placed, |reason| Answer::Refused { reason: reason.into(), differs: vec![] });
-        let accepted =
-            fixtures::written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
+        let accepted = fixtures::placed_at(5);
         let refused = |reason: &str| Outcome::Refused {
             reason: reason.into(),
             field: "".into(),
             place: Some(at(5)),
             term: 1,
         };
-        let mut shard = fixtures::shard_with(vec![fixtures::call(
-            1,
-            [1, 2],
-            fixtures::place(3),
-            seen.map_or(accepted, refused),
-        )]);
-        let reply = Reply { place: at(5), replayed: false, answer };
-        shard.commands.push(Command { place: at(5), request: fixtures::place(3), reply });
+        let op = fixtures::call(1, [1, 2], fixtures::place(3), seen.map_or(accepted, refused));
+        let mut shard = fixtures::shard_with(vec![op]);
+        shard.commands.push(fixtures::logged(5, fixtures::place(3), answer));
         shard.index_commands();
         let mut evidence = Evidence::default();
         evidence.log.sets_quotas = true;
@@ -480,20 +467,10 @@ fn wrong_refusal_and_admitted_excess_are_named() {
 /// One second in which two portals place ten orders each, of which the second loses `lost`.
 fn flooded(lost: u32, shed_of_flood: u32) -> (Finding, PortalResults) {
     let order = |session, in_batch, (ended, known)| CallSummary {
-        invoked_ns: 1,
-        intended_ns: 1,
-        ended_ns: 2,
-        known_ns: 2,
-        index: 0,
-        op: 0,
         session,
-        node: 1,
-        asked: RequestKind::NewOrder,
-        purpose: Purpose::Traffic,
-        ended,
-        known,
         in_batch,
-        through_rest: false,
+        ended,
+        ..fixtures::summary(RequestKind::NewOrder, known, [1, 2])
     };
     let served = (OutcomeKind::Written, Known::Executed);
     let shed = (OutcomeKind::NotDone, Known::Shed);
@@ -542,9 +519,7 @@ fn faults_of_old_behaviour(version: &str, fault: &str) -> Vec<String> {
         it.withheld.push(Event { r#type: "order.cancelled".into(), ..it.feed[0].clone() });
         it.alter_other = |event| event.sequence = 0;
         it.feed.iter_mut().for_each(it.alter_other);
-        let signers = [&SECRETS[..1], &SECRETS, &SECRETS, &SECRETS[1..]];
-        let sent = it.feed.iter().zip(signers);
-        it.deliveries = sent.map(|(event, secrets)| delivery("a", event, secrets)).collect();
+        it.deliveries = deliveries_of(&it.feed);
     })
 }
 
@@ -611,8 +586,8 @@ fn only_newer_types_may_be_missing_and_only_before_the_level_rises() {
     }
 }
 
-fn page(events: &[Event]) -> Seen {
-    Seen::Page(PortalFeedPage { portal: "a".into(), events: events.to_vec() })
+fn page(portal: &str, events: &[Event]) -> Seen {
+    Seen::Page(PortalFeedPage { portal: portal.into(), events: events.to_vec() })
 }
 
 /// The restore keeps the log through index 7, and so only the first event.
@@ -621,11 +596,11 @@ fn records_of_a_restore() -> Vec<Seen> {
     let mark = Event { id: "mark".into(), r#type: model::LEDGER_RESTORED.into(), ..old[1].clone() };
     let message = delivery("a", &mark, &SECRETS);
     vec![
-        page(&old),
+        page("a", &old),
         Seen::ClusterLost(0),
         Seen::HoldEnded(0),
         Seen::Delivery(message),
-        page(&[mark]),
+        page("a", &[mark]),
         Seen::Progress(Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() }),
     ]
 }
@@ -634,7 +609,7 @@ fn records_of_a_restore() -> Vec<Seen> {
 fn restore_withdraws_only_the_events_that_it_lost() {
     let mut seen = records_of_a_restore();
     let surviving = Histories::split(&seen, 7).unwrap().surviving();
-    seen[0] = page(&events_of("a")[..1]);
+    seen[0] = page("a", &events_of("a")[..1]);
     assert_eq!(surviving, seen);
 }
 
@@ -643,13 +618,11 @@ fn restored_cluster_holds_its_endpoints_tells_each_portal_and_uses_new_ids() {
     let after = |alter: fn(&mut Vec<Seen>)| {
         let mut seen = records_of_a_restore();
         alter(&mut seen);
-        let mut finding = Finding::of(Invariant::PortalEvents);
-        Histories::split(&seen, 7).unwrap().check(&mut finding);
-        texts(finding)
+        texts(found_by(|finding| Histories::split(&seen, 7).unwrap().check(finding)))
     };
     assert_eq!(after(|_| {}), [""; 0]);
     assert_only(&after(|seen| seen.swap(2, 3)), "while its endpoint was held");
     assert_only(&after(|seen| drop(seen.remove(3))), "never accepted ledger.restored");
     assert_only(&after(|seen| drop(seen.remove(4))), "lacks ledger.restored");
-    assert_only(&after(|seen| seen.push(page(&events_of("a")[3..]))), "that the restore lost");
+    assert_only(&after(|seen| seen.push(page("a", &events_of("a")[3..]))), "that the restore lost");
 }

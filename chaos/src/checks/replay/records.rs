@@ -354,16 +354,18 @@ mod tests {
     use stampede_chaos_proto::v1;
 
     use super::*;
-    use crate::fixtures::{ORDER, OTHER_ORDER, at, ledger};
+    use crate::fixtures::{ORDER, OTHER_ORDER, at, found_by, ledger};
+
+    fn with_stamping() -> Ledger {
+        let mut ledger = ledger();
+        let stamp = Request::StampDocument { order: ORDER, document: [7; 32] };
+        ledger.apply(at(10), 100, &LoggedCommand::Client(stamp));
+        ledger
+    }
 
     #[test]
     fn seals_are_compared_in_both_directions() {
-        let mut ledger = ledger();
-        ledger.apply(
-            at(10),
-            100,
-            &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }),
-        );
+        let mut ledger = with_stamping();
         let serial @ (series, number) = ledger.stamping(ORDER, &[7; 32]).unwrap().serial;
         let record = DocumentCommand::RecordSeal { serial, document: [7; 32], file: [8; 32] };
         ledger.apply(at(11), 100, &LoggedCommand::Document(Box::new(record)));
@@ -375,13 +377,10 @@ mod tests {
             recorded_at_ms: ledger.now_ms,
         };
         let violations = |files: &[&admin::Seal]| {
-            let mut finding = Finding::default();
-            let files = files.iter().copied().cloned().collect();
-            compare_seals(
-                &ledger,
-                &[admin::Seals { files }],
-                &mut Mismatches { finding: &mut finding, node: 2, index: 11 },
-            );
+            let seals = [admin::Seals { files: files.iter().copied().cloned().collect() }];
+            let finding = found_by(|finding| {
+                compare_seals(&ledger, &seals, &mut Mismatches { finding, node: 2, index: 11 });
+            });
             finding.violations
         };
         let other_file = admin::Seal { sealed_sha256: vec![9; 32], ..seal.clone() };
@@ -393,18 +392,11 @@ mod tests {
 
     #[test]
     fn each_missing_record_is_named() {
-        let mut ledger = ledger();
-        ledger.apply(
-            at(10),
-            100,
-            &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }),
-        );
-        let mut finding = Finding::default();
-        report_missing(
-            &ledger,
-            &Presence::new(&ledger),
-            &mut Mismatches { finding: &mut finding, node: 2, index: 10 },
-        );
+        let ledger = with_stamping();
+        let present = Presence::new(&ledger);
+        let finding = found_by(|finding| {
+            report_missing(&ledger, &present, &mut Mismatches { finding, node: 2, index: 10 });
+        });
         let names = [
             &format!("order {}", order_text(ORDER)),
             &format!("a stamp of order {} on a document", order_text(ORDER)),
@@ -415,9 +407,8 @@ mod tests {
             "the refund of payment three",
             "the refund of payment two",
         ];
-        let messages: Vec<String> = finding.shown.into_iter().map(|shown| shown.text).collect();
         assert_eq!(
-            messages,
+            finding.texts(),
             names.map(|name| format!("node 2: {name} is in the log, but not in the scan"))
         );
     }

@@ -225,10 +225,10 @@ fn keeps_vote_and_log(
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole};
+    use stampede_chaos_history::{FaultStage, NodeRole};
 
     use super::*;
-    use crate::fixtures::{exited, stage, started};
+    use crate::fixtures::{exited, stage, started, status};
 
     /// Counts violations and inconclusive reasons when node 2 is corrupted from 10 to 20 and `node`
     /// exits.
@@ -242,27 +242,27 @@ mod tests {
             stage(3, FLIP, 2, FaultStage::Effective, 11),
             stage(3, FLIP, 2, FaultStage::Healed, 20),
         ];
-        let processes = exit(node, at_ns, code, signal);
-        let finding = check_run(faults, processes);
+        let processes = vec![exited(node, at_ns, code, signal)];
+        let finding =
+            corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
         assert_eq!(finding.checked, 1);
-        (finding.violations, finding.inconclusive.len())
+        finding.problems()
     }
 
-    fn exit(node: u16, at_ns: u64, code: Option<i32>, signal: Option<i32>) -> Vec<ProcessEvent> {
-        vec![exited(node, at_ns, code, signal)]
+    /// Node 2 has this fault from 10 on, and it is never healed.
+    fn hit_by(kind: &str, exit: ProcessEvent) -> Evidence {
+        let faults = vec![stage(1, kind, 2, FaultStage::Injected, 10)];
+        Evidence { faults, processes: vec![exit], ..Evidence::default() }
     }
 
-    fn check_run(faults: Vec<FaultEvent>, processes: Vec<ProcessEvent>) -> Finding {
-        corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() })
+    fn stopped_during(kind: &str, exit: ProcessEvent) -> Evidence {
+        Evidence { history_is_cut: true, ..hit_by(kind, exit) }
     }
 
-    fn check_stopped_run(faults: Vec<FaultEvent>, processes: Vec<ProcessEvent>) -> Finding {
-        corruption_is_reported(&Evidence {
-            faults,
-            processes,
-            history_is_cut: true,
-            ..Evidence::default()
-        })
+    fn count_violations(evidence: &Evidence) -> u64 {
+        let finding = corruption_is_reported(evidence);
+        assert!(finding.checked >= finding.violations, "every violation counts as checked");
+        finding.violations
     }
 
     #[test]
@@ -270,34 +270,28 @@ mod tests {
         for (code, signal, violations) in
             [(Some(UNUSABLE), None, 0), (Some(STORAGE_CORRUPT), None, 1), (None, Some(SIGKILL), 1)]
         {
-            let faults = vec![stage(1, "wrong-id-follower", 2, FaultStage::Injected, 10)];
-            let processes = exit(2, 15, code, signal);
-            assert_eq!(check_run(faults, processes).violations, violations);
+            let evidence = hit_by("wrong-id-follower", exited(2, 15, code, signal));
+            assert_eq!(count_violations(&evidence), violations);
         }
     }
 
     #[test]
     fn corrupted_node_keeps_its_vote_and_log() {
         let says = |at_ms: u64, term, voted_for, last_log_index| StatusSample {
-            at_ns: at_ms * MS,
-            node: 2,
             role: NodeRole::Follower,
             term,
             voted_for,
             leader: 1,
             last_log_index,
             committed_index: last_log_index,
-            ..StatusSample::default()
+            ..status(2, at_ms * MS)
         };
         let broken = |sample: StatusSample| {
             let fault = |step, at_ms: u64| stage(3, "flip-log-follower", 2, step, at_ms * MS);
             let faults = vec![fault(FaultStage::Injected, 5_000), fault(FaultStage::Healed, 6_000)];
             // The node may have been killed before it wrote the last committed entries.
             let statuses = vec![says(4_000, 7, 3, 100), says(4_900, 7, 3, 120), sample];
-            let finding =
-                corruption_is_reported(&Evidence { faults, statuses, ..Evidence::default() });
-            assert!(finding.checked >= finding.violations, "every violation counts as checked");
-            finding.violations
+            count_violations(&Evidence { faults, statuses, ..Evidence::default() })
         };
         assert_eq!(
             [says(5_500, 7, 3, 100), says(5_500, 7, 1, 120), says(5_500, 8, 2, 130)].map(broken),
@@ -347,9 +341,8 @@ mod tests {
             ("old-disk-follower", Some(STORAGE_IO), None, 0),
             ("kill-follower", Some(STORAGE_CORRUPT), None, 1),
         ] {
-            let faults = vec![stage(1, kind, 2, FaultStage::Injected, 10)];
-            let processes = exit(2, 15, code, signal);
-            assert_eq!(check_stopped_run(faults, processes).violations, violations, "{kind}");
+            let evidence = stopped_during(kind, exited(2, 15, code, signal));
+            assert_eq!(count_violations(&evidence), violations, "{kind}");
         }
     }
 
@@ -359,16 +352,16 @@ mod tests {
             for (history_is_cut, is_healed, violations) in
                 [(true, false, 0), (true, true, 1), (false, false, 1)]
             {
-                let mut faults = vec![stage(1, kind, 2, FaultStage::Injected, 10)];
-                faults.extend(is_healed.then(|| stage(1, kind, 2, FaultStage::Healed, 20)));
-                let processes = exit(2, 15, Some(0), None);
-                let finding = corruption_is_reported(&Evidence {
-                    faults,
-                    processes,
-                    history_is_cut,
-                    ..Evidence::default()
-                });
-                assert_eq!(finding.violations, violations, "{kind} {history_is_cut} {is_healed}");
+                let mut evidence =
+                    Evidence { history_is_cut, ..hit_by(kind, exited(2, 15, Some(0), None)) };
+                evidence
+                    .faults
+                    .extend(is_healed.then(|| stage(1, kind, 2, FaultStage::Healed, 20)));
+                assert_eq!(
+                    count_violations(&evidence),
+                    violations,
+                    "{kind} {history_is_cut} {is_healed}"
+                );
             }
         }
     }
@@ -376,18 +369,19 @@ mod tests {
     #[test]
     fn stopped_run_still_requires_the_corruption_code() {
         for (code, violations) in [(STORAGE_CORRUPT, 0), (101, 1)] {
-            let faults = vec![stage(1, "flip-log-follower", 2, FaultStage::Injected, 10)];
-            let processes = exit(2, 15, Some(code), None);
-            assert_eq!(check_stopped_run(faults, processes).violations, violations, "{code}");
+            let evidence = stopped_during("flip-log-follower", exited(2, 15, Some(code), None));
+            assert_eq!(count_violations(&evidence), violations, "{code}");
         }
     }
 
     #[test]
     fn open_wrong_start_excuses_no_other_node_or_earlier_exit() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
-            let faults = vec![stage(1, "wrong-id-follower", 2, FaultStage::Injected, 10)];
-            let processes = exit(node, at_ns, Some(STORAGE_CORRUPT), None);
-            assert_eq!(check_stopped_run(faults, processes).violations, 1, "{node} {at_ns}");
+            let evidence = stopped_during(
+                "wrong-id-follower",
+                exited(node, at_ns, Some(STORAGE_CORRUPT), None),
+            );
+            assert_eq!(count_violations(&evidence), 1, "{node} {at_ns}");
         }
     }
 
@@ -401,10 +395,8 @@ mod tests {
                 (Some(101), 1),
                 (Some(STORAGE_CORRUPT), 1),
             ] {
-                let faults = vec![stage(1, kind, 2, FaultStage::Injected, 10)];
-                let processes = exit(2, 15, code, None);
-                let finding = check_run(faults, processes);
-                assert_eq!(finding.violations, violations, "{kind} {code:?}");
+                let evidence = hit_by(kind, exited(2, 15, code, None));
+                assert_eq!(count_violations(&evidence), violations, "{kind} {code:?}");
             }
         }
     }
@@ -412,9 +404,8 @@ mod tests {
     #[test]
     fn failed_disk_is_not_blamed_for_unrelated_exits() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
-            let faults = vec![stage(1, "fail-disk-follower", 2, FaultStage::Injected, 10)];
-            let processes = exit(node, at_ns, Some(101), None);
-            assert_eq!(check_run(faults, processes).violations, 0, "{node} {at_ns}");
+            let evidence = hit_by("fail-disk-follower", exited(node, at_ns, Some(101), None));
+            assert_eq!(count_violations(&evidence), 0, "{node} {at_ns}");
         }
     }
 
@@ -424,25 +415,13 @@ mod tests {
         let broken = |kind: &str, applies_until_s: u64, restart_s: u64| {
             let says = |at_s: u64| {
                 let index = at_s.min(applies_until_s);
-                StatusSample {
-                    at_ns: at_s * SECOND,
-                    node: 2,
-                    last_log_index: index,
-                    applied_index: index,
-                    ..StatusSample::default()
-                }
+                let sample = status(2, at_s * SECOND);
+                StatusSample { last_log_index: index, applied_index: index, ..sample }
             };
             let faults = vec![stage(1, kind, 2, FaultStage::Injected, 0)];
             let processes = vec![started(2, restart_s * SECOND)];
             let statuses = (0..10).map(says).collect();
-            let finding = corruption_is_reported(&Evidence {
-                faults,
-                processes,
-                statuses,
-                ..Evidence::default()
-            });
-            assert!(finding.checked >= finding.violations, "every violation counts as checked");
-            finding.violations
+            count_violations(&Evidence { faults, processes, statuses, ..Evidence::default() })
         };
         assert_eq!(broken("fail-disk-follower", 10, 11), 1);
         assert_eq!(broken("fail-disk-follower", 5, 11), 0, "the entries may have been in flight");

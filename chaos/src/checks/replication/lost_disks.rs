@@ -175,18 +175,11 @@ mod tests {
     use stampede_chaos_history::{Appended, FaultEvent};
 
     use super::*;
-    use crate::fixtures::{stage, started};
+    use crate::fixtures::{self, stage, started};
 
     /// A status of node 3.
     fn status(at_ns: u64, member: u64, role: NodeRole, term: u64) -> StatusSample {
-        StatusSample {
-            at_ns,
-            node: 3,
-            role,
-            term,
-            member: Appended(member),
-            ..StatusSample::default()
-        }
+        StatusSample { role, term, member: Appended(member), ..fixtures::status(3, at_ns) }
     }
 
     fn leads(at_ns: u64, term: u64) -> StatusSample {
@@ -224,7 +217,7 @@ mod tests {
     #[test]
     fn wiped_node_rejoins_with_new_id_and_becomes_voter() {
         let finding = wiped_nodes_rejoin(&lost(&correct_rejoin(), &[leads(500, 6)]));
-        assert_eq!((finding.violations, finding.inconclusive.len()), (0, 0), "{:?}", finding.shown);
+        assert_eq!(finding.problems(), (0, 0), "{:?}", finding.shown);
         assert_eq!(finding.checked, 5, "four samples of its own, and one of a later term");
     }
 
@@ -284,8 +277,7 @@ mod tests {
     #[test]
     fn truncated_history_is_inconclusive_about_promotion() {
         let evidence = Evidence { history_is_cut: true, ..lost(&correct_rejoin()[..3], &[]) };
-        let finding = wiped_nodes_rejoin(&evidence);
-        assert_eq!((finding.violations, finding.inconclusive.len()), (0, 1));
+        assert_eq!(wiped_nodes_rejoin(&evidence).problems(), (0, 1));
     }
 
     #[test]

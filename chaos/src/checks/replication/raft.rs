@@ -244,10 +244,15 @@ mod tests {
     use stampede_chaos_history::{Appended, FaultStage};
 
     use super::*;
-    use crate::fixtures::{stage, started};
+    use crate::fixtures::{found_by, stage, started, status};
 
     fn sample(term: u64, voted_for: u64, leader: u64) -> StatusSample {
         StatusSample { node: 2, term, voted_for, leader, ..StatusSample::default() }
+    }
+
+    fn rival_leaders(statuses: Vec<StatusSample>) -> u64 {
+        let evidence = Evidence { statuses, ..Evidence::default() };
+        found_by(|finding| one_leader_per_term(&evidence, finding)).violations
     }
 
     #[test]
@@ -260,8 +265,7 @@ mod tests {
             (sample(3, 2, 2), sample(2, 2, 2), 1),
         ];
         for (before, after, violations) in rows {
-            let mut finding = Finding::new("V16", "");
-            state_is_monotonic(&before, &after, true, false, &mut finding);
+            let finding = found_by(|it| state_is_monotonic(&before, &after, true, false, it));
             assert_eq!(finding.violations, violations, "{before:?} {after:?}");
         }
     }
@@ -270,11 +274,10 @@ mod tests {
     fn leader_is_identified_by_member_id() {
         let leads = StatusSample { role: NodeRole::Leader, member: Appended(4), ..sample(3, 4, 4) };
         let violations = |leader| {
-            let statuses =
-                vec![leads.clone(), StatusSample { node: 1, ..sample(3, leader, leader) }];
-            let mut finding = Finding::new("V16", "");
-            one_leader_per_term(&Evidence { statuses, ..Evidence::default() }, &mut finding);
-            finding.violations
+            rival_leaders(vec![
+                leads.clone(),
+                StatusSample { node: 1, ..sample(3, leader, leader) },
+            ])
         };
         assert_eq!((violations(4), violations(2)), (0, 1));
     }
@@ -319,43 +322,32 @@ mod tests {
             (at(5, 4), false, 1),
             (at(5, 4), true, 1),
         ] {
-            let mut finding = Finding::new("V16", "");
-            state_is_monotonic(&at(6, 4), &after, restarted, false, &mut finding);
+            let finding =
+                found_by(|it| state_is_monotonic(&at(6, 4), &after, restarted, false, it));
             assert_eq!(finding.violations, violations, "{after:?}");
         }
     }
 
     #[test]
     fn indexes_are_ordered() {
-        let mut sample = StatusSample {
-            purged_index: 1,
-            snapshot_index: 2,
-            applied_index: 2,
-            committed_index: 3,
-            last_log_index: 3,
-            ..Default::default()
+        let violations = |purged_index, applied_index| {
+            let sample = StatusSample {
+                purged_index,
+                snapshot_index: 2,
+                applied_index,
+                committed_index: 3,
+                last_log_index: 3,
+                ..Default::default()
+            };
+            found_by(|finding| indexes_are_in_order(&sample, finding)).violations
         };
-        let mut finding = Finding::new("V16", "");
-        indexes_are_in_order(&sample, &mut finding);
-        assert_eq!(finding.violations, 0);
-        sample.applied_index = 4;
-        indexes_are_in_order(&sample, &mut finding);
-        assert_eq!(finding.violations, 1);
-        sample.applied_index = 3;
-        sample.purged_index = 3;
-        indexes_are_in_order(&sample, &mut finding);
-        assert_eq!(finding.violations, 2, "nothing is purged that no snapshot holds");
+        assert_eq!([violations(1, 2), violations(1, 4)], [0, 1]);
+        assert_eq!(violations(3, 3), 1, "nothing is purged that no snapshot holds");
     }
 
     #[test]
     fn all_nodes_report_one_leader_per_term() {
-        let led = |node, role, term, leader| StatusSample {
-            node,
-            role,
-            term,
-            leader,
-            ..StatusSample::default()
-        };
+        let led = |node, role, term, leader| StatusSample { role, term, leader, ..status(node, 0) };
         use NodeRole::{Candidate, Follower, Leader};
         for (one, two, violations) in [
             (led(1, Leader, 3, 1), led(2, Follower, 3, 1), 0),
@@ -366,12 +358,11 @@ mod tests {
             (led(1, Leader, 3, 1), led(2, Follower, 3, 0), 0),
             (led(1, Leader, 3, 1), led(2, Candidate, 3, 2), 0),
         ] {
-            let mut finding = Finding::new("V16", "");
-            one_leader_per_term(
-                &Evidence { statuses: vec![one.clone(), two.clone()], ..Evidence::default() },
-                &mut finding,
+            assert_eq!(
+                rival_leaders(vec![one.clone(), two.clone()]),
+                violations,
+                "{one:?} {two:?}"
             );
-            assert_eq!(finding.violations, violations, "{one:?} {two:?}");
         }
     }
 

@@ -104,8 +104,7 @@ mod tests {
     fn check(statuses: Vec<StatusSample>, scans: &[Scan], nodes: &[u16]) -> (u64, u64, usize) {
         let scans = scans.iter().map(|scan| (scan.kept_as, scan.clone())).collect();
         let facts = RunFacts { nodes: nodes.to_vec(), ..RunFacts::default() };
-        let finding = replicas_agree(&Evidence { statuses, scans, facts, ..Evidence::default() });
-        (finding.checked, finding.violations, finding.inconclusive.len())
+        replicas_agree(&Evidence { statuses, scans, facts, ..Evidence::default() }).counts()
     }
 
     fn scanned(node: u16, applied_index: u64, digest: &str) -> Scan {

@@ -98,11 +98,8 @@ fn violation_says_when_only_the_codes_differ() {
     };
     let names_codes = |second| {
         let stamp = || Request::StampDocument { order: ORDER, document: [1; 32] };
-        let both =
-            shard_with(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
-        run_check(&Evidence::default(), &both, same_id_same_response).shown[0]
-            .text
-            .ends_with("with different codes")
+        let both = calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]);
+        check_calls(both, same_id_same_response).shown[0].text.ends_with("with different codes")
     };
     assert_eq!(
         [stamped(5, 7, "two"), stamped(5, 8, "one"), stamped(6, 7, "one")].map(names_codes),
@@ -162,32 +159,31 @@ fn each_kind_of_write_has_its_own_id() {
     assert_eq!(sizes, [1, 1, 1, 1, 2, 2, 2, 2]);
 }
 
-#[test]
-fn accepted_notification_is_never_refused_later() {
-    let accepted = written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
+fn accepted(log_index: u64) -> Outcome {
+    written(log_index, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied })
+}
+
+/// Without a log, the responses' positions are not checked.
+fn check_without_a_log(ops: Vec<Op>) -> Finding {
     let mut evidence = Evidence::default();
     evidence.log.hole = Some("there is none".into());
-    for (other, violations) in [(replayed(accepted.clone()), 0), (refused("PAYMENT_ID_REUSED"), 1)]
-    {
-        let ops = calls(&[(pay("one"), accepted.clone()), (pay("one"), other.clone())]);
-        assert_eq!(
-            run_check(&evidence, &shard_with(ops), one_effect_per_notification).violations,
-            violations,
-            "{other:?}"
-        );
+    run_check(&evidence, &shard_with(ops), one_effect_per_notification)
+}
+
+#[test]
+fn accepted_notification_is_never_refused_later() {
+    for (other, violations) in [(replayed(accepted(5)), 0), (refused("PAYMENT_ID_REUSED"), 1)] {
+        let ops = calls(&[(pay("one"), accepted(5)), (pay("one"), other.clone())]);
+        assert_eq!(check_without_a_log(ops).violations, violations, "{other:?}");
     }
 }
 
 #[test]
 fn forged_notification_is_never_accepted() {
-    let accepted = || written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
-    for (outcome, violations) in [(accepted(), 1), (refused("FORGED"), 0), (unknown(), 0)] {
+    for (outcome, violations) in [(accepted(5), 1), (refused("FORGED"), 0), (unknown(), 0)] {
         let mut ops = calls(&[(pay("one"), outcome.clone())]);
         ops[0].invoke.purpose = Purpose::Forged;
-        // Without a log, the responses' positions are not checked.
-        let mut evidence = Evidence::default();
-        evidence.log.hole = Some("there is none".into());
-        let finding = run_check(&evidence, &shard_with(ops), one_effect_per_notification);
+        let finding = check_without_a_log(ops);
         assert_eq!((finding.checked, finding.violations), (1, violations), "{outcome:?}");
     }
 }
@@ -199,14 +195,8 @@ fn notification_is_looked_up_only_within_a_complete_log() {
         // The log ends at index 5 and holds no notification.
         evidence.log.first_index = 6;
         evidence.log.hole = hole.map(String::from);
-        let ops = calls(&[(
-            pay("one"),
-            written(log_index, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }),
-        )]);
-        assert_eq!(
-            run_check(&evidence, &shard_with(ops), one_effect_per_notification).violations,
-            violations,
-            "{hole:?} {log_index}"
-        );
+        let shard = shard_with(calls(&[(pay("one"), accepted(log_index))]));
+        let finding = run_check(&evidence, &shard, one_effect_per_notification);
+        assert_eq!(finding.violations, violations, "{hole:?} {log_index}");
     }
 }

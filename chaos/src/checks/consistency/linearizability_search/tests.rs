@@ -9,8 +9,8 @@ use stampede_chaos_model::Answer;
 use super::*;
 use crate::evidence::{Command, Shard};
 use crate::fixtures::{
-    FIRST_NUMBER, ORDER, at, call, logged, name, order, pay, place, read, refused, reverse,
-    serials, shard_with, unknown, written,
+    FIRST_NUMBER, ORDER, at, call, found_by, logged, name, order, pay, place, read, refused,
+    reverse, serials, shard_with, unknown, written,
 };
 
 type Called = (Request, Outcome);
@@ -297,9 +297,8 @@ fn refund_of_a_lost_history_voids_the_order_without_a_call() {
         }
         shard.commands.push(voiding_refund());
         alter(&mut shard);
-        let mut finding = Finding::default();
-        search_orders(&recovery::with_hidden_calls(&shard, restored_ns), &mut finding);
-        finding.violations
+        found_by(|it| search_orders(&recovery::with_hidden_calls(&shard, restored_ns), it))
+            .violations
     };
     assert_eq!(violations(18, |_| {}), 0);
     assert_eq!(violations(0, |_| {}), 1, "no restore");
@@ -347,16 +346,17 @@ fn search_covers_unknown_calls_and_a_sample() {
     for (order, outcome, expected) in
         [(sampled(100), done(), 1), (sampled(99), done(), 0), (sampled(99), unknown(), 1)]
     {
-        let mut finding = Finding::default();
-        search_orders(&ops(order, outcome), &mut finding);
-        assert_eq!(finding.checked, expected, "{order:?}");
+        assert_eq!(
+            found_by(|it| search_orders(&ops(order, outcome), it)).checked,
+            expected,
+            "{order:?}"
+        );
     }
-    let mut finding = Finding::default();
     let reads = [Consistency::Stale, Consistency::Linearizable].map(|consistency| {
         let order = sampled(if consistency == Consistency::Stale { 100 } else { 200 });
         call(1, [0, 5], Request::GetOrder { order, consistency }, read(ReadAnswer::Absent))
     });
-    search_orders(&reads, &mut finding);
+    let finding = found_by(|it| search_orders(&reads, it));
     assert_eq!((finding.checked, finding.violations), (1, 0), "a stale read is not searched");
 }
 
@@ -365,9 +365,7 @@ fn order_with_too_many_calls_is_inconclusive() {
     for (count, checked) in [(CALLS_MAX, 1), (CALLS_MAX + 1, 0)] {
         let mut called = vec![placed(); count - 1];
         called.push((pay("one"), unknown()));
-        let mut finding = Finding::default();
-        search_orders(&in_turn(&called), &mut finding);
-        let finding = finding.conclude();
+        let finding = found_by(|it| search_orders(&in_turn(&called), it)).conclude();
         assert_eq!(
             (finding.checked, finding.inconclusive.len()),
             (checked, usize::from(checked == 0)),

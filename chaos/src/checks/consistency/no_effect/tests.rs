@@ -25,22 +25,23 @@ fn command(is_replay: bool) -> Command {
     command
 }
 
-/// Counts violations and inconclusive reasons. Index 5 was reported at `shown_ns`, if ever.
-fn caused(
+/// Index 5 was reported at `shown_ns`, if ever.
+fn check(
     op: Option<Op>,
     command: Command,
     shown_ns: Option<u64>,
     alter: impl FnOnce(&mut Evidence),
-) -> (u64, usize) {
-    let mut evidence = Evidence {
-        shown: shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect(),
-        ..Evidence::default()
-    };
+) -> Finding {
+    let mut evidence = Evidence::default();
+    evidence.shown.extend(shown_ns.map(|at_ns| (5, at_ns)));
     alter(&mut evidence);
     let mut shard = shard_with(op.into_iter().collect());
     shard.commands = vec![command];
-    let finding = run_check(&evidence, &shard, refused_had_no_effect);
-    (finding.violations, finding.inconclusive.len())
+    run_check(&evidence, &shard, refused_had_no_effect)
+}
+
+fn caused(op: Option<Op>, command: Command, shown_ns: Option<u64>) -> (u64, usize) {
+    check(op, command, shown_ns, |_| {}).problems()
 }
 
 #[test]
@@ -54,13 +55,11 @@ fn stamping_without_a_call_is_left_to_v31_only_if_its_buyer_uses_a_sealer() {
         };
         let stamp = Request::StampDocument { order: ORDER, document: [7; 32] };
         let stamping = logged(6, stamp, Answer::Stamped { series: *b"A24", number: 1 });
-        caused(Some(call(1, [10, 20], placing, placed_at(5))), stamping, None, |evidence| {
-            evidence
-                .facts
-                .required_documents
-                .extend(has_sealers.then(|| ("uploads".to_owned(), 1)));
-        })
-        .0
+        let placed = call(1, [10, 20], placing, placed_at(5));
+        let sealers = has_sealers.then(|| ("uploads".to_owned(), 1));
+        let add_sealers =
+            |evidence: &mut Evidence| evidence.facts.required_documents.extend(sealers);
+        check(Some(placed), stamping, None, add_sealers).violations
     };
     assert_eq!(
         [("account-documents-1", true), ("account-documents-1", false), ("account-1", true)]
@@ -93,31 +92,32 @@ fn effect_needs_a_call_that_may_have_caused_it() {
         (None, None, 1),
     ] {
         assert_eq!(
-            caused(op.clone(), command(false), shown_ns, |_| {}),
+            caused(op.clone(), command(false), shown_ns),
             (expected, 0),
             "{op:?} {shown_ns:?}"
         );
     }
     let mut forged = call(1, [10, 20], place(3), unknown());
     forged.invoke.purpose = Purpose::Forged;
-    assert_eq!(caused(Some(forged), command(false), None, |_| {}), (1, 0));
+    assert_eq!(caused(Some(forged), command(false), None), (1, 0));
 }
 
 #[test]
 fn command_without_effect_must_have_been_sent_in_time() {
     let not_done =
         || Some(call(1, [10, 20], place(3), Outcome::NotDone { reason: "NO_LEADER".into() }));
-    assert_eq!(caused(not_done(), command(true), None, |_| {}), (0, 0));
-    assert_eq!(caused(not_done(), command(true), Some(9), |_| {}), (1, 0));
-    assert_eq!(caused(None, command(true), None, |_| {}), (1, 0));
+    assert_eq!(caused(not_done(), command(true), None), (0, 0));
+    assert_eq!(caused(not_done(), command(true), Some(9)), (1, 0));
+    assert_eq!(caused(None, command(true), None), (1, 0));
     let refused = Answer::Refused { reason: "STOCK_EXHAUSTED".into(), differs: vec![] };
-    assert_eq!(caused(not_done(), logged(5, place(3), refused), None, |_| {}), (0, 0));
+    assert_eq!(caused(not_done(), logged(5, place(3), refused), None), (0, 0));
 }
 
 #[test]
 fn incomplete_history_is_inconclusive() {
-    let without =
-        |shown_ns, alter: fn(&mut Evidence)| caused(None, command(false), shown_ns, alter);
+    let without = |shown_ns, alter: fn(&mut Evidence)| {
+        check(None, command(false), shown_ns, alter).problems()
+    };
     assert_eq!(without(None, |evidence| evidence.lacks_calls = true), (0, 1));
     assert_eq!(without(Some(1), |evidence| evidence.lacks_calls = true), (0, 1));
     assert_eq!(without(None, |evidence| evidence.history_is_cut = true), (0, 1));
@@ -128,12 +128,7 @@ fn incomplete_history_is_inconclusive() {
 #[test]
 fn violation_says_why_no_call_is_the_cause() {
     let texts = |op: Option<Op>, is_replay, shown_ns: Option<u64>| {
-        let shown = shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect();
-        let mut shard = shard_with(op.into_iter().collect());
-        shard.commands = vec![command(is_replay)];
-        let finding =
-            run_check(&Evidence { shown, ..Evidence::default() }, &shard, refused_had_no_effect);
-        finding.shown.into_iter().map(|shown| shown.text).collect::<Vec<_>>().join("\n")
+        check(op, command(is_replay), shown_ns, |_| {}).texts().join("\n")
     };
     let sent = |outcome| Some(call(1, [10, 20], place(3), outcome));
     let not_done = || Outcome::NotDone { reason: "NO_LEADER".into() };
@@ -231,7 +226,7 @@ fn step_without_a_kept_position_may_be_reported_as_a_later_replay() {
     let violations = |step: RefundStep, replayed_index| {
         let request = Request::refund_step(&name("one"), step);
         let op = call(1, [10, 20], request.clone(), replayed_at(replayed_index));
-        caused(Some(op), logged(5, request, Answer::StepTaken), Some(20), |_| {}).0
+        caused(Some(op), logged(5, request, Answer::StepTaken), Some(20)).0
     };
     let unclaim = || RefundStep::Unclaim("b".into());
     let claim = || RefundStep::Claim("b".into());

@@ -9,12 +9,13 @@ use stampede_chaos_model::{Answer, Reply};
 use super::*;
 use crate::evidence::{Answered, Evidence};
 use crate::fixtures::{
-    ORDER, OTHER_ORDER, at, call, get_payment, logged, open_series, order, pay, payment, place,
-    placed_at, policy, refund, run_check, settle, shard_with, unknown, written,
+    ORDER, OTHER_ORDER, at, call, get_payment, logged, not_done, open_series, order, pay, payment,
+    place, placed_at, policy, refund, run_check, settle, shard_with, unknown, written,
 };
 
 const HEAL_MS: u64 = 100;
 const FRESH_MS: u64 = 150;
+const LOOK: Request = Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable };
 const CANCEL: Request = Request::CancelOrder { order: ORDER };
 
 fn ms([sent_ms, ended_ms]: [u64; 2]) -> [u64; 2] {
@@ -32,12 +33,13 @@ fn evidence() -> Evidence {
     }
 }
 
-fn look(answer: ReadAnswer) -> (Request, Outcome) {
-    let read = Read { read_index: Some(5), ledger_time_ms: 1, answer };
-    (
-        Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable },
-        Outcome::Read(read),
-    )
+/// The response to a read at index 5.
+fn read(answer: ReadAnswer) -> Outcome {
+    Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer })
+}
+
+fn absent() -> (Request, Outcome) {
+    (LOOK, read(ReadAnswer::Absent))
 }
 
 fn asked(purpose: Purpose, times: [u64; 2], (request, outcome): (Request, Outcome)) -> Op {
@@ -57,8 +59,7 @@ fn after_giving_up(others: Vec<Op>) -> Finding {
 
 /// Counts the checks, violations and inconclusive reasons of [`after_giving_up`].
 fn known(others: Vec<Op>) -> (u64, u64, usize) {
-    let finding = after_giving_up(others);
-    (finding.checked, finding.violations, finding.inconclusive.len())
+    after_giving_up(others).counts()
 }
 
 #[test]
@@ -71,7 +72,7 @@ fn fresh_write_delay_at_one_node_is_not_counted() {
 fn absence_is_not_final_without_a_fresh_write() {
     let shard = shard_with(vec![
         call(1, ms([10, 20]), place(3), unknown()),
-        asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent)),
+        asked(Purpose::Ask, [200, 210], absent()),
     ]);
     let doubts = |fresh_write_ns| {
         run_check(&Evidence { fresh_write_ns, ..evidence() }, &shard, unknowns_become_known)
@@ -84,14 +85,12 @@ fn absence_is_not_final_without_a_fresh_write() {
 
 #[test]
 fn retry_or_linearizable_read_resolves_an_unknown() {
-    let absent = || look(ReadAnswer::Absent);
     let placed = || (place(3), placed_at(5));
     let stale = (Request::GetOrder { order: ORDER, consistency: Consistency::Stale }, absent().1);
     let of_another = (
         Request::GetOrder { order: OTHER_ORDER, consistency: Consistency::Linearizable },
         absent().1,
     );
-    let not_done = || Outcome::NotDone { reason: "NO_LEADER".into() };
     let retry = |times, called| vec![asked(Purpose::Retry, times, called)];
     for (others, expected) in [
         (retry([30, 40], placed()), (1, 0, 0)),
@@ -104,7 +103,7 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
         (retry([30, 40], of_another), (1, 0, 1)),
         (retry([30, 40], (place(2), placed().1)), (1, 0, 1)),
         (retry([30, 40], (CANCEL, written(6, WriteAnswer::Cancelled))), (1, 0, 1)),
-        (retry([30, 40], (place(3), not_done())), (1, 0, 1)),
+        (retry([30, 40], (place(3), not_done("NO_LEADER"))), (1, 0, 1)),
         (vec![], (1, 0, 1)),
     ] {
         assert_eq!(known(others.clone()), expected, "{others:?}");
@@ -115,26 +114,15 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
 fn messages_describe_late_and_unresolved_outcomes() {
     let message_for = |others: Vec<Op>| {
         let finding = after_giving_up(others);
-        finding
-            .shown
-            .into_iter()
-            .map(|shown| shown.text)
-            .chain(finding.inconclusive)
-            .collect::<Vec<_>>()
-            .join("; ")
+        [finding.texts(), finding.inconclusive].concat().join("; ")
     };
-    let question = |outcome| asked(Purpose::Ask, [200, 210], (look(ReadAnswer::Absent).0, outcome));
+    let question = |outcome| asked(Purpose::Ask, [200, 210], (LOOK, outcome));
+    let late = || message_for(vec![asked(Purpose::Retry, [30, 1_000], absent())]);
     for (text, expected) in [
         (message_for(vec![]), "it was never retried or looked up"),
         (message_for(vec![question(unknown())]), "no retry or lookup resolved it"),
-        (
-            message_for(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]),
-            "became known 900 ms after",
-        ),
-        (
-            message_for(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]),
-            "the bound is 500 ms",
-        ),
+        (late(), "became known 900 ms after"),
+        (late(), "the bound is 500 ms"),
     ] {
         assert!(text.contains(expected), "{text}: {expected}");
     }
@@ -142,12 +130,11 @@ fn messages_describe_late_and_unresolved_outcomes() {
 
 #[test]
 fn bound_counts_from_heal_call_end_or_lookup() {
-    let absent = || look(ReadAnswer::Absent);
     assert_eq!(known(vec![asked(Purpose::Ask, [5_000, 5_500], absent())]), (1, 0, 0));
     assert_eq!(known(vec![asked(Purpose::Ask, [5_000, 5_501], absent())]), (1, 1, 0));
     let late = |times| {
         vec![
-            asked(Purpose::Ask, [5_000, 5_100], (absent().0, unknown())),
+            asked(Purpose::Ask, [5_000, 5_100], (LOOK, unknown())),
             asked(Purpose::Ask, times, absent()),
         ]
     };
@@ -173,24 +160,23 @@ fn late_response_resolves_a_call_but_no_read_resolves_a_stamp() {
         Request::StampDocument { order: ORDER, document: [7; 32] },
         unknown(),
     );
-    let read = asked(Purpose::Retry, [30, 40], look(ReadAnswer::Absent));
+    let read = asked(Purpose::Retry, [30, 40], absent());
     assert_eq!(check(vec![stamp, read]).inconclusive.len(), 1);
     // A completed write was never unknown, and a lost read needs no resolution.
     let done = call(1, ms([10, 20]), CANCEL, written(5, WriteAnswer::Cancelled));
-    let lost_read = call(1, ms([10, 20]), look(ReadAnswer::Absent).0, unknown());
+    let lost_read = call(1, ms([10, 20]), LOOK, unknown());
     assert_eq!(check(vec![done, lost_read]).checked, 0);
 }
 
 #[test]
 fn each_kind_of_write_is_resolved_by_its_record() {
-    let read = |answer| Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer });
     let set = || Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms: 1 };
     for (request, question, outcome) in [
         (pay("one"), get_payment(), read(ReadAnswer::Absent)),
         (settle("one", 1), get_payment(), read(ReadAnswer::Absent)),
         (set(), Request::GetPolicy, read(ReadAnswer::Policy(policy(1, None)))),
-        (CANCEL, look(ReadAnswer::Absent).0, read(ReadAnswer::Absent)),
-        (Request::VoidOrder { order: ORDER }, look(ReadAnswer::Absent).0, read(ReadAnswer::Absent)),
+        (CANCEL, LOOK, read(ReadAnswer::Absent)),
+        (Request::VoidOrder { order: ORDER }, LOOK, read(ReadAnswer::Absent)),
         (open_series(1, 10), open_series(1, 10), written(5, WriteAnswer::SeriesOpened)),
     ] {
         let given_up = call(1, ms([10, 20]), request.clone(), unknown());
@@ -205,11 +191,11 @@ fn each_kind_of_write_is_resolved_by_its_record() {
 fn came_after(
     request: Request,
     asked_ms: u64,
-    (question, answer): (Request, ReadAnswer),
+    shown: (Request, ReadAnswer),
     log_index: u64,
 ) -> u64 {
     let command = logged(log_index, request.clone(), Answer::Cancelled);
-    came_as(request, asked_ms, (question, answer), command)
+    came_as(request, asked_ms, shown, command)
 }
 
 fn came_as(
@@ -219,19 +205,15 @@ fn came_as(
     command: Command,
 ) -> u64 {
     let given_up = call(1, ms([10, 20]), request, unknown());
-    let read = Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer });
-    let mut shard = shard_with(vec![
-        given_up,
-        asked(Purpose::Ask, [asked_ms, asked_ms + 10], (question, read)),
-    ]);
+    let lookup = asked(Purpose::Ask, [asked_ms, asked_ms + 10], (question, read(answer)));
+    let mut shard = shard_with(vec![given_up, lookup]);
     shard.commands = vec![command];
     run_check(&evidence(), &shard, unknowns_become_known).violations
 }
 
 #[test]
 fn write_absent_after_a_fresh_write_never_appears() {
-    let question = || look(ReadAnswer::Absent).0;
-    let absent = || (question(), ReadAnswer::Absent);
+    let absent = || (LOOK, ReadAnswer::Absent);
     assert_eq!(came_after(place(3), 200, absent(), 6), 1);
     assert_eq!(came_after(place(3), FRESH_MS, absent(), 6), 1);
     assert_eq!(came_after(place(3), FRESH_MS - 1, absent(), 6), 0, "a node may still have had it");
@@ -255,7 +237,7 @@ fn write_absent_after_a_fresh_write_never_appears() {
     );
     // A completed call needs no lookup, whatever an older state shows.
     let done = call(1, ms([10, 20]), CANCEL, written(6, WriteAnswer::Cancelled));
-    let waits = look(ReadAnswer::Order(Box::new(order(OrderState::AwaitingPayment))));
+    let waits = (LOOK, read(ReadAnswer::Order(Box::new(order(OrderState::AwaitingPayment)))));
     let given_up = call(3, ms([10, 20]), place(3), unknown());
     let mut shard = shard_with(vec![done, asked(Purpose::Ask, [200, 210], waits), given_up]);
     shard.commands = vec![command(CANCEL, false, Answer::Cancelled)];
@@ -264,7 +246,7 @@ fn write_absent_after_a_fresh_write_never_appears() {
 
 #[test]
 fn absence_is_inferred_from_the_record_state() {
-    let order_is = |state| (look(ReadAnswer::Absent).0, ReadAnswer::Order(Box::new(order(state))));
+    let order_is = |state| (LOOK, ReadAnswer::Order(Box::new(order(state))));
     let stamped = OrderSeen { stamped: 1, ..order(OrderState::Issued) };
     let payment_is = |refund| {
         let seen = PaymentSeen { refund, ..payment(PaymentOutcome::AlreadyPaid) };
@@ -291,7 +273,7 @@ fn absence_is_inferred_from_the_record_state() {
         (set(), policy_is(2), false),
         (place(3), order_is(OrderState::AwaitingPayment), false),
         (pay("one"), payment_is(None), false),
-        (place(3), (look(ReadAnswer::Absent).0, ReadAnswer::Order(Box::new(stamped))), false),
+        (place(3), (LOOK, ReadAnswer::Order(Box::new(stamped))), false),
     ] {
         assert_eq!(
             came_after(request.clone(), 200, shown.clone(), 6),

@@ -3,18 +3,12 @@
 use stampede_chaos_history::{OrderSeen, SerialsSeen};
 
 use super::*;
-use crate::fixtures::{FIRST_NUMBER, QUANTITY, SERIES, order, records, serials};
+use crate::fixtures::{FIRST_NUMBER, QUANTITY, SERIES, found_by, order, records, serials};
 
 fn held(seen: &OrderSeen) -> (SerialCounts, u64) {
     let mut accounts = Accounts::default();
-    let mut finding = Finding::default();
-    held_by_orders(
-        1,
-        9,
-        &records(std::slice::from_ref(seen), &[], &[]),
-        &mut accounts,
-        &mut finding,
-    );
+    let records = records(std::slice::from_ref(seen), &[], &[]);
+    let finding = found_by(|it| held_by_orders(1, 9, &records, &mut accounts, it));
     (accounts.0.remove(&(1, SERIES)).expect("of the order's series"), finding.violations)
 }
 
@@ -74,9 +68,7 @@ fn faults(given_out: &[u64], alter: impl FnOnce(&mut Series)) -> u64 {
         ..Series::default()
     };
     alter(&mut series);
-    let mut finding = Finding::default();
-    adds_up(1, 9, &series, held, &mut finding);
-    finding.violations
+    found_by(|finding| adds_up(1, 9, &series, held, finding)).violations
 }
 
 #[test]

@@ -183,54 +183,33 @@ fn series_and_policies_must_be_stored() {
     );
 }
 
-/// An order is acknowledged at `log_index`. Node 1 has applied nine entries and holds it; node 2
-/// has applied four and does not.
-fn lacking(log_index: u64) -> Finding {
+/// Node 1 has applied nine entries and holds the order; node 2 has applied four and does not.
+fn with_lagging_replica(there: OrderSeen, ops: Vec<Op>) -> Finding {
     let scans = [(1, scan(1, 9)), (2, scan(2, 4))].into_iter().collect();
     let evidence = Evidence { scans, ..Evidence::default() };
-    let there = records(
-        &[OrderSeen { placed: at(log_index), ..order(OrderState::AwaitingPayment) }],
-        &[],
-        &[],
-    );
-    let mut shard = shard_with(vec![call(1, [1, 2], place(3), written(log_index, PLACED))]);
-    shard.scans = [(1, there)].into_iter().collect();
+    let mut shard = shard_with(ops);
+    shard.scans = [(1, records(&[there], &[], &[]))].into_iter().collect();
     run_check(&evidence, &shard, no_acknowledged_op_is_lost)
 }
 
 #[test]
 fn lagging_replica_loses_only_what_it_applied() {
-    let of_what_it_had = lacking(4);
-    assert_eq!(
-        (of_what_it_had.violations, of_what_it_had.inconclusive.len()),
-        (1, 0),
-        "{of_what_it_had:?}"
-    );
-    let of_what_came_later = lacking(5);
-    assert_eq!(
-        (of_what_came_later.violations, of_what_came_later.inconclusive.len()),
-        (0, 1),
-        "{of_what_came_later:?}"
-    );
-    // No replica has applied this index, so lag is not the explanation.
-    let of_what_nobody_has = lacking(10);
-    assert_eq!(
-        (of_what_nobody_has.violations, of_what_nobody_has.inconclusive.len()),
-        (1, 0),
-        "{of_what_nobody_has:?}"
-    );
+    // No replica has applied index 10, so lag is not the explanation there.
+    for (log_index, expected) in [(4, (1, 0)), (5, (0, 1)), (10, (1, 0))] {
+        let there = OrderSeen { placed: at(log_index), ..order(OrderState::AwaitingPayment) };
+        let placing = call(1, [1, 2], place(3), written(log_index, PLACED));
+        let finding = with_lagging_replica(there, vec![placing]);
+        assert_eq!(finding.problems(), expected, "{log_index}: {finding:?}");
+    }
 }
 
 #[test]
 fn lagging_replica_is_checked_up_to_its_index() {
-    let scans = [(1, scan(1, 9)), (2, scan(2, 4))].into_iter().collect();
-    let evidence = Evidence { scans, ..Evidence::default() };
-    let there = records(&[OrderSeen { placed: at(4), ..order(OrderState::Cancelled) }], &[], &[]);
+    let there = OrderSeen { placed: at(4), ..order(OrderState::Cancelled) };
     let cancel =
         call(1, [1, 2], Request::CancelOrder { order: ORDER }, written(5, WriteAnswer::Cancelled));
-    let mut shard = shard_with(vec![cancel, call(2, [1, 2], place(3), written(4, PLACED))]);
-    shard.scans = [(1, there)].into_iter().collect();
-    let finding = run_check(&evidence, &shard, no_acknowledged_op_is_lost);
-    assert_eq!((finding.violations, finding.inconclusive.len()), (1, 1), "{finding:?}");
+    let placing = call(2, [1, 2], place(3), written(4, PLACED));
+    let finding = with_lagging_replica(there, vec![cancel, placing]);
+    assert_eq!(finding.problems(), (1, 1), "{finding:?}");
     assert_eq!(finding.shown[0].ops, [2]);
 }

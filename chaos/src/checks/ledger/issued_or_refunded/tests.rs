@@ -4,8 +4,8 @@ use stampede_chaos_history::Consistency;
 
 use super::*;
 use crate::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, calls, get_payment, name, order, pay, payment, policy, read,
-    records, refund, scan, settlement, verify, written,
+    AMOUNT_IDR, ORDER, at, call, calls, found_by, get_payment, name, order, pay, payment, policy,
+    read, records, refund, scan, settlement, verify, written,
 };
 
 const LOOK: Request = Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable };
@@ -166,8 +166,7 @@ fn scanned_order_is_issued_only_with_an_applied_payment() {
         (records(&[order(Issued)], &[of_another], &[]), 2),
         (ScanRecords { doubled: vec!["order".into()], ..ScanRecords::default() }, 1),
     ] {
-        let mut finding = Finding::default();
-        orders_match_payments(&mut finding, 1, &records);
+        let finding = found_by(|it| orders_match_payments(it, 1, &records));
         assert_eq!(finding.violations, expected, "{records:?}");
     }
 }
@@ -193,20 +192,15 @@ fn scanned_payment_has_a_refund_only_without_stamps() {
         (Issued, AlreadyPaid, Some(RefundSeen { reason: RefundReason::WrongAmount, ..whole() }), 1),
     ] {
         let refunds: Vec<RefundSeen> = refund.into_iter().collect();
-        let mut finding = Finding::default();
-        refunds_match_payments(
-            &mut finding,
-            1,
-            &records(&[order(state)], &[payment(outcome)], &refunds),
-        );
+        let records = records(&[order(state)], &[payment(outcome)], &refunds);
+        let finding = found_by(|it| refunds_match_payments(it, 1, &records));
         assert_eq!(
             (finding.checked, finding.violations),
             (1, expected),
             "{state:?} {outcome:?} {refunds:?}"
         );
     }
-    let mut finding = Finding::default();
-    refunds_match_payments(&mut finding, 1, &records(&[], &[], &[whole()]));
+    let finding = found_by(|it| refunds_match_payments(it, 1, &records(&[], &[], &[whole()])));
     assert_eq!(finding.violations, 1, "a refund without a payment");
 }
 

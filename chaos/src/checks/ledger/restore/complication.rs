@@ -117,11 +117,7 @@ mod tests {
             (RevertedDisks, Some((100, false)), true, Some("although the archive knew more")),
         ] {
             let finding = with_sale(complication, sale, halted);
-            assert_eq!(
-                (finding.violations, finding.inconclusive.len()),
-                (u64::from(expected.is_some()), 0),
-                "{finding:?}"
-            );
+            assert_eq!(finding.problems(), (u64::from(expected.is_some()), 0), "{finding:?}");
             assert!(
                 expected.is_none_or(|words| finding.shown[0].text.contains(words)),
                 "{finding:?}"

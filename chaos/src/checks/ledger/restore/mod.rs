@@ -388,6 +388,7 @@ pub(crate) fn safety_violations(source: &Finding, prefix: &str, last_index: u64)
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fixtures::found_by;
 
     #[test]
     fn refused_step_is_a_violation_and_an_unfinished_one_is_inconclusive() {
@@ -403,13 +404,8 @@ mod tests {
                 steps: vec![RecoveryStep { command: command.into(), exit }],
                 ..Default::default()
             };
-            let mut finding = Finding::default();
-            steps_succeed(&restore, &mut finding);
-            assert_eq!(
-                (finding.violations, finding.inconclusive.len()),
-                expected,
-                "{command}: {exit:?}"
-            );
+            let finding = found_by(|it| steps_succeed(&restore, it));
+            assert_eq!(finding.problems(), expected, "{command}: {exit:?}");
         }
     }
 }

@@ -1,10 +1,10 @@
 //! Boundary tests for each bound of V14.
 
-use stampede_chaos_history::{
-    FaultEvent, MachineSync, NodeRole, ProcessEvent, ProcessStep, RunFacts,
-};
+use stampede_chaos_history::{FaultEvent, MachineSync};
 
 use super::*;
+use crate::evidence::{OutcomeKind, RequestKind};
+use crate::fixtures::{self, exited, found_by, place, placed_at, ready, stage, three_nodes};
 use crate::liveness::fault_times::fault_times;
 use crate::liveness::timeline::acknowledged_writes;
 
@@ -30,22 +30,13 @@ fn fast_responses_to_earlier_calls_are_no_recovery() {
 }
 
 /// A buyer's call, with times in milliseconds. An end of `u64::MAX` means no response.
-fn call(op: u64, sent_ms: u64, ended_ms: u64) -> crate::evidence::Op {
-    use crate::fixtures;
-    let outcome = fixtures::written(
-        5,
-        stampede_chaos_history::WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 },
-    );
-    let mut op = fixtures::call(
-        op,
-        [sent_ms * MS, ended_ms.saturating_mul(MS)],
-        fixtures::place(3),
-        outcome,
-    );
+fn call(op: u64, sent_ms: u64, ended_ms: u64) -> CallSummary {
+    let times_ns = [sent_ms * MS, ended_ms.saturating_mul(MS)];
+    let mut op = fixtures::call(op, times_ns, place(3), placed_at(5));
     if ended_ms == u64::MAX {
         op.answers.clear();
     }
-    op
+    CallSummary::of(&op)
 }
 
 /// The leader is killed after one second. Buyers arrive every 10 ms until `end_ms`, and `answered`
@@ -53,48 +44,46 @@ fn call(op: u64, sent_ms: u64, ended_ms: u64) -> crate::evidence::Op {
 fn killed(end_ms: u64, answered: impl Fn(u64) -> u64) -> Evidence {
     let before = (0..100).map(|nth| call(nth, nth * 10, nth * 10 + 5));
     let after = (100..end_ms / 10).map(|nth| call(nth, nth * 10, answered(nth * 10)));
-    let fault = |stage| FaultEvent {
-        at_ns: 1_000 * MS,
-        fault: 1,
-        stage,
-        kind: "kill-leader".into(),
-        node: 1,
-        role: NodeRole::Leader,
-        term: 1,
-    };
-    let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
-    let bounds = Bounds {
+    let kill = |step, at_ms: u64| stage(1, "kill-leader", 1, step, at_ms * MS);
+
+    let mut evidence = three_nodes();
+    evidence.moments = before.chain(after).collect();
+    evidence.faults = vec![
+        kill(FaultStage::Planned, 0),
+        kill(FaultStage::Injected, 1_000),
+        kill(FaultStage::Effective, 1_000),
+    ];
+    evidence.facts.bounds = Bounds {
         first_success_ms: 500,
         p99_recovery_ms: 2_000,
         p99_factor: 2.0,
         p99_floor_ms: 50,
         ..Bounds::default()
     };
-    Evidence {
-        moments: before.chain(after).map(|op| CallSummary::of(&op)).collect(),
-        faults: vec![
-            FaultEvent { at_ns: 0, ..fault(FaultStage::Planned) },
-            fault(FaultStage::Injected),
-            fault(FaultStage::Effective),
-        ],
-        processes: [1, 2, 3].map(ready).to_vec(),
-        facts: RunFacts { nodes: vec![1, 2, 3], bounds, ..RunFacts::default() },
-        ..Evidence::default()
-    }
+    evidence
 }
 
-/// Counts checks, violations and inconclusive reasons.
+fn finding(evidence: &Evidence) -> Finding {
+    bounded_recovery(evidence, &acknowledged_writes(evidence))
+}
+
 fn check(evidence: &Evidence) -> (u64, u64, usize) {
-    let finding = bounded_recovery(evidence, &acknowledged_writes(evidence));
-    (finding.checked, finding.violations, finding.inconclusive.len())
+    finding(evidence).counts()
 }
 
 fn violation_texts(evidence: &Evidence) -> Vec<String> {
-    bounded_recovery(evidence, &acknowledged_writes(evidence))
-        .shown
-        .into_iter()
-        .map(|shown| shown.text)
-        .collect()
+    finding(evidence).texts()
+}
+
+/// Alters the calls that were sent in a period.
+fn altered(mut evidence: Evidence, sent_ms: Range<u64>, alter: fn(&mut CallSummary)) -> Evidence {
+    let calls = evidence.moments.iter_mut();
+    calls.filter(|call| sent_ms.contains(&(call.invoked_ns / MS))).for_each(alter);
+    evidence
+}
+
+fn make_read(call: &mut CallSummary) {
+    call.asked = RequestKind::Read;
 }
 
 const LONG_MS: u64 = 8_000;
@@ -102,12 +91,8 @@ const LONG_MS: u64 = 8_000;
 #[test]
 fn each_bound_records_its_worst_value() {
     let worst = |evidence: Evidence| -> Vec<String> {
-        let finding = bounded_recovery(&evidence, &acknowledged_writes(&evidence));
-        finding
-            .measurements
-            .iter()
-            .map(|(key, value)| format!("{key} {}", value.worst_text()))
-            .collect()
+        let measurements = finding(&evidence).measurements;
+        measurements.iter().map(|(key, value)| format!("{key} {}", value.worst_text())).collect()
     };
     assert_eq!(
         worst(killed(LONG_MS, |sent_ms| (sent_ms + 5).max(1_300))),
@@ -157,21 +142,7 @@ fn writes_continue_between_full_disk_and_exit() {
         [(2, 0, 0), (2, 1, 0)]
     );
     let mut beside = hangs_on_a_full_disk(501);
-    let paused = |(stage, at_ms): (FaultStage, u64)| FaultEvent {
-        at_ns: at_ms * MS,
-        fault: 2,
-        stage,
-        kind: "pause-follower".into(),
-        node: 2,
-        ..beside.faults[1].clone()
-    };
-    let pause = [
-        (FaultStage::Injected, 2_000),
-        (FaultStage::Effective, 2_000),
-        (FaultStage::Healed, 2_500),
-    ]
-    .map(paused);
-    beside.faults.extend(pause);
+    beside.faults.extend(fixtures::fault(2, "pause-follower", 2, 2_000 * MS..2_500 * MS));
     assert_eq!(check(&beside).1, 0, "the stall is due to another fault");
 }
 
@@ -180,7 +151,7 @@ fn hang_on_a_full_disk_is_checked_past_the_last_arrival() {
     let violations = |pause_ms| {
         let mut evidence = hangs_on_a_full_disk(pause_ms);
         let behind = evidence.moments.iter_mut().filter(|call| call.invoked_ns > 1_900 * MS);
-        behind.for_each(|call| call.asked = crate::evidence::RequestKind::Payment);
+        behind.for_each(|call| call.asked = RequestKind::Payment);
         check(&evidence).1
     };
     assert_eq!([500, 501].map(violations), [0, 1]);
@@ -192,9 +163,9 @@ fn stall_after_the_last_arrival_lasts_while_a_client_waits() {
         let mut evidence = hangs_on_a_full_disk(0);
         evidence.moments.retain(|call| call.invoked_ns <= 1_900 * MS);
         let payment = |(sent_ms, ended_ms): &(u64, u64)| CallSummary {
-            asked: crate::evidence::RequestKind::Payment,
-            ended: crate::evidence::OutcomeKind::NotDone,
-            ..CallSummary::of(&call(999, *sent_ms, *ended_ms))
+            asked: RequestKind::Payment,
+            ended: OutcomeKind::NotDone,
+            ..call(999, *sent_ms, *ended_ms)
         };
         evidence.moments.extend(times_ms.iter().map(payment));
         check(&evidence).1
@@ -217,16 +188,10 @@ fn relapses(pause_ms: u64) -> Evidence {
 
 fn with_event(
     mut evidence: Evidence,
-    (fault, stage, kind): (u32, FaultStage, &str),
+    (fault, step, kind): (u32, FaultStage, &str),
     at_ms: u64,
 ) -> Evidence {
-    evidence.faults.push(FaultEvent {
-        fault,
-        stage,
-        kind: kind.into(),
-        at_ns: at_ms * MS,
-        ..evidence.faults[1].clone()
-    });
+    evidence.faults.push(stage(fault, kind, 1, step, at_ms * MS));
     evidence
 }
 
@@ -241,18 +206,11 @@ fn service_does_not_stall_after_recovery() {
 #[test]
 fn stall_counts_from_the_first_waiting_write() {
     let until = |until_ms: u64, alter: fn(&mut CallSummary)| {
-        let mut evidence = relapses(2_000);
-        evidence
-            .moments
-            .iter_mut()
-            .filter(|call| (3_000 * MS..until_ms * MS).contains(&call.invoked_ns))
-            .for_each(alter);
-        check(&evidence)
+        check(&altered(relapses(2_000), 3_000..until_ms, alter))
     };
-    let reads = |call: &mut CallSummary| call.asked = crate::evidence::RequestKind::Read;
-    assert_eq!([until(4_490, reads), until(4_500, reads)], [(2, 1, 0), (2, 0, 0)]);
+    assert_eq!([until(4_490, make_read), until(4_500, make_read)], [(2, 1, 0), (2, 0, 0)]);
     assert_eq!(until(4_500, |call| call.purpose = Purpose::Forged), (2, 0, 0));
-    assert_eq!(until(4_500, |call| call.asked = crate::evidence::RequestKind::Payment), (2, 1, 0));
+    assert_eq!(until(4_500, |call| call.asked = RequestKind::Payment), (2, 1, 0));
     assert_eq!(
         until(4_500, |call| call.invoked_ns = 4_500 * MS),
         (2, 0, 1),
@@ -283,15 +241,7 @@ fn ineffective_fault_also_restarts_the_bound() {
 fn stall_without_a_majority_is_excused() {
     let back_at = |at_ms: u64| {
         let mut evidence = relapses(2_000);
-        let steps = [
-            (3_000, ProcessStep::Exited { code: None, signal: Some(9) }),
-            (at_ms, ProcessStep::Ready),
-        ];
-        evidence.processes.extend(steps.map(|(at_ms, step)| ProcessEvent {
-            at_ns: at_ms * MS,
-            node: 2,
-            step,
-        }));
+        evidence.processes.extend([exited(2, 3_000 * MS, None, Some(9)), ready(2, at_ms * MS)]);
         check(&evidence).1
     };
     assert_eq!([4_499, 4_500].map(back_at), [1, 0]);
@@ -337,30 +287,17 @@ fn few_responses_miss_the_bound_unless_calls_were_few() {
     // The check covers the two seconds after the kill, and needs eighty calls in them to be
     // conclusive.
     let others_from = |from_ms: u64, alter: fn(&mut CallSummary)| {
-        let mut evidence = trickle();
-        evidence
-            .moments
-            .iter_mut()
-            .filter(|call| (from_ms * MS..3_000 * MS).contains(&call.invoked_ns))
-            .for_each(alter);
-        check(&evidence)
+        check(&altered(trickle(), from_ms..3_000, alter))
     };
     let repeats = |call: &mut CallSummary| call.purpose = Purpose::Retry;
     assert_eq!([others_from(1_800, repeats), others_from(1_790, repeats)], [(2, 1, 0), (1, 0, 1)]);
-    assert_eq!(
-        others_from(1_790, |call| call.asked = crate::evidence::RequestKind::Read),
-        (1, 0, 1)
-    );
+    assert_eq!(others_from(1_790, make_read), (1, 0, 1));
     assert_eq!(
         check(&with_event(trickle(), (2, FaultStage::Injected, "low-disk-all"), 1_790)),
         (1, 0, 1)
     );
     let mut alone = trickle();
-    alone.processes.push(ProcessEvent {
-        at_ns: 1_790 * MS,
-        node: 2,
-        step: ProcessStep::Exited { code: None, signal: Some(9) },
-    });
+    alone.processes.push(exited(2, 1_790 * MS, None, Some(9)));
     assert_eq!(check(&alone), (1, 0, 1), "the majority was gone again");
 }
 
@@ -397,11 +334,7 @@ fn some_are_kept_waiting(kind: &str) -> Evidence {
 fn fast_majority_does_not_hide_waiting_calls() {
     let mut evidence = some_are_kept_waiting("isolate-leader");
     assert_eq!(check(&evidence), (2, 1, 0));
-    evidence
-        .moments
-        .iter_mut()
-        .filter(|call| call.node == 1)
-        .for_each(|call| call.asked = crate::evidence::RequestKind::Read);
+    evidence.moments.iter_mut().filter(|call| call.node == 1).for_each(make_read);
     assert_eq!(check(&evidence), (2, 0, 0), "the bound applies to writes only");
 }
 
@@ -459,7 +392,7 @@ fn p99_is_limited_during_each_fault_and_overall() {
     let is_slow = |call: &&mut CallSummary| call.ended_ns - call.invoked_ns > 5 * MS;
     let mut retries = Vec::new();
     for call in retried.moments.iter_mut().filter(is_slow) {
-        call.ended = crate::evidence::OutcomeKind::NotDone;
+        call.ended = OutcomeKind::NotDone;
         retries.push(CallSummary { purpose: Purpose::Retry, invoked_ns: call.ended_ns, ..*call });
         call.ended_ns = call.invoked_ns;
     }
@@ -536,15 +469,7 @@ fn misses_are_reported_in_milliseconds() {
 
 #[test]
 fn period_without_writes_is_inconclusive() {
-    let mut evidence = first_write_is_late();
-    for call in evidence
-        .moments
-        .iter_mut()
-        .filter(|call| (1_000 * MS..1_500 * MS).contains(&call.invoked_ns))
-    {
-        call.asked = crate::evidence::RequestKind::Read;
-    }
-    assert_eq!(check(&evidence), (2, 0, 1));
+    assert_eq!(check(&altered(first_write_is_late(), 1_000..1_500, make_read)), (2, 0, 1));
 }
 
 #[test]
@@ -572,12 +497,7 @@ fn next_fault_or_last_arrival_ends_the_window() {
 fn majority_that_never_returns_is_inconclusive() {
     let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + 5);
     evidence.processes.truncate(1);
-    let (checked, violations, inconclusive) = check(&evidence);
-    assert_eq!(
-        (checked, violations, inconclusive),
-        (0, 0, 3),
-        "neither bound could be tested either"
-    );
+    assert_eq!(check(&evidence), (0, 0, 3), "neither bound could be tested either");
 }
 
 /// The first write is 0.1 s late, and the next second is fast.
@@ -587,53 +507,34 @@ fn first_write_is_late() -> Evidence {
 
 #[test]
 fn late_sends_by_the_tool_excuse_a_miss() {
-    let late = |late_ms: u64| {
-        let mut evidence = first_write_is_late();
-        let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
-        call.intended_ns = call.invoked_ns - late_ms * MS;
-        check(&evidence).1
-    };
-    assert_eq!((late(200), late(201)), (1, 0));
-    // The tool is not responsible for the wait of a batched call or a retry.
-    for alter in [
-        |call: &mut CallSummary| call.in_batch = true,
-        |call: &mut CallSummary| call.purpose = Purpose::Retry,
-    ] {
-        let mut evidence = first_write_is_late();
-        let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
-        call.intended_ns = call.invoked_ns - 300 * MS;
-        alter(call);
-        assert_eq!(check(&evidence).1, 1);
-    }
-    // A call that was sent before the fault, or was due only after the bound, excuses nothing.
-    for (sent_ms, violations) in [(990, 1), (1_000, 0), (1_790, 0), (1_800, 1)] {
+    let late = |sent_ms: u64, late_ms: u64, alter: fn(&mut CallSummary)| {
         let mut evidence = first_write_is_late();
         let call =
             evidence.moments.iter_mut().find(|call| call.invoked_ns == sent_ms * MS).unwrap();
-        call.intended_ns = call.invoked_ns - 300 * MS;
-        assert_eq!(check(&evidence).1, violations, "{sent_ms}");
+        call.intended_ns = call.invoked_ns - late_ms * MS;
+        alter(call);
+        check(&evidence).1
+    };
+    assert_eq!([200, 201].map(|late_ms| late(1_210, late_ms, |_| {})), [1, 0]);
+    // The tool is not responsible for the wait of a batched call or a retry.
+    assert_eq!(late(1_210, 300, |call| call.in_batch = true), 1);
+    assert_eq!(late(1_210, 300, |call| call.purpose = Purpose::Retry), 1);
+    // A call that was sent before the fault, or was due only after the bound, excuses nothing.
+    for (sent_ms, violations) in [(990, 1), (1_000, 0), (1_790, 0), (1_800, 1)] {
+        assert_eq!(late(sent_ms, 300, |_| {}), violations, "{sent_ms}");
     }
+}
+
+fn fresh_write((node, known): (u16, Known)) -> CallSummary {
+    CallSummary { node, known, purpose: Purpose::FreshWrite, ..call(7, 10, 20) }
 }
 
 #[test]
 fn every_node_accepts_a_fresh_write_unless_the_history_is_truncated() {
     let fresh = |calls: &[(u16, Known)], history_is_cut| {
-        let of = |&(node, known)| CallSummary {
-            node,
-            known,
-            purpose: Purpose::FreshWrite,
-            ..CallSummary::of(&call(7, 10, 20))
-        };
-        let mut finding = Finding::new("V14", "");
-        fresh_writes(
-            &Evidence {
-                moments: calls.iter().map(of).collect(),
-                history_is_cut,
-                ..Evidence::default()
-            },
-            &mut finding,
-        );
-        (finding.checked, finding.violations, finding.inconclusive.len())
+        let moments = calls.iter().copied().map(fresh_write).collect();
+        let evidence = Evidence { moments, history_is_cut, ..Evidence::default() };
+        found_by(|finding| fresh_writes(&evidence, finding)).counts()
     };
     let all =
         [(1, Known::Executed), (2, Known::Nothing), (2, Known::Replayed), (3, Known::RefusedThere)];
@@ -643,31 +544,16 @@ fn every_node_accepts_a_fresh_write_unless_the_history_is_truncated() {
         [fresh(&all, false), fresh(&but_one, false), fresh(&but_one, true)],
         [(4, 0, 0), (4, 1, 0), (4, 0, 1)]
     );
-    let mut none = Finding::new("V14", "");
-    fresh_writes(&Evidence::default(), &mut none);
-    assert_eq!((none.checked, none.violations), (0, 0));
+    assert_eq!(fresh(&[], false), (0, 0, 0));
 }
 
 #[test]
 fn only_sigkill_excuses_a_failed_fresh_write() {
     let ended = |at_ms: u64, node, code, signal| {
-        let fresh = CallSummary {
-            node: 2,
-            known: Known::NotDone,
-            purpose: Purpose::FreshWrite,
-            ..CallSummary::of(&call(7, 10, 20))
-        };
-        let ready = ProcessEvent { at_ns: 0, node: 2, step: ProcessStep::Ready };
-        let processes = vec![
-            ready,
-            ProcessEvent { at_ns: at_ms * MS, node, step: ProcessStep::Exited { code, signal } },
-        ];
-        let mut finding = Finding::new("V14", "");
-        fresh_writes(
-            &Evidence { moments: vec![fresh], processes, ..Evidence::default() },
-            &mut finding,
-        );
-        (finding.violations, finding.inconclusive.len())
+        let moments = vec![fresh_write((2, Known::NotDone))];
+        let processes = vec![ready(2, 0), exited(node, at_ms * MS, code, signal)];
+        let evidence = Evidence { moments, processes, ..Evidence::default() };
+        found_by(|finding| fresh_writes(&evidence, finding)).problems()
     };
     assert_eq!(ended(10, 2, None, Some(SIGKILL)), (0, 1));
     assert_eq!(ended(11, 2, None, Some(SIGKILL)), (1, 0), "every run stops its nodes at the end");

@@ -1,21 +1,17 @@
 //! Tests of the check for lasting degradation (V15).
 
-use stampede_chaos_history::{Bounds, Outcome, RunFacts, WriteAnswer};
+use stampede_chaos_history::{Bounds, RunFacts};
 
 use super::*;
 use crate::evidence::Op;
-use crate::fixtures::{call, pay, place, refused, unknown, written};
+use crate::fixtures::{call, found_by, not_done, pay, place, placed_at, refused, unknown};
 
 const QUICK_NS: u64 = 50 * MS;
-
-fn placed() -> Outcome {
-    written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 })
-}
 
 /// An order in its own session, sent at `came_ms` and completed `took_ms` later.
 fn order_at(session: u32, came_ms: u64, took_ms: u64) -> Op {
     let times = [came_ms * MS, (came_ms + took_ms) * MS];
-    let mut op = call(u64::from(session), times, place(3), placed());
+    let mut op = call(u64::from(session), times, place(3), placed_at(5));
     op.invoke.session = session;
     op
 }
@@ -40,10 +36,10 @@ fn request_is_served_in_time_if_any_attempt_is() {
     let with = |outcome| call(1, [100 * MS, 101 * MS], place(3), outcome);
     assert_eq!(served(&[with(refused("STOCK_EXHAUSTED"))]), (1, 1, vec![]));
     assert_eq!(served(&[with(unknown())]), (1, 0, vec![1]));
-    assert_eq!(served(&[with(Outcome::NotDone { reason: "NO_LEADER".into() })]), (1, 0, vec![1]));
+    assert_eq!(served(&[with(not_done("NO_LEADER"))]), (1, 0, vec![1]));
     // A retry has the same intended time as the first attempt.
     let again = |op: u64, ended_ms: u64| {
-        let mut op = call(op, [120 * MS, ended_ms * MS], place(3), placed());
+        let mut op = call(op, [120 * MS, ended_ms * MS], place(3), placed_at(5));
         op.invoke.intended_ns = 100 * MS;
         op.invoke.purpose = Purpose::Retry;
         op
@@ -57,37 +53,21 @@ fn request_is_served_in_time_if_any_attempt_is() {
     );
     let mut on_purpose = order_at(1, 150, 1);
     on_purpose.invoke.purpose = Purpose::Duplicate;
-    let payment = call(2, [150 * MS, 151 * MS], pay("one"), placed());
+    let payment = call(2, [150 * MS, 151 * MS], pay("one"), placed_at(5));
     assert_eq!(served(&[on_purpose, payment]), (0, 0, vec![]));
 }
 
-/// Compares two pairs of (total, served in time). Returns the counts of checks, violations and
-/// inconclusive reasons, and the violation's text.
-fn compared(
-    (before_asked, before): (usize, usize),
-    (after_asked, after): (usize, usize),
-) -> (u64, u64, usize, String) {
-    let served = |asked, in_time| Served { asked, in_time, late: vec![7] };
+/// Compares two pairs of (total, served in time).
+fn compared(before: (usize, usize), after: (usize, usize)) -> Finding {
+    let served = |(asked, in_time)| Served { asked, in_time, late: vec![7] };
     let evidence = Evidence { moments: summaries(&[order_at(1, 150, 1)]), ..Evidence::default() };
-    let mut finding = Finding::default();
-    let window = 100 * MS..200 * MS;
-    compare(
-        &evidence,
-        &served(before_asked, before),
-        (served(after_asked, after), window),
-        "orders",
-        &mut finding,
-    );
-    let text = finding.shown.first().map(|shown| shown.text.clone()).unwrap_or_default();
-    (finding.checked, finding.violations, finding.inconclusive.len(), text)
+    let after = (served(after), 100 * MS..200 * MS);
+    found_by(|finding| compare(&evidence, &served(before), after, "orders", finding))
 }
 
 #[test]
 fn share_served_in_time_must_recover() {
-    let short = |before, after| {
-        let (checked, violations, inconclusive, _) = compared(before, after);
-        (checked, violations, inconclusive)
-    };
+    let short = |before, after| compared(before, after).counts();
     assert_eq!(short((100, 80), (200, 152)), (200, 0, 0));
     assert_eq!(short((100, 80), (200, 151)), (200, 1, 0));
     assert_eq!(short((100, 80), (200, 200)), (200, 0, 0));
@@ -96,7 +76,7 @@ fn share_served_in_time_must_recover() {
         [short((50, 50), (50, 0)), short((49, 49), (50, 0)), short((50, 50), (49, 0))],
         [(50, 1, 0), (0, 0, 1), (0, 0, 1)]
     );
-    let (.., text) = compared((100, 80), (200, 151));
+    let text = compared((100, 80), (200, 151)).texts().remove(0);
     assert!(text.starts_with("75.5 % of the orders") && text.contains("80.0 % before"), "{text}");
 }
 
@@ -107,7 +87,7 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
         order_at(u32::try_from(at).expect("few"), at, if at < 1_000 { 5 } else { took_ms })
     });
     let payments = (0..5_000).map(|at| {
-        let mut op = call(at, [at * MS, (at + 5) * MS], pay("one"), placed());
+        let mut op = call(at, [at * MS, (at + 5) * MS], pay("one"), placed_at(5));
         op.invoke.session = u32::try_from(10_000 + at).expect("few");
         op
     });
@@ -125,8 +105,7 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
     let facts = RunFacts { nodes: vec![1, 2, 3], bounds, ..RunFacts::default() };
     let evidence = Evidence { moments: summaries(&ops), faults, facts, ..Evidence::default() };
     let writes = crate::liveness::timeline::acknowledged_writes(&evidence);
-    let finding = no_lasting_degradation(&evidence, &writes);
-    (finding.checked, finding.violations, finding.inconclusive.len())
+    no_lasting_degradation(&evidence, &writes).counts()
 }
 
 #[test]
