@@ -12,6 +12,7 @@ use stampede_chaos_run::recheck::recheck;
 use stampede_chaos_util::stats::{MS, ms, wall_time};
 
 use crate::fixtures::{Run, clean};
+use crate::mutations::{header_of, verdict_of};
 
 fn printed(command: &str, run: &RunFolder) -> String {
     let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
@@ -36,10 +37,9 @@ fn fork(run: &mut Run) -> u64 {
 
 #[test]
 fn many_violations_open_with_one_sentence_and_fit_on_a_screen() {
-    let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
     let forked_ns = fork(&mut run);
-    let folder = run.write(&drills.path().join("run"));
+    let (_root, folder) = run.write_temporary();
     let error = |after_ms: u64, event: &str, message: &str| {
         let timestamp = wall_time(run.facts.started_at_ms + forked_ns / MS + after_ms);
         json!({
@@ -75,7 +75,6 @@ fn many_violations_open_with_one_sentence_and_fit_on_a_screen() {
 
 #[test]
 fn divergence_is_dated_when_it_was_seen_and_not_when_its_entry_was_committed() {
-    let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
     let end = run.records.pop().unwrap();
     let Record::Phase { at_ns, .. } = end else { panic!("a history ends with a phase") };
@@ -84,7 +83,7 @@ fn divergence_is_dated_when_it_was_seen_and_not_when_its_entry_was_committed() {
     }
     run.records.push(end);
 
-    let verdict = recheck(&run.write(&drills.path().join("run"))).unwrap();
+    let verdict = verdict_of(&run);
     let cause = &verdict.explanation.unwrap().checks[0];
     assert!(cause.text.ends_with("different ledgers after log entry 5"), "{cause:?}");
     assert_eq!(cause.at_ms, Some(ms(at_ns)));
@@ -92,14 +91,12 @@ fn divergence_is_dated_when_it_was_seen_and_not_when_its_entry_was_committed() {
 
 /// Removes the orders of three stamps from node 3's scan, and lets `alter` change its header.
 fn sentence_for_missing_orders(alter: impl FnOnce(&mut ScanHeader)) -> String {
-    let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
     let scan = run.scans.get_mut(&3).unwrap();
     scan.retain(|item| !matches!(&item.item, Some(Item::Order(order)) if order.quantity == 3));
-    let Some(Item::Header(header)) = &mut scan[0].item else { panic!("a scan has a header") };
-    alter(header);
+    alter(header_of(scan));
 
-    let verdict = recheck(&run.write(&drills.path().join("run"))).unwrap();
+    let verdict = verdict_of(&run);
     assert_eq!(verdict.safety, Some(Ruling::Violated));
     verdict.explanation.unwrap().sentence
 }
@@ -119,7 +116,6 @@ fn incomplete_scan_is_the_cause_only_if_the_ledger_is_intact() {
 
 #[test]
 fn fault_of_an_earlier_release_gets_its_true_name_and_still_counts() {
-    let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
     let mut number = 0;
     for record in &mut run.records {
@@ -134,7 +130,7 @@ fn fault_of_an_earlier_release_gets_its_true_name_and_still_counts() {
     run.facts.plan = json!({ "faults": [first], "when": [{ "rounds": [[last]] }] });
     run.facts.required_faults[0].kind = "isolate-leader".into();
     run.facts.required_faults[0].at_least = 2;
-    let folder = run.write(&drills.path().join("run"));
+    let (_root, folder) = run.write_temporary();
 
     let verdict = recheck(&folder).unwrap();
     assert_eq!(json!(verdict.faults), json!({ "dead-machine": 1, "isolate-leader": 1 }));
@@ -148,13 +144,12 @@ fn fault_of_an_earlier_release_gets_its_true_name_and_still_counts() {
 
 #[test]
 fn inconclusive_run_opens_with_its_problem_even_if_it_missed_an_objective() {
-    let drills = tempfile::tempdir().unwrap();
     let mut run = clean(7, 600, 12);
-    assert_eq!(recheck(&run.write(&drills.path().join("held"))).unwrap().explanation, None);
+    assert_eq!(verdict_of(&run).explanation, None);
 
     run.facts.problems.push("node 2 ended by itself".into());
     run.facts.bounds.first_success_ms = 1;
-    let verdict = recheck(&run.write(&drills.path().join("run"))).unwrap();
+    let verdict = verdict_of(&run);
     assert_eq!(verdict.headline(), "safety inconclusive, objectives missed");
     assert_eq!(
         verdict.explanation.unwrap().sentence,

@@ -48,8 +48,7 @@ impl Export {
 
     /// Exports the run after a change to its folder.
     fn after(run: &Run, change: impl FnOnce(&RunFolder)) -> Self {
-        let drills = tempfile::tempdir().unwrap();
-        let folder = run.write(&drills.path().join("run"));
+        let (_root, folder) = run.write_temporary();
         change(&folder);
         Self::from_tool(&mut tool(folder.root()))
     }

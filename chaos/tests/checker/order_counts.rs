@@ -2,15 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use stampede_chaos_history::{Outcome, Record, Request, SerialsSeen, WriteAnswer};
-use stampede_chaos_proto::admin::scan_ledger_response::Item;
-use stampede_chaos_run::recheck::recheck;
+use stampede_chaos_history::{Outcome, Record, Request, SerialsSeen};
 
 use crate::fixtures::{Rehearsal, Run, Shape, clean, restored};
+use crate::mutations::{answer, delete_order, is_issue, serials, verdict_of};
 
 fn counts(run: &Run) -> String {
-    let folder = tempfile::tempdir().unwrap();
-    recheck(&run.write(&folder.path().join("run"))).unwrap().orders_text()
+    verdict_of(run).orders_text()
 }
 
 #[track_caller]
@@ -21,13 +19,7 @@ fn assert_counts(run: &Run, ending: &str) {
 
 /// The serials in the response that issued the n-th order.
 fn issued(run: &mut Run, nth: usize) -> &mut SerialsSeen {
-    let mut issues = run.records.iter_mut().filter_map(|record| {
-        let Record::Return(answer) = record else { return None };
-        let Outcome::Written(written) = &mut answer.outcome else { return None };
-        let WriteAnswer::Recorded { serials, .. } = &mut written.answer else { return None };
-        serials.as_mut().filter(|_| !written.receipt.replayed)
-    });
-    issues.nth(nth).unwrap()
+    serials(answer(run, nth, is_issue))
 }
 
 #[test]
@@ -54,12 +46,7 @@ fn retried_order_is_acknowledged_once() {
 fn order_that_every_replica_lacks_is_lost_once() {
     let mut run = clean(7, 600, 12);
     let first = issued(&mut run, 100).first_number;
-    for scan in run.scans.values_mut() {
-        scan.retain(|message| {
-            let Some(Item::Order(order)) = &message.item else { return true };
-            order.serials.as_ref().is_none_or(|serials| serials.first_number != first)
-        });
-    }
+    delete_order(&mut run, first);
     assert_counts(&run, " acknowledged, 1 lost, 0 issued twice");
 }
 

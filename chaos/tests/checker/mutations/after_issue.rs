@@ -81,14 +81,19 @@ fn issued_numbers(run: &Run, wanted: OrderId) -> u64 {
     found.unwrap()
 }
 
+/// Changes the number in the response to a stamping, and prints its code to match.
+fn renumber(answer: &mut Return, change: fn(u64) -> u64) {
+    let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
+        unreachable!()
+    };
+    *number = change(*number);
+    *code = SerialCodes::new(KEY).code(SERIES, *number).into();
+}
+
 #[test]
 fn v2_v8_document_with_two_stamps() {
     flags_answer(&["V2", "V8", "V11"], 10, is_repeated_stamp, |answer| {
-        let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
-            unreachable!()
-        };
-        *number += 1;
-        *code = SerialCodes::new(KEY).code(SERIES, *number).into();
+        renumber(answer, |number| number + 1);
     });
 }
 
@@ -117,16 +122,10 @@ fn v3_stamp_with_wrong_printed_code() {
 
 #[test]
 fn v3_stamp_outside_its_series() {
-    flags_answer(&["V3", "V11"], 10, is_stamp, |answer| {
-        let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
-            unreachable!()
-        };
-        *number = 5;
-        *code = SerialCodes::new(KEY).code(SERIES, *number).into();
-    });
+    flags_answer(&["V3", "V11"], 10, is_stamp, |answer| renumber(answer, |_| 5));
 }
 
-fn is_issued_serial(outcome: &Outcome) -> bool {
+pub(super) fn is_issued_serial(outcome: &Outcome) -> bool {
     matches!(shown(outcome), Some(ReadAnswer::SerialIssued { .. }))
 }
 
@@ -160,9 +159,7 @@ fn v3_wrong_verification_of_genuine_and_forged_codes() {
 
 #[test]
 fn v4_orders_of_a_missing_series() {
-    flags(&["V4"], |run| {
-        in_scans(run, |items| items.retain(|item| !matches!(item.item, Some(Item::Series(_)))));
-    });
+    flags(&["V4"], |run| drop_scanned(run, |item| matches!(item, Item::Series(_))));
 }
 
 #[test]
@@ -187,19 +184,22 @@ pub(super) fn scanned_refund(
     refund.unwrap()
 }
 
+fn show_as_issued(run: &mut Run, order_id: &str) {
+    in_records(run, |item| {
+        if let Item::Order(order) = item
+            && order.order_id == order_id
+        {
+            order.state = v1::OrderState::Issued.into();
+        }
+    });
+}
+
 #[test]
 fn v5_refund_for_issued_stamps() {
     flags(&["V5"], |run| {
-        in_scans(run, |items| {
-            let voided = scanned_refund(items, v1::RefundReason::Void).order_id.clone();
-            for item in items {
-                if let Some(Item::Order(order)) = &mut item.item
-                    && order.order_id == voided
-                {
-                    order.state = v1::OrderState::Issued.into();
-                }
-            }
-        });
+        let voided =
+            scanned_refund(run.scans.get_mut(&1).unwrap(), v1::RefundReason::Void).order_id.clone();
+        show_as_issued(run, &voided);
     });
 }
 
@@ -209,18 +209,8 @@ fn v5_acknowledged_void_lost() {
         let op = answer(run, 5, is_void).op;
         let Request::VoidOrder { order } = request_of(run, op) else { unreachable!() };
         let id = order_text(order);
-        in_scans(run, |items| {
-            items.retain(
-                |item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.order_id == id),
-            );
-            for item in items {
-                if let Some(Item::Order(order)) = &mut item.item
-                    && order.order_id == id
-                {
-                    order.state = v1::OrderState::Issued.into();
-                }
-            }
-        });
+        drop_scanned(run, |item| matches!(item, Item::Refund(refund) if refund.order_id == id));
+        show_as_issued(run, &id);
         op
     });
 }
@@ -299,15 +289,13 @@ fn v8_refund_settled_twice() {
 
 #[test]
 fn v8_v11_repeated_void_with_different_refund() {
-    flags(&["V8", "V11"], |run| {
-        let is_replay =
-            |outcome: &Outcome| matches!(replayed(outcome), Some(WriteAnswer::Voided { .. }));
-        let answer = answer(run, 3, is_replay);
+    let is_replay =
+        |outcome: &Outcome| matches!(replayed(outcome), Some(WriteAnswer::Voided { .. }));
+    flags_answer(&["V8", "V11"], 3, is_replay, |answer| {
         let WriteAnswer::Voided { refund_idr } = &mut written(answer).answer else {
             unreachable!()
         };
         *refund_idr += 1;
-        answer.op
     });
 }
 
@@ -321,11 +309,9 @@ fn v9_refused_stamp_took_effect() {
 
 #[test]
 fn v10_voided_order_issued_again() {
-    flags(&["V10", "V11"], |run| {
-        let is_voided = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::Order(order)) if order.state == OrderState::Voided);
-        let answer = answer(run, 5, is_voided);
+    let is_voided = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::Order(order)) if order.state == OrderState::Voided);
+    flags_answer(&["V10", "V11"], 5, is_voided, |answer| {
         shown_order(answer).state = OrderState::Issued;
-        answer.op
     });
 }
 
@@ -345,26 +331,22 @@ pub(super) fn omit_the_oldest_refund(run: &mut Run) -> OpId {
 
 #[test]
 fn v11_stamped_serial_reported_as_unused() {
-    flags(&["V11"], |run| {
-        let is_stamped =
-            |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::SerialStamped { .. }));
-        let answer = answer(run, 5, is_stamped);
+    let is_stamped =
+        |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::SerialStamped { .. }));
+    flags_answer(&["V11"], 5, is_stamped, |answer| {
         let read = read_of(answer);
         let ReadAnswer::SerialStamped { order, issued_at_ms, .. } = read.answer else {
             unreachable!()
         };
         read.answer = ReadAnswer::SerialIssued { order, issued_at_ms };
-        answer.op
     });
 }
 
 #[test]
 fn v11_wrong_policy_returned() {
-    flags(&["V11"], |run| {
-        let is_policy = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::Policy(_)));
-        let answer = answer(run, 0, is_policy);
+    let is_policy = |outcome: &Outcome| matches!(shown(outcome), Some(ReadAnswer::Policy(_)));
+    flags_answer(&["V11"], 0, is_policy, |answer| {
         let ReadAnswer::Policy(policy) = &mut read_of(answer).answer else { unreachable!() };
         policy.void_refund_percent += 1;
-        answer.op
     });
 }

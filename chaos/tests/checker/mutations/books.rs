@@ -17,8 +17,7 @@ fn v6_books_leave_out_every_movement() {
         matches_totals: true,
         ..GetBooksResponse::default()
     };
-    let root = tempfile::tempdir().unwrap();
-    let folder = run.write(&root.path().join("run"));
+    let (_root, folder) = run.write_temporary();
     let mut file = DelimitedWriter::create(&folder.books(*node)).unwrap();
     file.write(&empty).unwrap();
     file.finish().unwrap();

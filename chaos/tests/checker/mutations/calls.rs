@@ -1,17 +1,12 @@
 //! Mutations of the responses to calls (V8 to V12, V17, V22).
 
-use stampede_chaos_proto::{admin, v1};
-
+use super::after_issue::is_issued_serial;
 use super::*;
-use crate::fixtures::place_order;
+use crate::fixtures::{place_order, wire_command};
 
 #[test]
 fn v8_v17_repeated_notification_takes_effect_again() {
-    flags_answer(&["V17", "V8"], 30, is_repeated_issue, |answer| {
-        let receipt = &mut written(answer).receipt;
-        receipt.replayed = false;
-        receipt.place.log_index += 1;
-    });
+    flags_answer(&["V17", "V8"], 30, is_repeated_issue, execute_again);
 }
 
 #[test]
@@ -43,9 +38,13 @@ fn v9_not_done_call_took_effect() {
     });
 }
 
+fn is_not_done(outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::NotDone { .. })
+}
+
 /// Turns the first call that was not done into `asked`, rejected with `DISK_LOW`.
 fn reject_with_disk_low(run: &mut Run, asked: Request) -> OpId {
-    let answer = answer(run, 0, |outcome| matches!(outcome, Outcome::NotDone { .. }));
+    let answer = answer(run, 0, is_not_done);
     answer.outcome = Outcome::NotDone { reason: "DISK_LOW".into() };
     let op = answer.op;
     invoke_of(run, op).request = asked;
@@ -55,11 +54,10 @@ fn reject_with_disk_low(run: &mut Run, asked: Request) -> OpId {
 #[test]
 fn v9_disk_low_for_a_call_that_is_no_new_order() {
     let order = [0xd1; 16];
-    let mut run = clean(SEED, ORDERS, PER_ROUND);
-    let new = Request::PlaceOrder { order, account: "buyer".into(), series: *b"A24", quantity: 1 };
-    reject_with_disk_low(&mut run, new);
-    let verdict = verdict_of(&run);
-    assert_eq!(verdict.exit(), Exit::Held, "a new order may be rejected: {}", summary(&verdict));
+    // A new order may be rejected.
+    holds(|run| {
+        reject_with_disk_low(run, place_order(order, 1));
+    });
     flags(&["V9"], |run| reject_with_disk_low(run, Request::CancelOrder { order }));
 }
 
@@ -112,9 +110,8 @@ fn v11_swapped_positions_within_an_entry() {
 #[test]
 fn v11_reordered_commands_within_an_entry() {
     flags(&["V11"], |run| {
-        let is_wanted = |entry: &&mut admin::ExportLogResponse| {
-            entry.log_index > 100 && entry.commands.len() > 1
-        };
+        let is_wanted =
+            |entry: &&mut ExportLogResponse| entry.log_index > 100 && entry.commands.len() > 1;
         run.log.iter_mut().find(is_wanted).unwrap().commands.swap(0, 1);
     });
 }
@@ -215,16 +212,9 @@ fn v9_refusal_without_position() {
 
 #[test]
 fn v9_unlisted_refusal_reason() {
-    flags(&["V9"], |run| {
-        // A timeout that never reached the log is reported as a refusal.
-        let answer = answer(run, 0, |outcome| matches!(outcome, Outcome::NotDone { .. }));
-        answer.outcome = Outcome::Refused {
-            reason: "OUTCOME_UNKNOWN".into(),
-            field: "".into(),
-            place: None,
-            term: 0,
-        };
-        answer.op
+    // A timeout that never reached the log is reported as a refusal.
+    flags_answer(&["V9"], 0, is_not_done, |answer| {
+        answer.outcome = refused_unlogged("OUTCOME_UNKNOWN");
     });
 }
 
@@ -293,35 +283,21 @@ fn v11_read_without_index() {
 
 #[test]
 fn v11_first_execution_reported_as_replay() {
-    flags_answer(
-        &["V11"],
-        20,
-        |outcome| {
-            matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Cancelled, .. }))
-        },
-        |answer| {
-            written(answer).receipt.replayed = true;
-        },
-    );
+    let is_cancel = |outcome: &Outcome| {
+        matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Cancelled, .. }))
+    };
+    flags_answer(&["V11"], 20, is_cancel, |answer| written(answer).receipt.replayed = true);
 }
 
 #[test]
 fn v11_times_differ_from_the_log() {
-    flags_answer(&["V11"], 200, is_issued_order, |answer| {
-        let read = read_of(answer);
-        read.ledger_time_ms += 1;
+    flags_answer(&["V11"], 200, is_issued_order, |answer| read_of(answer).ledger_time_ms += 1);
+    flags_answer(&["V11"], 200, is_issued_serial, |answer| {
+        let ReadAnswer::SerialIssued { issued_at_ms, .. } = &mut read_of(answer).answer else {
+            unreachable!()
+        };
+        *issued_at_ms += 1;
     });
-    flags_answer(
-        &["V11"],
-        200,
-        |outcome| matches!(shown(outcome), Some(ReadAnswer::SerialIssued { .. })),
-        |answer| {
-            let ReadAnswer::SerialIssued { issued_at_ms, .. } = &mut read_of(answer).answer else {
-                unreachable!()
-            };
-            *issued_at_ms += 1;
-        },
-    );
 }
 
 /// Appends a call with an unknown outcome, one second after the heal.
@@ -339,14 +315,8 @@ fn ask_for_it(run: &mut Run, purpose: Purpose, consistency: Consistency, asked_n
         ledger_time_ms: 0,
         answer: ReadAnswer::Absent,
     });
-    append(
-        run,
-        asked_ns,
-        purpose,
-        Request::GetOrder { order: [7; 16], consistency },
-        asked_ns + 1_000,
-        absent,
-    );
+    let question = Request::GetOrder { order: [7; 16], consistency };
+    append(run, asked_ns, purpose, question, asked_ns + 1_000, absent);
 }
 
 fn unknown_and_asked(run: &mut Run, consistency: Consistency, after_ms: u64) -> OpId {
@@ -372,14 +342,8 @@ fn v12_time_before_the_lookup_is_not_counted() {
     misses(&["V12"], |run| {
         let (op, at_ns) = unknown_order(run);
         let question = Request::GetOrder { order: [7; 16], consistency: Consistency::Linearizable };
-        append(
-            run,
-            at_ns + 9_000_000_000,
-            Purpose::Ask,
-            question,
-            at_ns + 9_400_000_000,
-            unknown(),
-        );
+        let asked_ns = at_ns + 9_000_000_000;
+        append(run, asked_ns, Purpose::Ask, question, asked_ns + 400_000_000, unknown());
         ask_for_it(run, Purpose::Ask, Consistency::Linearizable, at_ns + 9_600_000_000);
         op
     });
@@ -390,23 +354,7 @@ fn v12_absent_write_takes_effect_later() {
     flags(&["V12"], |run| {
         let (op, at_ns) = unknown_order(run);
         ask_for_it(run, Purpose::Ask, Consistency::Linearizable, at_ns + 1_000_000_000);
-        let place = v1::PlaceOrderRequest {
-            order_id: order_text([7; 16]),
-            account_id: "buyer".into(),
-            series_code: "A24".into(),
-            quantity: 1,
-        };
-        let command = admin::LoggedCommand {
-            command: Some(admin::logged_command::Command::PlaceOrder(place)),
-        };
-        let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap();
-        let entry = admin::ExportLogResponse {
-            feature_level: 0,
-            log_index: last.log_index + 1,
-            commands: vec![command],
-            ..*last
-        };
-        run.log.push(entry);
+        append_entry(run).commands.push(wire_command(&place_order([7; 16], 1)));
         op
     });
 }

@@ -12,10 +12,7 @@ fn v13_different_digest() {
 
 #[test]
 fn v13_records_do_not_match_digest() {
-    flags(&["V13"], |run| {
-        let header = header_of(run.scans.get_mut(&1).unwrap());
-        header.scanned_digest = "00ff".into();
-    });
+    flags(&["V13"], |run| header_of(run.scans.get_mut(&1).unwrap()).scanned_digest = "00ff".into());
 }
 
 #[test]
@@ -190,8 +187,7 @@ fn v21_repeated_missing_altered_or_reordered_event() {
 
 #[test]
 fn v21_missing_events_file_is_inconclusive() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = clean(SEED, ORDERS, PER_ROUND).write(&folder.path().join("run"));
+    let (_root, run) = clean(SEED, ORDERS, PER_ROUND).write_temporary();
     std::fs::remove_file(run.events()).unwrap();
     let verdict = recheck(&run).unwrap();
     assert_exit(&verdict, Exit::Inconclusive);
@@ -290,19 +286,10 @@ fn takes_part(run: &mut Run, node: u16, forget: impl Fn(&mut StatusSample)) {
 #[test]
 fn v13_compares_scans_across_the_clusters_own_entries() {
     let scan_later = |run: &mut Run| {
-        let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap().clone();
-        let log_index = last.log_index + 1;
-        run.log.push(stampede_chaos_proto::admin::ExportLogResponse {
-            log_index,
-            commands: Vec::new(),
-            ..last
-        });
-        let header = header_of(run.scans.get_mut(&3).unwrap());
-        header.applied_index = log_index;
+        let log_index = append_entry(run).log_index;
+        header_of(run.scans.get_mut(&3).unwrap()).applied_index = log_index;
     };
-    let mut run = clean(SEED, ORDERS, PER_ROUND);
-    scan_later(&mut run);
-    let verdict = verdict_of(&run);
+    let verdict = verdict_of(&mutated(scan_later));
     assert_eq!(verdict.verdict, Ruling::Held, "{}", summary(&verdict));
     flags(&["V13"], |run| {
         scan_later(run);

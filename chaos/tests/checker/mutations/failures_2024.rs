@@ -8,15 +8,14 @@ use stampede_chaos_scenario::FailureOf2024;
 use super::after_issue::{
     is_repeated_stamp, lose_a_refund, omit_the_oldest_refund, scanned_refund,
 };
-use super::ledger::is_payment;
+use super::ledger::drop_payment;
 use super::recovery::resume_too_late;
 use super::*;
 
 /// A run whose scenario provokes all five.
 fn provoking(alter: impl FnOnce(&mut Run)) -> Run {
-    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    let mut run = mutated(alter);
     run.facts.provoked = FailureOf2024::ALL.map(|failure| failure.name().to_owned()).to_vec();
-    alter(&mut run);
     run
 }
 
@@ -24,19 +23,20 @@ fn failure(verdict: &Verdict, wanted: FailureOf2024) -> &Failure2024 {
     verdict.failures_2024.iter().find(|failure| failure.name == wanted.name()).unwrap()
 }
 
+fn junit_case(run: &RunFolder, wanted: FailureOf2024) -> String {
+    let junit = std::fs::read_to_string(run.junit()).unwrap();
+    let name = format!("name=\"{} ", wanted.name());
+    junit.split("<testcase ").find(|case| case.contains(&name)).unwrap().to_owned()
+}
+
 /// Expects the failure to be reported by name, in the verdict, the JUnit file and the report.
 fn happens(wanted: FailureOf2024, alter: impl FnOnce(&mut Run)) {
-    let folder = tempfile::tempdir().unwrap();
-    let run = provoking(alter).write(&folder.path().join("run"));
+    let (_root, run) = provoking(alter).write_temporary();
     let verdict = recheck(&run).unwrap();
     let found = failure(&verdict, wanted);
     assert!(found.violations > 0 && !found.shown.is_empty(), "{found:?}: {}", summary(&verdict));
     assert_eq!(verdict.exit(), Exit::Violated);
-    let junit = std::fs::read_to_string(run.junit()).unwrap();
-    let case = junit
-        .split("<testcase ")
-        .find(|case| case.contains(&format!("name=\"{} ", wanted.name())))
-        .unwrap();
+    let case = junit_case(&run, wanted);
     assert!(case.contains("<failure "), "{case}");
     let page = std::fs::read_to_string(run.report()).unwrap();
     assert!(
@@ -109,7 +109,7 @@ fn paid_but_no_quota_unacknowledged_payment_lost() {
             |request| matches!(request, Request::RecordPayment { payment, .. } if payment == once),
         );
         lose_the_first_answer(run, &report.unwrap());
-        in_scans(run, |items| items.retain(|item| !is_payment(item, once)));
+        drop_payment(run, once);
     });
 }
 
@@ -163,10 +163,7 @@ fn provoked_but_unreached_failure_is_inconclusive() {
     // The state, and whether the JUnit file reports an error.
     let burned = || {
         let state = failure(&recheck(&run).unwrap(), FailureOf2024::BurnedStamp).state();
-        let junit = std::fs::read_to_string(run.junit()).unwrap();
-        let case =
-            junit.split("<testcase ").find(|case| case.contains("name=\"burned-stamp ")).unwrap();
-        (state, case.contains("<error "))
+        (state, junit_case(&run, FailureOf2024::BurnedStamp).contains("<error "))
     };
     assert_eq!(
         burned(),

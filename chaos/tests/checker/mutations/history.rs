@@ -49,8 +49,7 @@ fn log_without_its_beginning_is_inconclusive() {
 
 #[test]
 fn torn_history_is_inconclusive() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = clean(SEED, ORDERS, PER_ROUND).write(&folder.path().join("run"));
+    let (_root, run) = clean(SEED, ORDERS, PER_ROUND).write_temporary();
     let bytes = std::fs::read(run.history()).unwrap();
     std::fs::write(run.history(), &bytes[..bytes.len() - 3]).unwrap();
     let verdict = recheck(&run).unwrap();
@@ -127,10 +126,7 @@ fn replica_scanned_too_early_is_inconclusive() {
 
 #[test]
 fn log_exported_too_early_is_inconclusive() {
-    let mut run = clean(SEED, ORDERS, PER_ROUND);
-    run.log.truncate(200);
-    let verdict = verdict_of(&run);
-    assert_exit(&verdict, Exit::Inconclusive);
+    let verdict = inconclusive("V11", |run| run.log.truncate(200));
     let v11 = finding_of(&verdict, "V11");
     for why in [
         "responses name a position outside the exported log",

@@ -1,6 +1,5 @@
 //! Mutations of fees, reversals, corrections and reconciliation (V1 to V8, V11, V21, V25).
 
-use stampede_chaos_proto::admin::ledger_event::Event;
 use stampede_chaos_proto::v1;
 
 use super::*;
@@ -17,7 +16,7 @@ fn violates(expected: &[(&str, &str)], alter: impl FnOnce(&mut Run)) {
 }
 
 /// Alters the records of one case in every scan.
-pub(super) fn in_case(run: &mut Run, case: u8, alter: impl Fn(&mut Item)) {
+fn in_case(run: &mut Run, case: u8, alter: impl Fn(&mut Item)) {
     let wanted = order_text(order(case));
     let is_wanted = |item: &Item| match item {
         Item::Order(v1::Order { order_id, .. })
@@ -36,6 +35,14 @@ pub(super) fn in_payment(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Paymen
     in_case(run, case, |item| {
         if let Item::Payment(payment) = item {
             alter(payment);
+        }
+    });
+}
+
+pub(super) fn in_refund(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Refund)) {
+    in_case(run, case, |item| {
+        if let Item::Refund(refund) = item {
+            alter(refund);
         }
     });
 }
@@ -78,11 +85,9 @@ fn v5_refund_is_still_owed_after_its_chargeback() {
     violates(
         &[("V5", "10000 went back while its refund was due"), ("V6", "its records sum to")],
         |run| {
-            in_case(run, REFUND_CHARGED_BACK, |item| {
-                if let Item::Refund(refund) = item {
-                    refund.amount_idr = PRICE_IDR;
-                    refund.returned_idr = 0;
-                }
+            in_refund(run, REFUND_CHARGED_BACK, |refund| {
+                refund.amount_idr = PRICE_IDR;
+                refund.returned_idr = 0;
             });
         },
     );
@@ -112,11 +117,7 @@ fn v5_loss_is_not_reported() {
 #[test]
 fn v5_seller_keeps_a_part() {
     violates(&[("V5", "seller fault")], |run| {
-        in_case(run, SELLER_FAULT, |item| {
-            if let Item::Refund(refund) = item {
-                refund.amount_idr -= 1;
-            }
-        });
+        in_refund(run, SELLER_FAULT, |refund| refund.amount_idr -= 1);
     });
 }
 
@@ -150,7 +151,7 @@ fn v1_alias_is_lost() {
 #[test]
 fn v1_correction_leaves_no_record() {
     violates(&[("V1", "the correction of the entry"), ("V6", "its records sum to")], |run| {
-        in_scans(run, |items| items.retain(|item| !matches!(item.item, Some(Item::Correction(_)))));
+        drop_scanned(run, |item| matches!(item, Item::Correction(_)));
     });
 }
 
@@ -171,9 +172,7 @@ fn v6_loss_is_missing_from_the_totals() {
 #[test]
 fn v8_v17_repeated_reversal_takes_effect_again() {
     violates(&[("V8", "each reported as the first execution"), ("V17", "took effect at")], |run| {
-        let receipt = &mut written(answer(run, 0, is_repeated_reversal)).receipt;
-        receipt.replayed = false;
-        receipt.place.log_index += 1;
+        execute_again(answer(run, 0, is_repeated_reversal));
     });
 }
 
@@ -192,9 +191,7 @@ fn v11_revoked_stamp_verifies_as_valid() {
 #[test]
 fn v21_watcher_misses_a_reversal() {
     violates(&[("V21", "differ from the log's")], |run| {
-        for entry in run.events.iter_mut().filter_map(|response| response.entry.as_mut()) {
-            entry.events.retain(|event| !matches!(event.event, Some(Event::PaymentReversed(_))));
-        }
+        drop_events(run, |event| matches!(event, Event::PaymentReversed(_)));
     });
 }
 

@@ -6,15 +6,6 @@ use stampede_chaos_proto::admin::logged_command::Command as Logged;
 use super::after_issue::is_payout;
 use super::*;
 
-fn delete_order(run: &mut Run, first_number: u64) {
-    in_scans(run, |items| {
-        items.retain(|item| {
-            let Some(Item::Order(order)) = &item.item else { return true };
-            order.serials.as_ref().is_none_or(|serials| serials.first_number != first_number)
-        });
-    });
-}
-
 #[test]
 fn v1_acknowledged_order_lost_everywhere() {
     flags(&["V1"], |run| {
@@ -135,13 +126,10 @@ fn v3_single_call_without_codes() {
 
 #[test]
 fn v3_serial_outside_its_series() {
-    flags(&["V3"], |run| {
-        let codes = SerialCodes::new(KEY);
-        let answer = answer(run, 77, is_issue);
+    flags_answer(&["V3"], 77, is_issue, |answer| {
         let shown = serials(answer);
         shown.first_number = 5;
-        shown.codes = codes.fold(SERIES, 5, shown.quantity);
-        answer.op
+        shown.codes = SerialCodes::new(KEY).fold(SERIES, 5, shown.quantity);
     });
 }
 
@@ -251,9 +239,8 @@ fn v1_unacknowledged_payment_lost() {
     flags(&["V1"], |run| {
         // No response reports it. Only the log has it.
         let op = answer(run, 600, is_issue).op;
-        let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         answer_of(run, op).outcome = unknown();
-        in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
+        drop_payment_of(run, op);
     });
 }
 
@@ -296,12 +283,8 @@ fn v5_duplicate_key_in_a_scan() {
     for is_wanted in kinds {
         flags(&["V5"], |run| {
             in_scans(run, |items| {
-                let again = items
-                    .iter()
-                    .find(|item| item.item.as_ref().is_some_and(is_wanted))
-                    .unwrap()
-                    .clone();
-                items.push(again);
+                let again = items.iter().find(|item| item.item.as_ref().is_some_and(is_wanted));
+                items.push(again.unwrap().clone());
             });
         });
     }
@@ -311,8 +294,7 @@ fn v5_duplicate_key_in_a_scan() {
 fn v7_accepted_charge_missing_from_the_ledger() {
     flags(&["V7", "V1"], |run| {
         let op = answer(run, 600, is_issue).op;
-        let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
-        in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
+        drop_payment_of(run, op);
         op
     });
 }
@@ -329,14 +311,21 @@ fn v7_charge_with_refused_notification() {
         let op = answer.op;
         let place = Some(written(answer).receipt.place);
         answer.outcome = refused("PAYMENT_ID_REUSED", place);
-        let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
-        in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
+        drop_payment_of(run, op);
         op
     });
 }
 
-pub(super) fn is_payment(item: &ScanLedgerResponse, wanted: &PaymentName) -> bool {
-    matches!(&item.item, Some(Item::Payment(kept)) if kept.name.as_ref().unwrap().payment_id == *wanted.payment_id)
+pub(super) fn drop_payment(run: &mut Run, wanted: &PaymentName) {
+    drop_scanned(run, |item| {
+        let Item::Payment(kept) = item else { return false };
+        kept.name.as_ref().unwrap().payment_id == *wanted.payment_id
+    });
+}
+
+fn drop_payment_of(run: &mut Run, op: OpId) {
+    let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
+    drop_payment(run, &payment);
 }
 
 #[test]
@@ -405,7 +394,7 @@ fn v18_clock_jump_expires_orders_early() {
         // payment.
         let is_order =
             |command: &admin::LoggedCommand| matches!(command.command, Some(Logged::PlaceOrder(_)));
-        let has_orders = |entry: &admin::ExportLogResponse| {
+        let has_orders = |entry: &ExportLogResponse| {
             entry.commands.len() > 1 && entry.commands.iter().all(is_order)
         };
         let at = run.log.iter().position(has_orders).unwrap() + 1;
@@ -420,15 +409,9 @@ fn v18_overdue_order_keeps_its_stamps() {
     const LATER_MS: i64 = 70_000;
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     // The ledger's time advances past the window of the last, unpaid order, and nothing expires.
-    let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap().clone();
-    let log_index = last.log_index + 1;
-    let proposed_at_ms = last.proposed_at_ms + LATER_MS;
-    run.log.push(admin::ExportLogResponse {
-        log_index,
-        proposed_at_ms,
-        commands: Vec::new(),
-        ..last
-    });
+    let entry = append_entry(&mut run);
+    entry.proposed_at_ms += LATER_MS;
+    let ExportLogResponse { log_index, proposed_at_ms, .. } = *entry;
     in_scans(&mut run, |items| {
         let header = header_of(items);
         header.applied_index = log_index;
@@ -444,21 +427,19 @@ fn v18_overdue_order_keeps_its_stamps() {
 
 #[test]
 fn v11_order_accepted_after_its_series_was_closed() {
-    let verdict = violated(&["V11"], |run| {
+    let verdict = flags(&["V11"], |run| {
         let close = admin::SetSeriesStateRequest {
             series_code: series_text(SERIES),
             state: stampede_chaos_proto::v1::SeriesState::Closed.into(),
             version: 1,
         };
         let command = Some(Logged::SetSeriesState(close));
-        let is_midway = |entry: &&mut admin::ExportLogResponse| {
-            entry.log_index >= 100 && !entry.commands.is_empty()
-        };
+        let is_midway =
+            |entry: &&mut ExportLogResponse| entry.log_index >= 100 && !entry.commands.is_empty();
         let entry = run.log.iter_mut().find(is_midway).unwrap();
         entry.commands.push(admin::LoggedCommand { command });
     });
 
     let finding = finding_of(&verdict, "V11");
-    assert!(finding.safety_violations() > 0, "{finding:?}");
     assert!(finding.shown.iter().any(|shown| shown.text.contains("SERIES_CLOSED")), "{finding:?}");
 }

@@ -17,9 +17,8 @@ fn earlier_run() -> EarlierRun {
 /// Returns the verdict and the report.
 fn check(earlier: Option<&[EarlierRun]>, alter: impl FnOnce(&mut Run)) -> (Verdict, String) {
     let mut run = live(SEED, ORDERS, PER_ROUND);
-    let folder = tempfile::tempdir().unwrap();
     alter(&mut run);
-    let run = run.write(&folder.path().join("run"));
+    let (_root, run) = run.write_temporary();
     if let Some(earlier) = earlier {
         EarlierRun::write_all(earlier, &run).unwrap();
     }
@@ -94,8 +93,7 @@ fn v11_write_went_to_another_ledger() {
 #[test]
 fn v13_scans_at_different_indexes_differ() {
     violates("V13", "hold different records", |run| {
-        let header = header_of(run.scans.get_mut(&3).unwrap());
-        header.scanned_digest = "other".into();
+        header_of(run.scans.get_mut(&3).unwrap()).scanned_digest = "other".into();
     });
 }
 

@@ -27,8 +27,9 @@ use stampede_chaos_checks::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
 use stampede_chaos_checks::{Finding, Violation};
 use stampede_chaos_history::*;
 use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_proto::admin::ledger_event::Event;
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
-use stampede_chaos_proto::admin::{ScanHeader, ScanLedgerResponse};
+use stampede_chaos_proto::admin::{ExportLogResponse, ScanHeader, ScanLedgerResponse};
 use stampede_chaos_run::recheck::recheck;
 
 use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, write_clean};
@@ -39,9 +40,15 @@ const SEED: u64 = 7;
 const ORDERS: u32 = 1_000;
 const PER_ROUND: usize = 8;
 
-fn verdict_of(run: &Run) -> Verdict {
-    let folder = tempfile::tempdir().unwrap();
-    recheck(&run.write(&folder.path().join("run"))).unwrap()
+pub(crate) fn verdict_of(run: &Run) -> Verdict {
+    let (_root, folder) = run.write_temporary();
+    recheck(&folder).unwrap()
+}
+
+fn mutated(alter: impl FnOnce(&mut Run)) -> Run {
+    let mut run = clean(SEED, ORDERS, PER_ROUND);
+    alter(&mut run);
+    run
 }
 
 fn summary(verdict: &Verdict) -> String {
@@ -92,11 +99,12 @@ impl Culprit for () {
 
 /// Alters a clean run and expects each of `ids` to be violated. The first must name the call that
 /// `alter` returns, if any, and must be a safety violation, so that `--fail-on safety` fails too.
-fn flags<C: Culprit>(ids: &[&str], alter: impl FnOnce(&mut Run) -> C) {
+fn flags<C: Culprit>(ids: &[&str], alter: impl FnOnce(&mut Run) -> C) -> Verdict {
     let verdict = violated(ids, alter);
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(&verdict));
     let first = finding_of(&verdict, ids[0]);
     assert!(first.safety_violations() > 0, "{first:?}");
+    verdict
 }
 
 /// As [`flags`], for a change to the n-th answer that `wanted` picks. That call must be named.
@@ -160,9 +168,7 @@ fn cannot_measure(id: &str, alter: impl FnOnce(&mut Run)) {
 }
 
 fn inconclusive(id: &str, alter: impl FnOnce(&mut Run)) -> Verdict {
-    let mut run = clean(SEED, ORDERS, PER_ROUND);
-    alter(&mut run);
-    let verdict = verdict_of(&run);
+    let verdict = verdict_of(&mutated(alter));
     assert_exit(&verdict, Exit::Inconclusive);
     let finding = finding_of(&verdict, id);
     assert!(!finding.inconclusive.is_empty(), "{}", summary(&verdict));
@@ -236,13 +242,38 @@ fn in_records(run: &mut Run, alter: impl Fn(&mut Item)) {
     run.scans.values_mut().flatten().filter_map(|item| item.item.as_mut()).for_each(alter);
 }
 
-fn header_of(scan: &mut [ScanLedgerResponse]) -> &mut ScanHeader {
+/// Removes the matching records from every scan.
+fn drop_scanned(run: &mut Run, is_it: impl Fn(&Item) -> bool) {
+    in_scans(run, |items| items.retain(|item| !item.item.as_ref().is_some_and(&is_it)));
+}
+
+pub(crate) fn delete_order(run: &mut Run, first_number: u64) {
+    drop_scanned(run, |item| {
+        let Item::Order(order) = item else { return false };
+        order.serials.as_ref().is_some_and(|serials| serials.first_number == first_number)
+    });
+}
+
+fn drop_events(run: &mut Run, is_it: impl Fn(&Event) -> bool) {
+    for entry in run.events.iter_mut().filter_map(|response| response.entry.as_mut()) {
+        entry.events.retain(|event| !event.event.as_ref().is_some_and(&is_it));
+    }
+}
+
+/// Appends an entry without commands to the log.
+fn append_entry(run: &mut Run) -> &mut ExportLogResponse {
+    let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap().clone();
+    run.log.push(ExportLogResponse { log_index: last.log_index + 1, commands: Vec::new(), ..last });
+    run.log.last_mut().unwrap()
+}
+
+pub(crate) fn header_of(scan: &mut [ScanLedgerResponse]) -> &mut ScanHeader {
     let Some(Item::Header(header)) = &mut scan[0].item else { panic!("a scan has a header") };
     header
 }
 
 /// The n-th answer that `wanted` picks.
-fn answer(run: &mut Run, n: usize, wanted: impl Fn(&Outcome) -> bool) -> &mut Return {
+pub(crate) fn answer(run: &mut Run, n: usize, wanted: impl Fn(&Outcome) -> bool) -> &mut Return {
     answers(run).filter(|answer| wanted(&answer.outcome)).nth(n).unwrap()
 }
 
@@ -258,6 +289,11 @@ fn refused(reason: &str, place: Option<Place>) -> Outcome {
     Outcome::Refused { reason: reason.into(), field: "".into(), place, term: 1 }
 }
 
+/// A refusal that never reached the log.
+fn refused_unlogged(reason: &str) -> Outcome {
+    Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 0 }
+}
+
 fn is_refused_for(wanted: &str) -> impl Fn(&Outcome) -> bool {
     move |outcome| matches!(outcome, Outcome::Refused { reason, .. } if **reason == *wanted)
 }
@@ -267,6 +303,13 @@ fn accept(refusal: &mut Return, answer: WriteAnswer) {
     let Outcome::Refused { place: Some(place), term, .. } = refusal.outcome else { unreachable!() };
     let receipt = Receipt { place, replayed: false, term };
     refusal.outcome = Outcome::Written(Written { receipt, answer });
+}
+
+/// Turns a replay into a first execution at the next log index.
+fn execute_again(replay: &mut Return) {
+    let receipt = &mut written(replay).receipt;
+    receipt.replayed = false;
+    receipt.place.log_index += 1;
 }
 
 /// The answer to a write's first execution.
@@ -284,7 +327,7 @@ fn shown(outcome: &Outcome) -> Option<&ReadAnswer> {
     if let Outcome::Read(read) = outcome { Some(&read.answer) } else { None }
 }
 
-fn is_issue(outcome: &Outcome) -> bool {
+pub(crate) fn is_issue(outcome: &Outcome) -> bool {
     matches!(executed(outcome), Some(WriteAnswer::Recorded { serials: Some(_), .. }))
 }
 
@@ -314,7 +357,7 @@ fn read_of(answer: &mut Return) -> &mut Read {
     }
 }
 
-fn serials(answer: &mut Return) -> &mut SerialsSeen {
+pub(crate) fn serials(answer: &mut Return) -> &mut SerialsSeen {
     match &mut written(answer).answer {
         WriteAnswer::Recorded { serials: Some(serials), .. } => serials,
         other => panic!("{other:?}"),
@@ -394,10 +437,9 @@ fn each_check_examines_the_whole_clean_run() {
 
 #[test]
 fn reports_match_the_verdict() {
-    let folder = tempfile::tempdir().unwrap();
     let mut made = clean(SEED, ORDERS, PER_ROUND);
     shown_order(answer(&mut made, 77, is_issued_order)).serials.as_mut().unwrap().codes.fold ^= 1;
-    let run = made.write(&folder.path().join("run"));
+    let (_root, run) = made.write_temporary();
     let verdict = recheck(&run).unwrap();
 
     let read: Verdict = serde_json::from_slice(&std::fs::read(run.verdict()).unwrap()).unwrap();
@@ -459,18 +501,12 @@ fn unknown() -> Outcome {
     Outcome::Unknown { why: "deadline".into() }
 }
 
-fn request_of(run: &Run, op: OpId) -> Request {
-    let invoke = run.records.iter().find_map(|record| match record {
-        Record::Invoke(invoke) if invoke.op == op => Some(invoke),
-        _ => None,
-    });
-    invoke.unwrap().request.clone()
+fn request_of(run: &mut Run, op: OpId) -> Request {
+    invoke_of(run, op).request.clone()
 }
 
 fn holds(alter: impl FnOnce(&mut Run)) -> Verdict {
-    let mut run = clean(SEED, ORDERS, PER_ROUND);
-    alter(&mut run);
-    let verdict = verdict_of(&run);
+    let verdict = verdict_of(&mutated(alter));
     assert_exit(&verdict, Exit::Held);
     verdict
 }

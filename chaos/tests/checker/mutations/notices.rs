@@ -4,15 +4,12 @@ use super::*;
 
 #[test]
 fn v17_notification_accepted_without_a_log_position() {
-    let verdict = violated(&["V17", "V11"], |run| {
+    let verdict = flags(&["V17", "V11"], |run| {
         let answer = answer(run, 50, is_noticed);
         let promised = WriteAnswer::Noticed { outcome: PaymentOutcome::Applied };
         *written(answer) = Written { receipt: Receipt::default(), answer: promised };
         answer.op
     });
-    assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated);
-    let finding = finding_of(&verdict, "V17");
-    assert!(finding.safety_violations() > 0, "{finding:?}");
     let sentence = verdict.explanation.unwrap().sentence;
     assert!(sentence.starts_with("At "), "{sentence}");
     assert!(sentence.contains("was violated: a notification was acknowledged"), "{sentence}");
@@ -39,8 +36,7 @@ fn v9_forged_notification_processed() {
 #[test]
 fn v9_genuine_notification_refused_as_forged() {
     flags_answer(&["V9"], 50, is_noticed, |answer| {
-        answer.outcome =
-            Outcome::Refused { reason: "FORGED".into(), field: "".into(), place: None, term: 0 };
+        answer.outcome = refused_unlogged("FORGED");
     });
 }
 

@@ -31,11 +31,8 @@ fn verdicts(run: &Path) -> Value {
 }
 
 fn written_run(alter: impl FnOnce(&mut Run)) -> (tempfile::TempDir, std::path::PathBuf) {
-    let folder = tempfile::tempdir().unwrap();
-    let mut run = clean(SEED, ORDERS, PER_ROUND);
-    alter(&mut run);
-    let path = run.write(&folder.path().join("run")).root().to_owned();
-    (folder, path)
+    let (root, folder) = mutated(alter).write_temporary();
+    (root, folder.root().to_owned())
 }
 
 #[test]
@@ -63,12 +60,14 @@ fn slow_recovery_fails_by_default_and_passes_with_fail_on_safety() {
     assert!(shown.contains("objectives missed: V14") && !shown.contains("VIOLATED"), "{shown}");
 }
 
+fn be_slow_and_wrong(run: &mut Run) {
+    answer_late_after_the_last_kill(run);
+    written(answer(run, 100, is_issue)).receipt.place.log_index += 1;
+}
+
 #[test]
 fn safety_violation_in_a_slow_run_fails_with_fail_on_safety() {
-    let (_folder, run) = written_run(|run| {
-        answer_late_after_the_last_kill(run);
-        written(answer(run, 100, is_issue)).receipt.place.log_index += 1;
-    });
+    let (_folder, run) = written_run(be_slow_and_wrong);
     let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
     assert_eq!(code, 1, "{printed}");
     assert!(
@@ -138,10 +137,7 @@ fn run_that_held_on_a_busy_machine_says_so_first_and_once() {
 
 #[test]
 fn busy_machine_excuses_no_safety_violation() {
-    let (_folder, run) = written_run(|run| {
-        answer_late_after_the_last_kill(run);
-        written(answer(run, 100, is_issue)).receipt.place.log_index += 1;
-    });
+    let (_folder, run) = written_run(be_slow_and_wrong);
     record_slowdown(&run, 8.0);
     let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
     assert_eq!(code, 1, "{printed}");

@@ -1,10 +1,9 @@
 //! Mutations of claims, disputes, failed transfers and the leader's payouts (V1 to V11, V21).
 
-use stampede_chaos_proto::admin::ledger_event::Event;
 use stampede_chaos_proto::admin::refund_command::Command as Step;
 use stampede_chaos_proto::v1;
 
-use super::incidents::{in_case, in_payment};
+use super::incidents::{in_payment, in_refund};
 use super::*;
 use crate::fixtures::incidents::{PRICE_IDR, payment};
 use crate::fixtures::payouts::*;
@@ -13,14 +12,6 @@ fn violates(expected: &[(&str, &str)], alter: impl FnOnce(&mut Run)) {
     let mut run = with_payouts(SEED, ORDERS, PER_ROUND);
     alter(&mut run);
     assert_violates(&verdict_of(&run), expected);
-}
-
-fn in_refund(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Refund)) {
-    in_case(run, case, |item| {
-        if let Item::Refund(refund) = item {
-            alter(refund);
-        }
-    });
 }
 
 #[test]
@@ -88,10 +79,7 @@ fn v5_void_stamp_of_an_undone_reversal_is_not_owed() {
 #[test]
 fn v6_bounced_settlement_leaves_the_count() {
     violates(&[("V6", "its records sum to")], |run| {
-        in_scans(run, |items| {
-            let header = header_of(items);
-            header.totals.as_mut().unwrap().refunds_settled -= 1;
-        });
+        in_scans(run, |items| header_of(items).totals.as_mut().unwrap().refunds_settled -= 1);
     });
 }
 
@@ -141,9 +129,7 @@ fn v8_repeated_failure_takes_effect_again() {
     violates(&[("V8", "each reported as the first execution")], |run| {
         let is_repeat =
             |outcome: &Outcome| matches!(replayed(outcome), Some(WriteAnswer::TransferFailed(_)));
-        let receipt = &mut written(answer(run, 0, is_repeat)).receipt;
-        receipt.replayed = false;
-        receipt.place.log_index += 1;
+        execute_again(answer(run, 0, is_repeat));
     });
 }
 
@@ -185,10 +171,6 @@ fn v21_watcher_misses_a_failure_or_a_step() {
         |it: &Event| matches!(it, Event::TransferFailed(_)),
         |it: &Event| matches!(it, Event::RefundStep(_)),
     ] {
-        violates(&[("V21", "differ from the log's")], |run| {
-            for entry in run.events.iter_mut().filter_map(|response| response.entry.as_mut()) {
-                entry.events.retain(|event| !event.event.as_ref().is_some_and(is_missed));
-            }
-        });
+        violates(&[("V21", "differ from the log's")], |run| drop_events(run, is_missed));
     }
 }

@@ -30,7 +30,7 @@ fn v14_latency_stays_high() {
 fn v14_writes_stall_after_recovery() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     run.facts.bounds.first_success_ms = 500;
-    let gone_ns = last_kill_ns(&run) + 800_000_000;
+    let gone_ns = last_kill_ns(&mut run) + 800_000_000;
     for answer in answers(&mut run).filter(|answer| answer.at_ns > gone_ns) {
         answer.at_ns = answer.at_ns.max(gone_ns + 700_000_000);
     }
@@ -45,15 +45,9 @@ fn v14_writes_stall_after_recovery() {
 
 pub(super) fn answer_late_after_the_last_kill(run: &mut Run) {
     let killed_ns = last_kill_ns(run);
-    for record in &mut run.records {
-        if let Record::Return(answer) = record
-            && answer.at_ns > killed_ns
-            // A call that was given up has to end before its retry begins.
-            && !matches!(answer.outcome, Outcome::Unknown { .. })
-        {
-            answer.at_ns += 400_000_000;
-        }
-    }
+    // A call that was given up has to end before its retry begins.
+    let known = answers(run).filter(|answer| !matches!(answer.outcome, Outcome::Unknown { .. }));
+    known.filter(|answer| answer.at_ns > killed_ns).for_each(|answer| answer.at_ns += 400_000_000);
 }
 
 /// Adds a sync of the machine's disk, `offset_ms` after the last kill.
@@ -114,12 +108,8 @@ fn v14_idle_tool_is_inconclusive() {
     });
 }
 
-pub(super) fn last_kill_ns(run: &Run) -> u64 {
-    let killed = run.records.iter().rev().find_map(|record| match record {
-        Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns),
-        _ => None,
-    });
-    killed.unwrap()
+pub(super) fn last_kill_ns(run: &mut Run) -> u64 {
+    faults(run).filter(|event| event.stage == FaultStage::Injected).last().unwrap().at_ns
 }
 
 #[test]
@@ -204,9 +194,6 @@ fn v15_service_stays_slow() {
 fn enable_v15(run: &mut Run) -> u64 {
     const WHOLE_AGAIN_MS: u64 = 100;
     run.facts.bounds.whole_again_ms = Some(WHOLE_AGAIN_MS);
-    let healed = run.records.iter().filter_map(|record| match record {
-        Record::Fault(event) if event.stage == FaultStage::Healed => Some(event.at_ns),
-        _ => None,
-    });
-    healed.max().expect("a fault is healed") + WHOLE_AGAIN_MS * 1_000_000
+    let healed = faults(run).filter(|event| event.stage == FaultStage::Healed);
+    healed.map(|event| event.at_ns).max().expect("a fault is healed") + WHOLE_AGAIN_MS * 1_000_000
 }

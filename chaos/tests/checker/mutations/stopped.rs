@@ -17,8 +17,7 @@ pub(super) fn stop(mut run: Run) -> (TempDir, RunFolder) {
     run.scans.clear();
     run.records.retain(|it| !matches!(it, Record::Phase { phase: Phase::Scan | Phase::End, .. }));
 
-    let root = tempfile::tempdir().unwrap();
-    let folder = run.write(&root.path().join("run"));
+    let (root, folder) = run.write_temporary();
     for file in [folder.log(), folder.events()] {
         std::fs::rename(&file, file.with_extension("unfinished")).unwrap();
     }
