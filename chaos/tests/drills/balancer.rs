@@ -4,11 +4,13 @@ use std::path::Path;
 
 use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::balancer::{ANY_NODE, BalancerLog};
-use stampede_chaos_history::{HistoryReader, Record, Request, RunFolder};
+use stampede_chaos_history::{Record, Request, RunFolder};
 use stampede_chaos_scenario::{BackEnd, BalancerProgram};
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::requires::{has_balancer, has_network};
+use crate::support::run_folder::history;
+use crate::support::verdict;
 
 pub const PURCHASES: &str = r#"
 [balancer]
@@ -28,8 +30,7 @@ pub fn assert_notified_once(run: &Path, is_acknowledged: bool) {
         let Record::Invoke(call) = record else { return false };
         call.node == ANY_NODE && matches!(call.request, Request::RecordPayment { .. })
     };
-    let records = HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap);
-    assert_eq!(records.filter(is_notification).count(), log.purchases.len());
+    assert_eq!(history(run).filter(is_notification).count(), log.purchases.len());
 }
 
 #[test]
@@ -48,8 +49,7 @@ fn nginx_delivers_every_notification_while_a_machine_is_dead() {
     let (_evidence, run) = run_scenario(&scenario);
 
     assert_notified_once(&run, true);
-    let json = std::fs::read(run.join("verdict.json")).unwrap();
-    let verdict: Verdict = serde_json::from_slice(&json).unwrap();
+    let verdict: Verdict = verdict::read(&run);
     let of_fault = verdict.measurements().filter(|(key, _)| key.ends_with(".01"));
     let bounds: Vec<_> = of_fault.map(|(key, measurement)| (key, measurement.bound)).collect();
     assert_eq!(

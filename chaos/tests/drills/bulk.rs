@@ -1,12 +1,12 @@
 //! `traffic.bulk`: small versions of the scenario `casn2024-full`.
 
 use std::fs;
-use std::process::Command;
 
 use stampede_chaos_checks::verdict::{Objectives, Ruling, Verdict};
 use stampede_chaos_scenario::{Scenario, Span};
 
-use crate::support::{TOOL, machine, node_program};
+use crate::support::output::text;
+use crate::support::{machine, node_program, run_command};
 
 /// Returns the verdict, and what the tool printed.
 fn drill(orders: u32, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
@@ -29,10 +29,8 @@ fn drill(orders: u32, change: impl FnOnce(&mut Scenario)) -> (Verdict, String) {
     change(&mut scenario);
 
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("small.toml"), toml::to_string(&scenario).unwrap()).unwrap();
-    let arguments = ["run", "small.toml", "--seed", "1", "--out", "run"];
-    let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
-    let printed = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
+    let mut command = run_command(&toml::to_string(&scenario).unwrap(), folder.path());
+    let printed = text(&command.output().unwrap());
     let verdict = fs::read(folder.path().join("run/verdict.json")).expect(&printed);
     (serde_json::from_slice(&verdict).unwrap(), printed)
 }

@@ -1,13 +1,14 @@
 //! `capacity` on local nodes. `external_cluster::capacity` has the searches on external ones.
 
-use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::Value;
 use stampede_chaos_history::capacity::{Capacity, Limit};
-use stampede_chaos_history::{HistoryReader, Purpose, Record};
+use stampede_chaos_history::{Purpose, Record};
 
+use crate::support::output::text;
+use crate::support::run_folder::{history, html_report};
 use crate::support::{TOOL, node_program, verdict};
 
 /// A short search with one node down, at a rate that any machine serves.
@@ -21,7 +22,7 @@ pub fn search(run: &Path) -> Command {
 /// Checks the exit code and the safety of a search, and returns its result.
 pub fn result_of(output: &Output, code: i32, run: &Path) -> Capacity {
     assert_eq!(output.status.code(), Some(code), "{output:?}");
-    assert_eq!(verdict::broken(run), Vec::<String>::new());
+    verdict::assert_safe(run, &text(output));
     printed_result(output)
 }
 
@@ -48,8 +49,7 @@ fn search_avoids_the_node_that_is_down_and_keeps_its_limits() {
     assert_eq!((capacity.steps.len(), capacity.steps[0].purchases), (1, 80));
     assert_eq!(code == Some(0), capacity.per_s == 20, "{capacity:?}");
 
-    let history = HistoryReader::open(&run.join("history.bin")).unwrap();
-    let calls = history.filter_map(|record| match record.unwrap() {
+    let calls = history(&run).filter_map(|record| match record {
         Record::Invoke(call) if call.purpose == Purpose::Traffic => Some(call),
         _ => None,
     });
@@ -57,6 +57,6 @@ fn search_avoids_the_node_that_is_down_and_keeps_its_limits() {
     assert_eq!(of_steps.len(), 2 * 160, "each buyer orders and reads");
     assert!(of_steps.iter().all(|call| [call.node] != capacity.nodes_down[..]));
 
-    let report = fs::read_to_string(run.join("report.html")).unwrap();
+    let report = html_report(&run);
     assert!(report.contains(&capacity.headline()) && report.contains("purchases offered a second"));
 }

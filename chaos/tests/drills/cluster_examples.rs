@@ -1,10 +1,10 @@
 //! The commands of the examples in `clusters/`, run with only stub programs on their path.
 
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::machine;
+use crate::support::{machine, write_script};
 
 const EXAMPLES: [&str; 3] = [
     include_str!("../../clusters/ssh.toml"),
@@ -33,8 +33,7 @@ esac
 
 fn install_stand_ins(folder: &Path) {
     for name in ["ssh", "sudo", "kubectl", "docker", "systemctl", "iptables", "pgrep", "pkill"] {
-        std::fs::write(folder.join(name), STAND_IN).unwrap();
-        std::fs::set_permissions(folder.join(name), PermissionsExt::from_mode(0o755)).unwrap();
+        write_script(folder, name, STAND_IN);
     }
     let path = std::env::var_os("PATH").unwrap();
     for name in ["sh", "grep", "sed", "rm"] {

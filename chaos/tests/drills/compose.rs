@@ -3,13 +3,14 @@
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use stampede_chaos_checks::verdict::Verdict;
 
+use crate::support::customer::{buying_during, client};
+use crate::support::output::{succeeds, text};
 use crate::support::requires::compose_command;
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, machine, node_program, until, verdict};
@@ -39,14 +40,6 @@ fn scenario(faults: &str) -> ScenarioBuilder {
         .with(faults)
 }
 
-#[track_caller]
-fn stdout(output: Output) -> String {
-    let [out, err] =
-        [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-    assert!(output.status.success(), "{}: {out}{err}", output.status);
-    out
-}
-
 struct Project {
     compose: Vec<&'static str>,
     /// Also the tag of its image.
@@ -59,9 +52,9 @@ struct Project {
 impl Drop for Project {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("{}", String::from_utf8_lossy(&self.compose("logs --tail 40").stdout));
+            eprintln!("{}", text(&self.compose("logs --tail 40").output().unwrap()));
         }
-        self.compose("down --volumes --timeout 1");
+        self.compose("down --volumes --timeout 1").output().unwrap();
         let _removed = Command::new("docker").args(["rmi", &self.name]).output();
     }
 }
@@ -94,24 +87,13 @@ impl Project {
             }
         });
         std::fs::write(project.path("compose.yml"), lines.collect::<Vec<_>>().join("\n")).unwrap();
-        stdout(
-            Command::new(Self::config().join("containers/image.sh"))
-                .arg(&project.name)
-                .arg(node_program())
-                .output()
-                .unwrap(),
-        );
-        stdout(project.compose("up --detach node-1 node-2 node-3"));
-        stdout(project.compose("exec -T node-1 stampede init --wait --timeout 90s"));
-        let issuer = stdout(project.compose("ps --all --quiet admin-certificate"));
+        let image_script = Self::config().join("containers/image.sh");
+        succeeds(Command::new(image_script).arg(&project.name).arg(node_program()));
+        succeeds(&mut project.compose("up --detach node-1 node-2 node-3"));
+        succeeds(&mut project.compose("exec -T node-1 stampede init --wait --timeout 90s"));
+        let issuer = succeeds(&mut project.compose("ps --all --quiet admin-certificate"));
         let admin = format!("{}:/certs/admin-compose", issuer.trim());
-        stdout(
-            Command::new("docker")
-                .args(["cp", &admin])
-                .arg(project.path("admin"))
-                .output()
-                .unwrap(),
-        );
+        succeeds(Command::new("docker").args(["cp", &admin]).arg(project.path("admin")));
         project
     }
 
@@ -119,7 +101,7 @@ impl Project {
         self.folder.path().join(name)
     }
 
-    fn compose(&self, arguments: &str) -> Output {
+    fn compose(&self, arguments: &str) -> Command {
         let mut command = Command::new(self.compose[0]);
         command
             .args(&self.compose[1..])
@@ -131,10 +113,9 @@ impl Project {
             .arg(self.path("compose.yml"))
             .args(arguments.split(' '))
             .env("STAMPEDE_IMAGE", &self.name);
-        command.output().unwrap()
+        command
     }
 
-    /// Runs the product's client, which repeats a call until it knows the outcome.
     fn cli(&self, arguments: &str) -> Value {
         let at = |nth: usize| {
             self.ports
@@ -143,13 +124,8 @@ impl Project {
                 .collect::<Vec<_>>()
                 .join(",")
         };
-        let mut command = Command::new(node_program());
-        command
-            .args(arguments.split(' '))
-            .args(["--server", &at(0), "--admin", &at(2), "--tls-dir"])
-            .arg(self.path("admin"));
-        command.args(["--context", "none", "--timeout", "60s", "--output", "json"]);
-        serde_json::from_str(&stdout(command.output().unwrap())).unwrap()
+        let mut command = client(arguments, &at(0), &at(2), &self.path("admin"));
+        serde_json::from_str(&succeeds(&mut command)).unwrap()
     }
 
     /// Buys two stamps, and returns the order as the customer saw it then.
@@ -162,50 +138,35 @@ impl Project {
         self.cli(&format!("order get {id}"))
     }
 
-    fn tool(&self, arguments: &[&str]) -> Output {
+    fn tool(&self, arguments: &str) -> Command {
         let mut command = Command::new(TOOL);
+        command.args(arguments.split(' ')).args(["--target", "compose", "--project", &self.name]);
+        command.current_dir(&self.folder);
         command
-            .args(arguments)
-            .args(["--target", "compose", "--project", &self.name])
-            .current_dir(&self.folder)
-            .output()
-            .unwrap()
     }
 
     fn doctor(&self) -> (Option<i32>, String) {
-        let output = self.tool(&["doctor"]);
+        let output = self.tool("doctor").output().unwrap();
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
     fn drill(&self, name: &str, faults: &str) {
         std::fs::write(self.path("drill.toml"), scenario(faults).to_string()).unwrap();
         self.cli("health --wait");
+        let arguments = format!("run drill.toml --confirm stampede --fail-on safety --out {name}");
         let printed = std::thread::scope(|scope| {
-            let run = scope.spawn(|| {
-                self.tool(&[
-                    "run",
-                    "drill.toml",
-                    "--confirm",
-                    "stampede",
-                    "--fail-on",
-                    "safety",
-                    "--out",
-                    name,
-                ])
-            });
+            let run = scope.spawn(|| succeeds(&mut self.tool(&arguments)));
             until("the drill starts", || self.path(name).exists() || run.is_finished());
             std::thread::sleep(BEYOND_ONE_LEASE);
             let mut looks =
                 std::iter::repeat_with(|| self.doctor().1).take_while(|_| !run.is_finished());
             let is_renewed = looks.any(|said| said.contains("holds the lease"));
-            let printed = stdout(run.join().unwrap());
+            let printed = run.join().unwrap();
             assert!(is_renewed, "the lease was not renewed: {printed}");
             printed
         });
-        assert_eq!(verdict::broken(&self.path(name)), Vec::<String>::new(), "{printed}");
-        let verdict: Verdict =
-            serde_json::from_slice(&std::fs::read(self.path(name).join("verdict.json")).unwrap())
-                .unwrap();
+        verdict::assert_safe(&self.path(name), &printed);
+        let verdict: Verdict = verdict::read(&self.path(name));
         assert!(verdict.drill_id.is_some() && verdict.orders_issued > 100, "{printed}");
         assert_eq!(verdict.faults.len(), faults.matches("kind =").count(), "{printed}");
         assert_eq!(self.doctor(), (Some(0), "the platform shows no leftovers\n".to_owned()));
@@ -213,7 +174,7 @@ impl Project {
 
     /// Runs the discovered `impair` command as a drill would, but without an undo journal.
     fn leave_sidecar(&self, seconds: &str) {
-        let file: toml::Table = stdout(self.tool(&["discover"])).parse().unwrap();
+        let file: toml::Table = succeeds(&mut self.tool("discover")).parse().unwrap();
         let variable =
             |node: usize, name: &str| file["nodes"][node]["variables"][name].as_str().unwrap();
         let values = [
@@ -242,7 +203,7 @@ impl Project {
             code == Some(5) && said.contains("LEFT     the sidecar stampede-drill-from-"),
             "{said}"
         );
-        assert!(stdout(self.tool(&["heal", "."])).contains("healed   the sidecar"));
+        assert!(succeeds(&mut self.tool("heal .")).contains("healed   the sidecar"));
         self.leave_sidecar("1");
         until("the sidecar exits by itself", || self.doctor().0 == Some(0));
         self.cli("health --wait");
@@ -257,21 +218,15 @@ fn compose_cluster_is_drilled_twice_and_a_customers_orders_stay_whole() {
     project.cli("series open EM1 --capacity 100000");
     let mut bought: Vec<Value> = (0..5).map(|_| project.buy()).collect();
 
-    let is_done = AtomicBool::new(false);
-    std::thread::scope(|scope| {
-        let pause = || std::thread::sleep(Duration::from_millis(300));
-        let purchases = std::iter::repeat_with(pause)
-            .take_while(|()| !is_done.load(Ordering::Relaxed))
-            .map(|()| project.buy());
-        let customer = scope.spawn(|| purchases.collect::<Vec<_>>());
-        let faults = [("hard", HARD_FAULTS), ("soft", SOFT_FAULTS)];
-        let drilled = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-            faults.map(|(name, faults)| project.drill(name, faults))
-        }));
-        is_done.store(true, Ordering::Relaxed);
-        drilled.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        bought.extend(customer.join().unwrap());
+    let pause_and_buy = || {
+        std::thread::sleep(Duration::from_millis(300));
+        project.buy()
+    };
+    let ((), bought_meanwhile) = buying_during(pause_and_buy, || {
+        project.drill("hard", HARD_FAULTS);
+        project.drill("soft", SOFT_FAULTS);
     });
+    bought.extend(bought_meanwhile);
 
     assert!(bought.len() > 20, "the customer bought only {} times", bought.len());
     for then in &bought {

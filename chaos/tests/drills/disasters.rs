@@ -12,9 +12,7 @@ use crate::support::verdict;
 
 /// Runs the disaster of a built-in scenario with these `changes`, and returns `restore.json`.
 fn rehearse(name: &str, changes: &str) -> Value {
-    let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
-    built_in
-        .retain(|key, _| ["cluster", "disaster", "calls", "documents", "portals"].contains(&key));
+    let tables = ["cluster", "disaster", "calls", "documents", "portals"];
     // Buyers think for longer than the lag, so the new cluster gets payments for kept orders.
     let traffic = "traffic = { orders = '20/s', think_time_max = '5s', payment_window = '6s' }";
     // So that even this light traffic loses voids, settlements, stampings and reversals.
@@ -28,7 +26,7 @@ fn rehearse(name: &str, changes: &str) -> Value {
         seller_fault = '5%'
     ";
     let scenario = base()
-        .with(&built_in.to_string())
+        .with_tables_of(name, &tables)
         .with(traffic)
         .with(shares)
         .with("disaster.at = '1s'")
@@ -37,7 +35,7 @@ fn rehearse(name: &str, changes: &str) -> Value {
     // off.
     let (_folder, run) = run_scenario(&scenario.phases("3s", "18s", "2s"));
     assert_covers(name, &run);
-    if built_in.contains_key("documents") {
+    if Scenario::load(name).unwrap().0.documents.is_some() {
         let verdict: Value = verdict::read(&run);
         let counts = &verdict["documents"]["counts"];
         assert!(counts["put_back"].as_u64() > Some(0), "{counts}");

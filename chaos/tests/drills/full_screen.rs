@@ -2,12 +2,11 @@
 
 use std::fs::File;
 use std::io::{Read, Write};
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::support::requires::has_program;
-use crate::support::{Killed, TOOL, until};
+use crate::support::{Killed, TOOL, until, write_script};
 
 /// Stub nodes. The first never responds, and exits when its standard input closes. The second exits
 /// once the key was typed.
@@ -29,9 +28,7 @@ struct Seen {
 }
 
 fn terminal(folder: &Path, program: &str, flags: &str) -> Killed {
-    let node = folder.join("node");
-    std::fs::write(&node, program).unwrap();
-    std::fs::set_permissions(&node, std::fs::Permissions::from_mode(0o755)).unwrap();
+    write_script(folder, "node", program);
     // Reset SIGHUP, which the tool would rightly ignore under nohup.
     let mut command = Command::new("env");
     command
@@ -77,11 +74,7 @@ fn in_a_terminal(folder: &Path, program: &str, flags: &str, (shown, key): (&str,
     script.wait().unwrap();
     let screen = String::from_utf8_lossy(&seen).into_owned();
     assert!(is_pressed, "it never showed {shown}: {screen}");
-    let modes = ["before", "after"].map(|name| {
-        let mut text = String::new();
-        File::open(folder.join(name)).unwrap().read_to_string(&mut text).unwrap();
-        text
-    });
+    let modes = ["before", "after"].map(|name| std::fs::read_to_string(folder.join(name)).unwrap());
     Seen { screen, modes }
 }
 

@@ -9,23 +9,15 @@ use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 use stampede_chaos_scenario::BUILT_IN;
 
 use crate::scenarios_hold::base;
+use crate::support::output::succeeds;
 use crate::support::requires::has_program;
 use crate::support::{Killed, machine, node_program, until};
 
 const PROGRAMS: [&str; 2] = ["stampede", "stampede-chaos"];
-
-fn succeeds(command: &mut Command) -> String {
-    let output = command.output().unwrap();
-    let [stdout, stderr] =
-        [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-    assert!(output.status.success(), "{command:?}: {}\n{stdout}\n{stderr}", output.status);
-    stdout.into_owned()
-}
 
 fn script(name: &str) -> Command {
     Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../.ci").join(name))
@@ -145,8 +137,7 @@ fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
     place.args(["order", "place", "--series", "CPN", "--quantity", "2", "-o", "json"]);
     let placed = succeeds(place.env("STAMPEDE_SERVER", format!("127.0.0.1:{base}")));
     assert!(placed.contains("order_id"), "{placed}");
-    kill(Pid::from_raw(demo.id() as i32), Signal::SIGTERM).unwrap();
-    assert_eq!(demo.wait().unwrap().code(), Some(0));
+    assert_eq!(demo.exit_code_after(Signal::SIGTERM), Some(0));
 }
 
 /// The scenario to drill. The rate and timeouts of `smoke` overload unoptimised programs, so those

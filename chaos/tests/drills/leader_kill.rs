@@ -3,7 +3,8 @@
 use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::Record;
 
-use crate::scenarios_hold::{base, history, run_scenario};
+use crate::scenarios_hold::{base, run_scenario};
+use crate::support::run_folder::history;
 use crate::support::verdict;
 
 #[test]
@@ -13,8 +14,7 @@ fn no_order_is_lost_or_issued_twice_when_the_leader_is_killed() {
         .with("traffic.orders = '100/s'")
         .with("cluster.config.raft = { snapshot_after_entries = 100, entries_kept_after_snapshot = 100 }")
         .phases("2s", "6s", "2s")
-        .required_fault("kill-leader", "200ms", "500ms")
-        .required_fault("kill-leader", "3s", "500ms");
+        .repeated_fault("kill-leader", &["200ms", "3s"], "500ms");
 
     // This fails unless every safety check is conclusive and holds.
     let (_evidence, run) = run_scenario(&scenario);

@@ -6,7 +6,8 @@ use std::path::Path;
 use stampede_chaos_history::cluster::repair::RepairSample;
 use stampede_chaos_history::{ProcessEvent, ProcessStep, Record};
 
-use crate::scenarios_hold::{base, history, run_scenario};
+use crate::scenarios_hold::{base, run_scenario};
+use crate::support::run_folder::history;
 use crate::support::scenario::ScenarioBuilder;
 
 /// Without snapshots, a purge cannot move the entries to lose out of the log's tail.

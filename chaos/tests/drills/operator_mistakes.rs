@@ -2,8 +2,9 @@
 
 use stampede_chaos_history::{FaultStage, Record};
 
-use crate::scenarios_hold::{base, history, run_scenario};
+use crate::scenarios_hold::{base, run_scenario};
 use crate::support::requires::has_disks;
+use crate::support::run_folder::history;
 
 const KINDS: [&str; 7] = [
     "denied-folder-all",

@@ -1,12 +1,10 @@
 //! A short drill whose nodes panic.
 
-use std::process::Command;
-
 use serde_json::Value;
 
 use crate::scenarios_hold::base;
 use crate::support::requires::has_drill_controls;
-use crate::support::{TOOL, verdict};
+use crate::support::{run_command, verdict};
 
 #[test]
 fn first_sentence_quotes_a_panic() {
@@ -16,14 +14,11 @@ fn first_sentence_quotes_a_panic() {
     let folder = tempfile::tempdir().unwrap();
     // If every node dies, only this guard ends the run, and a busy machine multiplies its time.
     let scenario = base().phases("1s", "10s", "2s").with("guards.no_contact = '10s'");
-    std::fs::write(folder.path().join("short.toml"), scenario.to_string()).unwrap();
 
     // The nodes inherit these variables, and panic at their first snapshot.
-    let output = Command::new(TOOL)
-        .args(["run", "short.toml", "--seed", "1", "--out", "run"])
+    let output = run_command(&scenario.to_string(), folder.path())
         .env("STAMPEDE_CRASH_POINT", "snapshot.build.before_manifest")
         .env("STAMPEDE_CRASH_BY_PANIC", "1")
-        .current_dir(&folder)
         .output()
         .unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");

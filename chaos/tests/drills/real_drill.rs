@@ -11,16 +11,15 @@ use std::process::{Command, Stdio};
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos_checks::verdict::Exit;
-use stampede_chaos_history::{
-    HistoryReader, NodeRole, ProcessStep, Record, RunFacts, RunFolder, StatusSample,
-};
+use stampede_chaos_checks::verdict::{Exit, Verdict};
+use stampede_chaos_history::{HistoryReader, NodeRole, ProcessStep, Record, StatusSample};
 use stampede_chaos_host::undo::{is_mounted, scan};
 
 use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;
+use crate::support::run_folder::{history, run_facts};
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{Killed, TOOL, machine, node_program, until, verdict};
+use crate::support::{Killed, TOOL, machine, node_program, run_command, until, verdict};
 
 /// Seven seconds of light traffic, without faults.
 fn without_faults() -> ScenarioBuilder {
@@ -78,16 +77,9 @@ impl Drill {
     fn start_with(scenario: &ScenarioBuilder, arguments: &[&str]) -> Self {
         node_program();
         let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("short.toml");
         let run = folder.path().join("run");
-        std::fs::write(&file, scenario.to_string()).unwrap();
-        let mut command = Command::new(TOOL);
-        command
-            .args(["run", "--seed", "1", "--out"])
-            .args([&run, &file])
-            .args(arguments)
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped());
+        let mut command = run_command(&scenario.to_string(), folder.path());
+        command.args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut tool = Killed::spawn(&mut command);
         let stderr = BufReader::new(tool.stderr.take().unwrap());
         Self { tool, stderr, run, _folder: folder }
@@ -103,7 +95,7 @@ impl Drill {
     /// Waits for the drill to end, asserts that safety held, and returns its standard output.
     fn has_held(&mut self) -> String {
         let (_, said, printed) = self.end();
-        assert_eq!(verdict::broken(&self.run), Vec::<String>::new(), "{said}\n{printed}");
+        verdict::assert_safe(&self.run, &format!("{said}\n{printed}"));
         printed
     }
 
@@ -127,10 +119,6 @@ impl Drill {
             said.push_str(&std::mem::take(&mut line));
         }
         panic!("the run ended before its phase {phase}:\n{said}");
-    }
-
-    fn signal(&self, signal: Signal) {
-        kill(Pid::from_raw(self.tool.id() as i32), signal).unwrap();
     }
 
     /// Every process that the history says was started.
@@ -183,7 +171,7 @@ fn short_drill_holds_against_the_failures_of_2024_and_recheck_agrees() {
     }
     assert!(run.join("junit.xml").is_file() && run.join("report.html").is_file());
 
-    let facts = RunFacts::read(&RunFolder::open(run).unwrap()).unwrap();
+    let facts = run_facts(run);
     assert!(facts.versions["stampede"].starts_with("version "), "{:?}", facts.versions);
     assert!(
         printed.contains(&format!("build   stampede {}", facts.versions["stampede"])),
@@ -244,8 +232,7 @@ fn wiped_follower_rejoins_as_a_new_voter() {
     let mut drill = Drill::start(&faults.with("phases.faults = '10s'"));
     drill.has_held();
 
-    let records = HistoryReader::open(&drill.run.join("history.bin")).unwrap().map(Result::unwrap);
-    let last: BTreeMap<u16, Box<StatusSample>> = records
+    let last: BTreeMap<u16, Box<StatusSample>> = history(&drill.run)
         .filter_map(|record| {
             if let Record::Status(sample) = record { Some((sample.node, sample)) } else { None }
         })
@@ -253,14 +240,9 @@ fn wiped_follower_rejoins_as_a_new_voter() {
     let new: Vec<&StatusSample> =
         last.values().map(|sample| &**sample).filter(|sample| sample.member() > 3).collect();
     assert!(new.len() == 1 && new[0].member() == 4 && new[0].role != NodeRole::Learner, "{last:?}");
-    let verdict = drill.verdict();
-    let v19 = verdict["invariants"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .find(|invariant| invariant["id"] == "V19")
-        .unwrap();
-    assert!(v19["checked"].as_u64().unwrap() > 10, "{v19}");
+    let verdict: Verdict = verdict::read(&drill.run);
+    let v19 = verdict.invariants.iter().find(|finding| finding.id == "V19").unwrap();
+    assert!(v19.checked > 10, "{v19:?}");
     let stderr =
         std::fs::read_to_string(drill.run.join(format!("nodes/node-{}/stderr.log", new[0].node)))
             .unwrap();
@@ -297,8 +279,7 @@ fn prometheus_sees_the_faults_that_dashboards_mark() {
     let marks = prometheus::annotation("Drill faults");
     prometheus.wait_for("the dashboards have a mark for each", &marks, has_both);
 
-    drill.signal(Signal::SIGINT);
-    assert_eq!(drill.tool.wait().unwrap().code(), Some(130));
+    assert_eq!(drill.tool.exit_code_after(Signal::SIGINT), Some(130));
     prometheus.wait_for(
         "with the tool its series go",
         "stampede_drill_active",
@@ -319,8 +300,7 @@ fn interrupt_exits_130_and_leaves_no_process() {
     let mut drill = Drill::start(&short());
     drill.wait_for_phase("faults");
     let pids = drill.node_pids();
-    drill.signal(Signal::SIGINT);
-    assert_eq!(drill.tool.wait().unwrap().code(), Some(130));
+    assert_eq!(drill.tool.exit_code_after(Signal::SIGINT), Some(130));
     assert_checked_after_stop(&drill, "interrupted");
     assert!(pids.iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
 }
@@ -330,7 +310,7 @@ fn nodes_exit_when_the_tool_is_killed() {
     let mut drill = Drill::start(&short());
     drill.wait_for_phase("faults");
     let pids = drill.node_pids();
-    drill.signal(Signal::SIGKILL);
+    drill.tool.signal(Signal::SIGKILL);
     assert_eq!(drill.tool.wait().unwrap().signal(), Some(9));
     until("every node is gone", || pids.iter().all(|pid| is_gone(*pid)));
 }
@@ -420,6 +400,5 @@ fn interrupted_planted_bugs_exits_130() {
         assert!(hunt.try_wait().unwrap().is_none(), "it ended before its first run");
         has_begun()
     });
-    kill(Pid::from_raw(hunt.id() as i32), Signal::SIGINT).unwrap();
-    assert_eq!(hunt.wait().unwrap().code(), Some(130));
+    assert_eq!(hunt.exit_code_after(Signal::SIGINT), Some(130));
 }

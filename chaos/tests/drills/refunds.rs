@@ -3,20 +3,18 @@
 //! Safety holds only if V30 was conclusive: each mishap that the scenario asks for happened.
 
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::Value;
-use stampede_chaos_scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::coverage::assert_covers;
+use crate::support::run_folder::{assert_rechecked, html_report};
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, machine, verdict};
+use crate::support::{machine, verdict};
 
 /// A built-in scenario without its faults and bounds, and with time for unoptimised nodes.
 fn shortened(name: &str) -> ScenarioBuilder {
-    let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
-    built_in.retain(|key, _| ["cluster", "traffic", "refunds", "disaster"].contains(&key));
+    let tables = ["cluster", "traffic", "refunds", "disaster"];
     let changes = "
         cluster.config.refunds = { request_timeout = '2s', per_second = 20 }
         traffic.orders = '15/s'
@@ -26,7 +24,7 @@ fn shortened(name: &str) -> ScenarioBuilder {
         stall_max = '90s'
         shares.temporary_refusal = '10%'
     ";
-    base().with(&built_in.to_string()).with(changes)
+    base().with_tables_of(name, &tables).with(changes)
 }
 
 /// The `refunds` of `verdict.json`, after asserting that all were paid.
@@ -66,16 +64,9 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
     let (_folder, run) = run_scenario(&scenario);
     let refunds = all_paid(&run);
     assert_covers("refund-rush", &run);
-    assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("refunds paid"));
+    assert!(html_report(&run).contains("refunds paid"));
 
-    let rechecked =
-        Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();
-    let summary = String::from_utf8_lossy(&rechecked.stdout);
-    assert!(
-        rechecked.status.success()
-            && summary.contains(&format!("refunds {0} of {0} paid", refunds["due"])),
-        "{summary}"
-    );
+    assert_rechecked(&run, 0, &format!("refunds {0} of {0} paid", refunds["due"]));
     assert_eq!(all_paid(&run), refunds);
 }
 

@@ -1,14 +1,13 @@
 //! `traffic.shares.through_rest`: a short drill whose calls go through both REST and gRPC.
 
 use std::collections::{BTreeSet, HashMap};
-use std::fs;
-use std::process::Command;
 
 use stampede_chaos_checks::verdict::Verdict;
-use stampede_chaos_history::{HistoryReader, Invoke, Outcome, Purpose, Record, Request};
+use stampede_chaos_history::{Invoke, Outcome, Purpose, Record, Request};
 
 use crate::scenarios_hold::{base, run_scenario};
-use crate::support::{TOOL, verdict};
+use crate::support::run_folder::{history, html_report, show};
+use crate::support::verdict;
 
 /// Every kind of call is frequent, so that a few hundred buyers make each through REST.
 const REST_SHARES: &str = r#"
@@ -38,8 +37,8 @@ fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
     let mut last_of_session = HashMap::<u32, Invoke>::new();
     let mut answered = BTreeSet::new();
     let mut retries = BTreeSet::new();
-    for record in HistoryReader::open(&run.join("history.bin")).unwrap() {
-        match record.unwrap() {
+    for record in history(&run) {
+        match record {
             Record::Invoke(call) => {
                 rest_calls.extend(call.through_rest.then(|| (call.op, kind(&call.request))));
                 let before = last_of_session.insert(call.session, call.clone());
@@ -69,10 +68,7 @@ fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
     assert_eq!((rest.total, verdict.leader_kills), (rest_calls.len() as u64, 1));
     assert!(rest.not_done + rest.unknown > 0, "the kill hit calls through REST: {rest}");
     assert!(rest.refused > 0 && rest.total < verdict.calls.total, "{rest}");
-    assert!(fs::read_to_string(run.join("report.html")).unwrap().contains("calls through REST"));
-    let shown = Command::new(TOOL).arg("show").arg(&run).output().unwrap();
-    assert!(
-        String::from_utf8_lossy(&shown.stdout).contains(&format!("REST      {rest}")),
-        "{shown:?}"
-    );
+    assert!(html_report(&run).contains("calls through REST"));
+    let shown = show(&run);
+    assert!(shown.contains(&format!("REST      {rest}")), "{shown}");
 }

@@ -11,7 +11,8 @@ use stampede_chaos_history::HistoryWriter;
 use stampede_chaos_host::undo::{ProcessIdentity, Undo, is_alive, pending};
 use stampede_chaos_scenario::Scenario;
 
-use crate::support::{Killed, TOOL, node_program, stub_node, until, watchdog_of};
+use crate::support::output::assert_ends;
+use crate::support::{Killed, TOOL, node_program, stub_node, until, watchdog_of, write_script};
 
 fn tool(arguments: &[&str]) -> Output {
     Command::new(TOOL).args(arguments).output().expect("the tool starts")
@@ -21,18 +22,22 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
+/// Asserts the exit code, and a part of the standard error.
+#[track_caller]
+fn assert_fails(output: &Output, code: i32, expected: &str) {
+    let stderr = text(&output.stderr);
+    assert!(output.status.code() == Some(code) && stderr.contains(expected), "{output:?}");
+}
+
 #[test]
 fn missing_or_invalid_scenario_is_a_usage_error() {
-    let output = tool(&["plan", "no-such-scenario"]);
-    assert_eq!(output.status.code(), Some(64));
-    assert!(text(&output.stderr).contains("casn2024-leader-kill"), "it names what is built in");
+    // The error names the built-in scenarios.
+    assert_fails(&tool(&["plan", "no-such-scenario"]), 64, "casn2024-leader-kill");
 
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("mine.toml");
     std::fs::write(&file, "name = \"mine\"\nsurprise = 1\n").unwrap();
-    let output = tool(&["plan", file.to_str().unwrap()]);
-    assert_eq!(output.status.code(), Some(64));
-    assert!(text(&output.stderr).contains("surprise"), "{}", text(&output.stderr));
+    assert_fails(&tool(&["plan", file.to_str().unwrap()]), 64, "surprise");
     assert_eq!(tool(&["no-such-command"]).status.code(), Some(64));
 }
 
@@ -64,9 +69,7 @@ fn node_setting_that_the_node_refuses_is_a_usage_error() {
             ("raft.heartbeat = 3", "raft.heartbeat in [cluster.config]: expected a duration"),
         ] {
             let output = on_scenario(command, &format!("cluster.config.{setting}"), &node);
-            let stderr = text(&output.stderr);
-            assert_eq!(output.status.code(), Some(64), "{command}: {stderr}");
-            assert!(stderr.contains(expected), "{command}: {stderr}");
+            assert_fails(&output, 64, expected);
         }
     }
     for accepted in ["raft.profile = 'region'", "compatibility.legacy_stamping = true"] {
@@ -77,12 +80,8 @@ fn node_setting_that_the_node_refuses_is_a_usage_error() {
 
 #[test]
 fn program_older_than_the_previous_release_is_refused() {
-    use std::os::unix::fs::PermissionsExt;
-
     let folder = tempfile::tempdir().unwrap();
-    let old = folder.path().join("stampede");
-    std::fs::write(&old, "#!/bin/sh\necho version 0.5.0\n").unwrap();
-    std::fs::set_permissions(&old, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let old = write_script(folder.path(), "stampede", "#!/bin/sh\necho version 0.5.0\n");
     let from_old = format!("run --previous-binary {}", old.display());
     let node = node_program();
 
@@ -92,9 +91,7 @@ fn program_older_than_the_previous_release_is_refused() {
         ("run --previous-binary /bin/false", &node, "the version of --previous-binary is unknown"),
     ] {
         let output = on_scenario(command, "", node);
-        let stderr = text(&output.stderr);
-        assert_eq!(output.status.code(), Some(64), "{command}: {stderr}");
-        assert!(stderr.contains(expected), "{command}: {stderr}");
+        assert_fails(&output, 64, expected);
     }
 }
 
@@ -105,8 +102,7 @@ fn plan_refuses_a_schedule_conflict_and_run_notes_it() {
         { kind = 'pause-follower', at = '1500ms', lasts = '2s' },
     ]";
     let plan = on_scenario("plan", faults, Path::new("/bin/false"));
-    assert_eq!(plan.status.code(), Some(64));
-    assert!(text(&plan.stderr).contains("beside = true"), "{}", text(&plan.stderr));
+    assert_fails(&plan, 64, "beside = true");
 
     let run = on_scenario("run", faults, Path::new("/bin/false"));
     assert!(text(&run.stdout).contains("beside = true"), "{}", text(&run.stdout));
@@ -142,28 +138,21 @@ fn plan_with_a_cluster_file_describes_a_live_drill() {
     }
     assert!(!weekly.contains("remove"), "{weekly}");
 
-    let unsupported = plan("power-cut");
-    assert_eq!(unsupported.status.code(), Some(2));
-    assert!(text(&unsupported.stderr).contains("this cluster cannot run the scenario"));
+    assert_fails(&plan("power-cut"), 2, "this cluster cannot run the scenario");
+}
+
+/// Runs a drill in `out` with a node program that exits at once, whatever its arguments.
+fn failing_run(out: &Path) -> Output {
+    let out = out.to_str().unwrap();
+    tool(&["run", "clean", "--seed", "1", "--out", out, "--node-binary", "/bin/false"])
 }
 
 #[test]
 fn node_that_does_not_start_is_a_tool_failure() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
-    // This program exits at once, whatever its arguments.
-    let output = tool(&[
-        "run",
-        "clean",
-        "--seed",
-        "1",
-        "--out",
-        out.to_str().unwrap(),
-        "--node-binary",
-        "/bin/false",
-    ]);
-    assert_eq!(output.status.code(), Some(3), "{}", text(&output.stderr));
-    assert!(text(&output.stderr).contains("forming the cluster"), "{}", text(&output.stderr));
+    let output = failing_run(&out);
+    assert_fails(&output, 3, "forming the cluster");
     assert!(out.join("run.json").is_file(), "the plan is kept before anything is started");
     let said = text(&output.stdout);
     assert_eq!(
@@ -177,24 +166,9 @@ fn node_that_does_not_start_is_a_tool_failure() {
 fn shrink_requires_a_violated_run() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
-    let failed = tool(&[
-        "run",
-        "clean",
-        "--seed",
-        "1",
-        "--out",
-        out.to_str().unwrap(),
-        "--node-binary",
-        "/bin/false",
-    ]);
-    assert_eq!(failed.status.code(), Some(3));
+    assert_eq!(failing_run(&out).status.code(), Some(3));
     let output = tool(&["shrink", out.to_str().unwrap(), "--node-binary", "/bin/false"]);
-    assert_eq!(output.status.code(), Some(64), "{}", text(&output.stdout));
-    assert!(
-        text(&output.stderr).contains("only a run that violated an invariant (1)"),
-        "{}",
-        text(&output.stderr)
-    );
+    assert_fails(&output, 64, "only a run that violated an invariant (1)");
     assert_eq!(
         tool(&["shrink", folder.path().to_str().unwrap()]).status.code(),
         Some(64),
@@ -233,10 +207,8 @@ fn unsupported_fault_is_rejected_before_the_run() {
         (example, "power-cut", 2, "is supported only on nodes that the tool starts itself"),
         (&example.replace("pause = [", "paws = ["), "pause-leader", 64, "paws"),
     ] {
-        let output = run(file, scenario);
-        let said = text(&output.stdout) + &text(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{said}");
-        assert!(said.contains(expected) && !out.exists(), "{said}");
+        assert_ends(&run(file, scenario), code, expected);
+        assert!(!out.exists(), "{expected}");
     }
 }
 
@@ -279,8 +251,7 @@ fn sigterm_and_sighup_interrupt_a_run() {
     for signal in [Signal::SIGTERM, Signal::SIGHUP] {
         let folder = tempfile::tempdir().unwrap();
         let mut tool = begun_run(tool_that_hangs_up(), folder.path());
-        kill(Pid::from_raw(tool.id() as i32), signal).unwrap();
-        assert_eq!(tool.wait().unwrap().code(), Some(130), "{signal}");
+        assert_eq!(tool.exit_code_after(signal), Some(130), "{signal}");
     }
 }
 
@@ -291,12 +262,11 @@ fn nohup_protects_a_run() {
     command.arg(TOOL);
     let mut tool = begun_run(command, folder.path());
 
-    kill(Pid::from_raw(tool.id() as i32), Signal::SIGHUP).unwrap();
+    tool.signal(Signal::SIGHUP);
     std::thread::sleep(Duration::from_secs(2));
     assert!(tool.try_wait().unwrap().is_none(), "the hangup ended the run");
 
-    kill(Pid::from_raw(tool.id() as i32), Signal::SIGTERM).unwrap();
-    assert_eq!(tool.wait().unwrap().code(), Some(130));
+    assert_eq!(tool.exit_code_after(Signal::SIGTERM), Some(130));
 }
 
 /// Starts a run of stub nodes in `folder`, with relative paths. Returns the tool and the node
@@ -331,8 +301,7 @@ fn nodes_run_in_the_run_folder() {
     let folder = tempfile::tempdir().unwrap();
     let (mut tool, nodes) = stub_run(folder.path());
     let at: Vec<PathBuf> = nodes.iter().map(working_directory).collect();
-    kill(Pid::from_raw(tool.id() as i32), Signal::SIGINT).unwrap();
-    assert_eq!(tool.wait().unwrap().code(), Some(130));
+    assert_eq!(tool.exit_code_after(Signal::SIGINT), Some(130));
     let there = folder.path().canonicalize().unwrap().join("run/nodes");
     assert_eq!(at, [1, 2, 3].map(|node| there.join(format!("node-{node}"))));
 }
@@ -348,8 +317,7 @@ fn node_killed_by_the_interrupt_does_not_fail_the_run() {
         // The tool kills this node when it aborts the run.
         std::thread::yield_now();
     }
-    kill(Pid::from_raw(tool.id() as i32), Signal::SIGHUP).unwrap();
-    assert_eq!(tool.wait().unwrap().code(), Some(130));
+    assert_eq!(tool.exit_code_after(Signal::SIGHUP), Some(130));
 }
 
 #[tokio::test]

@@ -9,14 +9,16 @@ use std::process::Command;
 use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::wire::portals::{Entry, Reaction, Seen};
 use stampede_chaos_history::{
-    DelimitedReader, FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Outcome,
-    ProviderStep, Purpose, Record, Request, Return, RunFacts, RunFolder, StatusSample,
+    DelimitedReader, FaultEvent, FaultStage, Invoke, NodeRole, Outcome, ProviderStep, Purpose,
+    Record, Request, Return, RunFolder, StatusSample,
 };
 use stampede_chaos_scenario::{BackEnd, Scenario};
 use tempfile::TempDir;
 
 use crate::support::coverage::{DEFAULT_DRILL, assert_covers};
+use crate::support::output::text;
 use crate::support::requires::{has_disks, has_drill_controls, has_groups, has_network};
+use crate::support::run_folder::{assert_rechecked, history, html_report, run_facts};
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, machine, node_program, verdict};
 
@@ -55,13 +57,11 @@ fn run_safely(scenario: &str, arguments: &[&str]) -> (Evidence, PathBuf) {
         .current_dir(folder)
         .output()
         .unwrap();
-    let [stdout, stderr] =
-        [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-    let said = format!("{stdout}{stderr}");
+    let said = text(&output);
     let drills = std::fs::read_dir(folder.join("target/drills")).into_iter().flatten();
     let runs: Vec<PathBuf> = drills.map(|run| run.unwrap().path()).collect();
     let [run] = &runs[..] else { panic!("{runs:?}: {said}") };
-    assert_eq!(verdict::broken(run), Vec::<String>::new(), "{said}");
+    verdict::assert_safe(run, &said);
     assert_eq!(output.status.code(), Some(0), "{said}");
     (evidence, run.clone())
 }
@@ -79,16 +79,8 @@ fn drill(length: &str, faults: &str) -> (Evidence, PathBuf) {
 #[test]
 fn suite_with_kills_during_leadership_transfers_loses_nothing() {
     // A kill can come too late to interrupt the hand-over, so there are several.
-    let faults = r#"
-        [faults]
-        at = [
-            { kind = "kill-handover", at = "100ms", lasts = "300ms" },
-            { kind = "kill-handover", at = "2s", lasts = "300ms" },
-            { kind = "kill-handover", at = "4s", lasts = "300ms" },
-            { kind = "kill-handover", at = "6s", lasts = "300ms" },
-        ]
-    "#;
-    let scenario = base().phases("1s", "8s", "2s").with(faults);
+    let times = ["100ms", "2s", "4s", "6s"];
+    let scenario = base().phases("1s", "8s", "2s").repeated_fault("kill-handover", &times, "300ms");
     run_safely(&scenario.to_string(), &["suite", "short.toml", "--seeds", "1", "--jobs", "1"]);
 }
 
@@ -121,8 +113,7 @@ fn purchases_are_measured_during_each_grey_failure() {
     "#;
     let (_evidence, run) = drill("5s", faults);
 
-    let json = std::fs::read(run.join("verdict.json")).unwrap();
-    let verdict: Verdict = serde_json::from_slice(&json).unwrap();
+    let verdict: Verdict = verdict::read(&run);
     assert_eq!(verdict.measurements().filter(|(key, _)| key.starts_with("purchases.")).count(), 3);
 }
 
@@ -144,10 +135,8 @@ fn with_calls_of(name: &str) -> ScenarioBuilder {
 
 #[test]
 fn default_drill_sends_every_method_and_command() {
-    let mut features: toml::Table = Scenario::load(DEFAULT_DRILL).unwrap().1.parse().unwrap();
-    features.retain(|key, _| ["cluster", "refunds", "documents", "portals"].contains(&key));
     let scenario = with_calls_of(DEFAULT_DRILL)
-        .with(&features.to_string())
+        .with_tables_of(DEFAULT_DRILL, &["cluster", "refunds", "documents", "portals"])
         // So that even these few refunds are of every kind, and meet every mishap.
         .with("traffic.policy.void_window = '1min'")
         .with("refunds.shares = { lost_response = '20%', repeated_notice = '30%' }")
@@ -283,10 +272,7 @@ fn certificate_rotation_holds_and_leaves_no_key() {
 
     let (_folder, run) =
         run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--keep-data"]);
-    assert_eq!(
-        RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap().problems,
-        Vec::<String>::new()
-    );
+    assert_eq!(run_facts(&run).problems, Vec::<String>::new());
     let is_effect = |record: &Record| matches!(record, Record::Fault(event) if event.stage == FaultStage::Effective);
     let is_arrival = |record| {
         matches!(
@@ -404,8 +390,7 @@ fn reconciliation_recovers_the_payments_of_an_outage() {
     let (_folder, run) = run_scenario(
         &base().with(traffic).phases("3s", "6s", "2s").required_fault("kill-all", "1s", "3s"),
     );
-    let verdict: Verdict =
-        serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let verdict: Verdict = verdict::read(&run);
     assert!(verdict.payments_recovered > Some(0), "{:?}", verdict.payments_recovered);
     let sampled = history(&run).filter_map(|record| {
         if let Record::Status(sample) = record { sample.totals } else { None }
@@ -419,10 +404,6 @@ fn was_refused(run: &Path, wanted: &str) -> bool {
     history(run).any(
         |record| matches!(record, Record::Return(Return { outcome: Outcome::Refused { reason, .. }, .. }) if reason == wanted),
     )
-}
-
-pub fn history(run: &Path) -> impl Iterator<Item = Record> {
-    HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap)
 }
 
 /// Whether another node led in a later term during the fault, going only by the order of the
@@ -473,15 +454,11 @@ fn replacement_needs_another_leader_in_a_later_term() {
 
 /// The table `[portals]` of a built-in scenario, with light traffic.
 fn with_portals_of(name: &str) -> ScenarioBuilder {
-    let mut built_in: toml::Table = toml::from_str(&Scenario::load(name).unwrap().1).unwrap();
-    built_in.retain(|key, _| key == "portals");
-    base().with(&built_in.to_string()).with("traffic.payment_window = '1s'")
+    base().with_tables_of(name, &["portals"]).with("traffic.payment_window = '1s'")
 }
 
 fn portal_results(run: &Path) -> serde_json::Value {
-    let verdict: serde_json::Value =
-        serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
-    verdict["portals"].clone()
+    verdict::read::<serde_json::Value>(run)["portals"].take()
 }
 
 /// Safety holds only if V32 and V33 were conclusive: each mishap and each refusal occurred.
@@ -490,27 +467,18 @@ fn portals_get_their_events_through_leader_kills() {
     machine::reserve();
     let scenario = with_portals_of("portal-webhooks").phases("1s", "5s", "2s");
     // A busy cluster may be without a leader, so the kill is tried twice and must take effect once.
-    let scenario = ["500ms", "3s"]
-        .into_iter()
-        .fold(scenario, |it, at| it.required_fault("kill-leader", at, "300ms"));
+    let scenario = scenario.repeated_fault("kill-leader", &["500ms", "3s"], "300ms");
     let (_folder, run) = run_scenario(&scenario);
     assert_covers("portal-webhooks", &run);
     let results = portal_results(&run);
     let delivered: Vec<&String> = results["delivery_ms"].as_object().unwrap().keys().collect();
     assert_eq!(delivered, ["portal-1", "portal-2", "portal-3", "portal-4"], "{results}");
-    let is_present_state = |record: Result<Record, _>| matches!(record, Ok(Record::Present { .. }));
-    assert!(HistoryReader::open(&run.join("history.bin")).unwrap().any(is_present_state));
+    assert!(history(&run).any(|record| matches!(record, Record::Present { .. })));
 
-    let recheck =
-        || Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();
-    assert_eq!((recheck().status.code(), portal_results(&run)), (Some(0), results));
+    assert_rechecked(&run, 0, "safety      held");
+    assert_eq!(portal_results(&run), results);
     std::fs::remove_file(run.join("portals.bin")).unwrap();
-    let output = recheck();
-    assert!(
-        output.status.code() == Some(2)
-            && String::from_utf8_lossy(&output.stdout).contains("portals.bin"),
-        "{output:?}"
-    );
+    assert_rechecked(&run, 2, "portals.bin");
 }
 
 /// The shares are objectives, so they are only required to be reported.
@@ -524,9 +492,5 @@ fn noisy_portal_is_held_to_its_quota() {
     let results = portal_results(&run);
     assert!(results["counts"]["PORTAL_QUOTA_EXCEEDED"].as_u64() > Some(100), "{results}");
     assert_eq!(results["flood"]["others"].as_array().map(Vec::len), Some(3), "{results}");
-    assert!(
-        std::fs::read_to_string(run.join("report.html"))
-            .unwrap()
-            .contains("least rate kept by a portal")
-    );
+    assert!(html_report(&run).contains("least rate kept by a portal"));
 }

@@ -1,13 +1,10 @@
 //! `traffic.times_capacity`: a drill measures the cluster, scales its load, and reports both rates.
 
-use std::fs;
-use std::process::Command;
-
 use stampede_chaos_checks::verdict::Verdict;
-use stampede_chaos_history::{RunFacts, RunFolder};
 
+use crate::support::run_folder::{html_report, run_facts};
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{TOOL, machine, node_program};
+use crate::support::{machine, node_program, run_command, verdict};
 
 /// No machine serves this upper limit, and no election meets this bound on the first write.
 fn scenario() -> ScenarioBuilder {
@@ -35,23 +32,22 @@ fn load_scales_to_capacity_and_missed_objectives_exit_0() {
     machine::reserve();
     node_program();
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("sized.toml"), scenario().to_string()).unwrap();
-    let arguments = ["run", "sized.toml", "--seed", "1", "--out", "run", "--fail-on", "safety"];
-    let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
+    let mut command = run_command(&scenario().to_string(), folder.path());
+    let output = command.args(["--fail-on", "safety"]).output().unwrap();
     let [printed, progress] =
         [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert_eq!(output.status.code(), Some(0), "{progress}\n{printed}");
 
-    let run = RunFolder::open(&folder.path().join("run")).unwrap();
-    let facts = RunFacts::read(&run).unwrap();
-    let verdict: Verdict = serde_json::from_slice(&fs::read(run.verdict()).unwrap()).unwrap();
+    let run = folder.path().join("run");
+    let facts = run_facts(&run);
+    let verdict: Verdict = verdict::read(&run);
     let sizing = verdict.sizing.unwrap();
     assert_eq!(
         (sizing.orders_per_s, sizing.orders_per_s_max),
         ((sizing.capacity_per_s / 5).max(1), 100_000)
     );
     assert_eq!(facts.plan["buyers"], 5 * sizing.orders_per_s, "five seconds of arrivals");
-    let report = fs::read_to_string(run.report()).unwrap();
+    let report = html_report(&run);
     for text in [&progress, &printed, &report] {
         assert!(
             text.contains(&format!("measured capacity of {} orders/s", sizing.capacity_per_s)),

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use stampede_chaos_history::{Outcome, Record, Return};
 
-use crate::scenarios_hold::{base, history, run_scenario};
+use crate::scenarios_hold::{base, run_scenario};
+use crate::support::run_folder::history;
 
 const SERIES: &str = r#"
 [traffic]

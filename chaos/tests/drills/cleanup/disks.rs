@@ -4,8 +4,8 @@ use stampede_chaos_host::undo::scan;
 
 use super::drill::Drill;
 use super::kill_delays::KillDelays;
+use crate::support::node_program;
 use crate::support::requires::has_disks;
-use crate::support::{node_program, until, watchdog_of};
 
 /// Back-to-back disk faults.
 const STALLS: &str = r#"
@@ -37,10 +37,7 @@ fn watchdog_cleans_up_disks() {
     let mut drill = Drill::with_disks();
     drill.until("a disk was frozen", Drill::is_frozen);
     KillDelays::from_printed_seed().wait(0..500);
-    drill.tool.kill().unwrap();
-    drill.tool.wait().unwrap();
-    // The watchdog waits a while for orphans before it exits.
-    until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+    drill.tool.kill_and_await_watchdog(&drill.run);
     assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new());
 }
 
@@ -55,9 +52,7 @@ fn watchdog_cleans_up_after_a_kill_during_setup() {
         let mut drill = Drill::with_disks();
         drill.until("so much had begun", |drill| drill.has_begun(begun));
         delays.wait(0..10);
-        drill.tool.kill().unwrap();
-        drill.tool.wait().unwrap();
-        until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+        drill.tool.kill_and_await_watchdog(&drill.run);
         assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new(), "{begun}");
     }
 }

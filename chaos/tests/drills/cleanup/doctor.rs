@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use stampede_chaos_host::undo::{pending, scan};
 
 use crate::support::requires::has_disks;
-use crate::support::{Killed, TOOL, machine, until, until_some, watchdog_of};
+use crate::support::{Killed, TOOL, machine, until_some};
 
 #[test]
 fn watchdog_cleans_up_after_a_killed_doctor() {
@@ -21,9 +21,7 @@ fn watchdog_cleans_up_after_a_killed_doctor() {
     let probed = || std::fs::read_dir(&drills).ok()?.flatten().map(|entry| entry.path()).next();
     let has_begun = |run: &PathBuf| pending(run).is_ok_and(|left| !left.is_empty());
     let run = until_some("it has begun to make a disk", || probed().filter(has_begun));
-    doctor.kill().unwrap();
-    doctor.wait().unwrap();
-    until("the watchdog is done", || watchdog_of(&run).is_none());
+    doctor.kill_and_await_watchdog(&run);
     assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
 }
 

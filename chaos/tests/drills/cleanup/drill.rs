@@ -9,8 +9,9 @@ use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
 use stampede_chaos_host::undo::{ProcessIdentity, Undo, pending, scan};
 
+use crate::support::output::succeeds;
 use crate::support::scenario::ScenarioBuilder;
-use crate::support::{HealedAtTheEnd, Killed, TOOL, watchdog_of};
+use crate::support::{HealedAtTheEnd, Killed, TOOL, run_command, watchdog_of, write_script};
 
 /// The part that all these scenarios share.
 fn quiet_day() -> ScenarioBuilder {
@@ -38,19 +39,12 @@ impl Drill {
     pub fn start(rest: &str, program: Option<&str>) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().canonicalize().unwrap();
-        let file = root.join("scenario.toml");
         let run = root.join("run");
-        std::fs::write(&file, quiet_day().with(rest).to_string()).unwrap();
         let said = std::fs::File::create(root.join("said")).unwrap();
-        let mut command = Command::new(TOOL);
-        command.args(["run", "--seed", "1", "--out"]).args([&run, &file]).current_dir(&root);
+        let mut command = run_command(&quiet_day().with(rest).to_string(), &root);
         command.stdout(said.try_clone().unwrap()).stderr(said);
         if let Some(program) = program {
-            let node = root.join("program");
-            std::fs::write(&node, program).unwrap();
-            std::fs::set_permissions(&node, std::os::unix::fs::PermissionsExt::from_mode(0o755))
-                .unwrap();
-            command.arg("--node-binary").arg(node);
+            command.arg("--node-binary").arg(write_script(&root, "program", program));
         }
         Self {
             tool: Killed::spawn(&mut command),
@@ -113,8 +107,7 @@ impl Drill {
     }
 
     pub fn heal(&self) {
-        let healed = Command::new(TOOL).arg("heal").arg(&self.run).output().unwrap();
-        assert_eq!(healed.status.code(), Some(0), "{}", String::from_utf8_lossy(&healed.stdout));
+        succeeds(Command::new(TOOL).arg("heal").arg(&self.run));
         assert_eq!(scan(&self.run).unwrap(), Vec::<String>::new());
     }
 }

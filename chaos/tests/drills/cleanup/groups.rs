@@ -7,7 +7,6 @@ use stampede_chaos_host::undo::scan;
 use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
 use super::kill_delays::KillDelays;
 use crate::support::requires::has_groups;
-use crate::support::{until, watchdog_of};
 
 /// Nodes in control groups of their own.
 const GROUPED: &str = r#"
@@ -38,9 +37,7 @@ fn watchdog_removes_control_groups() {
     let mut drill = Drill::with_groups(STUBBORN_NODE);
     drill.until("three nodes were in their groups", Drill::is_up);
     assert!(groups(&drill.run) >= 3, "{:?}", scan(&drill.run));
-    drill.tool.kill().unwrap();
-    drill.tool.wait().unwrap();
-    until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+    drill.tool.kill_and_await_watchdog(&drill.run);
     assert_eq!(scan(&drill.run).unwrap(), Vec::<String>::new());
 }
 

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 use stampede_chaos_host::undo::{
     ConfirmedCommands, Journal, ProcessIdentity, Undo, heal, pending, scan,
 };
@@ -60,7 +59,7 @@ fn watchdog_kills_orphans_when_its_pipe_closes() {
     let mut watchdog = watchdog(run.path());
     // A cancelled job or a closed terminal may kill the tool, but must not kill the watchdog.
     for signal in [Signal::SIGTERM, Signal::SIGHUP, Signal::SIGINT] {
-        kill(Pid::from_raw(watchdog.id() as i32), signal).unwrap();
+        watchdog.signal(signal);
     }
     drop(watchdog.stdin.take());
     assert!(watchdog.wait().unwrap().success());

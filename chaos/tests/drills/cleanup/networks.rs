@@ -6,7 +6,7 @@ use stampede_chaos_scenario::BackEnd;
 use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
 use super::kill_delays::KillDelays;
 use crate::support::requires::has_network;
-use crate::support::{drill_links, until, watchdog_of};
+use crate::support::{drill_links, until};
 
 /// Nodes in namespaces of their own; `BACK_END` is to be replaced.
 const SWITCHED: &str = r#"
@@ -55,9 +55,7 @@ fn watchdog_removes_namespaces() {
             (3, Vec::new()),
             "the machine's own network is left alone"
         );
-        drill.tool.kill().unwrap();
-        drill.tool.wait().unwrap();
-        until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+        drill.tool.kill_and_await_watchdog(&drill.run);
         assert_eq!((scan(&drill.run).unwrap(), drill_links()), (Vec::new(), Vec::new()));
     }
 }
@@ -105,9 +103,7 @@ fn paused_node_and_partition_are_cleaned_up() {
         let nodes = drill.nodes();
         delays.wait(0..500);
         if has_watchdog {
-            drill.tool.kill().unwrap();
-            drill.tool.wait().unwrap();
-            until("the watchdog is done", || watchdog_of(&drill.run).is_none());
+            drill.tool.kill_and_await_watchdog(&drill.run);
         } else {
             drill.kill_both();
             drill.heal();

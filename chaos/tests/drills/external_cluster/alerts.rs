@@ -8,8 +8,10 @@ use stampede_chaos_checks::liveness::alerts::AlertHistory;
 
 use super::live::{scenario, verdict_of};
 use super::*;
+use crate::support::output::succeeds;
 use crate::support::prometheus::Prometheus;
 use crate::support::requires::has_program;
+use crate::support::run_folder::html_report;
 
 const DOWN: &str = "StampedeMembersDown";
 const EXPECTING: &str = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '9s' \
@@ -18,10 +20,7 @@ const EXPECTING: &str = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms',
 
 fn watched_cluster() -> Option<(ExternalCluster, Prometheus)> {
     let found = ExternalCluster::start();
-    let config =
-        |node| std::fs::read_to_string(found.root.join(format!("node-{node}.toml"))).unwrap();
-    let targets = [1, 2, 3]
-        .map(|node| config(node).parse::<toml::Table>().unwrap()["listen"]["metrics"].to_string());
+    let targets = [1, 2, 3].map(|node| found.node_config(node)["listen"]["metrics"].to_string());
     let prometheus = Prometheus::with_shipped_alerts(&targets.join(", "))?;
     prometheus.wait_for("all nodes are scraped", "up == 1", |series| series.len() == 3);
     prometheus.wait_for(
@@ -60,14 +59,9 @@ fn pushgateway() -> (String, std::thread::JoinHandle<(String, String)>) {
 #[test]
 fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
     let Some((found, prometheus)) = watched_cluster() else { return };
-    let run = found.root.join("run");
     let url = format!("http://sre:hunter2@{}", prometheus.address());
-    let output = found
-        .run_scenario(&scenario("10s", EXPECTING), "run")
-        .args(["--prometheus", &url])
-        .output()
-        .unwrap();
-    assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
+    let output = found.drill(&scenario("10s", EXPECTING), "run", &["--prometheus", &url]);
+    let run = found.assert_safe("run", &output);
     let verdict = verdict_of(&run);
     let check = verdict.invariants.iter().find(|finding| finding.id == "A1").unwrap();
     assert!(
@@ -82,7 +76,7 @@ fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
         fault.injected_ms < Some(down.fired_ms) && restarted_ms < down.cleared_ms,
         "{down:?} {fault:?}"
     );
-    let report = std::fs::read_to_string(run.join("report.html")).unwrap();
+    let report = html_report(&run);
     let table = report.split_once("id=\"alerts\"").unwrap().1.split_once("</table>").unwrap().0;
     assert!(table.find("kill-follower").unwrap() < table.find(DOWN).unwrap(), "{table}");
     assert!(!text(&output).contains("hunter2") && !report.contains("hunter2"));
@@ -92,10 +86,8 @@ fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
     std::mem::swap(&mut history.expected.fire, &mut history.expected.quiet);
     history.write(&folder).unwrap();
     let rechecked = Command::new(TOOL).arg("recheck").arg(&run).output().unwrap();
-    assert_eq!(rechecked.status.code(), Some(1), "{}", text(&rechecked));
-    for expected in ["StampedeClusterHalted never fired", "but must stay quiet"] {
-        assert!(text(&rechecked).contains(expected), "{}", text(&rechecked));
-    }
+    assert_ends(&rechecked, 1, "StampedeClusterHalted never fired");
+    assert_says(&rechecked, "but must stay quiet");
 }
 
 #[test]
@@ -109,12 +101,7 @@ fn named_alert_stops_the_run_and_the_result_is_pushed() {
         "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '90s' }]",
     );
     let run = |scenario: &str, flags: &[&str], code: i32, expected: &str| {
-        let output = found.run_scenario(scenario, "run").args(flags).output().unwrap();
-        assert!(
-            output.status.code() == Some(code) && text(&output).contains(expected),
-            "{}",
-            text(&output)
-        );
+        assert_ends(&found.drill(scenario, "run", flags), code, expected);
     };
     let address = prometheus.address();
     let watch = |alert| ["--prometheus", &address, "--abort-on-alert", alert];
@@ -143,6 +130,5 @@ fn named_alert_stops_the_run_and_the_result_is_pushed() {
     assert!(page.contains("\nstampede_drill_result_exit_code 4\n"), "{page}");
     std::fs::write(found.root.join("page"), page).unwrap();
     let page = std::fs::File::open(found.root.join("page")).unwrap();
-    let linted = Command::new("promtool").args(["check", "metrics"]).stdin(page).output().unwrap();
-    assert!(linted.status.success(), "{}", text(&linted));
+    succeeds(Command::new("promtool").args(["check", "metrics"]).stdin(page));
 }

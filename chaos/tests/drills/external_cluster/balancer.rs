@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use super::{ExternalCluster, text, without_faults};
+use super::{ExternalCluster, without_faults};
 use crate::balancer::{PURCHASES, assert_notified_once};
+use crate::support::output::assert_says;
 use crate::support::ports::free_port;
-use crate::support::verdict;
 
 #[test]
 fn purchases_use_the_operators_addresses() {
@@ -16,22 +16,20 @@ fn purchases_use_the_operators_addresses() {
     let scenario = scenario.with("cluster.tls = false").to_string();
     let run = |name: &str, balancer: &str| {
         fs::write(&path, format!("{file}{balancer}")).unwrap();
-        found.run_scenario(&scenario, name).args(["--confirm", "drill"]).output().unwrap()
+        found.drill(&scenario, name, &["--confirm", "drill"])
     };
 
-    let refused = text(&run("refused", ""));
-    assert!(refused.contains("add [balancer]"), "{refused}");
+    assert_says(&run("refused", ""), "add [balancer]");
 
     // One node stands in for the load balancer.
     let node = &file.parse::<toml::Table>().unwrap()["nodes"][0];
     let portals = format!("[balancer]\nportals = {}\n", node["client"]);
 
     let lost = run("lost", &format!("{portals}public = '127.0.0.1:{}'", free_port()));
-    assert!(text(&lost).contains("no notification of them was accepted"), "{}", text(&lost));
+    assert_says(&lost, "no notification of them was accepted");
     assert_notified_once(&found.root.join("lost"), false);
 
     // The cluster is formed now, so this is a live drill.
     let live = run("live", &format!("{portals}public = {}", node["webhook"]));
-    assert_eq!(verdict::broken(&found.root.join("live")), Vec::<String>::new(), "{}", text(&live));
-    assert_notified_once(&found.root.join("live"), true);
+    assert_notified_once(&found.assert_safe("live", &live), true);
 }

@@ -19,8 +19,7 @@ fn node_that_is_down_already_counts_and_is_left_alone() {
     live.0.control("kill", 2);
 
     let unconfirmed = search_on(&live.0, "search").output().unwrap();
-    assert_eq!(unconfirmed.status.code(), Some(64));
-    assert!(text(&unconfirmed).contains("at most 2,000,000 orders"), "{}", text(&unconfirmed));
+    assert_ends(&unconfirmed, 64, "at most 2,000,000 orders");
 
     let output = search_on(&live.0, "search").args(["--confirm", "found"]).output().unwrap();
     let capacity = result_of(&output, 0, &root.join("search"));
@@ -28,18 +27,15 @@ fn node_that_is_down_already_counts_and_is_left_alone() {
     assert!(!root.join("search/commands.log").exists(), "no node was taken down or started");
 
     let run = |name: &str, faults: &str, flags: &[&str]| {
-        let mut command = live.0.run_scenario(&scenario("1s", faults), name);
-        text(&command.args(["--confirm", "found"]).args(flags).output().unwrap())
+        live.0.drill(&scenario("1s", faults), name, &[&["--confirm", "found"][..], flags].concat())
     };
-    let refused = run("refused", "", &[]);
-    assert!(refused.contains("not healthy: node 2 is down."), "{refused}");
+    assert_says(&run("refused", "", &[]), "not healthy: node 2 is down.");
     let allowed = run("allowed", "", &["--allow-unhealthy"]);
-    assert!(allowed.contains("node 2 was down before the run"), "{allowed}");
-    assert_eq!(verdict::broken(&root.join("allowed")), Vec::<String>::new());
+    assert_says(&allowed, "node 2 was down before the run");
+    live.0.assert_safe("allowed", &allowed);
 
     let kill = "faults.at = [{ kind = 'kill-follower', at = '0s', lasts = '100ms' }]";
-    let guarded = run("guarded", kill, &["--allow-unhealthy"]);
-    assert!(guarded.contains("would leave 1 of 3 nodes"), "{guarded}");
+    assert_says(&run("guarded", kill, &["--allow-unhealthy"]), "would leave 1 of 3 nodes");
     assert_eq!(live.0.state(2), 'Z');
 }
 

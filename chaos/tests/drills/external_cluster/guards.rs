@@ -7,6 +7,7 @@ use stampede_chaos_cluster::live::lease::{Lease, LeaseHeld};
 
 use super::live::{LiveCluster, scenario};
 use super::*;
+use crate::support::customer::buying_during;
 use crate::support::until_some;
 
 const MAJORITY: &str = "[faults]\nat = [{ kind = 'kill-majority', at = '100ms', lasts = '50s' \
@@ -15,15 +16,6 @@ const MAJORITY: &str = "[faults]\nat = [{ kind = 'kill-majority', at = '100ms', 
 /// On a busy machine the nodes respond too late to count as a healthy majority, and a drain would
 /// be refused. That guard has a test of its own.
 const WITHOUT_MAJORITY_GUARD: &str = "--allow-majority-loss";
-
-#[track_caller]
-fn assert_ends(output: &Output, code: i32, expected: &str) {
-    assert!(
-        output.status.code() == Some(code) && text(output).contains(expected),
-        "{}",
-        text(output)
-    );
-}
 
 /// Runs the command on a terminal, at which the user types `answer`.
 fn at_a_terminal(mut command: Command, answer: &str) -> Output {
@@ -62,25 +54,13 @@ fn run_starts_only_on_a_healthy_cluster_whose_name_was_given() {
     assert!(!live.0.root.join("run").exists());
 
     let output = at_a_terminal(run(&["--allow-unhealthy"]), " found ");
-    assert_eq!(
-        verdict::broken(&live.0.root.join("run")),
-        Vec::<String>::new(),
-        "{}",
-        text(&output)
-    );
+    live.0.assert_safe("run", &output);
 
     let drain = without_faults("1s").required_fault("drain-leader", "100ms", "100ms").to_string();
-    let output = live
-        .0
-        .run_scenario(&drain, "drain")
-        .args(["--confirm", "found", "--allow-unhealthy", WITHOUT_MAJORITY_GUARD])
-        .output()
-        .unwrap();
-    assert!(
-        !output.status.success() && text(&output).contains("node 2 is draining"),
-        "{}",
-        text(&output)
-    );
+    let flags = ["--confirm", "found", "--allow-unhealthy", WITHOUT_MAJORITY_GUARD];
+    let output = live.0.drill(&drain, "drain", &flags);
+    assert!(!output.status.success());
+    assert_says(&output, "node 2 is draining");
     assert!(live.has_drained_node(), "the clean-up keeps the operator's drain");
     live.cli("undrain 2");
     assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(&live);
@@ -130,9 +110,7 @@ fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(l
     assert_ends(&heal(&["--force"]), 2, "runs in progress were skipped");
     assert!(live.has_drained_node() && pending(&run).unwrap().len() == 1);
 
-    tools[1 - refused].kill().unwrap();
-    tools[1 - refused].wait().unwrap();
-    until("the watchdog is done", || watchdog_of(&run).is_none());
+    tools[1 - refused].kill_and_await_watchdog(&run);
     assert!(!live.has_drained_node() && pending(&run).unwrap().is_empty());
     until("the lease expires", || {
         std::thread::sleep(Duration::from_secs(1));
@@ -163,18 +141,13 @@ fn lease_is_released_whichever_node_is_drained() {
 #[test]
 fn majority_is_taken_only_if_allowed_and_is_given_back_when_customers_suffer() {
     let live = LiveCluster::without_orders(node_program().to_str().unwrap());
-    let run = |name: &str, flags: &[&str]| {
-        live.0
-            .run_scenario(&scenario("55s", MAJORITY), name)
-            .args(["--confirm", "found"])
-            .args(flags)
-            .output()
-            .unwrap()
-    };
-    assert_ends(&run("refused", &[]), 4, "would leave 1 of 3 nodes");
+    let scenario = scenario("55s", MAJORITY);
+    let refused = live.0.drill(&scenario, "refused", &["--confirm", "found"]);
+    assert_ends(&refused, 4, "would leave 1 of 3 nodes");
     assert!(!live.0.root.join("refused/commands.log").exists(), "no fault was injected");
 
-    let (output, _) = live.with_customer(|| run("allowed", &["--allow-majority-loss"]));
+    let flags = ["--confirm", "found", "--allow-majority-loss"];
+    let (output, _) = buying_during(|| live.buy(), || live.0.drill(&scenario, "allowed", &flags));
     assert_ends(&output, 4, "real calls failed or took over 1 s; above 20% for 3s");
     assert!(live.0.runs() && pending(&live.0.root.join("allowed")).unwrap().is_empty());
     live.cli("health --wait");

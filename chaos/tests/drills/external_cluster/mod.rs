@@ -12,11 +12,13 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos_history::{FaultStage, HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
+use stampede_chaos_history::{FaultStage, ProcessStep, Record, RunFolder};
 use stampede_chaos_host::undo::{Undo, pending};
 
+use crate::support::output::{assert_ends, assert_says, text};
 use crate::support::ports::free_port;
 use crate::support::proxy::Relays;
+use crate::support::run_folder::{history, run_facts};
 use crate::support::scenario::{LONG_ELECTION_TIMEOUTS, ScenarioBuilder};
 use crate::support::{Killed, TOOL, node_program, until, verdict, watchdog_of};
 
@@ -166,6 +168,11 @@ impl ExternalCluster {
         assert!(status.success(), "{what} {node}");
     }
 
+    fn node_config(&self, node: u16) -> toml::Table {
+        let path = self.root.join(format!("node-{node}.toml"));
+        std::fs::read_to_string(path).unwrap().parse().unwrap()
+    }
+
     /// The process state, as in proc(5). `Z` means that it has exited.
     fn state(&self, node: u16) -> char {
         let pid = std::fs::read_to_string(self.root.join(format!("node-{node}.pid"))).unwrap();
@@ -182,10 +189,6 @@ impl ExternalCluster {
         (1..=3).filter(|node| self.state(*node) == 'T').count()
     }
 
-    fn run(&self, [faults, pause]: [&str; 2], name: &str) -> Command {
-        self.run_scenario(&kill_then("pause-leader", pause, faults), name)
-    }
-
     fn run_scenario(&self, text: &str, name: &str) -> Command {
         let scenario = self.root.join("found.toml");
         std::fs::write(&scenario, text).unwrap();
@@ -197,6 +200,19 @@ impl ExternalCluster {
             .arg(self.root.join("cluster.toml"));
         command.arg("--out").arg(self.root.join(name));
         command
+    }
+
+    /// Runs a scenario to its end, in the folder `name`.
+    fn drill(&self, scenario: &str, name: &str, flags: &[&str]) -> Output {
+        self.run_scenario(scenario, name).args(flags).output().unwrap()
+    }
+
+    /// Asserts that safety held in the run in the folder `name`, and returns that folder.
+    #[track_caller]
+    fn assert_safe(&self, name: &str, output: &Output) -> PathBuf {
+        let run = self.root.join(name);
+        verdict::assert_safe(&run, &text(output));
+        run
     }
 
     fn heal(&self, more: &[&Path]) -> Output {
@@ -216,51 +232,34 @@ impl Drop for ExternalCluster {
     }
 }
 
-fn text(output: &Output) -> String {
-    format!(
-        "{}{}",
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr)
-    )
-}
-
 #[test]
 fn external_cluster_is_drilled_and_keeps_running() {
     let found = ExternalCluster::start();
     let gentle = without_faults("6s")
         .required_fault("drain-leader", "100ms", "500ms")
         .required_fault("stop-leader", "2s", "200ms");
-    let unformed = found.run_scenario(&gentle.to_string(), "unformed").output().unwrap();
-    assert!(
-        text(&unformed).contains("a drain needs a cluster with drill ledgers"),
-        "{}",
-        text(&unformed)
-    );
+    let unformed = found.drill(&gentle.to_string(), "unformed", &[]);
+    assert_says(&unformed, "a drain needs a cluster with drill ledgers");
 
-    let output = found.run(["6s", "2s"], "run").output().unwrap();
-    assert!(text(&output).contains("the orders go to the real ledger"), "{}", text(&output));
-    let run = found.root.join("run");
-    assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
+    let output = found.drill(&kill_then("pause-leader", "2s", "6s"), "run", &[]);
+    assert_says(&output, "the orders go to the real ledger");
+    let run = found.assert_safe("run", &output);
     assert!(found.runs(), "the tool leaves external nodes running");
 
-    let verdict: serde_json::Value =
-        serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let verdict: serde_json::Value = verdict::read(&run);
     assert_eq!(verdict["faults"], serde_json::json!({"kill-leader": 1, "pause-leader": 1}));
     assert!(verdict["orders_issued"].as_u64().unwrap() > 0, "{verdict:#}");
     assert!(pending(&run).unwrap().is_empty(), "all was taken back");
-    let facts = RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap();
+    let facts = run_facts(&run);
     assert!(
         facts.versions["stampede"].starts_with(char::is_numeric),
         "as the nodes say: {:?}",
         facts.versions
     );
-    let steps = HistoryReader::open(&run.join("history.bin"))
-        .unwrap()
-        .map_while(Result::ok)
-        .filter_map(|record| match record {
-            Record::Process(event) => Some(event.step),
-            _ => None,
-        });
+    let steps = history(&run).filter_map(|record| match record {
+        Record::Process(event) => Some(event.step),
+        _ => None,
+    });
     let mut started = 0;
     let mut ready = 0;
     let mut exited = 0;
@@ -277,18 +276,8 @@ fn external_cluster_is_drilled_and_keeps_running() {
         "three were found, and one was killed and started again"
     );
 
-    let again = found
-        .run_scenario(&gentle.to_string(), "again")
-        .args(["--confirm", "drill"])
-        .output()
-        .unwrap();
-    assert_eq!(
-        verdict::broken(&found.root.join("again")),
-        Vec::<String>::new(),
-        "{}",
-        text(&again)
-    );
-    let live = RunFacts::read(&RunFolder::open(&found.root.join("again")).unwrap()).unwrap();
+    let again = found.drill(&gentle.to_string(), "again", &["--confirm", "drill"]);
+    let live = run_facts(&found.assert_safe("again", &again));
     assert!(facts.live.is_none(), "an unformed cluster is drilled in its real ledger");
     assert!(
         live.live.is_some() && live.serial_key != facts.serial_key,
@@ -304,12 +293,12 @@ fn restart_by_a_supervisor_is_reported_when_it_happened() {
     let lasts = Duration::from_secs(10);
     let scenario = without_faults("12s").required_fault("kill-leader", "100ms", "10s");
 
-    let output = found.run_scenario(&scenario.to_string(), "run").output().unwrap();
+    let output = found.drill(&scenario.to_string(), "run", &[]);
 
     let run = found.root.join("run");
     assert!(found.runs() && pending(&run).unwrap().is_empty(), "{}", text(&output));
     let time_of = |stage| {
-        let at_ns = live::records(&run).find_map(|record| match record {
+        let at_ns = history(&run).find_map(|record| match record {
             Record::Fault(event) if event.stage == stage => Some(event.at_ns),
             _ => None,
         });
@@ -321,7 +310,7 @@ fn restart_by_a_supervisor_is_reported_when_it_happened() {
         "the fault ends with the node's return"
     );
 
-    assert!(text(&output).contains("a supervisor such as systemd restarted"), "{}", text(&output));
+    assert_says(&output, "a supervisor such as systemd restarted");
 
     // The supervisor started the process a second before the `kill` command returned.
     let restart = live::verdict_of(&run).stats.unwrap().slowest_restart.unwrap();
@@ -335,9 +324,8 @@ fn watchdog_or_heal_resumes_a_paused_external_node() {
     for has_watchdog in [false, true] {
         let found = ExternalCluster::start();
         let run = found.root.join("run");
-        let mut tool = Killed::spawn(
-            found.run(["40s", "30s"], "run").stdout(Stdio::null()).stderr(Stdio::null()),
-        );
+        let mut command = found.run_scenario(&kill_then("pause-leader", "30s", "40s"), "run");
+        let mut tool = Killed::spawn(command.stdout(Stdio::null()).stderr(Stdio::null()));
         let is_paused = || {
             pending(&run).is_ok_and(|left| left.iter().any(|undo| matches!(undo, Undo::Recall(_))))
         };
@@ -352,16 +340,10 @@ fn watchdog_or_heal_resumes_a_paused_external_node() {
         tool.wait().unwrap();
         if !has_watchdog {
             let refused = found.heal(&[]);
-            assert_eq!(refused.status.code(), Some(5), "{}", text(&refused));
-            assert!(
-                text(&refused).contains("is run only if `heal --cluster FILE` names"),
-                "{}",
-                text(&refused)
-            );
+            assert_ends(&refused, 5, "is run only if `heal --cluster FILE` names");
             assert_eq!(found.paused(), 1, "no command is run because a journal says so");
             let healed = found.heal(&[Path::new("--cluster"), &found.root.join("cluster.toml")]);
-            assert_eq!(healed.status.code(), Some(0), "{}", text(&healed));
-            assert!(text(&healed).contains("the pause of node"), "{}", text(&healed));
+            assert_ends(&healed, 0, "the pause of node");
         }
         until("the watchdog is done", || watchdog_of(&run).is_none());
         assert!(found.runs() && pending(&run).unwrap().is_empty());

@@ -10,12 +10,12 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
-use stampede_chaos_history::{
-    DelimitedReader, HistoryReader, Outcome, ReadAnswer, Record, Report, RunFolder,
-};
+use stampede_chaos_history::{DelimitedReader, Outcome, ReadAnswer, Record, Report, RunFolder};
 use stampede_chaos_proto::admin::ExportLogResponse;
 use stampede_chaos_proto::admin::logged_command::Command;
 use stampede_chaos_proto::admin::refund_command::Command as RefundStep;
+
+use super::run_folder::{history, run_facts};
 
 pub const DEFAULT_DRILL: &str = "casn2024-leader-kill";
 
@@ -53,6 +53,10 @@ fn camel_case(name: &str) -> String {
     name.split('_').map(|word| word[..1].to_uppercase() + &word[1..]).collect()
 }
 
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    text.split_once(start).unwrap().1.split_once(end).unwrap().0
+}
+
 /// Each method as `Name()`, each command as `Name`, and each step of a command as `Name.Step`.
 fn names_in_the_protocol() -> BTreeSet<String> {
     let read_all = |folder: &str| {
@@ -64,9 +68,7 @@ fn names_in_the_protocol() -> BTreeSet<String> {
     };
     let client = read_all("v1");
     let admin = read_all("admin/v1");
-    let service = |name: &str| {
-        admin.split_once(&format!("service {name} {{")).unwrap().1.split_once("\n}").unwrap().0
-    };
+    let service = |name: &str| between(&admin, &format!("service {name} {{"), "\n}");
     let services = [&client, service("ConsoleService"), service("ReportService")].concat();
     let methods = services
         .lines()
@@ -75,19 +77,9 @@ fn names_in_the_protocol() -> BTreeSet<String> {
     for (message, prefix) in
         [("LoggedCommand", ""), ("RefundCommand", "Refund."), ("RecoveryCommand", "Recovery.")]
     {
-        let body = admin
-            .split_once(&format!("message {message} {{"))
-            .unwrap()
-            .1
-            .split_once("oneof command {")
-            .unwrap()
-            .1;
-        let fields = body
-            .split_once('}')
-            .unwrap()
-            .0
-            .lines()
-            .filter_map(|line| line.split_once(" = ")?.0.rsplit(' ').next());
+        let from_message = admin.split_once(&format!("message {message} {{")).unwrap().1;
+        let body = between(from_message, "oneof command {", "}");
+        let fields = body.lines().filter_map(|line| line.split_once(" = ")?.0.rsplit(' ').next());
         names.extend(fields.map(|field| format!("{prefix}{}", camel_case(field))));
     }
     // The two methods describe nodes, not the ledger.
@@ -103,8 +95,8 @@ fn variant(value: &impl std::fmt::Debug) -> String {
 
 fn names_in_the_run(run: &RunFolder) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
-    for record in HistoryReader::open(&run.history()).unwrap() {
-        let Record::Invoke(invoke) = record.unwrap() else { continue };
+    for record in history(run.root()) {
+        let Record::Invoke(invoke) = record else { continue };
         let request: Value = serde_json::to_value(&invoke.request).unwrap();
         let kind = [&request["call"], &request["query"], &request]
             .into_iter()
@@ -135,9 +127,7 @@ fn names_in_the_run(run: &RunFolder) -> BTreeSet<String> {
             other => variant(&other),
         });
     }
-    let facts: Value =
-        serde_json::from_slice(&fs::read(run.root().join("run.json")).unwrap()).unwrap();
-    names.extend(facts["live"].is_object().then(|| "Drill".to_owned()));
+    names.extend(run_facts(run.root()).live.is_some().then(|| "Drill".to_owned()));
     names
 }
 
@@ -151,8 +141,7 @@ fn balance_in(record: Record) -> Option<u64> {
 }
 
 fn assert_reads_large_account(run: &Path) {
-    let history = HistoryReader::open(&RunFolder::open(run).unwrap().history()).unwrap();
-    let largest = history.filter_map(|record| balance_in(record.unwrap())).max();
+    let largest = history(run).filter_map(balance_in).max();
     assert!(largest > Some(32), "16 orders have 32 stamps, and the largest balance is {largest:?}");
 }
 

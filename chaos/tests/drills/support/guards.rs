@@ -1,19 +1,39 @@
 //! Drop guards that clean up after a test, also when it fails.
 
 use std::ops::{Deref, DerefMut};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::Duration;
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use stampede_chaos_host::undo::{ConfirmedCommands, heal};
+
+use super::{machine, until, watchdog_of};
 
 /// A process that is killed when the guard is dropped.
 pub struct Killed(Child);
 
 impl Killed {
     pub fn spawn(command: &mut Command) -> Self {
-        super::machine::share();
+        machine::share();
         Self(command.spawn().expect("the program starts"))
+    }
+
+    pub fn signal(&self, signal: Signal) {
+        kill(Pid::from_raw(self.0.id() as i32), signal).unwrap();
+    }
+
+    pub fn exit_code_after(&mut self, signal: Signal) -> Option<i32> {
+        self.signal(signal);
+        self.0.wait().unwrap().code()
+    }
+
+    /// Kills the tool, and waits for the watchdog of its `run`, which first waits for orphans.
+    pub fn kill_and_await_watchdog(&mut self, run: &Path) {
+        self.0.kill().unwrap();
+        self.0.wait().unwrap();
+        until("the watchdog is done", || watchdog_of(run).is_none());
     }
 }
 

@@ -1,18 +1,23 @@
 //! Helpers shared by the drill tests.
 
 pub mod coverage;
+pub mod customer;
 mod guards;
 pub mod machine;
+pub mod output;
 pub mod ports;
 pub mod prometheus;
 pub mod proxy;
 pub mod requires;
+pub mod run_folder;
 pub mod scenario;
 mod skip;
 pub mod stub_node;
 pub mod verdict;
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use nix::unistd::Pid;
@@ -36,6 +41,25 @@ pub fn node_program() -> PathBuf {
         node.display()
     );
     node
+}
+
+/// Writes the scenario to `folder`, and returns the command that runs it in `folder/run`.
+pub fn run_command(scenario: &str, folder: &Path) -> Command {
+    let file = folder.join("scenario.toml");
+    std::fs::write(&file, scenario).unwrap();
+
+    let mut command = Command::new(TOOL);
+    command.args(["run", "--seed", "1", "--out"]).args([folder.join("run"), file]);
+    command.current_dir(folder);
+    command
+}
+
+/// Writes an executable file, and returns its path.
+pub fn write_script(folder: &Path, name: &str, text: &str) -> PathBuf {
+    let script = folder.join(name);
+    std::fs::write(&script, text).unwrap();
+    std::fs::set_permissions(&script, PermissionsExt::from_mode(0o755)).unwrap();
+    script
 }
 
 /// Polls until the condition is true.

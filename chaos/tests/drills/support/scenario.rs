@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use stampede_chaos_scenario::Scenario;
 use toml::{Table, Value};
 
 /// With the default timeouts, unoptimised nodes on a busy machine hold one election after another.
@@ -37,6 +38,14 @@ impl ScenarioBuilder {
     /// Merges in more TOML. Tables are merged key by key, and any other value is replaced.
     pub fn with(mut self, text: &str) -> Self {
         merge(&mut self.0, text.parse().unwrap());
+        self
+    }
+
+    /// Merges in these tables of a built-in scenario, if it has them.
+    pub fn with_tables_of(mut self, name: &str, tables: &[&str]) -> Self {
+        let mut built_in: Table = Scenario::load(name).unwrap().1.parse().unwrap();
+        built_in.retain(|key, _| tables.contains(&key));
+        merge(&mut self.0, built_in);
         self
     }
 
@@ -84,6 +93,11 @@ impl ScenarioBuilder {
             .unwrap()
             .push(fault.into());
         self.with(&format!("required.{kind} = 1"))
+    }
+
+    /// Appends a fault at each of these times, of which one must take effect.
+    pub fn repeated_fault(self, kind: &str, times: &[&str], lasts: &str) -> Self {
+        times.iter().fold(self, |scenario, at| scenario.required_fault(kind, at, lasts))
     }
 }
 

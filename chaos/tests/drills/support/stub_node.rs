@@ -1,24 +1,17 @@
 //! Stub nodes: a script that never responds and ignores SIGTERM.
 
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use stampede_chaos_cluster::{Binaries, Cluster};
 use stampede_chaos_history::{HistoryWriter, RunClock, RunFolder};
 use stampede_chaos_scenario::Scenario;
 
-use super::TOOL;
+use super::{TOOL, write_script};
 
 /// Writes the script to `folder`.
 pub fn program(folder: &Path) -> PathBuf {
-    let program = folder.join("deaf");
-    std::fs::write(
-        &program,
-        "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\necho deaf\nexec sleep 600\n",
-    )
-    .unwrap();
-    std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
-    program
+    let script = "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\necho deaf\nexec sleep 600\n";
+    write_script(folder, "deaf", script)
 }
 
 /// Prepares a cluster of stubs without starting it. The run's folder is `folder/run`.

@@ -5,24 +5,27 @@ use std::path::Path;
 
 use serde::de::DeserializeOwned;
 use stampede_chaos_checks::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
-use stampede_chaos_history::{RunFacts, RunFolder};
 use stampede_chaos_host::undo::scan;
+
+use super::run_folder::run_facts;
 
 /// A run's `verdict.json`, as a [`Verdict`] or as plain JSON.
 pub fn read<T: DeserializeOwned>(run: &Path) -> T {
     serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap()
 }
 
+/// Asserts that safety held, and that the run left nothing behind. `said` is the tool's output.
+#[track_caller]
+pub fn assert_safe(run: &Path, said: &str) {
+    assert_eq!(broken(run), Vec::<String>::new(), "{said}");
+}
+
 /// The reasons why safety did not hold, and the run's leftovers; empty if all is well.
-pub fn broken(run: &Path) -> Vec<String> {
-    let folder = RunFolder::open(run).unwrap();
-    let exit = RunFacts::read(&folder).unwrap().exit.and_then(Exit::of);
+fn broken(run: &Path) -> Vec<String> {
+    let exit = run_facts(run).exit.and_then(Exit::of);
     if !matches!(exit, Some(Exit::Held | Exit::Violated | Exit::Inconclusive)) {
-        return vec![format!(
-            "{}: {}",
-            run.display(),
-            exit.map_or("it did not end", Exit::meaning)
-        )];
+        let ending = exit.map_or("it did not end", Exit::meaning);
+        return vec![format!("{}: {ending}", run.display())];
     }
     let verdict: Verdict = read(run);
     assert_eq!(verdict.schema, VERDICT_SCHEMA);

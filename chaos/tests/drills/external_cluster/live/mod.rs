@@ -3,14 +3,13 @@
 #[cfg(feature = "planted-bugs")]
 mod planted;
 
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering;
-
 use serde_json::Value;
 use stampede_chaos_checks::verdict::Verdict;
 use stampede_chaos_history::{EarlierRun, LedgerTotals};
 
 use super::*;
+use crate::support::customer::{buying_during, client};
+use crate::support::output::succeeds;
 use crate::support::requires::has_drill_controls;
 use crate::support::scenario::ScenarioBuilder;
 
@@ -40,13 +39,7 @@ impl LiveCluster {
             "create-client drill weekly",
         ] {
             let mut command = Command::new(node_program());
-            let output = command
-                .arg("cert")
-                .args(arguments.split(' '))
-                .current_dir(&live.0.root)
-                .output()
-                .unwrap();
-            assert!(output.status.success(), "{}", text(&output));
+            succeeds(command.arg("cert").args(arguments.split(' ')).current_dir(&live.0.root));
         }
         live.edit_file(|file| {
             let (_, rest) = file.split_once("[commands]").unwrap();
@@ -73,47 +66,30 @@ impl LiveCluster {
     }
 
     pub(super) fn cli(&self, arguments: &str) -> Value {
-        let output = self.try_cli(arguments);
-        assert!(output.status.success(), "stampede {arguments}: {}", text(&output));
-        serde_json::from_slice(&output.stdout).unwrap()
+        serde_json::from_str(&succeeds(&mut self.client(arguments))).unwrap()
     }
 
     pub(super) fn has_drained_node(&self) -> bool {
-        let rows: Vec<Value> = serde_json::from_slice(&self.try_cli("status").stdout).unwrap();
+        let status = self.client("status").output().unwrap();
+        let rows: Vec<Value> = serde_json::from_slice(&status.stdout).unwrap();
         rows.iter().any(|row| row["drained"] == true)
     }
 
-    fn try_cli(&self, arguments: &str) -> Output {
-        let config =
-            |node| std::fs::read_to_string(self.0.root.join(format!("node-{node}.toml"))).unwrap();
-        let configs = [1, 2, 3].map(|node| config(node).parse::<toml::Table>().unwrap());
+    fn client(&self, arguments: &str) -> Command {
+        let configs = [1, 2, 3].map(|node| self.0.node_config(node));
         let addresses = |port: &str| {
             let addresses =
                 configs.each_ref().map(|config| config["listen"][port].as_str().unwrap());
             addresses.join(",").replace("127.0.0.1", "localhost")
         };
-        let mut command = Command::new(node_program());
-        command.args(arguments.split(' ')).args([
-            "--server",
-            &addresses("client"),
-            "--admin",
-            &addresses("admin"),
-        ]);
-        command.args([
-            "--context",
-            "none",
-            "--tls-dir",
-            "certs/admin-ops",
-            "--timeout",
-            "60s",
-            "--output",
-            "json",
-        ]);
-        command.current_dir(&self.0.root).output().unwrap()
+        let tls_dir = Path::new("certs/admin-ops");
+        let mut command = client(arguments, &addresses("client"), &addresses("admin"), tls_dir);
+        command.current_dir(&self.0.root);
+        command
     }
 
     /// Buys two stamps.
-    fn buy(&self) {
+    pub(super) fn buy(&self) {
         let order = self.cli("order place --series EM1 --quantity 2");
         self.cli(&format!(
             "order pay {} --gateway manual --amount-idr 20000",
@@ -122,44 +98,21 @@ impl LiveCluster {
     }
 
     fn drill(&self, scenario: &str, name: &str) -> (PathBuf, Output) {
-        (
-            self.0.root.join(name),
-            self.0
-                .run_scenario(scenario, name)
-                .args(["--confirm", "found", "--allow-majority-loss"])
-                .output()
-                .unwrap(),
-        )
+        let flags = ["--confirm", "found", "--allow-majority-loss"];
+        (self.0.root.join(name), self.0.drill(scenario, name, &flags))
     }
 
     fn drill_safely(&self, scenario: &str, name: &str) -> PathBuf {
         let (run, output) = self.drill(scenario, name);
         assert!(run.join("run.json").exists(), "{}", text(&output));
-        assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
-        assert!(text(&output).contains("narrowed    V13: "), "{}", text(&output));
+        self.0.assert_safe(name, &output);
+        assert_says(&output, "narrowed    V13: ");
         assert!(
             verdict_of(&run).rest_calls.is_some_and(|calls| calls.written > 0),
             "{}",
             text(&output)
         );
         run
-    }
-
-    /// Returns the result of `work`, and the number of purchases that a customer made meanwhile.
-    pub(super) fn with_customer<T>(&self, work: impl FnOnce() -> T) -> (T, u64) {
-        let is_done = AtomicBool::new(false);
-        std::thread::scope(|scope| {
-            let purchases = || {
-                std::iter::repeat_with(|| self.buy()).position(|()| is_done.load(Ordering::Relaxed))
-            };
-            let customer = scope.spawn(purchases);
-            let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(work));
-            is_done.store(true, Ordering::Relaxed);
-            (
-                result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
-                customer.join().unwrap().unwrap() as u64 + 1,
-            )
-        })
     }
 }
 
@@ -168,12 +121,8 @@ pub(super) fn scenario(length: &str, faults: &str) -> String {
     without_faults(length).with(faults).to_string()
 }
 
-pub(super) fn records(run: &Path) -> impl Iterator<Item = Record> {
-    HistoryReader::open(&run.join("history.bin")).unwrap().map(Result::unwrap)
-}
-
 pub(super) fn verdict_of(run: &Path) -> Verdict {
-    serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap()
+    verdict::read(run)
 }
 
 fn assert_has_none_of(secrets: &[&str], folder: &Path) {
@@ -201,14 +150,15 @@ fn assert_leader_was_isolated_and_every_link_healed(found: &ExternalCluster, run
 #[test]
 fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     let live = LiveCluster::start(node_program().to_str().unwrap());
-    let ([first, second], purchases) = live.with_customer(|| {
+    let drill_twice = || {
         let first = live.drill_safely(&kill_then("pause-leader", "2s", "7s"), "first");
         std::fs::write(live.0.root.join("supervised"), "").unwrap();
         [first, live.drill_safely(&with_calls(&kill_then("isolate-leader", "3s", "7s")), "second")]
-    });
+    };
+    let ([first, second], purchases) = buying_during(|| live.buy(), drill_twice);
     assert_leader_was_isolated_and_every_link_healed(&live.0, &second);
     crate::support::coverage::assert_covers("weekly", &second);
-    let first_sample = records(&first)
+    let first_sample = history(&first)
         .find_map(|record| if let Record::Status(sample) = record { Some(sample) } else { None });
     assert!(first_sample.unwrap().purged_index > 0, "the log was purged before the first drill");
     let ids = [&first, &second].map(|run| verdict_of(run).drill_id.unwrap());
@@ -227,8 +177,7 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     });
     live.edit_file(|file| file.replace("variables =", "tls_name = \"other.example\"\nvariables ="));
     let (_, refused) = live.drill(&scenario("1s", ""), "wrong-name");
-    assert_eq!(refused.status.code(), Some(3), "{}", text(&refused));
-    assert!(text(&refused).contains("certificate not valid for name"), "{}", text(&refused));
+    assert_ends(&refused, 3, "certificate not valid for name");
     live.edit_file(|file| file.replace("other.example", "localhost"));
     // It also finds no webhook port, as on a cluster without gateway secrets.
     live.edit_file(|file| file.replace("webhook = ", "# webhook = "));
@@ -242,10 +191,10 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
         earlier.iter().map(|run| (run.drill_id, run.retried.len())).collect::<Vec<_>>(),
         [(ids[1], 100), (ids[0], 100)]
     );
-    let real = records(&third).filter_map(|record| {
+    let real = history(&third).filter_map(|record| {
         if let Record::RealTotals(real) = record { Some(real.totals) } else { None }
     });
-    let orders = OLD_PURCHASES + purchases;
+    let orders = OLD_PURCHASES + purchases.len() as u64;
     let paid_idr = i64::try_from(orders).unwrap() * 20_000;
     let expected = LedgerTotals {
         orders_issued: orders,
@@ -271,17 +220,15 @@ fn empty_cluster_keeps_its_guards_unless_its_file_calls_it_a_test_cluster() {
     let live = LiveCluster::without_orders(node_program().to_str().unwrap());
     let secrets = "serial_key_file = 'serial.key'\nmidtrans_keys_file = 'midtrans.keys'\n\
                    xendit_tokens_file = 'xendit.tokens'\n";
-    let drill = |name: &str| live.0.run_scenario(&scenario("1s", ""), name).output().unwrap();
+    let drill = |name: &str| live.0.drill(&scenario("1s", ""), name, &[]);
 
     live.edit_file(|file| format!("{secrets}{file}"));
-    let guarded = drill("guarded");
-    assert_eq!(guarded.status.code(), Some(64), "{}", text(&guarded));
-    assert!(text(&guarded).contains("pass --confirm found"), "{}", text(&guarded));
+    assert_ends(&drill("guarded"), 64, "pass --confirm found");
 
     live.edit_file(|file| format!("test_cluster = true\n{file}"));
     let output = drill("test");
-    assert!(text(&output).contains("an external test cluster"), "{}", text(&output));
-    assert_eq!(verdict::broken(&live.0.root.join("test")), [""; 0], "{}", text(&output));
+    assert_says(&output, "an external test cluster");
+    live.0.assert_safe("test", &output);
 }
 
 #[test]
@@ -299,9 +246,7 @@ fn unformed_or_outdated_cluster_is_refused_before_any_order() {
     let unmarked = of_test_cluster.replace("test_cluster = true", "");
     let assert_refused = |file: &str, name: &str, expected: &str| {
         std::fs::write(&path, file).unwrap();
-        let output = found.run_scenario(&scenario("1s", ""), name).output().unwrap();
-        assert_eq!(output.status.code(), Some(3), "{}", text(&output));
-        assert!(text(&output).contains(expected), "{}", text(&output));
+        assert_ends(&found.drill(&scenario("1s", ""), name, &[]), 3, expected);
     };
 
     assert_refused(&unmarked, "unformed", "the cluster is not formed: run `stampede init`");
