@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::ensure;
+use anyhow::bail;
 use serde::{Deserialize, Serialize};
 
 use super::Span;
@@ -51,12 +51,9 @@ impl Alerts {
     /// An alert is listed in `fire`, and also in `quiet` or `abort`.
     pub fn check(&self) -> anyhow::Result<()> {
         for (key, names) in [("quiet", &self.quiet), ("abort", &self.abort)] {
-            let both = self.fire.intersection(names).next();
-            ensure!(
-                both.is_none(),
-                "{} is in both alerts.fire and alerts.{key}: remove one",
-                both.map_or("", String::as_str)
-            );
+            if let Some(name) = self.fire.intersection(names).next() {
+                bail!("{name} is in both alerts.fire and alerts.{key}: remove one");
+            }
         }
         Ok(())
     }

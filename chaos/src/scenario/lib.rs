@@ -209,18 +209,17 @@ impl Default for Cluster {
 }
 
 impl Cluster {
+    /// The value of a key in `config`.
+    pub(crate) fn setting(&self, section: &str, key: &str) -> Option<&toml::Value> {
+        self.config.get(section)?.get(key)
+    }
+
     pub fn distrusts_restarts(&self) -> bool {
-        self.config
-            .get("repair")
-            .and_then(|repair| repair.get("distrust_restarts")?.as_bool())
-            .unwrap_or_default()
+        self.setting("repair", "distrust_restarts") == Some(&toml::Value::Boolean(true))
     }
 
     pub fn has_serial_leases(&self) -> bool {
-        self.config
-            .get("backup")
-            .and_then(|backup| backup.get("serial_leases")?.as_bool())
-            .unwrap_or_default()
+        self.setting("backup", "serial_leases") == Some(&toml::Value::Boolean(true))
     }
 
     /// The start of every account id. With roles, a portal orders only under its own name.

@@ -50,7 +50,7 @@ impl Scenario {
         self.network.back_end.or_else(|| self.suitable_back_end()).unwrap_or_default()
     }
 
-    /// Of the back ends that support all the faults, the one that needs the least from the host.
+    /// Returns the back end that supports all the faults and needs the least from the host.
     pub(crate) fn suitable_back_end(&self) -> Option<BackEnd> {
         [BackEnd::Proxies, BackEnd::Nftables, BackEnd::Switch]
             .into_iter()

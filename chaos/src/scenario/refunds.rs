@@ -226,7 +226,7 @@ impl Scenario {
     }
 
     fn refund_setting(&self, key: &str) -> Option<Duration> {
-        let text = self.cluster.config.get("refunds")?.get(key)?.as_str()?;
+        let text = self.cluster.setting("refunds", key)?.as_str()?;
         humantime::parse_duration(text).ok()
     }
 

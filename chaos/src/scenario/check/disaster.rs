@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use stampede_chaos_history::restore::Complication;
 
-use super::{check_series_code, check_span_range};
+use super::{check_delay, check_series_code, check_span_range};
 use crate::{Disaster, DisasterKind, Scenario, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
@@ -14,7 +14,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_span_range("disaster.at", disaster.at, Duration::ZERO, scenario.phases.faults.get())?;
     // The exported log must reach past the last entry that the restore keeps, so the lag must be at
     // least one export interval.
-    check_span_range("disaster.lag", disaster.lag, limits::EXPORT_INTERVAL, limits::DELAY_MAX)?;
+    check_delay("disaster.lag", disaster.lag, limits::EXPORT_INTERVAL)?;
     let nodes = scenario.cluster.nodes;
     ensure!(
         disaster.kind != DisasterKind::LoseMajority || nodes >= 3,

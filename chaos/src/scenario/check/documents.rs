@@ -2,25 +2,19 @@
 
 use anyhow::{Context, ensure};
 
-use super::check_range;
+use super::{check_count, check_range};
 use crate::{ActionKind, Scenario, Share, limits};
 
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     let calls = scenario.calls;
     if let Some(buyers) = calls.account_buyers {
-        check_range(
-            "calls.account_buyers",
-            buyers.per_second(),
-            1,
-            limits::ACCOUNT_BUYERS_PER_S_MAX,
-        )?;
+        check_count("calls.account_buyers", buyers.per_second(), limits::ACCOUNT_BUYERS_PER_S_MAX)?;
     }
     if let Some(purchases) = scenario.purchases() {
         let key = "balancer.purchases";
-        check_range(
+        check_count(
             &format!("{key}.rate"),
             purchases.rate.per_second(),
-            1,
             limits::PURCHASES_PER_S_MAX,
         )?;
         ensure!(
@@ -37,16 +31,14 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
         let series =
             scenario.traffic.bulk_series().context("calls.stamp_bulk needs [traffic.bulk]")?;
         let key = "with calls.stamp_bulk, traffic.stamps_per_order_max";
-        check_range(
+        check_count(
             key,
             scenario.traffic.stamps_per_order_max,
-            1,
             limits::BULK_STAMPINGS_PER_ORDER_MAX,
         )?;
-        check_range(
+        check_count(
             &format!("{key} times traffic.bulk.orders"),
             series.capacity,
-            1,
             limits::BULK_ORDERS_MAX.into(),
         )?;
     }
@@ -61,7 +53,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     };
     check_range("documents.sealers", documents.sealers, 2, limits::SEALERS_MAX)?;
     let key = "documents.buyers times the length of the phases";
-    check_range(key, scenario.document_buyers(), 1, limits::DOCUMENT_BUYERS_MAX)?;
+    check_count(key, scenario.document_buyers(), limits::DOCUMENT_BUYERS_MAX)?;
     let together: u32 = documents.use_cases().map(|(_, share)| share.ppm()).sum();
     ensure!(
         together <= Share::WHOLE,

@@ -5,7 +5,9 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail, ensure};
 use stampede_chaos_history::former_faults::true_name;
 
-use super::{check_range, check_span_range, exclusions};
+use super::{
+    MILLISECOND, SECOND, check_count, check_delay, check_range, check_span_range, exclusions,
+};
 use crate::{
     ActionKind, Fault, FaultKind, FaultsWhen, Lasts, Limit, Packets, Parameters, RandomFaults,
     Scenario, Share, Size, limits,
@@ -33,7 +35,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
         check_span_range("faults.at.at", one.at, Duration::ZERO, scenario.phases.faults.get())?;
         check_lasts("faults.at", one.kind, one.lasts, lasts_max)?;
         if let Some(every) = one.every {
-            let least = one.lasts().max.get().max(Duration::from_secs(1));
+            let least = one.lasts().max.get().max(SECOND);
             check_span_range("faults.at.every", every, least, limits::PHASE_MAX)?;
         }
         check_fault("faults.at", scenario, one.kind, one.parameters())?;
@@ -89,7 +91,7 @@ fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
 
 fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
     let phase = scenario.phases.faults;
-    check_range("faults.when.times", when.times, 1, limits::WHEN_TIMES_MAX)?;
+    check_count("faults.when.times", when.times, limits::WHEN_TIMES_MAX)?;
     check_range("faults.when.required", when.required, 0, when.times)?;
     check_span_range("faults.when.apart", when.apart, Duration::ZERO, phase.get())?;
     ensure!(
@@ -103,7 +105,7 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
     }
     ensure!(!when.faults.is_empty(), "faults.when.faults is empty; add at least one fault");
     for (at, one) in when.faults.iter().enumerate() {
-        check_span_range("faults.when.faults.after", one.after, Duration::ZERO, limits::DELAY_MAX)?;
+        check_delay("faults.when.faults.after", one.after, Duration::ZERO)?;
         check_lasts("faults.when.faults", one.kind, one.lasts, limits::OVERLAPPING_FAULT_MAX)?;
         check_fault("faults.when.faults", scenario, one.kind, one.parameters())?;
         let name = one.kind.name();
@@ -172,7 +174,7 @@ fn check_fault(
         ("offset", given.offset, limits::CLOCK_OFFSET_MAX),
     ] {
         if let Some(value) = value {
-            check_span_range(&format!("{key}.{parameter}"), value, Duration::from_millis(1), max)?;
+            check_span_range(&format!("{key}.{parameter}"), value, MILLISECOND, max)?;
         }
     }
     given.limit.map_or(Ok(()), |limit| check_limit(key, kind, limit))?;

@@ -11,6 +11,7 @@ mod portals;
 mod refunds;
 mod surge;
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -19,6 +20,9 @@ use anyhow::ensure;
 use super::{Scenario, Share, Span};
 use crate::limits;
 
+const MILLISECOND: Duration = Duration::from_millis(1);
+const SECOND: Duration = Duration::from_secs(1);
+
 /// Validates a scenario's values and their combinations.
 ///
 /// # Errors
@@ -26,18 +30,17 @@ use crate::limits;
 pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_name(&scenario.name)?;
     scenario.alerts.check()?;
-    check_range("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;
+    check_count("cluster.nodes", scenario.cluster.nodes, limits::NODES_MAX)?;
     scenario.cluster.cpu.map_or(Ok(()), |share| faults::check_cpu("cluster.cpu", share))?;
     let phases = &scenario.phases;
-    let second = Duration::from_secs(1);
     let faults_max =
         if scenario.curve.is_some() { limits::CURVE_LENGTH_MAX } else { limits::PHASE_MAX };
     ensure!(
         !phases.faults.get().is_zero(),
         "phases.faults is missing or 0; set it, such as \"30s\""
     );
-    check_span_range("phases.warm_up", phases.warm_up, second, limits::PHASE_MAX)?;
-    check_span_range("phases.faults", phases.faults, second, faults_max)?;
+    check_span_range("phases.warm_up", phases.warm_up, SECOND, limits::PHASE_MAX)?;
+    check_span_range("phases.faults", phases.faults, SECOND, faults_max)?;
     check_span_range("phases.settle", scenario.phases.settle, Duration::ZERO, limits::PHASE_MAX)?;
     check_traffic(scenario)?;
     check_clients(scenario)?;
@@ -67,16 +70,15 @@ fn check_name(name: &str) -> anyhow::Result<()> {
     let is_plain = !name.is_empty()
         && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
     ensure!(is_plain, "name must consist of a-z, 0-9 and -, but is {name:?}");
-    check_range("name (length)", name.len(), 1, limits::NAME_CHARS_MAX)
+    check_count("name (length)", name.len(), limits::NAME_CHARS_MAX)
 }
 
 fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
-    check_range("traffic.orders", traffic.orders.per_second(), 1, limits::ORDERS_PER_S_MAX)?;
-    check_range(
+    check_count("traffic.orders", traffic.orders.per_second(), limits::ORDERS_PER_S_MAX)?;
+    check_count(
         "traffic.stamps_per_order_min",
         traffic.stamps_per_order_min,
-        1,
         limits::STAMPS_PER_ORDER_MAX,
     )?;
     check_range(
@@ -85,11 +87,11 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         traffic.stamps_per_order_min,
         limits::STAMPS_PER_ORDER_MAX,
     )?;
-    check_range("traffic.accounts", traffic.accounts, 1, limits::ACCOUNTS_MAX)?;
+    check_count("traffic.accounts", traffic.accounts, limits::ACCOUNTS_MAX)?;
     check_span_range(
         "traffic.payment_window",
         traffic.payment_window,
-        Duration::from_secs(1),
+        SECOND,
         limits::PAYMENT_WINDOW_MAX,
     )?;
     for (key, span) in [
@@ -98,15 +100,10 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         ("traffic.repeat_delay_max", traffic.repeat_delay_max),
         ("traffic.void_delay_max", traffic.void_delay_max),
     ] {
-        check_span_range(key, span, Duration::ZERO, limits::DELAY_MAX)?;
+        check_delay(key, span, Duration::ZERO)?;
     }
     if let Some(interval) = traffic.audit_interval {
-        check_span_range(
-            "traffic.audit_interval",
-            interval,
-            Duration::from_millis(100),
-            limits::DELAY_MAX,
-        )?;
+        check_delay("traffic.audit_interval", interval, Duration::from_millis(100))?;
     }
     let shares = &traffic.shares;
     let endings = shares.cancel.ppm() + shares.never_pay.ppm() + shares.pay_late.ppm();
@@ -120,10 +117,9 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         "traffic.shares: void and stamp together must be at most 100%"
     );
     if let Some(policy) = &traffic.policy {
-        check_range("traffic.policy.void_refund_percent", policy.void_refund_percent, 1, 100)?;
+        check_count("traffic.policy.void_refund_percent", policy.void_refund_percent, 100)?;
         let key = "traffic.policy.void_window";
-        let least = Duration::from_secs(1);
-        check_span_range(key, policy.void_window, least, limits::VOID_WINDOW_MAX)?;
+        check_span_range(key, policy.void_window, SECOND, limits::VOID_WINDOW_MAX)?;
     }
     check_series(scenario)?;
     check_bulk(scenario)?;
@@ -133,21 +129,15 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
 fn check_bulk(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     let (Some(bulk), Some(series)) = (&traffic.bulk, traffic.bulk_series()) else { return Ok(()) };
-    check_range("traffic.bulk.orders", bulk.orders, 1, limits::BULK_ORDERS_MAX)?;
-    check_range(
+    check_count("traffic.bulk.orders", bulk.orders, limits::BULK_ORDERS_MAX)?;
+    check_count(
         "traffic.bulk.orders times traffic.stamps_per_order_max",
         series.capacity,
-        1,
         limits::SERIES_STAMPS_MAX,
     )?;
-    check_range("traffic.bulk.batch", bulk.batch, 1, limits::BATCH_COMMANDS_MAX)?;
-    check_range("traffic.bulk.senders", bulk.senders, 1, limits::BULK_SENDERS_MAX)?;
-    check_span_range(
-        "traffic.bulk.within",
-        bulk.within,
-        Duration::from_millis(1),
-        limits::WALL_TIME_MAX,
-    )?;
+    check_count("traffic.bulk.batch", bulk.batch, limits::BATCH_COMMANDS_MAX)?;
+    check_count("traffic.bulk.senders", bulk.senders, limits::BULK_SENDERS_MAX)?;
+    check_span_range("traffic.bulk.within", bulk.within, MILLISECOND, limits::WALL_TIME_MAX)?;
     check_series_code("traffic.bulk.series", &series.code)?;
     let is_own = traffic.series.iter().all(|other| other.code != series.code);
     ensure!(
@@ -173,10 +163,8 @@ fn check_prefill(scenario: &Scenario) -> anyhow::Result<()> {
 
 fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     let series = &scenario.traffic.series;
-    check_range("traffic.series (count)", series.len(), 1, limits::SERIES_MAX)?;
-    let mut codes: Vec<&str> = series.iter().map(|one| one.code.as_str()).collect();
-    codes.sort_unstable();
-    codes.dedup();
+    check_count("traffic.series (count)", series.len(), limits::SERIES_MAX)?;
+    let codes: BTreeSet<&String> = series.iter().map(|one| &one.code).collect();
     ensure!(codes.len() == series.len(), "traffic.series: two series have the same code");
     let whole: u32 = series.iter().map(|one| one.share.ppm()).sum();
     ensure!(
@@ -185,8 +173,8 @@ fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     );
     for one in series {
         check_series_code("traffic.series", &one.code)?;
-        check_range("traffic.series.capacity", one.capacity, 1, limits::SERIES_STAMPS_MAX)?;
-        check_range("traffic.series.face_value_idr", one.face_value_idr, 1, 1_000_000)?;
+        check_count("traffic.series.capacity", one.capacity, limits::SERIES_STAMPS_MAX)?;
+        check_count("traffic.series.face_value_idr", one.face_value_idr, 1_000_000)?;
     }
     Ok(())
 }
@@ -206,35 +194,18 @@ fn check_series_code(key: &str, code: &str) -> anyhow::Result<()> {
 
 fn check_clients(scenario: &Scenario) -> anyhow::Result<()> {
     let clients = &scenario.clients;
-    check_span_range(
-        "clients.attempt_deadline",
-        clients.attempt_deadline,
-        Duration::from_millis(1),
-        limits::DELAY_MAX,
-    )?;
-    check_span_range(
-        "clients.retry_pause",
-        clients.retry_pause,
-        Duration::from_millis(1),
-        limits::DELAY_MAX,
-    )?;
-    check_span_range(
-        "clients.retry_pause_max",
-        clients.retry_pause_max,
-        clients.retry_pause.get(),
-        limits::DELAY_MAX,
-    )?;
-    check_range("clients.attempts_max", clients.attempts_max, 1, limits::ATTEMPTS_MAX)?;
-    check_range(
+    check_delay("clients.attempt_deadline", clients.attempt_deadline, MILLISECOND)?;
+    check_delay("clients.retry_pause", clients.retry_pause, MILLISECOND)?;
+    check_delay("clients.retry_pause_max", clients.retry_pause_max, clients.retry_pause.get())?;
+    check_count("clients.attempts_max", clients.attempts_max, limits::ATTEMPTS_MAX)?;
+    check_count(
         "clients.connection_calls_max",
         clients.connection_calls_max,
-        1,
         limits::CONNECTION_CALLS_MAX,
     )?;
-    check_range(
+    check_count(
         "clients.buyers_in_flight_max",
         clients.buyers_in_flight_max,
-        1,
         limits::BUYERS_IN_FLIGHT_MAX,
     )
 }
@@ -243,12 +214,7 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     let shares = &scenario.traffic.shares;
     if let Some(span) = traffic.notice_retry_max {
-        check_span_range(
-            "traffic.notice_retry_max",
-            span,
-            Duration::from_millis(1),
-            limits::DELAY_MAX,
-        )?;
+        check_delay("traffic.notice_retry_max", span, MILLISECOND)?;
     }
     let together = shares.reversal.ppm() + shares.wrong_entry.ppm() + shares.seller_fault.ppm();
     ensure!(
@@ -273,12 +239,7 @@ fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
         check_range("guards.quorum_margin", margin, 0, nodes - (nodes / 2 + 1))?;
     }
     if let Some(silence) = guards.no_contact {
-        check_span_range(
-            "guards.no_contact",
-            silence,
-            Duration::from_secs(1),
-            limits::WALL_TIME_MAX,
-        )?;
+        check_span_range("guards.no_contact", silence, SECOND, limits::WALL_TIME_MAX)?;
     }
     let lasts = guards.money_at_risk.map(|money| money.lasts).unwrap_or_default();
     check_span_range("guards.money_at_risk.lasts", lasts, Duration::ZERO, limits::WALL_TIME_MAX)
@@ -289,13 +250,17 @@ fn check_range<T: PartialOrd + Display>(key: &str, value: T, min: T, max: T) -> 
     Ok(())
 }
 
+fn check_count<T>(key: &str, value: T, max: T) -> anyhow::Result<()>
+where
+    T: PartialOrd + Display + From<u8>,
+{
+    check_range(key, value, T::from(1), max)
+}
+
+fn check_delay(key: &str, value: Span, min: Duration) -> anyhow::Result<()> {
+    check_span_range(key, value, min, limits::DELAY_MAX)
+}
+
 fn check_span_range(key: &str, value: Span, min: Duration, max: Duration) -> anyhow::Result<()> {
-    let shown = humantime::format_duration;
-    ensure!(
-        value.get() >= min && value.get() <= max,
-        "{key} must be {} to {}, but is {value}",
-        shown(min),
-        shown(max)
-    );
-    Ok(())
+    check_range(key, value, min.into(), max.into())
 }

@@ -4,39 +4,22 @@ use std::time::Duration;
 
 use anyhow::ensure;
 
-use super::{check_range, check_span_range};
+use super::{MILLISECOND, SECOND, check_count, check_delay, check_range, check_span_range};
 use crate::{Mishap, Refunds, Scenario, Share, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(refunds) = &scenario.refunds else { return Ok(()) };
     let traffic = &scenario.traffic;
-    check_range("refunds.at_least", refunds.at_least, 1, limits::REFUNDS_MAX)?;
-    check_span_range(
-        "refunds.transfer_delay_max",
-        refunds.transfer_delay_max,
-        Duration::ZERO,
-        limits::DELAY_MAX,
-    )?;
-    check_span_range(
-        "refunds.notice_delay_max",
-        refunds.notice_delay_max,
-        Duration::ZERO,
-        limits::DELAY_MAX,
-    )?;
+    check_count("refunds.at_least", refunds.at_least, limits::REFUNDS_MAX)?;
+    check_delay("refunds.transfer_delay_max", refunds.transfer_delay_max, Duration::ZERO)?;
+    check_delay("refunds.notice_delay_max", refunds.notice_delay_max, Duration::ZERO)?;
     // A bounce and its notification can arrive this long after the last payout, and the run must
     // wait for them.
-    let slowest = refunds.transfer_delay_max.get()
-        + 3 * refunds.notice_delay_max.get()
-        + Duration::from_secs(1);
+    let slowest = refunds.transfer_delay_max.get() + 3 * refunds.notice_delay_max.get() + SECOND;
     check_span_range("refunds.stall_max", refunds.stall_max, slowest, limits::PHASE_MAX)?;
     check_lag(scenario, refunds)?;
     if let Some(lasts) = refunds.low_balance {
-        check_span_range(
-            "refunds.low_balance",
-            lasts,
-            Duration::from_millis(1),
-            refunds.stall_max.get() / 2,
-        )?;
+        check_span_range("refunds.low_balance", lasts, MILLISECOND, refunds.stall_max.get() / 2)?;
     }
     if let Some(cap_idr) = refunds.daily_cap_idr {
         // A refund above the cap would be left to a clerk, so the cap must cover the largest
@@ -73,7 +56,7 @@ fn check_lag(scenario: &Scenario, refunds: &Refunds) -> anyhow::Result<()> {
     );
     let lag_max = refunds.stall_max.get() / 2;
     if let Some(lag) = refunds.status_lag {
-        check_span_range("refunds.status_lag", lag, Duration::from_millis(1), lag_max)?;
+        check_span_range("refunds.status_lag", lag, MILLISECOND, lag_max)?;
     }
     let stalled_lag = scenario.refund_times().stalled_lag();
     ensure!(

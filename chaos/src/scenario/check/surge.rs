@@ -4,20 +4,19 @@ use std::time::Duration;
 
 use anyhow::ensure;
 
-use super::{check_range, check_span_range};
+use super::{SECOND, check_count, check_delay, check_span_range};
 use crate::{Scenario, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(surge) = scenario.surge else { return Ok(()) };
     let phase = scenario.phases.faults;
-    let second = Duration::from_secs(1);
 
-    check_range("surge.orders", surge.orders.per_second(), 1, limits::ORDERS_PER_S_MAX)?;
+    check_count("surge.orders", surge.orders.per_second(), limits::ORDERS_PER_S_MAX)?;
 
     check_span_range("surge.at", surge.at, Duration::ZERO, phase.get())?;
     check_span_range("surge.ramp", surge.ramp, Duration::ZERO, limits::SURGE_PART_MAX)?;
-    check_span_range("surge.lasts", surge.lasts, second, limits::SURGE_PART_MAX)?;
-    check_span_range("surge.drained_within", surge.drained_within, second, limits::DELAY_MAX)?;
+    check_span_range("surge.lasts", surge.lasts, SECOND, limits::SURGE_PART_MAX)?;
+    check_delay("surge.drained_within", surge.drained_within, SECOND)?;
     ensure!(
         surge.drained_by() <= phase,
         "surge: at, ramp, lasts and drained_within add up to {}, but phases.faults is \
