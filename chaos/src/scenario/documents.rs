@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use super::{ActionKind, FaultKind, FaultTarget, Rate, Scenario, Share};
 
@@ -54,7 +55,8 @@ pub struct DocumentShares {
 }
 
 /// The requests that one buyer sends. `DocumentShares` describes those that have a share.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum UseCase {
     /// The buyer sends one document once.
     Plain,
@@ -72,18 +74,7 @@ pub enum UseCase {
 impl UseCase {
     /// Its name in `uploads.bin` and in the verdict.
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Plain => "plain",
-            Self::Repeated => "repeated",
-            Self::RenderedAgain => "rendered_again",
-            Self::TwoStamps => "two_stamps",
-            Self::TwoCopies => "two_copies",
-            Self::MovedLabel => "moved_label",
-            Self::MovedTooOften => "moved_too_often",
-            Self::Preview => "preview",
-            Self::BadFile => "bad_file",
-            Self::Placeholder => "placeholder",
-        }
+        self.into_str()
     }
 }
 

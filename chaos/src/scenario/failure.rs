@@ -2,9 +2,13 @@
 //! run must reproduce.
 
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, IntoStaticStr,
+)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case", const_into_str)]
 pub enum FailureOf2024 {
     PaidButNoQuota,
     PaidTwice,
@@ -26,13 +30,7 @@ impl FailureOf2024 {
     /// The name used in scenarios and verdicts.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::PaidButNoQuota => "paid-but-no-quota",
-            Self::PaidTwice => "paid-twice",
-            Self::BurnedStamp => "burned-stamp",
-            Self::Unreachable => "unreachable",
-            Self::Unknown => "unknown",
-        }
+        self.into_str()
     }
 }
 

@@ -2,12 +2,14 @@
 
 use anyhow::{anyhow, bail};
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use crate::actions::Impact;
 use crate::{Action, ActionKind, Parameters};
 
 /// The nodes that a fault hits. They are chosen when it fires.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "lowercase", const_into_str)]
 pub enum FaultTarget {
     Leader,
     Follower,
@@ -24,15 +26,7 @@ pub enum FaultTarget {
 
 impl FaultTarget {
     pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Leader => "leader",
-            Self::Follower => "follower",
-            Self::Minority => "minority",
-            Self::Majority => "majority",
-            Self::All => "all",
-            Self::Node => "node",
-            Self::Cluster => "cluster",
-        }
+        self.into_str()
     }
 
     /// The smallest cluster that has this target. In a cluster of three, a minority is a single

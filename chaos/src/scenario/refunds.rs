@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use strum::{IntoStaticStr, VariantArray};
 
 use super::{Scenario, Share, Span};
 use crate::limits;
@@ -85,7 +86,8 @@ pub struct MishapShares {
 }
 
 /// A simulated problem with a refund. `MishapShares` describes those that have a share.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "snake_case", const_into_str)]
 pub enum Mishap {
     LostRequest,
     SlowRequest,
@@ -109,47 +111,9 @@ pub enum Mishap {
 }
 
 impl Mishap {
-    const ALL: [Self; 17] = [
-        Self::LostRequest,
-        Self::SlowRequest,
-        Self::LostResponse,
-        Self::ForgottenKey,
-        Self::FailedTransfer,
-        Self::Bounce,
-        Self::ExpiredLink,
-        Self::RepeatedNotice,
-        Self::OvertakenNotice,
-        Self::LowBalance,
-        Self::DailyCap,
-        Self::LaggingStatus,
-        Self::StalledStatus,
-        Self::TemporaryRefusal,
-        Self::MistypedAddress,
-        Self::DuplicateRefund,
-        Self::VoidedLink,
-    ];
-
     /// Its name in the provider's books and in the verdict.
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::LostRequest => "lost_request",
-            Self::SlowRequest => "slow_request",
-            Self::LostResponse => "lost_response",
-            Self::ForgottenKey => "forgotten_key",
-            Self::FailedTransfer => "failed_transfer",
-            Self::Bounce => "bounce",
-            Self::ExpiredLink => "expired_link",
-            Self::RepeatedNotice => "repeated_notice",
-            Self::OvertakenNotice => "overtaken_notice",
-            Self::LowBalance => "low_balance",
-            Self::DailyCap => "daily_cap",
-            Self::LaggingStatus => "lagging_status",
-            Self::StalledStatus => "stalled_status",
-            Self::TemporaryRefusal => "temporary_refusal",
-            Self::MistypedAddress => "mistyped_address",
-            Self::DuplicateRefund => "duplicate_refund",
-            Self::VoidedLink => "voided_link",
-        }
+        self.into_str()
     }
 }
 
@@ -233,8 +197,11 @@ impl Scenario {
     /// The minimum count of each kind of refund and mishap that makes V30 conclusive.
     pub fn required_refunds(&self) -> BTreeMap<String, u64> {
         let Some(refunds) = &self.refunds else { return BTreeMap::new() };
-        let mishaps =
-            Mishap::ALL.into_iter().filter(|mishap| refunds.asks_for(*mishap)).map(Mishap::name);
+        let mishaps = Mishap::VARIANTS
+            .iter()
+            .copied()
+            .filter(|mishap| refunds.asks_for(*mishap))
+            .map(Mishap::name);
         let partial = (self.traffic.shares.void > Share::default()).then_some("partial");
         let shares = &self.traffic.shares;
         let whole = [shares.wrong_amount, shares.double_payment]
