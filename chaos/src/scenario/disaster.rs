@@ -33,7 +33,6 @@ pub struct Disaster {
     pub hold: bool,
     /// Adds a third cluster with the same history: `old-cluster-alive`, `earlier-restore` or
     /// `reverted-disks`. It needs `lose-all`, and `earlier-restore` needs serial leases.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub complication: Option<Complication>,
 }
 

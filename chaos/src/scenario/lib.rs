@@ -157,7 +157,6 @@ pub struct Scenario {
     #[serde(default, deserialize_with = "traffic::with_preset")]
     pub traffic: Traffic,
     /// See "A recorded curve" in the manual.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub curve: Option<Curve>,
     #[serde(default)]
     pub clients: Clients,
@@ -165,17 +164,11 @@ pub struct Scenario {
     pub network: Network,
     #[serde(default)]
     pub faults: Faults,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disaster: Option<Disaster>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refunds: Option<Refunds>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub documents: Option<Documents>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub portals: Option<Portals>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub surge: Option<Surge>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub balancer: Option<Balancer>,
     #[serde(default)]
     pub calls: Calls,
@@ -261,7 +254,6 @@ pub struct TimeBounds {
     pub first_success: Span,
     /// The highest p99 latency of writes during each fault, and over all of the traffic. It
     /// includes retries (V14).
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub p99: Option<Span>,
     /// Once a majority is healthy, the p99 latency must be normal within this time (V14).
     pub p99_back: Span,

@@ -22,15 +22,12 @@ pub struct Refunds {
     /// passes without a payout.
     pub stall_max: Span,
     /// The daily cap in the first refund policy. The operator lifts the cap once it delays refunds.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub daily_cap_idr: Option<u32>,
     /// How long the seller's balance is too low to pay refunds. This period begins when a third of
     /// `at_least` refunds are paid.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub low_balance: Option<Span>,
     /// How late a look-up shows each step of a lagging transfer. Set it together with
     /// `shares.lagging_status`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub status_lag: Option<Span>,
     pub shares: MishapShares,
 }

@@ -81,13 +81,10 @@ pub struct Traffic {
     /// CSV file replays a [recorded curve](#a-recorded-curve).
     pub arrivals: Arrivals,
     /// Plays a recorded curve this many times faster. Its rates stay the same.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub speed: Option<f64>,
     /// Multiplies the rates of a recorded curve.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size: Option<f64>,
     /// The name of the series to replay, if the CSV file has several.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub column: Option<String>,
     /// Mean arrival rate. With a recorded curve, the default is the curve's mean.
     pub orders: Rate,
@@ -98,7 +95,6 @@ pub struct Traffic {
     /// Paid orders that fill the ledger before the warm-up. Some are sent again during the run.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub prefill: u32,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bulk: Option<Bulk>,
     /// The size of the smallest order.
     pub stamps_per_order_min: u32,
@@ -121,7 +117,6 @@ pub struct Traffic {
     pub audit_interval: Option<Span>,
     /// How long the provider retries a payment's notification. By default, the provider never gives
     /// up.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notice_retry_max: Option<Span>,
     /// After the heal, the provider's statement is reconciled with the ledger, twice.
     #[serde(default, skip_serializing_if = "Not::not")]

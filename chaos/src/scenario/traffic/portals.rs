@@ -21,9 +21,7 @@ pub struct Portals {
     pub portal_quota: u32,
     /// The most unpaid stamps of one account. Documents and account buyers need at least 4.
     pub account_quota: u32,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub flood: Option<Flood>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub webhooks: Option<Webhooks>,
 }
 
