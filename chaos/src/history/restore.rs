@@ -13,6 +13,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::RunFolder;
+use super::final_state::read_if_present;
 
 /// A third cluster with the same history, which could issue the serials of the other two.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
@@ -117,20 +118,13 @@ impl RestoreFacts {
     /// # Errors
     /// The file cannot be read, or is damaged.
     pub fn read(folder: &RunFolder) -> io::Result<Option<Self>> {
-        match std::fs::read(folder.restore()) {
-            Ok(text) => serde_json::from_slice(&text).map(Some).map_err(io::Error::other),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
-        }
+        read_if_present(&folder.restore())
     }
 
     /// # Errors
     /// The file cannot be written.
     pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
-        std::fs::write(
-            folder.restore(),
-            serde_json::to_string_pretty(self).map_err(io::Error::other)?,
-        )
+        std::fs::write(folder.restore(), serde_json::to_vec_pretty(self)?)
     }
 
     pub fn note_ceiling(&mut self, series: String, ceiling: u64) {

@@ -2,7 +2,7 @@
 
 use stampede_chaos_proto::{admin, v1};
 
-use super::{digest, payment_name, place, refund};
+use super::{digest, optional, payment_name, place, refund};
 use crate::{EventSeen, Report, SeriesSeen, StampSeen, StockSeen, order_id, series_code};
 
 pub fn balance(wire: &v1::GetBalanceResponse) -> Option<Report> {
@@ -62,12 +62,9 @@ pub fn events(wire: &v1::ListEventsResponse) -> Option<Report> {
 }
 
 pub fn event(wire: &v1::Event) -> Option<EventSeen> {
-    let stamping = match &wire.document {
-        Some(it) => {
-            Some((digest(&it.document_sha256)?, it.document_ref.as_str().into(), it.number))
-        }
-        None => None,
-    };
+    let stamping = optional(wire.document.as_ref(), |it| {
+        Some((digest(&it.document_sha256)?, it.document_ref.as_str().into(), it.number))
+    })?;
     Some(EventSeen {
         kind: wire.r#type.as_str().into(),
         time_ms: wire.time_ms,

@@ -27,6 +27,11 @@ use super::observed::{
 use super::record::{Digest, OrderId, PaymentName, Place, Receipt, Request};
 use super::{PayoutSeen, order_id, series_code, series_text};
 
+/// Converts a field that may be absent. The outer `None` means that it is malformed.
+fn optional<W, T>(wire: Option<&W>, convert: impl Fn(&W) -> Option<T>) -> Option<Option<T>> {
+    wire.map_or(Some(None), |wire| convert(wire).map(Some))
+}
+
 #[must_use]
 #[inline]
 pub fn place(wire: v1::Position) -> Place {
@@ -40,12 +45,13 @@ pub fn receipt(wire: Option<v1::Receipt>) -> Option<Receipt> {
     Some(Receipt { place: place(wire.position?), replayed: wire.replayed, term: wire.term })
 }
 
+fn name(gateway: &str, payment_id: &str) -> PaymentName {
+    PaymentName { gateway: gateway.into(), payment_id: payment_id.into() }
+}
+
 #[must_use]
 pub fn payment_name(wire: &v1::PaymentName) -> PaymentName {
-    PaymentName {
-        gateway: wire.gateway.as_str().into(),
-        payment_id: wire.payment_id.as_str().into(),
-    }
+    name(&wire.gateway, &wire.payment_id)
 }
 
 #[must_use]
@@ -99,10 +105,7 @@ pub fn order(wire: &v1::Order) -> Option<OrderSeen> {
         expires_at_ms: wire.expires_at_ms,
         settled: wire.settled.map(place),
         settled_at_ms: wire.settled_at_ms,
-        serials: match &wire.serials {
-            Some(range) => Some(serials(range)?),
-            None => None,
-        },
+        serials: optional(wire.serials.as_ref(), serials)?,
         paid_by: wire.paid_by.as_ref().map(payment_name),
         issued_at_ms: wire.issued_at_ms,
         stamped: wire.stamped,
@@ -119,10 +122,7 @@ pub fn payment(wire: &v1::Payment) -> Option<PaymentSeen> {
         outcome: payment_outcome(wire.outcome)?,
         recorded: place(wire.recorded?),
         recorded_at_ms: wire.recorded_at_ms,
-        refund: match &wire.refund {
-            Some(owed) => Some(refund(owed)?.into()),
-            None => None,
-        },
+        refund: optional(wire.refund.as_ref(), refund)?.map(Box::new),
         fee_idr: wire.fee_idr,
         aliases: wire.aliases.iter().map(|id| id.as_str().into()).collect(),
         reversals: wire.reversals.iter().map(reversal).collect::<Option<_>>()?,
@@ -170,10 +170,7 @@ pub fn refund(wire: &v1::Refund) -> Option<RefundSeen> {
         payout: Some(refunds::payout(wire)?)
             .filter(|payout| *payout != PayoutSeen::default())
             .map(Box::new),
-        settled: match &wire.settled {
-            Some(settled) => Some(settlement(settled)?),
-            None => None,
-        },
+        settled: optional(wire.settled.as_ref(), settlement)?,
     })
 }
 

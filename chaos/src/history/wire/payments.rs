@@ -4,15 +4,11 @@
 use stampede_chaos_proto::admin::reverse_payment_request::Amount;
 use stampede_chaos_proto::{admin, v1};
 
-use super::{payment_name, payment_outcome, place};
+use super::{name, payment_name, payment_outcome, place};
 use crate::{
     CorrectionSeen, PaymentDetails, PaymentName, PaymentOutcome, PaymentReversed, Place, Request,
     ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount, order_id, order_text,
 };
-
-fn name(gateway: &str, payment_id: &str) -> PaymentName {
-    PaymentName { gateway: gateway.into(), payment_id: payment_id.into() }
-}
 
 #[must_use]
 pub fn name_message(payment: &PaymentName) -> v1::PaymentName {

@@ -3,7 +3,7 @@
 use stampede_chaos_proto::{admin, v1};
 
 use super::payments::position;
-use super::{name_message, payment_name, place, reversal, reversal_message};
+use super::{name_message, optional, payment_name, place, reversal, reversal_message};
 use crate::{
     AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, Request, TransferFailed, order_id,
     order_text,
@@ -30,10 +30,7 @@ pub fn refund_command_message(request: &Request) -> Option<admin::RefundCommand>
 
 pub(super) fn failure(wire: &v1::FailedTransfer) -> Option<FailureSeen> {
     let v1::FailedTransfer { amount_idr, made_due_idr, newly_owed_idr, failed_at_ms, .. } = *wire;
-    let reversal = match &wire.reversal {
-        Some(undone) => Some(reversal(undone)?),
-        None => None,
-    };
+    let reversal = optional(wire.reversal.as_ref(), reversal)?;
     let reference = wire.reference.as_str().into();
     let place = place(wire.position?);
     Some(FailureSeen {
