@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use stampede_chaos_checks::verdict::{Exit, FailOn};
+use stampede_chaos_cluster::target::block_on;
 use stampede_chaos_cluster::{Health, Nodes};
 use stampede_chaos_commands::capacity;
 use stampede_chaos_commands::limits::{
@@ -20,7 +21,7 @@ use stampede_chaos_scenario::{Rate, Scenario, Span};
 use stampede_chaos_util::say_aside;
 
 use crate::arguments::{DrillArguments, Output};
-use crate::drill::{self, Summary, block_on};
+use crate::drill::{self, Summary};
 use crate::print_output;
 
 #[derive(clap::Args)]

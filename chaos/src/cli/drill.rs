@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::{Instant, UNIX_EPOCH};
 
 use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
+use stampede_chaos_cluster::target::block_on;
 use stampede_chaos_cluster::{Binaries, ClusterFile, Health, Nodes, find_node_binary, remove_data};
 use stampede_chaos_commands::doctor;
 use stampede_chaos_history::{RunFacts, RunFolder};
@@ -82,10 +83,6 @@ impl Summary {
             }
         }
     }
-}
-
-pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> anyhow::Result<T> {
-    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work))
 }
 
 pub(crate) fn print_result(folder: &RunFolder, result: &RunResult, options: &Options) {

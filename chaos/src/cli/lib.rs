@@ -96,18 +96,14 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
             finds,
             table,
         } => {
-            let tool = std::env::current_exe()?;
-            let node = find_node_binary(node_binary.as_deref(), &tool)?;
-            let planted = find_node_binary(Some(&planted_binary), &tool)?;
-            let sound = Binaries::sound(node, tool);
+            let sound = sound_binaries(node_binary.as_deref())?;
+            let planted = find_node_binary(Some(&planted_binary), &sound.tool)?;
             let options =
                 planted::Options { planted, sound, only, seeds, clean_runs, finds, table };
             planted::run(&options, &Interrupt::listen()?, revision)
         }
         Command::Suite { scenarios, seeds, first_seed, jobs, node_binary, gate } => {
-            let tool = std::env::current_exe()?;
-            let node = find_node_binary(node_binary.as_deref(), &tool)?;
-            let binaries = Binaries::sound(node, tool);
+            let binaries = sound_binaries(node_binary.as_deref())?;
             let jobs = jobs.unwrap_or_else(suite::default_jobs);
             let options = suite::Options { binaries, seeds, first_seed, scenarios, jobs };
             suite::run(gate.fail_on, &options, &Interrupt::listen()?, revision)
@@ -130,15 +126,17 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
             Ok(Exit::Held)
         }
         Command::Watchdog { run, cluster } => {
-            watchdog::run(
-                stdin().lock(),
-                stdout().lock(),
-                &run,
-                &load_confirmed_commands(cluster.as_deref())?,
-            )?;
+            let confirmed = load_confirmed_commands(cluster.as_deref())?;
+            watchdog::run(stdin().lock(), stdout().lock(), &run, &confirmed)?;
             Ok(Exit::Held)
         }
     }
+}
+
+/// This tool, and the node program that `--node-binary` names or that is found by default.
+fn sound_binaries(node_binary: Option<&Path>) -> anyhow::Result<Binaries> {
+    let tool = std::env::current_exe()?;
+    Ok(Binaries::sound(find_node_binary(node_binary, &tool)?, tool))
 }
 
 /// Loads the commands that the user authorised by passing a cluster file.
@@ -149,9 +147,7 @@ fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCo
 fn examine(node_binary: Option<&Path>, target: &Target) -> anyhow::Result<Exit> {
     match DrilledCluster::find(None, target) {
         Ok(Some(cluster)) => cluster.examine(),
-        Ok(None) => {
-            doctor::examine_and_print(&find_node_binary(node_binary, &std::env::current_exe()?)?)
-        }
+        Ok(None) => doctor::examine_and_print(&sound_binaries(node_binary)?.node),
         Err(error) => Ok(usage(&error)),
     }
 }
@@ -170,10 +166,8 @@ fn heal_runs(
 }
 
 fn explore_seeds(arguments: ExploreArguments, revision: &str) -> anyhow::Result<Exit> {
-    let tool = std::env::current_exe()?;
-    let node = find_node_binary(arguments.node_binary.as_deref(), &tool)?;
     let options = explore::Options {
-        binaries: Binaries::sound(node, tool),
+        binaries: sound_binaries(arguments.node_binary.as_deref())?,
         first_seed: arguments.first_seed,
         seeds: arguments.seeds,
         time_max: arguments.time_max.map(|time| time.get()),
@@ -193,15 +187,12 @@ fn shrink_run(arguments: ShrinkArguments, revision: &str) -> anyhow::Result<Exit
         Ok(failed) => failed,
         Err(error) => return Ok(usage(&error)),
     };
-    let tool = std::env::current_exe()?;
-    let node = find_node_binary(arguments.node_binary.as_deref(), &tool)?;
-    let ShrinkArguments { repeat: repeats, runs_max, out, .. } = arguments;
     let options = shrink::Options {
-        binaries: Binaries::sound(node, tool),
-        repeats,
-        runs_max,
+        binaries: sound_binaries(arguments.node_binary.as_deref())?,
+        repeats: arguments.repeat,
+        runs_max: arguments.runs_max,
         time_max: arguments.time_max.get(),
-        out,
+        out: arguments.out,
     };
     shrink::shrink(&failed, &options, &Interrupt::listen()?, revision)
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::ensure;
 use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_cluster::target::block_on;
 use stampede_chaos_cluster::{Binaries, ClusterFile, Health, Nodes};
 use stampede_chaos_commands::external::plan_on_test_cluster;
 use stampede_chaos_commands::{node_settings, plan};
@@ -15,7 +16,7 @@ use stampede_chaos_scenario::{Scenario, Share, validate};
 use stampede_chaos_util::{say, say_aside};
 
 use crate::arguments::RunArguments;
-use crate::drill::{Summary, block_on, path_flag, print_result};
+use crate::drill::{Summary, path_flag, print_result};
 
 pub(crate) fn run(arguments: &RunArguments, revision: &str) -> anyhow::Result<Exit> {
     let scenario = Path::new(&arguments.scenario).file_stem().unwrap_or_default();

@@ -18,10 +18,8 @@ use crate::limits;
 
 /// Returns only on an error: the disk failed, or the history is closed.
 pub(crate) async fn watch(folder: &Path, recorder: &Recorder) -> anyhow::Error {
-    match watch_until_it_fails(folder, recorder).await {
-        Err(error) => error,
-        Ok(never) => match never {},
-    }
+    let Err(error) = watch_until_it_fails(folder, recorder).await;
+    error
 }
 
 async fn watch_until_it_fails(folder: &Path, recorder: &Recorder) -> anyhow::Result<Infallible> {

@@ -70,8 +70,7 @@ pub(crate) fn unchecked(folder: &RunFolder, exit: Exit, why: &str) -> RunResult 
 }
 
 fn without_verdict(folder: &RunFolder, exit: Exit) -> RunResult {
-    let folder = Some(folder.root().to_owned());
-    RunResult { exit, violated: Vec::new(), reasons: Vec::new(), folder, verdict: None }
+    RunResult { folder: Some(folder.root().to_owned()), ..RunResult::new(exit) }
 }
 
 /// A violation outranks everything, and leftovers outrank everything else.
@@ -86,14 +85,8 @@ fn from_verdict(folder: &RunFolder, verdict: Verdict) -> RunResult {
         .filter(|finding| finding.violations > 0)
         .map(|finding| finding.id.clone())
         .collect();
-    let reasons = verdict.doubts();
-    RunResult {
-        exit: verdict.exit(),
-        violated,
-        reasons,
-        folder: Some(folder.root().to_owned()),
-        verdict: Some(verdict),
-    }
+    let result = without_verdict(folder, verdict.exit());
+    RunResult { violated, reasons: verdict.doubts(), verdict: Some(verdict), ..result }
 }
 
 /// Checks an earlier run, prints its summary, and returns the exit code that `fail_on` selects.
@@ -108,11 +101,16 @@ pub fn recheck_and_print(fail_on: FailOn, run: &Path) -> anyhow::Result<Exit> {
 }
 
 impl RunResult {
+    /// A result that has only its exit code.
+    #[must_use]
+    pub const fn new(exit: Exit) -> Self {
+        Self { exit, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None }
+    }
+
     /// The result when the tool failed before there was anything to check.
     #[must_use]
     pub fn of_failure(error: &anyhow::Error) -> Self {
-        let reasons = vec![format!("{error:#}")];
-        Self { exit: Exit::ToolFailed, violated: Vec::new(), reasons, folder: None, verdict: None }
+        Self { reasons: vec![format!("{error:#}")], ..Self::new(Exit::ToolFailed) }
     }
 
     /// Adds the reason for a stop, and the leftovers. After a violation, only the verdict gives the
@@ -247,14 +245,7 @@ mod tests {
             RunResult { violated: Vec::new(), ..all }.summary(),
             "Violated: V14: a gap; node 2 still runs (target/drills/one)"
         );
-        let held = RunResult {
-            exit: Exit::Held,
-            violated: Vec::new(),
-            reasons: Vec::new(),
-            folder: None,
-            verdict: None,
-        };
-        assert_eq!(held.summary(), "Held");
+        assert_eq!(RunResult::new(Exit::Held).summary(), "Held");
         assert_eq!(
             RunResult::of_failure(&anyhow::anyhow!("no disk")).summary(),
             "ToolFailed: no disk"

@@ -29,7 +29,7 @@ fn write_run(root: &Path, exit: Exit) -> RunResult {
     });
     fs::write(folder.verdict(), verdict.to_string()).unwrap();
     let verdict = Some(serde_json::from_value(verdict).unwrap());
-    RunResult { exit, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict }
+    RunResult { verdict, ..RunResult::new(exit) }
 }
 
 fn with_explorer(shrinks: bool, test: impl FnOnce(&mut Explorer<'_>, &Path)) {

@@ -1,7 +1,6 @@
 //! The kill matrix: the checks that find each planted bug, and how fast.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 use std::path::Path;
 
 use anyhow::Context;
@@ -67,13 +66,9 @@ fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {
         lines.extend(number.map(|number| (number, line.to_owned())));
     }
     lines.extend(rows.iter().map(|row| (row.number, line(row))));
-    let mut table =
-        String::from("| bug | scenario | found by | found | median s |\n|---|---|---|---|---|\n");
-    for line in lines.values() {
-        // Writing to a string cannot fail.
-        let _infallible = writeln!(table, "{line}");
-    }
-    Ok(format!("{before}{BEGIN}{table}{END}{after}"))
+    let rows = Vec::from_iter(lines.into_values().map(|line| line + "\n")).concat();
+    let header = "| bug | scenario | found by | found | median s |\n|---|---|---|---|---|\n";
+    Ok(format!("{before}{BEGIN}{header}{rows}{END}{after}"))
 }
 
 fn line(row: &Row) -> String {

@@ -35,6 +35,7 @@ use crate::quiet::to_toml;
 use crate::runs::PastRun;
 use pieces::Pieces;
 use search::{Found, Trial};
+use stampede_chaos_cluster::target::block_on;
 use trials::{Smallest, Stopped, Tally, Trials};
 
 /// Runs that a candidate must pass to be discarded.
@@ -182,14 +183,11 @@ pub(crate) fn shrink_printing(
         failed.run, failed.seed
     ));
     print(&format!("nodes     {}", options.binaries.node.display()));
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .context("starting the tool's runtime")?;
-    if let Some(note) = failed.build_mismatch(&runtime.block_on(node_version(&options.binaries))) {
+    let version =
+        block_on(node_version(&options.binaries)).context("starting the tool's runtime")?;
+    if let Some(note) = failed.build_mismatch(&version) {
         print(&format!("note      {note}"));
     }
-    drop(runtime);
     let mut trials = Trials {
         print,
         fail_on: failed.fail_on,

@@ -245,23 +245,19 @@ fn indicator_line(light: &Indicator, theme: Theme) -> Line<'static> {
     }
 }
 
-/// The newest values, as many as there are columns.
-fn newest<T: Copy>(values: impl DoubleEndedIterator<Item = T>, area: Rect) -> Vec<T> {
-    let mut values: Vec<T> = values.rev().take(usize::from(area.width)).collect();
-    values.reverse();
-    values
+/// A curve of the newest values, as many as there are columns.
+fn sparkline(values: impl ExactSizeIterator<Item = Option<u64>>, area: Rect) -> Sparkline<'static> {
+    let hidden = values.len().saturating_sub(area.width.into());
+    Sparkline::default().data(values.skip(hidden))
 }
 
 fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, theme: Theme) {
     let values = &model.traffic.issued_per_s;
     let now = values.back().copied().unwrap_or_default();
     let max = values.iter().max().copied().unwrap_or_default();
-    let block = panel(format!("orders/s {now}, 1-min peak {max}"));
-    let curve = Sparkline::default()
-        .block(block)
-        .style(theme.good())
-        .data(newest(values.iter().copied(), area));
-    frame.render_widget(curve, area);
+    let title = format!("orders/s {now}, 1-min peak {max}");
+    let curve = sparkline(values.iter().copied().map(Some), area);
+    frame.render_widget(curve.block(panel(title)).style(theme.good()), area);
 }
 
 fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, theme: Theme) {
@@ -269,12 +265,9 @@ fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, theme: Theme) {
     let now =
         values.back().copied().flatten().map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
     let max = values.iter().flatten().max().copied().unwrap_or_default();
-    let block = panel(format!("p99 {now}, 1-min peak {max} ms"));
-    let curve = Sparkline::default()
-        .block(block)
-        .style(theme.warning())
-        .data(newest(values.iter().copied(), area));
-    frame.render_widget(curve, area);
+    let title = format!("p99 {now}, 1-min peak {max} ms");
+    let curve = sparkline(values.iter().copied(), area);
+    frame.render_widget(curve.block(panel(title)).style(theme.warning()), area);
 }
 
 /// The compact view. The most important lines come first, because the rest may not fit.
