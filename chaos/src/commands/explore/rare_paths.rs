@@ -150,17 +150,8 @@ mod tests {
     }
 
     fn call() -> Record {
-        Record::Invoke(Invoke {
-            op: OpId(1),
-            at_ns: 0,
-            intended_ns: 0,
-            session: 0,
-            node: 1,
-            purpose: Purpose::Duplicate,
-            through_rest: false,
-            batch: 0,
-            request: Request::SetPolicy { version: 1, void_refund_percent: 50, void_window_ms: 1 },
-        })
+        let request = Request::SetPolicy { version: 1, void_refund_percent: 50, void_window_ms: 1 };
+        Record::Invoke(Invoke::unary(OpId(1), 0, Purpose::Duplicate, request))
     }
 
     fn replayed(log_index: u64) -> Record {

@@ -354,23 +354,20 @@ mod tests {
         }
     }
 
-    fn planted() -> Binaries {
-        Binaries { node: "node".into(), planted_bug: Some(5), tool: "tool".into(), previous: None }
+    /// Reports the search for a planted bug. Returns the exit code, and any text of its file.
+    fn report(found: &Found, tally: Tally) -> (anyhow::Result<Exit>, Option<String>) {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join(FILE);
+        let planted =
+            Binaries { planted_bug: Some(5), ..Binaries::sound("node".into(), "tool".into()) };
+        let exit = report_result(STDOUT, &failed(), found, tally, &planted, &file);
+        (exit, std::fs::read_to_string(file).ok())
     }
 
     fn file_of(tally: Tally) -> String {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join(FILE);
-        report_result(
-            STDOUT,
-            &failed(),
-            &Found::Smallest { kept: vec![1], is_minimal: true },
-            tally,
-            &planted(),
-            &file,
-        )
-        .unwrap();
-        std::fs::read_to_string(file).unwrap()
+        let (exit, text) = report(&Found::Smallest { kept: vec![1], is_minimal: true }, tally);
+        assert_eq!(exit.unwrap(), Exit::Held);
+        text.unwrap()
     }
 
     fn seen_to_fail(stopped: Option<Stopped>) -> Tally {
@@ -389,15 +386,8 @@ mod tests {
 
     #[test]
     fn smallest_scenario_records_its_origin() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join(FILE);
-        let found = Found::Smallest { kept: vec![1], is_minimal: true };
-        assert_eq!(
-            report_result(STDOUT, &failed(), &found, seen_to_fail(None), &planted(), &file)
-                .unwrap(),
-            Exit::Held
-        );
-        let (scenario, text) = Scenario::load(file.to_str().unwrap()).unwrap();
+        let text = file_of(seen_to_fail(None));
+        let scenario = Scenario::parse(&text).unwrap();
         assert_eq!((scenario.name.as_str(), scenario.faults.at.len()), ("smoke-smallest", 1));
         assert!(text.contains("# Shrunk from a-run (seed 7), which violated V1 V11."), "{text}");
         assert!(
@@ -409,36 +399,25 @@ mod tests {
 
     #[test]
     fn stopped_search_keeps_its_best_result() {
-        let folder = tempfile::tempdir().unwrap();
         let found = Found::Smallest { kept: vec![1], is_minimal: false };
         for (stopped, exit) in [
             (Stopped::Budget, Exit::Held),
             (Stopped::Interrupted, Exit::Interrupted),
             (Stopped::Residue, Exit::Residue),
         ] {
-            let file = folder.path().join(format!("{stopped:?}.toml"));
-            assert_eq!(
-                report_result(
-                    STDOUT,
-                    &failed(),
-                    &found,
-                    seen_to_fail(Some(stopped)),
-                    &planted(),
-                    &file
-                )
-                .unwrap(),
-                exit
-            );
-            assert!(std::fs::read_to_string(file).unwrap().contains("cut short"));
+            let (reported, text) = report(&found, seen_to_fail(Some(stopped)));
+            assert_eq!(reported.unwrap(), exit);
+            assert!(text.unwrap().contains("cut short"));
         }
     }
 
     #[test]
     fn no_recurrence_is_inconclusive_and_no_checked_run_is_an_error() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join(FILE);
-        let of =
-            |tally| report_result(STDOUT, &failed(), &Found::Nothing, tally, &planted(), &file);
+        let of = |tally| {
+            let (exit, text) = report(&Found::Nothing, tally);
+            assert_eq!(text, None);
+            exit
+        };
         let failure = || Some(anyhow!("no node program"));
         let tally = |checked, failure, stopped| Tally {
             runs: 3,
@@ -451,7 +430,6 @@ mod tests {
         assert_eq!(of(tally(1, failure(), None)).unwrap(), Exit::Inconclusive);
         assert_eq!(of(tally(1, None, Some(Stopped::Interrupted))).unwrap(), Exit::Interrupted);
         assert!(of(tally(0, failure(), None)).is_err());
-        assert!(!file.exists());
     }
 
     #[test]

@@ -167,22 +167,27 @@ fn are_conclusive(named: &BTreeSet<String>, findings: &[Finding]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::LazyLock;
     use std::time::Duration;
 
     use super::*;
 
-    fn trials<'a>(binaries: &'a Binaries, interrupt: &'a Interrupt, runs_max: u32) -> Trials<'a> {
+    static BINARIES: LazyLock<Binaries> =
+        LazyLock::new(|| Binaries::sound("no-node".into(), "no-tool".into()));
+    static INTERRUPT: LazyLock<Interrupt> = LazyLock::new(Interrupt::never);
+
+    fn trials() -> Trials<'static> {
         Trials {
             print: |_| (),
             fail_on: FailOn::Any,
-            binaries,
-            interrupt,
+            binaries: &BINARIES,
+            interrupt: &INTERRUPT,
             revision: "unknown",
             seed: 1,
             to_reproduce: ["V1".to_owned(), "V11".to_owned()].into(),
             folder: PathBuf::new(),
             repeats: 3,
-            runs_max,
+            runs_max: 100,
             until: Instant::now() + Duration::from_secs(3_600),
             tally: Tally::default(),
         }
@@ -190,8 +195,6 @@ mod tests {
 
     #[test]
     fn only_the_original_violations_count_as_failure() {
-        let binaries = Binaries::sound("no-node".into(), "no-tool".into());
-        let interrupt = Interrupt::never();
         let (scenario, _) = Scenario::load("smoke").unwrap();
         for (exit, violated, expected, stopped) in [
             (Exit::Violated, "V11", Trial::Fails, None),
@@ -203,10 +206,9 @@ mod tests {
             (Exit::Residue, "", Trial::Untried, Some(Stopped::Residue)),
             (Exit::Interrupted, "", Trial::Untried, Some(Stopped::Interrupted)),
         ] {
-            let mut trials = trials(&binaries, &interrupt, 100);
+            let mut trials = trials();
             let violated = violated.split_whitespace().map(str::to_owned).collect();
-            let result =
-                RunResult { exit, violated, reasons: Vec::new(), folder: None, verdict: None };
+            let result = RunResult { violated, ..RunResult::new(exit) };
             let (trial, summary) = trials.classify(&scenario, 2, &result);
             assert_eq!((trial, trials.tally.stopped), (expected, stopped), "{exit:?}: {summary}");
             assert_eq!(trials.tally.smallest.is_some(), expected == Trial::Fails);
@@ -215,12 +217,9 @@ mod tests {
 
     #[test]
     fn no_run_starts_beyond_the_budget() {
-        let binaries = Binaries::sound("no-node".into(), "no-tool".into());
-        let interrupt = Interrupt::never();
         let (scenario, _) = Scenario::load("smoke").unwrap();
-        let mut without_runs = trials(&binaries, &interrupt, 0);
-        let mut without_time =
-            Trials { until: Instant::now(), ..trials(&binaries, &interrupt, 100) };
+        let mut without_runs = Trials { runs_max: 0, ..trials() };
+        let mut without_time = Trials { until: Instant::now(), ..trials() };
         for trials in [&mut without_runs, &mut without_time] {
             assert_eq!(trials.test(&scenario, "all of it"), Trial::Untried);
             assert_eq!((trials.tally.stopped, trials.tally.runs), (Some(Stopped::Budget), 0));
@@ -238,31 +237,17 @@ mod tests {
 
     #[test]
     fn aborted_runs_count_as_unchecked() {
-        let binaries = Binaries::sound("no-node".into(), "no-tool".into());
-        let interrupt = Interrupt::never();
         let (scenario, _) = Scenario::load("smoke").unwrap();
-        let mut trials = trials(&binaries, &interrupt, 100);
+        let mut trials = trials();
         for exit in [Exit::ToolFailed, Exit::Guarded, Exit::Interrupted] {
-            trials.classify(
-                &scenario,
-                1,
-                &RunResult {
-                    exit,
-                    violated: Vec::new(),
-                    reasons: Vec::new(),
-                    folder: None,
-                    verdict: None,
-                },
-            );
+            trials.classify(&scenario, 1, &RunResult::new(exit));
         }
         assert_eq!(trials.tally.unchecked, 2, "after an interrupt the search does not go on");
     }
 
     #[test]
     fn missed_objective_does_not_repeat_a_safety_violation() {
-        let binaries = Binaries::sound("no-node".into(), "no-tool".into());
-        let interrupt = Interrupt::never();
-        let mut trials = trials(&binaries, &interrupt, 100);
+        let mut trials = trials();
         let mut findings = [Finding::new("V1", "")];
         findings[0].missed(&[], "slow".into());
         assert!(trials.is_recurrence("V1", &findings));

@@ -276,6 +276,10 @@ mod tests {
         IndicatorState::Broken { at: at(at_s), seen: seen.to_owned() }
     }
 
+    fn status(node_id: u64, term: u64, role: NodeRole) -> GetStatusResponse {
+        GetStatusResponse { node_id, term, role: role.into(), ..GetStatusResponse::default() }
+    }
+
     #[test]
     fn indicators_start_grey() {
         let lights = Indicators::new(at(5)).current();
@@ -287,18 +291,10 @@ mod tests {
 
     #[test]
     fn raft_safety_violations_turn_red() {
-        let leads = |node_id, term| {
-            let role = NodeRole::Leader.into();
-            (
-                u16::try_from(node_id).unwrap(),
-                GetStatusResponse { node_id, term, role, ..GetStatusResponse::default() },
-            )
-        };
+        let leads = |node: u16, term| (node, status(node.into(), term, NodeRole::Leader));
         let follows = |term, leader_id| GetStatusResponse {
-            node_id: 3,
-            term,
             leader_id,
-            ..GetStatusResponse::default()
+            ..status(3, term, NodeRole::Unspecified)
         };
         let candidate = GetStatusResponse { role: NodeRole::Candidate.into(), ..follows(3, 9) };
         assert!(matches!(
@@ -329,17 +325,7 @@ mod tests {
 
     #[test]
     fn wiped_node_with_new_id_is_not_red() {
-        let says = |node_id, term, role: NodeRole| {
-            vec![(
-                3,
-                GetStatusResponse {
-                    node_id,
-                    term,
-                    role: role.into(),
-                    ..GetStatusResponse::default()
-                },
-            )]
-        };
+        let says = |node_id, term, role| vec![(3, status(node_id, term, role))];
         let was = says(3, 5, NodeRole::Leader);
         let waits = says(3, 0, NodeRole::Uninitialized);
         let held =
