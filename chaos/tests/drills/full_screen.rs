@@ -51,29 +51,30 @@ fn terminal(folder: &Path, program: &str, flags: &str) -> Killed {
     Killed::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()))
 }
 
+/// Reads the screen until `shown` appears, and returns what was read.
+fn read_until(screen: &mut impl Read, shown: &str) -> Vec<u8> {
+    let mut seen = Vec::new();
+    while !String::from_utf8_lossy(&seen).contains(shown) {
+        let mut chunk = [0; 4_096];
+        let length = screen.read(&mut chunk).unwrap();
+        assert!(length > 0, "it never showed {shown}: {}", String::from_utf8_lossy(&seen));
+        seen.extend_from_slice(&chunk[..length]);
+    }
+    seen
+}
+
 /// Runs the tool in a terminal, types `key` once `shown` appears, and waits for the tool to exit.
 fn in_a_terminal(folder: &Path, program: &str, flags: &str, (shown, key): (&str, &[u8])) -> Seen {
     let mut script = terminal(folder, program, flags);
     let mut keys = script.stdin.take().unwrap();
     let mut screen = script.stdout.take().unwrap();
-    let mut seen = Vec::new();
-    let mut chunk = [0; 4_096];
-    let mut is_pressed = false;
-    loop {
-        let length = screen.read(&mut chunk).unwrap();
-        if length == 0 {
-            break;
-        }
-        seen.extend_from_slice(&chunk[..length]);
-        if !is_pressed && String::from_utf8_lossy(&seen).contains(shown) {
-            keys.write_all(key).unwrap();
-            File::create(folder.join("typed")).unwrap();
-            is_pressed = true;
-        }
-    }
+    let mut seen = read_until(&mut screen, shown);
+    keys.write_all(key).unwrap();
+    File::create(folder.join("typed")).unwrap();
+
+    screen.read_to_end(&mut seen).unwrap();
     script.wait().unwrap();
     let screen = String::from_utf8_lossy(&seen).into_owned();
-    assert!(is_pressed, "it never showed {shown}: {screen}");
     let modes = ["before", "after"].map(|name| std::fs::read_to_string(folder.join(name)).unwrap());
     Seen { screen, modes }
 }
@@ -108,14 +109,7 @@ fn closed_terminal_interrupts_the_run() {
     }
     let folder = tempfile::tempdir().unwrap();
     let mut script = terminal(folder.path(), SILENT, "");
-    let mut screen = script.stdout.take().unwrap();
-    let mut seen = Vec::new();
-    while !String::from_utf8_lossy(&seen).contains("ends the run") {
-        let mut chunk = [0; 4_096];
-        let length = screen.read(&mut chunk).unwrap();
-        assert!(length > 0, "it ended by itself: {}", String::from_utf8_lossy(&seen));
-        seen.extend_from_slice(&chunk[..length]);
-    }
+    read_until(script.stdout.as_mut().unwrap(), "ends the run");
     let facts = folder.path().join("run/run.json");
     let says = |text: &str| std::fs::read_to_string(&facts).unwrap_or_default().contains(text);
     // A run that is stopped before it has begun notes nothing.

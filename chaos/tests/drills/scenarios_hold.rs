@@ -89,13 +89,8 @@ fn leader_crash_during_membership_change_needs_no_operator() {
     if !has_drill_controls() {
         return;
     }
-    let faults = r#"
-        [[faults.at]]
-        kind = "interrupt-replacement"
-        at = "100ms"
-        lasts = "100ms"
-    "#;
-    drill("6s", faults);
+    let scenario = base().phases("1s", "6s", "2s");
+    run_scenario(&scenario.required_fault("interrupt-replacement", "100ms", "100ms"));
 }
 
 #[test]
@@ -320,15 +315,12 @@ fn power_cuts_lose_nothing() {
     if !has_disks() {
         return;
     }
-    let faults = r#"
-        [faults]
-        at = [
-            { kind = "power-cut-leader", at = "100ms", lasts = "200ms" },
-            { kind = "power-cut-follower", at = "3s", lasts = "200ms" },
-            { kind = "power-cut-all", at = "6s", lasts = "200ms" },
-        ]
-    "#;
-    drill("9s", faults);
+    let scenario = base()
+        .phases("1s", "9s", "2s")
+        .required_fault("power-cut-leader", "100ms", "200ms")
+        .required_fault("power-cut-follower", "3s", "200ms")
+        .required_fault("power-cut-all", "6s", "200ms");
+    run_scenario(&scenario);
 }
 
 #[test]

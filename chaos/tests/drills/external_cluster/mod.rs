@@ -260,16 +260,10 @@ fn external_cluster_is_drilled_and_keeps_running() {
         Record::Process(event) => Some(event.step),
         _ => None,
     });
-    let mut started = 0;
-    let mut ready = 0;
-    let mut exited = 0;
-    for step in steps {
-        match step {
-            ProcessStep::Started { .. } => started += 1,
-            ProcessStep::Ready => ready += 1,
-            ProcessStep::Exited { .. } => exited += 1,
-        }
-    }
+    let steps: Vec<ProcessStep> = steps.collect();
+    let started = steps.iter().filter(|step| matches!(step, ProcessStep::Started { .. })).count();
+    let ready = steps.iter().filter(|step| matches!(step, ProcessStep::Ready)).count();
+    let exited = steps.iter().filter(|step| matches!(step, ProcessStep::Exited { .. })).count();
     assert_eq!(
         (started, ready, exited),
         (4, 4, 1),
