@@ -18,18 +18,17 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
 use stampede_chaos_checks::verdict::Exit;
-use stampede_chaos_cluster::target::Target;
 use stampede_chaos_cluster::{Binaries, ClusterFile, find_node_binary};
 use stampede_chaos_commands::external::DrilledCluster;
 use stampede_chaos_commands::runs::diff::{Comparison, Side, find_side};
 use stampede_chaos_commands::runs::{self, Format, PastRun};
 use stampede_chaos_commands::shrink::{self, FailedRun};
 use stampede_chaos_commands::{doctor, explore, heal, planted, suite};
-use stampede_chaos_history::RunFolder;
 use stampede_chaos_host::undo::ConfirmedCommands;
 use stampede_chaos_host::watchdog;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome;
+use stampede_chaos_run::production::NotStarted;
 use stampede_chaos_util::{say, say_aside};
 
 use crate::arguments::{Cli, Command, ExploreArguments, ShrinkArguments};
@@ -52,9 +51,9 @@ pub fn main(version: &'static str, revision: &str) -> ExitCode {
     let exit =
         match panic::catch_unwind(AssertUnwindSafe(|| execute(cli.command, version, revision))) {
             Ok(Ok(exit)) => exit,
-            Ok(Err(error)) => {
-                say_aside!("error: {error:#}");
-                Exit::ToolFailed
+            Ok(Err(NotStarted { exit, reason })) => {
+                say_aside!("error: {reason}");
+                exit
             }
             Err(_) => Exit::ToolFailed,
         };
@@ -65,27 +64,26 @@ pub fn main(version: &'static str, revision: &str) -> ExitCode {
     exit.into()
 }
 
-fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::Result<Exit> {
-    match command {
-        Command::Run(arguments) => run::run(&arguments, revision),
-        Command::Capacity(arguments) => capacity::run(&arguments, revision),
-        Command::Scenarios { output } => {
-            print_output(&scenarios::render(output.output)?).map(|()| Exit::Held)
-        }
+fn execute(command: Command, version: &'static str, revision: &str) -> Result<Exit, NotStarted> {
+    Ok(match command {
+        Command::Run(arguments) => run::run(&arguments, revision)?,
+        Command::Capacity(arguments) => capacity::run(&arguments, revision)?,
+        Command::Scenarios { output } => print_output(&scenarios::render(output.output)?)?,
         Command::Recheck { run, gate } => {
-            outcome::recheck_and_print(gate.fail_on, runs::find(&run)?.root())
+            outcome::recheck_and_print(gate.fail_on, runs::find(&run)?.root())?
         }
-        Command::Show { run, output } => {
-            let folder = run.map_or_else(runs::newest, |run| runs::find(&run));
-            folder.map_or_else(|error| Ok(usage(&error)), |folder| show(folder, output.output))
+        Command::Show { run, output } => show(run.as_deref(), output.output)?,
+        Command::List { folder, output } => list(&folder, output.output)?,
+        Command::Diff { a, b, output } => diff(&a, &b, output.output)?,
+        Command::Export { run } => {
+            stampede_chaos_export::run(&runs::find(&run).map_err(NotStarted::usage)?)?
         }
-        Command::List { folder, output } => list(&folder, output.output),
-        Command::Diff { a, b, output } => diff(&a, &b, output.output),
-        Command::Export { run } => runs::find(&run)
-            .map_or_else(|error| Ok(usage(&error)), |run| stampede_chaos_export::run(&run)),
-        Command::Shrink(arguments) => shrink_run(arguments, revision),
+        Command::Shrink(arguments) => shrink_run(arguments, revision)?,
         Command::Plan { scenario, seed, node_binary, cluster, skip_unsupported } => {
-            plan::run(&scenario, seed, node_binary.as_deref(), cluster.as_deref(), skip_unsupported)
+            print_output(&match cluster {
+                Some(path) => plan::live_plan(&scenario, seed, &path, skip_unsupported)?,
+                None => plan::local_plan(&scenario, seed, node_binary.as_deref())?,
+            })?
         }
         Command::PlantedBugs {
             planted_binary,
@@ -100,37 +98,43 @@ fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::R
             let planted = find_node_binary(Some(&planted_binary), &sound.tool)?;
             let options =
                 planted::Options { planted, sound, only, seeds, clean_runs, finds, table };
-            planted::run(&options, &Interrupt::listen()?, revision)
+            planted::run(&options, &Interrupt::listen()?, revision)?
         }
         Command::Suite { scenarios, seeds, first_seed, jobs, node_binary, gate } => {
             let binaries = sound_binaries(node_binary.as_deref())?;
             let jobs = jobs.unwrap_or_else(suite::default_jobs);
             let options = suite::Options { binaries, seeds, first_seed, scenarios, jobs };
-            suite::run(gate.fail_on, &options, &Interrupt::listen()?, revision)
+            suite::run(gate.fail_on, &options, &Interrupt::listen()?, revision)?
         }
-        Command::Explore(arguments) => explore_seeds(arguments, revision),
-        Command::Doctor { node_binary, target } => examine(node_binary.as_deref(), &target),
+        Command::Explore(arguments) => explore_seeds(arguments, revision)?,
+        Command::Doctor { node_binary, target } => {
+            match DrilledCluster::find(None, &target).map_err(NotStarted::usage)? {
+                Some(cluster) => cluster.examine()?,
+                None => doctor::examine_and_print(&sound_binaries(node_binary.as_deref())?.node)?,
+            }
+        }
         Command::Heal { folder, cluster, force, target } => {
-            heal_runs(&folder, cluster.as_deref(), &target, force)
+            match DrilledCluster::find(cluster.as_deref(), &target).map_err(NotStarted::usage)? {
+                Some(cluster) => cluster.heal(&folder, force)?,
+                None => heal::heal_and_print(&folder, &ConfirmedCommands::default())?,
+            }
         }
-        Command::Discover { target } => match target.discover_for_saving(&std::env::current_exe()?)
-        {
-            Ok(found) => print_output(&found.map(|found| found.text).unwrap_or_default())
-                .map(|()| Exit::Held),
-            Err(error) => Ok(usage(&error)),
-        },
-        Command::KubernetesLink(link) => link.change().map(|()| Exit::Held),
-        Command::LinkSidecar(sidecar) => sidecar.execute().map(|()| Exit::Held),
+        Command::Discover { target } => {
+            let tool = std::env::current_exe()?;
+            let found = target.discover_for_saving(&tool).map_err(NotStarted::usage)?;
+            print_output(&found.map(|found| found.text).unwrap_or_default())?
+        }
+        Command::KubernetesLink(link) => link.change().map(|()| Exit::Held)?,
+        Command::LinkSidecar(sidecar) => sidecar.execute().map(|()| Exit::Held)?,
         Command::Generate(what) => {
-            print_output(&generate::run(&what, Cli::command().version(version))?)?;
-            Ok(Exit::Held)
+            print_output(&generate::run(&what, Cli::command().version(version))?)?
         }
         Command::Watchdog { run, cluster } => {
             let confirmed = load_confirmed_commands(cluster.as_deref())?;
             watchdog::run(stdin().lock(), stdout().lock(), &run, &confirmed)?;
-            Ok(Exit::Held)
+            Exit::Held
         }
-    }
+    })
 }
 
 /// This tool, and the node program that `--node-binary` names or that is found by default.
@@ -142,27 +146,6 @@ fn sound_binaries(node_binary: Option<&Path>) -> anyhow::Result<Binaries> {
 /// Loads the commands that the user authorised by passing a cluster file.
 fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCommands> {
     Ok(cluster.map(ClusterFile::load_confirmed).transpose()?.unwrap_or_default())
-}
-
-fn examine(node_binary: Option<&Path>, target: &Target) -> anyhow::Result<Exit> {
-    match DrilledCluster::find(None, target) {
-        Ok(Some(cluster)) => cluster.examine(),
-        Ok(None) => doctor::examine_and_print(&sound_binaries(node_binary)?.node),
-        Err(error) => Ok(usage(&error)),
-    }
-}
-
-fn heal_runs(
-    folder: &Path,
-    cluster: Option<&Path>,
-    target: &Target,
-    is_forced: bool,
-) -> anyhow::Result<Exit> {
-    match DrilledCluster::find(cluster, target) {
-        Ok(Some(cluster)) => cluster.heal(folder, is_forced),
-        Ok(None) => heal::heal_and_print(folder, &ConfirmedCommands::default()),
-        Err(error) => Ok(usage(&error)),
-    }
 }
 
 fn explore_seeds(arguments: ExploreArguments, revision: &str) -> anyhow::Result<Exit> {
@@ -179,14 +162,9 @@ fn explore_seeds(arguments: ExploreArguments, revision: &str) -> anyhow::Result<
     Ok(summary.exit())
 }
 
-fn shrink_run(arguments: ShrinkArguments, revision: &str) -> anyhow::Result<Exit> {
-    let failed = match runs::find(&arguments.run)
-        .and_then(PastRun::read)
-        .and_then(|run| FailedRun::read(&run))
-    {
-        Ok(failed) => failed,
-        Err(error) => return Ok(usage(&error)),
-    };
+fn shrink_run(arguments: ShrinkArguments, revision: &str) -> Result<Exit, NotStarted> {
+    let past = runs::find(&arguments.run).and_then(PastRun::read);
+    let failed = past.and_then(|run| FailedRun::read(&run)).map_err(NotStarted::usage)?;
     let options = shrink::Options {
         binaries: sound_binaries(arguments.node_binary.as_deref())?,
         repeats: arguments.repeat,
@@ -194,34 +172,28 @@ fn shrink_run(arguments: ShrinkArguments, revision: &str) -> anyhow::Result<Exit
         time_max: arguments.time_max.get(),
         out: arguments.out,
     };
-    shrink::shrink(&failed, &options, &Interrupt::listen()?, revision)
+    Ok(shrink::shrink(&failed, &options, &Interrupt::listen()?, revision)?)
 }
 
-fn show(folder: RunFolder, output: Format) -> anyhow::Result<Exit> {
-    print_output(&runs::show::render(&PastRun::read(folder)?, output))?;
-    Ok(Exit::Held)
+fn show(run: Option<&Path>, output: Format) -> Result<Exit, NotStarted> {
+    let folder = run.map_or_else(runs::newest, runs::find).map_err(NotStarted::usage)?;
+    Ok(print_output(&runs::show::render(&PastRun::read(folder)?, output))?)
 }
 
 /// A missing run is a usage error; a corrupt one is a tool failure.
-fn diff(a: &Path, b: &Path, output: Format) -> anyhow::Result<Exit> {
-    let [a, b] = match [a, b].map(find_side) {
-        [Ok(a), Ok(b)] => [Side::read(a)?, Side::read(b)?],
-        [Err(error), _] | [_, Err(error)] => return Ok(usage(&error)),
-    };
-    if let Err(error) = a.check().and_then(|()| b.check()) {
-        return Ok(usage(&error));
-    }
+fn diff(a: &Path, b: &Path, output: Format) -> Result<Exit, NotStarted> {
+    let a = find_side(a).map_err(NotStarted::usage)?;
+    let b = find_side(b).map_err(NotStarted::usage)?;
+    let [a, b] = [Side::read(a)?, Side::read(b)?];
+    a.check().and_then(|()| b.check()).map_err(NotStarted::usage)?;
 
     let comparison = Comparison::new(&a, &b);
     print_output(&comparison.render(output))?;
     Ok(comparison.exit())
 }
 
-fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
-    let (runs, left_out) = match runs::list::read(folder) {
-        Ok(read) => read,
-        Err(error) => return Ok(usage(&error)),
-    };
+fn list(folder: &Path, output: Format) -> Result<Exit, NotStarted> {
+    let (runs, left_out) = runs::list::read(folder).map_err(NotStarted::usage)?;
     print_output(&runs::list::render(&runs, output))?;
     for why in left_out {
         say_aside!("skipped: {why}");
@@ -231,16 +203,11 @@ fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
 
 /// Prints the output of a command whose only job is to print. A write error therefore fails the
 /// command, unless the reader has closed the pipe.
-fn print_output(text: &str) -> anyhow::Result<()> {
+fn print_output(text: &str) -> anyhow::Result<Exit> {
     match stdout().write_all(text.as_bytes()) {
         Err(cause) if cause.kind() != ErrorKind::BrokenPipe => {
             anyhow::bail!("failed to write the output: {cause}")
         }
-        _ => Ok(()),
+        _ => Ok(Exit::Held),
     }
-}
-
-fn usage(error: &anyhow::Error) -> Exit {
-    say_aside!("error: {error:#}");
-    Exit::Usage
 }

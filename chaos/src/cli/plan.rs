@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::{Context, anyhow};
-use stampede_chaos_checks::verdict::Exit;
 use stampede_chaos_cluster::{ClusterFile, find_node_binary};
 use stampede_chaos_commands::{node_settings, plan};
 use stampede_chaos_faults::conflicts;
@@ -11,30 +10,13 @@ use stampede_chaos_run::production::{Consent, NotStarted};
 use stampede_chaos_scenario::{Scenario, validate};
 use stampede_chaos_util::say_aside;
 
-use crate::print_output;
 use crate::run::fit_to_cluster;
 
-pub(crate) fn run(
+pub(crate) fn local_plan(
     name: &str,
     seed: u64,
     node_binary: Option<&Path>,
-    cluster: Option<&Path>,
-    may_skip: bool,
-) -> anyhow::Result<Exit> {
-    let planned = match cluster {
-        Some(path) => live_plan(name, seed, path, may_skip),
-        None => local_plan(name, seed, node_binary),
-    };
-    match planned {
-        Ok(text) => print_output(&text).map(|()| Exit::Held),
-        Err(NotStarted { exit, reason }) => {
-            say_aside!("error: {reason}");
-            Ok(exit)
-        }
-    }
-}
-
-fn local_plan(name: &str, seed: u64, node_binary: Option<&Path>) -> Result<String, NotStarted> {
+) -> Result<String, NotStarted> {
     let (scenario, _) = Scenario::load(name).map_err(NotStarted::usage)?;
     let mut problems = conflicts::find(&scenario, seed);
     match find_node_binary(node_binary, &std::env::current_exe()?) {
@@ -52,7 +34,12 @@ fn local_plan(name: &str, seed: u64, node_binary: Option<&Path>) -> Result<Strin
 
 /// Returns the plan of a live drill with the default guards. It lacks the cluster's name, which
 /// only the nodes know.
-fn live_plan(name: &str, seed: u64, path: &Path, may_skip: bool) -> Result<String, NotStarted> {
+pub(crate) fn live_plan(
+    name: &str,
+    seed: u64,
+    path: &Path,
+    may_skip: bool,
+) -> Result<String, NotStarted> {
     let (given, _) = Scenario::load_unchecked(name).map_err(NotStarted::usage)?;
     let file = ClusterFile::load(path).map_err(NotStarted::usage)?;
     if file.is_test_cluster {

@@ -106,8 +106,8 @@ impl BackEnd {
     /// The back end does not work on this machine.
     fn probe(self, node: &Path) -> anyhow::Result<()> {
         match self {
-            Self::Signals => probe_signals(),
-            Self::Network(links) => probe_network(links),
+            Self::Signals => Ok(nix::sys::signal::kill(nix::unistd::Pid::this(), None)?),
+            Self::Network(links) => network::probe::probe(links, tempfile::tempdir()?.path()),
             Self::Disks => disk::probe(Path::new(DRILLS), &std::env::current_exe()?),
             Self::Groups => probe::groups(Path::new(DRILLS), &std::env::current_exe()?),
             Self::Descriptors => probe::descriptors(Path::new(DRILLS), &std::env::current_exe()?),
@@ -143,15 +143,6 @@ impl Host {
 /// The name and description of each back end that a scenario uses.
 pub(crate) fn back_ends_of(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
     BackEnd::used_by(scenario).map(|back_end| (back_end.name(), back_end.description())).collect()
-}
-
-fn probe_signals() -> anyhow::Result<()> {
-    Ok(nix::sys::signal::kill(nix::unistd::Pid::this(), None)?)
-}
-
-fn probe_network(links: scenario::BackEnd) -> anyhow::Result<()> {
-    let directory = tempfile::tempdir()?;
-    network::probe::probe(links, directory.path())
 }
 
 const HOW_TO_GET_CONTROLS: &str = "To get a build for drills, run `make build` in a checkout, or \

@@ -21,6 +21,7 @@ use anyhow::{Context, bail, ensure};
 use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::invariant::Invariant;
 use stampede_chaos_checks::verdict::{Exit, FailOn};
+use stampede_chaos_cluster::target::block_on;
 use stampede_chaos_cluster::{Binaries, node_version};
 use stampede_chaos_faults::plan::Plan;
 use stampede_chaos_history::Release;
@@ -35,7 +36,6 @@ use crate::quiet::to_toml;
 use crate::runs::PastRun;
 use pieces::Pieces;
 use search::{Found, Trial};
-use stampede_chaos_cluster::target::block_on;
 use trials::{Smallest, Stopped, Tally, Trials};
 
 /// Runs that a candidate must pass to be discarded.
