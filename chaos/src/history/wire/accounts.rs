@@ -11,15 +11,11 @@ pub fn balance(wire: &v1::GetBalanceResponse) -> Option<Report> {
 }
 
 pub fn stock(wire: &v1::GetStockResponse) -> Option<Report> {
-    let one =
-        |&v1::SeriesStock { ref series_code, free, face_value_idr, payment_window_ms, .. }| {
-            Some(StockSeen {
-                series: crate::series_code(series_code)?,
-                free,
-                face_value_idr,
-                payment_window_ms,
-            })
-        };
+    let one = |it: &v1::SeriesStock| {
+        let v1::SeriesStock { free, face_value_idr, payment_window_ms, .. } = *it;
+        let series = series_code(&it.series_code)?;
+        Some(StockSeen { series, free, face_value_idr, payment_window_ms })
+    };
     Some(Report::Stock { series: wire.series.iter().map(one).collect::<Option<_>>()? })
 }
 

@@ -28,6 +28,7 @@ use super::record::{Digest, OrderId, PaymentName, Place, Receipt, Request};
 use super::{PayoutSeen, order_id, series_code, series_text};
 
 /// Converts a field that may be absent. The outer `None` means that it is malformed.
+#[allow(clippy::option_option, reason = "the caller returns the outer one with `?`")]
 fn optional<W, T>(wire: Option<&W>, convert: impl Fn(&W) -> Option<T>) -> Option<Option<T>> {
     wire.map_or(Some(None), |wire| convert(wire).map(Some))
 }

@@ -139,26 +139,17 @@ pub fn correct_entry_request(request: &Request) -> Option<admin::CorrectEntryReq
 
 #[must_use]
 pub fn reversal(wire: &v1::Reversal) -> Option<ReversalSeen> {
-    let v1::Reversal {
-        amount_idr,
-        refund_part_idr,
-        settles_refund,
-        stamps_voided,
-        voids_order,
-        loss_idr,
-        ..
-    } = *wire;
     Some(ReversalSeen {
         reference: wire.reference.as_str().into(),
         effect: ReversalEffect {
             kind: kind(wire.kind)?,
-            amount_idr,
-            refund_part_idr,
-            stamps_voided,
-            loss_idr,
+            amount_idr: wire.amount_idr,
+            refund_part_idr: wire.refund_part_idr,
+            stamps_voided: wire.stamps_voided,
+            loss_idr: wire.loss_idr,
         },
-        settles_refund,
-        voids_order,
+        settles_refund: wire.settles_refund,
+        voids_order: wire.voids_order,
         place: place(wire.position?),
         reversed_at_ms: wire.reversed_at_ms,
     })
@@ -199,42 +190,36 @@ pub fn payment_reversed_message(seen: &PaymentReversed) -> admin::PaymentReverse
 
 #[must_use]
 pub fn correction(wire: &admin::Correction) -> Option<CorrectionSeen> {
-    let admin::Correction {
-        amount_idr, stamps_voided, voids_order, loss_idr, corrected_at_ms, ..
-    } = *wire;
     Some(CorrectionSeen {
         payment: payment_name(wire.payment.as_ref()?),
         entry: place(wire.entry?),
         outcome: if wire.outcome == 0 { None } else { Some(payment_outcome(wire.outcome)?) },
         order: order_id(&wire.order_id)?,
-        amount_idr,
+        amount_idr: wire.amount_idr,
         reason: wire.reason.as_str().into(),
-        stamps_voided,
-        voids_order,
-        loss_idr,
+        stamps_voided: wire.stamps_voided,
+        voids_order: wire.voids_order,
+        loss_idr: wire.loss_idr,
         place: place(wire.position?),
-        corrected_at_ms,
+        corrected_at_ms: wire.corrected_at_ms,
     })
 }
 
 /// The inverse of [`correction`].
 #[must_use]
 pub fn correction_message(seen: &CorrectionSeen) -> admin::Correction {
-    let CorrectionSeen {
-        amount_idr, stamps_voided, voids_order, loss_idr, corrected_at_ms, ..
-    } = *seen;
     admin::Correction {
         payment: Some(name_message(&seen.payment)),
         entry: Some(position(seen.entry)),
         outcome: seen.outcome.map_or(0, outcome_number),
         order_id: order_text(seen.order),
-        amount_idr,
+        amount_idr: seen.amount_idr,
         reason: seen.reason.to_string(),
-        stamps_voided,
-        voids_order,
-        loss_idr,
+        stamps_voided: seen.stamps_voided,
+        voids_order: seen.voids_order,
+        loss_idr: seen.loss_idr,
         position: Some(position(seen.place)),
-        corrected_at_ms,
+        corrected_at_ms: seen.corrected_at_ms,
         paid_twice: seen.is_paid_twice(),
     }
 }

@@ -29,35 +29,27 @@ pub fn refund_command_message(request: &Request) -> Option<admin::RefundCommand>
 }
 
 pub(super) fn failure(wire: &v1::FailedTransfer) -> Option<FailureSeen> {
-    let v1::FailedTransfer { amount_idr, made_due_idr, newly_owed_idr, failed_at_ms, .. } = *wire;
-    let reversal = optional(wire.reversal.as_ref(), reversal)?;
-    let reference = wire.reference.as_str().into();
-    let place = place(wire.position?);
     Some(FailureSeen {
-        reference,
-        reversal,
-        amount_idr,
-        made_due_idr,
-        newly_owed_idr,
-        place,
-        failed_at_ms,
+        reference: wire.reference.as_str().into(),
+        reversal: optional(wire.reversal.as_ref(), reversal)?,
+        amount_idr: wire.amount_idr,
+        made_due_idr: wire.made_due_idr,
+        newly_owed_idr: wire.newly_owed_idr,
+        place: place(wire.position?),
+        failed_at_ms: wire.failed_at_ms,
     })
 }
 
 /// The inverse of [`failure`].
 pub fn failure_message(seen: &FailureSeen) -> v1::FailedTransfer {
-    let FailureSeen { amount_idr, made_due_idr, newly_owed_idr, failed_at_ms, .. } = *seen;
-    let reference = seen.reference.to_string();
-    let reversal = seen.reversal.as_ref().map(reversal_message);
-    let position = Some(position(seen.place));
     v1::FailedTransfer {
-        reference,
-        reversal,
-        amount_idr,
-        made_due_idr,
-        newly_owed_idr,
-        position,
-        failed_at_ms,
+        reference: seen.reference.to_string(),
+        reversal: seen.reversal.as_ref().map(reversal_message),
+        amount_idr: seen.amount_idr,
+        made_due_idr: seen.made_due_idr,
+        newly_owed_idr: seen.newly_owed_idr,
+        position: Some(position(seen.place)),
+        failed_at_ms: seen.failed_at_ms,
     }
 }
 
