@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
-use std::fmt::Write as _;
 use std::net::SocketAddr;
 
 use anyhow::Context;
@@ -87,43 +86,37 @@ fn respond(path: &str, source: &MetricsSource) -> hyper::http::Result<Response<F
 
 /// Renders the page. Every kind of fault has a series, which is 0 while it is inactive.
 fn page(source: &MetricsSource) -> String {
-    let active = source.faults.now();
-    let mut page = String::new();
-    let mut line = |text: std::fmt::Arguments<'_>| {
-        writeln!(page, "{text}").expect("writing to a string cannot fail")
+    let MetricsSource { scenario, seed, faults } = source;
+    let by_kind = |name: &str, count: &dyn Fn(&str) -> usize| {
+        let sample = |kind: &str| format!("{name}{{fault=\"{kind}\"}} {}", count(kind));
+        Vec::from_iter(FaultKind::all().map(FaultKind::name).map(sample)).join("\n")
     };
-    line(format_args!(
-        "# HELP stampede_drill_info Scenario and seed of the current run. Always 1."
-    ));
-    line(format_args!("# TYPE stampede_drill_info gauge"));
-    line(format_args!(
-        "stampede_drill_info{{scenario=\"{}\",seed=\"{}\"}} 1",
-        source.scenario, source.seed
-    ));
-    line(format_args!(
-        "# HELP stampede_drill_active Faults that have been injected and not yet undone, by kind."
-    ));
-    line(format_args!("# TYPE stampede_drill_active gauge"));
-    for kind in FaultKind::all() {
-        let faults: BTreeSet<u32> = active
-            .iter()
-            .filter(|event| *event.kind == *kind.name())
-            .map(|event| event.fault)
-            .collect();
-        line(format_args!("stampede_drill_active{{fault=\"{}\"}} {}", kind.name(), faults.len()));
-    }
+
+    let events = faults.now();
+    let active = by_kind("stampede_drill_active", &|kind| {
+        let of_kind = events.iter().filter(|event| *event.kind == *kind);
+        of_kind.map(|event| event.fault).collect::<BTreeSet<_>>().len()
+    });
     // A counter is needed too, because a fault that is shorter than the scrape interval may never
     // appear in the gauge.
-    line(format_args!("# HELP stampede_drill_faults_total Faults injected, by kind."));
-    line(format_args!("# TYPE stampede_drill_faults_total counter"));
-    for kind in FaultKind::all() {
-        let fired = source.faults.fired(kind.name());
-        line(format_args!("stampede_drill_faults_total{{fault=\"{}\"}} {fired}", kind.name()));
-    }
-    line(format_args!("# HELP stampede_drill_faults_landed_total Faults that took effect."));
-    line(format_args!("# TYPE stampede_drill_faults_landed_total counter"));
-    line(format_args!("stampede_drill_faults_landed_total {}", source.faults.effective_count()));
-    page
+    let fired = by_kind("stampede_drill_faults_total", &|kind| faults.fired(kind));
+    let landed = faults.effective_count();
+
+    format!(
+        r#"# HELP stampede_drill_info Scenario and seed of the current run. Always 1.
+# TYPE stampede_drill_info gauge
+stampede_drill_info{{scenario="{scenario}",seed="{seed}"}} 1
+# HELP stampede_drill_active Faults that have been injected and not yet undone, by kind.
+# TYPE stampede_drill_active gauge
+{active}
+# HELP stampede_drill_faults_total Faults injected, by kind.
+# TYPE stampede_drill_faults_total counter
+{fired}
+# HELP stampede_drill_faults_landed_total Faults that took effect.
+# TYPE stampede_drill_faults_landed_total counter
+stampede_drill_faults_landed_total {landed}
+"#
+    )
 }
 
 #[cfg(test)]
