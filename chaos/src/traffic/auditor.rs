@@ -131,7 +131,7 @@ impl Auditor {
 
     /// Draws a period of up to two seconds that starts in the past minute.
     fn draw_period(&mut self) -> Period {
-        let now_ms = self.epoch_ms + self.workload.client.recorder().now_ns() / 1_000_000;
+        let now_ms = self.workload.now_ms(self.epoch_ms);
         let from_ms = now_ms.saturating_sub(self.random.random_range(0..60_000));
         let until_ms = from_ms + self.random.random_range(1..2_000);
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
@@ -151,7 +151,7 @@ impl Auditor {
             }
             let call = Call {
                 session: self.workload.provider.session(),
-                intended_ns: self.workload.client.recorder().now_ns(),
+                intended_ns: self.workload.now_ns(),
                 node,
                 purpose: Purpose::Traffic,
                 request: list.clone(),

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use stampede_chaos_client::{Gateway, Transport};
 use stampede_chaos_history::balancer::{Attempt, BalancerLog, FIRST_BUYER};
 use stampede_chaos_history::{
-    Consistency, HistoryClosed, OrderState, Outcome, Purpose, ReadAnswer, Request,
+    Consistency, HistoryClosed, OrderState, Outcome, ReadAnswer, Request,
 };
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_util::slowdown::Deadline;
@@ -24,7 +24,6 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::charge::{Charge, payment_name};
 use crate::plan::{self, Buyer};
-use crate::retry::RetryableCall;
 use crate::{Workload, limits};
 
 #[derive(Default)]
@@ -63,7 +62,7 @@ impl LoadBalancer {
                 let after = Duration::from_secs(nth.into()) / purchases.rate.per_second();
                 sleep_until(start + after).await;
 
-                let now_ms = epoch_ms + workload.client.recorder().now_ns() / 1_000_000;
+                let now_ms = workload.now_ms(epoch_ms);
                 let buyer = plain_buyer(scenario, seed, FIRST_BUYER + nth, now_ms);
                 if scenario.balancer_program().is_some() {
                     self.forward(workload, buyer);
@@ -84,7 +83,7 @@ impl LoadBalancer {
 
     /// Starts a purchase through the real load balancer.
     fn forward(self: &Arc<Self>, workload: &Arc<Workload>, buyer: Buyer) {
-        let row = self.begin(workload.client.recorder().now_ns(), None, "it never ended");
+        let row = self.begin(workload.now_ns(), None, "it never ended");
         let balancer = Arc::clone(self);
         let its_workload = Arc::clone(workload);
         self.admit(workload, row, async move {
@@ -94,7 +93,7 @@ impl LoadBalancer {
 
     /// Starts a purchase at the next ready node.
     fn route(self: &Arc<Self>, workload: &Arc<Workload>, buyer: Buyer) {
-        let at_ns = workload.client.recorder().now_ns();
+        let at_ns = workload.now_ns();
         let ready = self.ready.lock().clone();
         let node = ready.iter().copied().nth(buyer.number as usize % ready.len().max(1));
         let failure = if node.is_some() { "it never ended" } else { "no node was ready" };
@@ -117,15 +116,12 @@ impl LoadBalancer {
     ) {
         let balancer = Arc::clone(self);
         let its_workload = Arc::clone(workload);
-        let is_admitted = workload.buyers.admit(async move {
+        workload.admit_buyer(async move {
             let result = purchase.await;
             its_workload.note_closed(result.map(|failure| {
                 balancer.log.lock().purchases[row].failure = failure.map(str::to_owned);
             }));
         });
-        if !is_admitted {
-            workload.gauges.shed.fetch_add(1, Ordering::Relaxed);
-        }
     }
 
     /// Orders, pays by notification, and reads the order. Returns what went wrong, if anything.
@@ -136,8 +132,9 @@ impl LoadBalancer {
         row: usize,
     ) -> Result<Option<&'static str>, HistoryClosed> {
         let way = Transport::Rest { deadline_on_wire: false };
-        let send =
-            |request| workload.until_known_through_balancer(call(workload, &buyer, request, way));
+        let send = |request| {
+            workload.until_known_through_balancer(workload.buyer_call(&buyer, request, way))
+        };
 
         let Some(Outcome::Written(_)) = send(buyer.place()).await? else {
             return Ok(Some("the order failed"));
@@ -165,7 +162,7 @@ impl LoadBalancer {
         }
 
         let logged = &mut self.log.lock().purchases[row];
-        let waited_ns = workload.client.recorder().now_ns() - logged.at_ns;
+        let waited_ns = workload.now_ns() - logged.at_ns;
         logged.waited_ns = Some(waited_ns);
         let is_delayed = Duration::from_nanos(waited_ns) >= workload.clients.attempt_deadline.get();
         Ok(is_delayed.then_some("it took too long"))
@@ -185,7 +182,7 @@ pub async fn check_route(
 ) -> anyhow::Result<()> {
     let buyer = plain_buyer(scenario, seed, FIRST_BUYER, epoch_ms);
     let way = Transport::Unary { deadline_on_wire: true };
-    let placed = workload.until_known(call(workload, &buyer, buyer.place(), way)).await?;
+    let placed = workload.until_known(workload.buyer_call(&buyer, buyer.place(), way)).await?;
     ensure!(matches!(placed, Some(Outcome::Written(_))), "the first order failed: {placed:?}");
 
     let deadline = Deadline::after(limits::BALANCER_ROUTE_DEADLINE);
@@ -198,24 +195,13 @@ pub async fn check_route(
     }
 }
 
-fn call(workload: &Workload, buyer: &Buyer, request: Request, way: Transport) -> RetryableCall {
-    RetryableCall {
-        session: buyer.number,
-        intended_ns: workload.client.recorder().now_ns(),
-        purpose: Purpose::Traffic,
-        request,
-        first_node: buyer.first_node,
-        way,
-    }
-}
-
 /// A buyer who pays the right amount for one stamp of the first series.
 pub(crate) fn plain_buyer(scenario: &Scenario, seed: u64, number: u32, now_ms: u64) -> Buyer {
     let buyer = plan::buyer(scenario, seed, number, now_ms);
     let series = &scenario.traffic.series[0];
     let payment = payment_name(Gateway::Xendit, number, 1, buyer.order);
     Buyer {
-        series: series.code.as_bytes().try_into().expect("checked: three characters"),
+        series: plan::code_of(series),
         quantity: 1,
         payments: vec![Charge::plain(payment, buyer.order, series.face_value_idr.into())],
         ..buyer
@@ -230,7 +216,7 @@ async fn purchase(
     let Buyer { order, first_node, .. } = buyer;
     let deadline = Instant::now() + workload.clients.attempt_deadline.get();
     let way = Transport::Unary { deadline_on_wire: true };
-    let send = |request| workload.try_once(call(workload, &buyer, request, way));
+    let send = |request| workload.try_once(workload.buyer_call(&buyer, request, way));
 
     let Some(Outcome::Written(_)) = send(buyer.place()).await? else {
         return Ok(Some("the order failed"));

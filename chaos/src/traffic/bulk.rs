@@ -22,6 +22,7 @@ use stampede_chaos_scenario::{Bulk, Scenario};
 
 use super::Workload;
 use super::charge::payment_name;
+use super::plan::order_id_at;
 use super::retry::{Backoff, is_known};
 
 /// Keeps the random streams of batches apart from those of buyers.
@@ -98,7 +99,7 @@ impl BulkLoad {
         let traffic = &self.scenario.traffic;
         let prefix = self.scenario.cluster.account_prefix();
         let series = self.bulk.series.as_bytes().try_into().expect("checked: three characters");
-        let now_ms = self.epoch_ms + self.workload.client.recorder().now_ns() / 1_000_000;
+        let now_ms = self.workload.now_ms(self.epoch_ms);
         let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
         rng.set_stream(FIRST_STREAM + u64::from(numbers.start));
         let order = |number: u32| {
@@ -108,9 +109,7 @@ impl BulkLoad {
             tail[3..7].copy_from_slice(&number.to_be_bytes());
             rng.fill(&mut tail[7..]);
             Request::PlaceOrder {
-                order: uuid::Builder::from_unix_timestamp_millis(now_ms, &tail)
-                    .into_uuid()
-                    .into_bytes(),
+                order: order_id_at(now_ms, tail),
                 account: ecow::eco_format!("{prefix}{}", rng.random_range(0..traffic.accounts)),
                 series,
                 quantity: rng
@@ -258,7 +257,7 @@ impl Drop for PendingBatch<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::{Recorded, UNUSED_PORT, test_workload};
+    use crate::tests::{Recorded, UNUSED_PORT, poll_until_sent, silent_node, test_workload};
 
     fn registration(workload: &Arc<Workload>) -> BulkLoad {
         BulkLoad::new(workload, &Scenario::load("casn2024-full").unwrap().0, 1, 0).unwrap()
@@ -273,17 +272,12 @@ mod tests {
 
     #[tokio::test]
     async fn retry_repeats_the_batch_and_cancelling_leaves_it_unknown() {
-        // Accepts connections and never responds.
-        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (workload, recorded) =
-            test_workload(&[silent.local_addr().unwrap().port(), UNUSED_PORT], |_| {});
+        let (silent, port) = silent_node();
+        let (workload, recorded) = test_workload(&[port, UNUSED_PORT], |_| {});
         let load = registration(&workload);
         load.prefer(2);
         let mut buying = Box::pin(load.buy(1, 0..2));
-        while workload.client.recorder().ops_so_far() < 4 {
-            assert!(futures_util::poll!(&mut buying).is_pending());
-            tokio::task::yield_now().await;
-        }
+        poll_until_sent(&mut buying, &workload, 4).await;
         drop(buying);
         drop((load, silent));
         let left = workload.left_unknown.lock().clone();

@@ -40,7 +40,7 @@ pub(crate) async fn after_order(
     intended_ns: u64,
 ) -> Result<(), HistoryClosed> {
     let mut visit = BuyerSession { workload, calls: 1, plan, has_left: false };
-    workload.gauges.order_placed(workload.client.recorder().now_ns().saturating_sub(intended_ns));
+    workload.gauges.order_placed(workload.now_ns().saturating_sub(intended_ns));
     if plan.repeats_order {
         visit.write(Purpose::Duplicate, plan.place(), None).await?;
     }
@@ -290,17 +290,11 @@ impl BuyerSession<'_> {
         if self.has_left {
             return Ok(None);
         }
-        let intended_ns = intended_ns.unwrap_or_else(|| self.workload.client.recorder().now_ns());
+        let call = self.workload.call(self.plan.number, purpose, request);
+        let intended_ns = intended_ns.unwrap_or(call.intended_ns);
         let first_node = self.plan.first_node + self.calls;
         self.calls += 1;
-        let call = RetryableCall {
-            session: self.plan.number,
-            intended_ns,
-            purpose,
-            request,
-            first_node,
-            way,
-        };
+        let call = RetryableCall { intended_ns, first_node, way, ..call };
         if !self.plan.believes_not_done {
             return self.workload.until_known(call).await;
         }

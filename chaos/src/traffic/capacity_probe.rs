@@ -54,7 +54,7 @@ pub fn measure_capacity<'a>(
                         sleep_until(start + after).await;
                     }
 
-                    let now_ns = workload.client.recorder().now_ns();
+                    let now_ns = workload.now_ns();
                     let number = FIRST_BUYER + nth;
                     let plan = plan::buyer(&scenario, seed, number, epoch_ms + now_ns / 1_000_000);
                     buyer::buy(&workload, plan, now_ns).await?;

@@ -16,6 +16,7 @@ mod charge;
 pub mod clerk;
 pub mod documents;
 mod gauges;
+mod http_server;
 pub mod incidents;
 pub mod limits;
 mod method;
@@ -39,6 +40,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
+use futures_util::{StreamExt, TryStreamExt};
 use stampede_chaos_client::Client;
 use stampede_chaos_history::{HistoryClosed, Request};
 use stampede_chaos_model::serial_code::SerialCodes;
@@ -111,6 +113,16 @@ impl Workload {
     #[must_use]
     pub fn history_is_closed(&self) -> bool {
         self.history_closed.load(Ordering::Relaxed)
+    }
+
+    /// The time on the run's clock.
+    fn now_ns(&self) -> u64 {
+        self.client.recorder().now_ns()
+    }
+
+    /// The Unix time now, given that of the run's start.
+    fn now_ms(&self, epoch_ms: u64) -> u64 {
+        epoch_ms + self.now_ns() / 1_000_000
     }
 
     fn nodes_in_use(&self) -> Vec<u16> {
@@ -210,13 +222,24 @@ fn spawn_buyer(
     });
 }
 
+/// Runs the `tasks`, at most `limit` at a time, and stops at the first error.
+async fn run_concurrently<E>(
+    limit: usize,
+    tasks: impl Iterator<Item = impl Future<Output = Result<(), E>>>,
+) -> Result<(), E> {
+    futures_util::stream::iter(tasks).buffer_unordered(limit).try_collect().await
+}
+
 #[cfg(test)]
 mod tests {
+    use std::net::TcpListener;
+
     use stampede_chaos_client::{GatewaySecrets, NodeAddress};
     use stampede_chaos_history::{
         HistoryReader, HistoryWriter, Invoke, Outcome, ProviderEvent, Record, RunClock,
     };
     use stampede_chaos_network::Dialer;
+    use stampede_chaos_scenario::Span;
 
     use super::*;
 
@@ -263,6 +286,35 @@ mod tests {
     /// Nothing listens on this port, and no test is assigned it by chance.
     pub(crate) const UNUSED_PORT: u16 = 1;
 
+    /// Returns a listener that accepts connections and never responds, and its port.
+    pub(crate) fn silent_node() -> (TcpListener, u16) {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        (listener, port)
+    }
+
+    pub(crate) fn time_out_soon(clients: &mut Clients) {
+        clients.attempt_deadline = Span::from_millis(5);
+    }
+
+    /// Polls `task` until the history has this many calls. The task must not finish meanwhile.
+    pub(crate) async fn poll_until_sent(
+        task: &mut (impl Future + Unpin),
+        workload: &Workload,
+        calls: u64,
+    ) {
+        while workload.client.recorder().ops_so_far() < calls {
+            assert!(futures_util::poll!(&mut *task).is_pending());
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// The first buyers of a built-in scenario, with numbers below `end`.
+    pub(crate) fn planned_buyers(scenario: &str, end: u32) -> Vec<plan::Buyer> {
+        let (scenario, _) = Scenario::load(scenario).unwrap();
+        (1..end).map(|number| plan::buyer(&scenario, 7, number, 0)).collect()
+    }
+
     impl TestHistory {
         /// Consumes the last reference to the workload, because the history is complete only when
         /// all its writers are dropped.
@@ -285,9 +337,8 @@ mod tests {
 
     #[tokio::test]
     async fn close_cancels_waiting_buyers_and_leaves_requests_unknown() {
-        // Accepts connections and never responds.
-        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (workload, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
+        let (silent, port) = silent_node();
+        let (workload, recorded) = test_workload(&[port], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let scenario = Arc::new(scenario);
         let is_unary = |number: &u32| !plan::buyer(&scenario, 1, *number, 0).through_stream;

@@ -4,12 +4,13 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request, series_code};
 use stampede_chaos_proto::admin::RefundPolicy;
 use stampede_chaos_proto::v1::SeriesState;
 use stampede_chaos_scenario::{Policy, Series, Span};
 
 use crate::Workload;
+use crate::plan::code_of;
 use crate::retry::UNARY;
 
 /// The operator's session id. Buyers' session ids start at 1.
@@ -23,11 +24,7 @@ pub async fn open_series(
     payment_window: Span,
 ) -> anyhow::Result<()> {
     let request = Request::OpenSeries {
-        series: series
-            .code
-            .as_bytes()
-            .try_into()
-            .context("a series code must have three characters")?,
+        series: series_code(&series.code).context("a series code must have three characters")?,
         first_number: series.first_number,
         capacity: series.capacity,
         face_value_idr: i64::from(series.face_value_idr),
@@ -56,7 +53,7 @@ pub async fn stop_series(
     use Purpose::{Conflict, Duplicate, Traffic};
     use SeriesState::{Closed, OnSale, Paused};
 
-    let series = series.code.as_bytes().try_into().expect("checked: three characters");
+    let series = code_of(series);
     let steps: [&[_]; 3] = [
         &[(Traffic, Paused, 1), (Duplicate, Paused, 1)],
         &[(Traffic, OnSale, 2), (Duplicate, Paused, 1)],

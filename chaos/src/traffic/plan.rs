@@ -7,7 +7,7 @@ use rand_chacha::ChaCha8Rng;
 use stampede_chaos_history::{Digest, OrderId, Request, SeriesCode, Text};
 use stampede_chaos_scenario::arrivals::draw;
 use stampede_chaos_scenario::limits::{LATE_PAYMENT_MAX, STAMPS_PER_ORDER_MAX};
-use stampede_chaos_scenario::{Scenario, Share, with_grace};
+use stampede_chaos_scenario::{Scenario, Series, Share, with_grace};
 
 use super::charge::{Charge, ChargeDetails, WRONG_BY_IDR};
 use super::incidents::{Incident, draw_incidents};
@@ -84,9 +84,7 @@ pub(crate) fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u6
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(u64::from(number));
 
-    let order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random())
-        .into_uuid()
-        .into_bytes();
+    let order = order_id_at(intended_ms, rng.random());
     let drawn = rng.random_range(0..Share::WHOLE);
     let series = series_at(scenario, drawn);
     let quantity = rng.random_range(traffic.stamps_per_order_min..=traffic.stamps_per_order_max);
@@ -98,9 +96,7 @@ pub(crate) fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u6
     let through_stream = draw(&mut rng, shares.through_stream);
     let ending = ending(scenario, &mut rng);
 
-    let no_order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random())
-        .into_uuid()
-        .into_bytes();
+    let no_order = order_id_at(intended_ms, rng.random());
     let [first, second, stray] = [(1, order), (2, order), (3, no_order)].map(|(nth, order)| {
         Charge::draw(scenario, &mut rng, ChargeDetails { buyer: number, nth, order, amount_idr })
     });
@@ -119,7 +115,7 @@ pub(crate) fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u6
         number,
         order,
         account,
-        series: series.code.as_bytes().try_into().expect("checked: three characters"),
+        series: code_of(series),
         quantity,
         first_node,
         through_stream,
@@ -145,6 +141,15 @@ pub(crate) fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u6
         divide_charges(&mut buyer, shares, &mut rng);
     }
     buyer
+}
+
+/// A UUID of version 7. Its version and variant overwrite parts of the first three bytes of `tail`.
+pub(crate) fn order_id_at(unix_ms: u64, tail: [u8; 10]) -> OrderId {
+    uuid::Builder::from_unix_timestamp_millis(unix_ms, &tail).into_uuid().into_bytes()
+}
+
+pub(crate) fn code_of(series: &Series) -> SeriesCode {
+    series.code.as_bytes().try_into().expect("checked: three characters")
 }
 
 /// Draws how the buyer uses the stamps, and how the buyer reacts to *not done*. These are drawn
@@ -181,7 +186,7 @@ fn after_issue(scenario: &Scenario, quantity: u32, rng: &mut ChaCha8Rng) -> Afte
     }
 }
 
-fn series_at(scenario: &Scenario, drawn: u32) -> &stampede_chaos_scenario::Series {
+fn series_at(scenario: &Scenario, drawn: u32) -> &Series {
     let mut below = 0;
     let found = scenario.traffic.series.iter().find(|series| {
         below += series.share.ppm();
@@ -221,12 +226,7 @@ impl Buyer {
 
     #[must_use]
     pub(crate) fn place(&self) -> Request {
-        Request::PlaceOrder {
-            order: self.order,
-            account: self.account.clone(),
-            series: self.series,
-            quantity: self.quantity,
-        }
+        self.place_quantity(self.quantity)
     }
 
     /// A conflicting order, which has the same id and a different quantity.
@@ -237,6 +237,10 @@ impl Buyer {
         } else {
             self.quantity - 1
         };
+        self.place_quantity(quantity)
+    }
+
+    fn place_quantity(&self, quantity: u32) -> Request {
         Request::PlaceOrder {
             order: self.order,
             account: self.account.clone(),
@@ -254,6 +258,7 @@ mod tests {
 
     use super::super::charge::GATEWAYS;
     use super::*;
+    use crate::tests::planned_buyers;
 
     #[test]
     fn buyer_is_determined_by_seed_and_number() {
@@ -289,8 +294,7 @@ mod tests {
 
     #[test]
     fn every_configured_behaviour_occurs() {
-        let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
-        let buyers: Vec<Buyer> = (1..20_000).map(|number| buyer(&scenario, 7, number, 0)).collect();
+        let buyers = planned_buyers("casn2024-leader-kill", 20_000);
         let any = |what: &dyn Fn(&Buyer) -> bool| buyers.iter().any(what);
         assert!(any(&|buyer| matches!(buyer.ending, Ending::Cancels { pays_all_the_same: true })));
         assert!(any(&|buyer| matches!(buyer.ending, Ending::PaysLate { .. })));
@@ -312,19 +316,12 @@ mod tests {
         assert!(any(&|buyer| buyer.pays_after_void.is_some()));
         assert!(any(&|buyer| buyer.believes_not_done));
         assert!(any(&|buyer| buyer.through_stream) && any(&|buyer| !buyer.through_stream));
-        let (scenario, _) = Scenario::load("payments-storm").unwrap();
-        let buyers: Vec<Buyer> = (1..2_000).map(|number| buyer(&scenario, 7, number, 0)).collect();
-        let any = |what: &dyn Fn(&Buyer) -> bool| buyers.iter().any(what);
+        let buyers = planned_buyers("payments-storm", 2_000);
         for gateway in GATEWAYS {
-            let is_by_webhook = |charge: &Charge| charge.way == Transport::Webhook(gateway);
-            assert!(any(&|buyer| buyer
-                .payments
-                .iter()
-                .any(|charge| is_by_webhook(charge) && charge.forgery.is_some())));
-            assert!(any(&|buyer| buyer
-                .payments
-                .iter()
-                .any(|charge| is_by_webhook(charge) && charge.concurrent)));
+            let charges = buyers.iter().flat_map(|buyer| &buyer.payments);
+            let mut by_webhook = charges.filter(|it| it.way == Transport::Webhook(gateway));
+            assert!(by_webhook.clone().any(|charge| charge.forgery.is_some()));
+            assert!(by_webhook.any(|charge| charge.concurrent));
         }
     }
 }

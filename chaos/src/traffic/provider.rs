@@ -111,7 +111,7 @@ impl Provider {
         sent: Arc<AtomicU32>,
     ) -> oneshot::Receiver<Outcome> {
         let (answered, first_answer) = oneshot::channel();
-        let charged_ns = workload.client.recorder().now_ns();
+        let charged_ns = workload.now_ns();
         let mut recorded = workload.client.recorder().record(event(
             charged_ns,
             &charge,
@@ -229,7 +229,7 @@ impl Delivery {
                 .client
                 .expect_indirect(self.workload.provider.session(), notice.clone())?;
             Box::pin(self.workload.reverse(&self.charge, reversal)).await?;
-            due_ns = self.workload.client.recorder().now_ns();
+            due_ns = self.workload.now_ns();
         }
         let first = self.deliver(&notice, Purpose::Traffic, 0, due_ns);
         let outcome = if self.charge.concurrent {
@@ -248,7 +248,7 @@ impl Delivery {
         // The buyer may have left.
         drop(answered.send(outcome));
         if let Some(after_ms) = self.charge.repeat_after_ms {
-            let answered_ns = self.workload.client.recorder().now_ns();
+            let answered_ns = self.workload.now_ns();
             let due_ns = self.wait_until_due(answered_ns, after_ms).await;
             self.deliver(&notice, Purpose::Duplicate, 2, due_ns).await?;
         }
@@ -261,7 +261,7 @@ impl Delivery {
         tokio::time::sleep(Duration::from_millis(delay_ms)).await;
         // A provider fault does not count as latency of the cluster.
         if self.workload.provider.wait_while_withheld().await {
-            self.workload.client.recorder().now_ns()
+            self.workload.now_ns()
         } else {
             from_ns + delay_ms * 1_000_000
         }
@@ -333,17 +333,12 @@ impl Delivery {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::{Recorded, test_workload};
+    use crate::tests::{Recorded, silent_node, test_workload, time_out_soon};
 
     #[tokio::test]
     async fn notification_latency_counts_from_planned_delay() {
-        // Accepts connections and never responds, so every attempt times out.
-        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let attempt = stampede_chaos_scenario::Span::from_millis(5);
-        let (workload, recorded) =
-            test_workload(&[silent.local_addr().unwrap().port()], |clients| {
-                clients.attempt_deadline = attempt
-            });
+        let (silent, port) = silent_node();
+        let (workload, recorded) = test_workload(&[port], time_out_soon);
         let payment = PaymentName { gateway: "gateway-a".into(), payment_id: "p-1".into() };
         let charge = Charge { notice_delay_ms: 7, ..Charge::plain(payment, [1; 16], 10_000) };
         drop(workload.provider.charge(&workload, charge));

@@ -62,16 +62,10 @@ fn move_to_bank(charge: &mut Charge) {
 #[cfg(test)]
 mod tests {
     use stampede_chaos_client::Gateway;
-    use stampede_chaos_scenario::Scenario;
 
     use super::*;
-    use crate::plan;
     use crate::provider::Provider;
-
-    fn buyers(scenario: &str) -> Vec<Buyer> {
-        let (scenario, _) = Scenario::load(scenario).unwrap();
-        (1..5_000).map(|number| plan::buyer(&scenario, 7, number, 0)).collect()
-    }
+    use crate::tests::planned_buyers;
 
     fn charges(buyer: &Buyer) -> impl Iterator<Item = &Charge> {
         buyer.payments.iter().chain(&buyer.pays_after_void)
@@ -79,7 +73,7 @@ mod tests {
 
     #[test]
     fn each_refund_is_for_the_nodes_or_for_the_clerk() {
-        let buyers = buyers("casn2024-leader-kill");
+        let buyers = planned_buyers("casn2024-leader-kill", 5_000);
         assert!(buyers.iter().any(|buyer| buyer.incident.is_some()));
         let provider = Provider::default();
         for buyer in &buyers {
@@ -94,7 +88,7 @@ mod tests {
 
     #[test]
     fn only_xendit_reports_by_webhook() {
-        let buyers = buyers("casn2024-leader-kill");
+        let buyers = planned_buyers("casn2024-leader-kill", 5_000);
         let is_by_webhook = |charge: &&Charge| matches!(charge.way, Transport::Webhook(_));
         let by_webhook: Vec<_> = buyers.iter().flat_map(charges).filter(is_by_webhook).collect();
         assert!(!by_webhook.is_empty());
@@ -103,7 +97,7 @@ mod tests {
 
     #[test]
     fn bank_is_unused_without_a_clerk_or_incidents() {
-        let mut buyers = buyers("refund-rush");
+        let mut buyers = planned_buyers("refund-rush", 5_000);
         buyers.retain(|buyer| !has_racing_incident(buyer));
         assert!(buyers.iter().flat_map(charges).all(|charge| charge.method.is_some()));
     }

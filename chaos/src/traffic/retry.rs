@@ -14,6 +14,7 @@ use stampede_chaos_scenario::{Clients, Scenario};
 use tokio::sync::Semaphore;
 
 use super::Workload;
+use super::plan::Buyer;
 use super::restore::ClientRecords;
 use crate::{limits, operator};
 
@@ -34,14 +35,37 @@ pub(crate) struct RetryableCall {
     /// The index of the node that gets the first attempt. Each retry goes to the next node.
     pub first_node: usize,
     pub way: Transport,
+    /// Whether its retries bypass the retry budget. Otherwise each step of a recovery would wait
+    /// behind all the buyers who are retrying after the outage. The caller must limit its
+    /// concurrent urgent calls.
+    pub is_urgent: bool,
 }
 
 impl Workload {
     /// A unary call that is due now. Its session chooses the first node, which spreads the load.
     pub(crate) fn call(&self, session: u32, purpose: Purpose, request: Request) -> RetryableCall {
-        let intended_ns = self.client.recorder().now_ns();
+        let intended_ns = self.now_ns();
         let first_node = session as usize;
-        RetryableCall { session, intended_ns, purpose, request, first_node, way: UNARY }
+        RetryableCall {
+            session,
+            intended_ns,
+            purpose,
+            request,
+            first_node,
+            way: UNARY,
+            is_urgent: false,
+        }
+    }
+
+    /// A buyer's ordinary call, which is due now and goes to the buyer's first node.
+    pub(crate) fn buyer_call(
+        &self,
+        buyer: &Buyer,
+        request: Request,
+        way: Transport,
+    ) -> RetryableCall {
+        let call = self.call(buyer.number, Purpose::Traffic, request);
+        RetryableCall { first_node: buyer.first_node, way, ..call }
     }
 
     /// Retries until the outcome is known. Returns `None` if the buyer gives up first.
@@ -54,22 +78,6 @@ impl Workload {
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes = self.client.node_ids().collect();
         self.retry_until(retryable, nodes, self.clients.attempts_max, is_known).await
-    }
-
-    /// Like [`Self::until_known`], but bypasses the retry budget. Otherwise each step of a recovery
-    /// would wait behind all the buyers who are retrying after the outage. The caller must limit
-    /// its concurrent calls.
-    ///
-    /// # Errors
-    /// The history can no longer be written.
-    pub(crate) async fn until_known_urgently(
-        &self,
-        retryable: RetryableCall,
-    ) -> Result<Option<Outcome>, HistoryClosed> {
-        let mut open = PendingRequest::new(self, retryable.request.clone());
-        open.is_urgent = true;
-        let nodes = self.client.node_ids().collect();
-        self.retry_pending(&mut open, &retryable, nodes, self.clients.attempts_max, is_known).await
     }
 
     /// Like [`Self::until_known`], but every attempt goes to the first node, so that another node
@@ -85,12 +93,8 @@ impl Workload {
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.client.node_ids().collect();
         let first = nodes[retryable.first_node % nodes.len()];
-        tokio::time::timeout(
-            within,
-            self.retry_until(retryable, vec![first], ATTEMPTS_MAX, is_known),
-        )
-        .await
-        .unwrap_or(Ok(None))
+        let attempts = self.retry_until(retryable, vec![first], ATTEMPTS_MAX, is_known);
+        tokio::time::timeout(within, attempts).await.unwrap_or(Ok(None))
     }
 
     /// Like [`Self::until_known`], but as a stock client: with one address, and no retry budget.
@@ -98,10 +102,8 @@ impl Workload {
         &self,
         retryable: RetryableCall,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let mut open = PendingRequest::new(self, retryable.request.clone());
-        open.is_urgent = true;
-        let attempts_max = self.clients.attempts_max;
-        self.retry_pending(&mut open, &retryable, vec![ANY_NODE], attempts_max, is_known).await
+        let urgent = RetryableCall { is_urgent: true, ..retryable };
+        self.retry_until(urgent, vec![ANY_NODE], self.clients.attempts_max, is_known).await
     }
 
     /// Like [`Self::until_known`], but it gives up after the first attempt.
@@ -160,17 +162,7 @@ impl Workload {
         is_last: impl Fn(&Outcome) -> bool,
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let mut open = PendingRequest::new(self, retryable.request.clone());
-        self.retry_pending(&mut open, &retryable, nodes, attempts_max, is_last).await
-    }
-
-    async fn retry_pending(
-        &self,
-        open: &mut PendingRequest<'_>,
-        retryable: &RetryableCall,
-        nodes: Vec<u16>,
-        attempts_max: u32,
-        is_last: impl Fn(&Outcome) -> bool,
-    ) -> Result<Option<Outcome>, HistoryClosed> {
+        open.is_urgent = retryable.is_urgent;
         let mut pause = Backoff::new(&self.clients, nodes.len(), retryable.session);
         let mut purpose = retryable.purpose;
         for attempt in 0..attempts_max as usize {
@@ -387,7 +379,9 @@ mod tests {
     use stampede_chaos_scenario::Span;
 
     use super::*;
-    use crate::tests::{Recorded, UNUSED_PORT, test_workload};
+    use crate::tests::{
+        Recorded, UNUSED_PORT, poll_until_sent, silent_node, test_workload, time_out_soon,
+    };
 
     /// Backoffs in milliseconds, for a session with a jitter of 75 percent.
     fn pauses(nodes: usize, answer: &CallResult) -> [u128; 8] {
@@ -440,10 +434,7 @@ mod tests {
             RetryableCall { first_node: 4, ..cancel_call(1) },
             Duration::from_secs(60),
         ));
-        while workload.client.recorder().ops_so_far() < 3 {
-            assert!(futures_util::poll!(&mut sending).is_pending());
-            tokio::task::yield_now().await;
-        }
+        poll_until_sent(&mut sending, &workload, 3).await;
         drop(sending);
         assert_eq!(
             recorded.read(workload).await.invokes.iter().map(|call| call.node).collect::<Vec<_>>(),
@@ -464,12 +455,8 @@ mod tests {
 
     #[tokio::test]
     async fn unknown_attempt_stays_unknown_after_later_not_done() {
-        // Accepts connections and never responds.
-        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let attempt = Span::from_millis(5);
-        let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
-        let (workload, _history) =
-            test_workload(&ports, |clients| clients.attempt_deadline = attempt);
+        let (_silent, port) = silent_node();
+        let (workload, _history) = test_workload(&[port, UNUSED_PORT], time_out_soon);
         assert!(matches!(
             workload.until_answered(cancel_call(1)).await,
             Ok(Some(Outcome::NotDone { .. }))
@@ -479,14 +466,10 @@ mod tests {
 
     #[tokio::test]
     async fn cancelled_request_is_unknown_and_queued_for_lookup() {
-        // Accepts connections and never responds.
-        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (workload, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
+        let (silent, port) = silent_node();
+        let (workload, recorded) = test_workload(&[port], |_| {});
         let mut sending = Box::pin(workload.until_known(cancel_call(1)));
-        while workload.client.recorder().ops_so_far() == 0 {
-            assert!(futures_util::poll!(&mut sending).is_pending());
-            tokio::task::yield_now().await;
-        }
+        poll_until_sent(&mut sending, &workload, 1).await;
         drop(sending);
         let left = workload.left_unknown.lock().clone();
         assert_eq!(left, [Request::CancelOrder { order: [1; 16] }]);
@@ -497,12 +480,8 @@ mod tests {
 
     #[tokio::test]
     async fn retry_after_a_timeout_waits_for_the_budget() {
-        // Accepts connections and never responds.
-        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let attempt = Span::from_millis(5);
-        let (workload, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
-            it.attempt_deadline = attempt
-        });
+        let (_silent, port) = silent_node();
+        let (workload, _history) = test_workload(&[port], time_out_soon);
         let budget = workload.retry_budget.for_request(&cancel_call(1).request);
         let all =
             budget.try_acquire_many(u32::try_from(limits::RETRIES_IN_FLIGHT_MAX).unwrap()).unwrap();
@@ -510,18 +489,14 @@ mod tests {
         assert!(tokio::time::timeout(Duration::from_millis(200), &mut sending).await.is_err());
         assert_eq!(workload.client.recorder().ops_so_far(), 1, "only the first attempt is free");
         drop(all);
-        while workload.client.recorder().ops_so_far() < 2 {
-            assert!(futures_util::poll!(&mut sending).is_pending());
-            tokio::task::yield_now().await;
-        }
+        poll_until_sent(&mut sending, &workload, 2).await;
     }
 
     #[tokio::test]
     async fn operator_and_recovery_retry_without_the_budget() {
-        // Accepts connections and never responds.
-        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (workload, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
-            it.attempt_deadline = Span::from_millis(5);
+        let (_silent, port) = silent_node();
+        let (workload, _history) = test_workload(&[port], |it| {
+            time_out_soon(it);
             it.attempts_max = 2;
         });
         let call = RetryableCall { session: operator::SESSION, ..cancel_call(1) };
@@ -535,14 +510,20 @@ mod tests {
         assert_eq!(sent.unwrap(), Ok(None));
         assert_eq!(workload.client.recorder().ops_so_far(), 2);
 
-        let step = workload.until_known_urgently(cancel_call(1));
+        let step = workload.until_known(RetryableCall { is_urgent: true, ..cancel_call(1) });
         assert_eq!(tokio::time::timeout(Duration::from_secs(60), step).await.unwrap(), Ok(None));
         assert_eq!(workload.client.recorder().ops_so_far(), 4);
     }
 
     fn cancel_call(intended_ns: u64) -> RetryableCall {
-        let request = Request::CancelOrder { order: [1; 16] };
-        let purpose = Purpose::Traffic;
-        RetryableCall { session: 1, intended_ns, purpose, request, first_node: 0, way: UNARY }
+        RetryableCall {
+            session: 1,
+            intended_ns,
+            purpose: Purpose::Traffic,
+            request: Request::CancelOrder { order: [1; 16] },
+            first_node: 0,
+            way: UNARY,
+            is_urgent: false,
+        }
     }
 }

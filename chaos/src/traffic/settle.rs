@@ -7,7 +7,9 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
-use stampede_chaos_history::{Consistency, HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_history::{
+    Consistency, HistoryClosed, Outcome, Purpose, Request, read_requests,
+};
 use stampede_chaos_scenario::{Clients, Scenario, Share};
 
 use crate::retry::RetryableCall;
@@ -83,16 +85,7 @@ fn lookup_for(request: &Request) -> Option<Request> {
         | Request::SetSeriesState { .. }
         | Request::RotateSerialKey { .. }
         | Request::Refund { .. } => Some(request.clone()),
-        Request::OpenSeries { .. }
-        | Request::OpenSeriesWithFloor { .. }
-        | Request::GetOrder { .. }
-        | Request::GetPayment { .. }
-        | Request::VerifySerial { .. }
-        | Request::GetPolicy
-        | Request::ListRefundsDue { .. }
-        | Request::ListOrders(_)
-        | Request::ListPayments(_)
-        | Request::Query(_) => None,
+        Request::OpenSeries { .. } | Request::OpenSeriesWithFloor { .. } | read_requests!() => None,
     }
 }
 
@@ -107,13 +100,8 @@ pub async fn place_fresh_orders(
     let nodes = workload.client.node_ids().count();
     let mut turns: VecDeque<usize> = (0..nodes).collect();
     for number in (scenario.buyers() + 1..).take(limits::FRESH_ORDERS as usize) {
-        let elapsed_ms = workload.client.recorder().now_ns() / 1_000_000;
-        let buyer = workload.with_current_series(plan::buyer(
-            scenario,
-            seed,
-            number,
-            epoch_ms + elapsed_ms,
-        ));
+        let now_ms = workload.now_ms(epoch_ms);
+        let buyer = workload.with_current_series(plan::buyer(scenario, seed, number, now_ms));
         let place = workload.call(number, Purpose::FreshWrite, buyer.place());
         // A healthy cluster refuses the order if the series is sold out.
         if matches!(

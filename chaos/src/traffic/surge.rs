@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use stampede_chaos_client::Transport;
-use stampede_chaos_history::{HistoryClosed, Outcome, Purpose};
+use stampede_chaos_history::{HistoryClosed, Outcome};
 use stampede_chaos_scenario::{Scenario, SurgeBuyers};
 use stampede_chaos_util::task_group::TaskGroup;
 use tokio::time::{Instant, sleep_until};
@@ -50,14 +50,8 @@ pub(crate) async fn run_arrivals(
 }
 
 async fn buy(workload: &Arc<Workload>, plan: Buyer, intended_ns: u64) -> Result<(), HistoryClosed> {
-    let order = RetryableCall {
-        session: plan.number,
-        intended_ns,
-        purpose: Purpose::Traffic,
-        request: plan.place(),
-        first_node: plan.first_node,
-        way: Transport::Unary { deadline_on_wire: true },
-    };
+    let way = Transport::Unary { deadline_on_wire: true };
+    let order = RetryableCall { intended_ns, ..workload.buyer_call(&plan, plan.place(), way) };
     let nodes = workload.client.node_ids().collect();
     let attempts_max = workload.clients.attempts_max;
 

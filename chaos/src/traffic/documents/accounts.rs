@@ -25,6 +25,7 @@ use self::large::LargeAccount;
 use crate::charge::{Charge, payment_name};
 use crate::incidents::UNARY;
 use crate::method::DANA;
+use crate::plan::{code_of, order_id_at};
 use crate::{Workload, limits};
 
 /// A reference of the kind that a node derives from an `Idempotency-Key`. With it, a stamping
@@ -102,9 +103,8 @@ fn draw_purchase(
     rng: &mut ChaCha8Rng,
 ) -> Purchase {
     let first = &scenario.traffic.series[0];
-    let series = first.code.as_bytes().try_into().expect("checked: three characters");
-    let order =
-        uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
+    let series = code_of(first);
+    let order = order_id_at(now_ms, rng.random());
     let quantity = QUANTITIES[(nth as usize - 1) % QUANTITIES.len()];
     let place = Request::PlaceOrder { order, account: account.clone(), series, quantity };
 
@@ -139,7 +139,7 @@ impl AccountBuyer {
         rng.set_stream(number.into());
         let account: Text =
             format!("{}{ACCOUNT_TAG}{number}", scenario.account_prefix_of(nth)).into();
-        let now_ms = epoch_ms + workload.client.recorder().now_ns() / 1_000_000;
+        let now_ms = workload.now_ms(epoch_ms);
         let purchases =
             [1, 2].map(|nth| draw_purchase(scenario, (number, &account), nth, now_ms, &mut rng));
         let reads_history = !scenario.faults.upgrade();

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede_chaos_client::Transport;
 use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, Upload};
 use stampede_chaos_history::{
     HistoryClosed, OrderId, Outcome, PaymentOutcome, Purpose, Request, WriteAnswer, Written,
@@ -18,6 +17,8 @@ use stampede_chaos_scenario::{Documents, Share, UseCase};
 
 use super::{DocumentTraffic, pdf};
 use crate::charge::{Charge, ChargeDetails};
+use crate::plan::{code_of, order_id_at};
+use crate::retry::UNARY;
 use crate::{limits, refundable};
 
 /// The first document buyer's number. It lies between the numbers of the ordinary buyers and the
@@ -104,15 +105,11 @@ async fn pay_for_order(
     quantity: u32,
 ) -> Result<Option<OrderId>, HistoryClosed> {
     let DocumentTraffic { workload, scenario, epoch_ms, .. } = traffic;
-    let now_ms = epoch_ms + workload.client.recorder().now_ns() / 1_000_000;
-    let order =
-        uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
-    let series =
-        scenario.traffic.series[0].code.as_bytes().try_into().expect("checked: three characters");
+    let now_ms = workload.now_ms(epoch_ms);
+    let order = order_id_at(now_ms, rng.random());
+    let series = code_of(&scenario.traffic.series[0]);
     let place = Request::PlaceOrder { order, account: account.into(), series, quantity };
-    let placed = workload
-        .insist(Purpose::Traffic, place, Transport::Unary { deadline_on_wire: false })
-        .await?;
+    let placed = workload.insist(Purpose::Traffic, place, UNARY).await?;
     let Outcome::Written(Written { answer: WriteAnswer::Placed { amount_idr, .. }, .. }) = placed
     else {
         return Ok(None);

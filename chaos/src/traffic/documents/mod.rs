@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::BoxFuture;
-use futures_util::{StreamExt, TryStreamExt};
 use hyper::header::HeaderValue;
 use parking_lot::Mutex;
 use stampede_chaos_client::{CallResult, Channel, NodeAddress, SealerClient, channel};
@@ -30,8 +29,8 @@ use stampede_chaos_scenario::{Documents, Scenario};
 use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::Workload;
 use super::retry::Backoff;
+use super::{Workload, run_concurrently};
 use crate::limits;
 
 /// The addresses and credentials with which the portal calls.
@@ -69,7 +68,7 @@ struct Attempt<'a> {
 impl Drop for Attempt<'_> {
     fn drop(&mut self) {
         self.traffic.record(Call::Upload(Box::new(Upload {
-            ended_ns: self.traffic.now_ns(),
+            ended_ns: self.traffic.workload.now_ns(),
             ..std::mem::take(&mut self.upload)
         })));
     }
@@ -117,9 +116,7 @@ impl DocumentTraffic {
                 }
                 let workload = Arc::clone(&self.workload);
                 let session = buyer::buy(Arc::clone(&self), nth);
-                if !self.workload.buyers.admit(async move { workload.note_closed(session.await) }) {
-                    self.workload.gauges.shed.fetch_add(1, Ordering::Relaxed);
-                }
+                self.workload.admit_buyer(async move { workload.note_closed(session.await) });
             }
         })
     }
@@ -139,7 +136,7 @@ impl DocumentTraffic {
         let response = loop {
             let at = next % self.sealers.len();
             let sealer = u32::try_from(at + 1).expect("there are a few sealers");
-            let sent = Upload { sealer, sent_ns: self.now_ns(), ..upload.clone() };
+            let sent = Upload { sealer, sent_ns: self.workload.now_ns(), ..upload.clone() };
             let mut attempt = Attempt { traffic: self, upload: sent };
             attempt.upload.response = self.sealers[at].send(&upload, self.key.as_ref()).await;
 
@@ -177,20 +174,14 @@ impl DocumentTraffic {
         Box::pin(async move {
             let files = self.files.lock().clone();
             let accounts = self.accounts.lock().clone();
-            futures_util::stream::iter(files)
-                .map(Ok)
-                .try_for_each_concurrent(
-                    limits::AUDITS_IN_FLIGHT_MAX,
-                    |((code, file), changed)| async move {
-                        self.check(&code, file, None, true).await?;
-                        self.check(&code, file, Some(changed), true).await
-                    },
-                )
-                .await?;
-            let accounts = futures_util::stream::iter(accounts).map(Ok);
-            accounts
-                .try_for_each_concurrent(limits::AUDITS_IN_FLIGHT_MAX, |account| self.list(account))
-                .await
+            let checks = files.into_iter().map(|((code, file), changed)| async move {
+                self.check(&code, file, None, true).await?;
+                self.check(&code, file, Some(changed), true).await
+            });
+            run_concurrently(limits::AUDITS_IN_FLIGHT_MAX, checks).await?;
+
+            let listings = accounts.into_iter().map(|account| self.list(account));
+            run_concurrently(limits::AUDITS_IN_FLIGHT_MAX, listings).await
         })
     }
 
@@ -281,10 +272,6 @@ impl DocumentTraffic {
 
     fn backoff(&self, jitter: usize) -> Backoff {
         Backoff::new(&self.workload.clients, 1, u32::try_from(jitter).unwrap_or_default())
-    }
-
-    fn now_ns(&self) -> u64 {
-        self.workload.client.recorder().now_ns()
     }
 
     fn record(&self, call: Call) {

@@ -22,8 +22,8 @@ pub(crate) use wrong_entries::WrongEntry;
 
 use stampede_chaos_client::Transport;
 use stampede_chaos_history::{
-    Consistency, HistoryClosed, Outcome, PaymentName, ProviderStep, Purpose, Read, ReadAnswer,
-    RefundSeen, RefundStep, Request,
+    Consistency, HistoryClosed, Outcome, PaymentName, PaymentSeen, ProviderStep, Purpose, Read,
+    ReadAnswer, RefundSeen, RefundStep, Request,
 };
 
 use super::Workload;
@@ -76,10 +76,16 @@ impl Workload {
         self.pay(refund).await.map(|()| true)
     }
 
+    async fn read_payment(
+        &self,
+        payment: &PaymentName,
+    ) -> Result<Option<PaymentSeen>, HistoryClosed> {
+        let answer = self.look_up(get_payment(payment)).await?;
+        Ok(if let Some(ReadAnswer::Payment(seen)) = answer { Some(*seen) } else { None })
+    }
+
     async fn refund_due(&self, payment: &PaymentName) -> Result<Option<RefundSeen>, HistoryClosed> {
-        let Some(ReadAnswer::Payment(payment)) = self.look_up(get_payment(payment)).await? else {
-            return Ok(None);
-        };
+        let Some(payment) = self.read_payment(payment).await? else { return Ok(None) };
         Ok(payment.refund.map(|refund| *refund).filter(|refund| refund.settled.is_none()))
     }
 
@@ -169,9 +175,7 @@ pub(crate) async fn after_late_notification(
     buyer: &Buyer,
     wrong: &WrongEntry,
 ) -> Result<(), HistoryClosed> {
-    let payment = buyer.payments[0].payment.clone();
-    let get = Request::GetPayment { payment, consistency: Consistency::Linearizable };
-    workload.look_up(get).await?;
+    workload.read_payment(&buyer.payments[0].payment).await?;
     workload.correct(wrong).await
 }
 
@@ -226,7 +230,7 @@ async fn play_and_verify(
         }
         Incident::WrongAmount | Incident::WrongOrder { .. } => {}
     }
-    workload.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency }).await?;
+    workload.read_payment(&charge.payment).await?;
     // An order's stamps are used starting from the first and revoked starting from the last, so
     // verify both ends.
     let Some(ReadAnswer::Order(seen)) =

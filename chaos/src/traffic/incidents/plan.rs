@@ -173,19 +173,13 @@ fn draw_reversals(charge: &Charge, rng: &mut ChaCha8Rng) -> Vec<Reversal> {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_scenario::Scenario;
 
     use super::*;
-    use crate::plan::buyer;
-
-    fn buyers(scenario: &str) -> Vec<Buyer> {
-        let (scenario, _) = Scenario::load(scenario).unwrap();
-        (1..3_000).map(|number| buyer(&scenario, 7, number, 0)).collect()
-    }
+    use crate::tests::planned_buyers;
 
     #[test]
     fn nothing_happens_unless_the_scenario_asks() {
-        for buyer in buyers("leader-kill") {
+        for buyer in planned_buyers("leader-kill", 3_000) {
             assert_eq!(buyer.incident, None);
             for charge in &buyer.payments {
                 assert!(matches!(charge.notice(), Request::RecordPayment { details: None, .. }));
@@ -197,7 +191,8 @@ mod tests {
     #[test]
     fn only_what_reconciliation_can_recover_is_lost() {
         let may_lose = |buyer: &Buyer| buyer.payments.iter().any(|charge| charge.loss.is_some());
-        let losing: Vec<Buyer> = buyers("lost-notices").into_iter().filter(may_lose).collect();
+        let losing: Vec<Buyer> =
+            planned_buyers("lost-notices", 3_000).into_iter().filter(may_lose).collect();
         assert!(
             losing.iter().any(|buyer| buyer.payments.len() > 1 && buyer.payments[0].fee_idr > 0)
         );

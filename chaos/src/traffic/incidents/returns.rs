@@ -4,8 +4,8 @@
 
 use stampede_chaos_history::wire::RENAMED_SUFFIX;
 use stampede_chaos_history::{
-    Consistency, HistoryClosed, Outcome, ProviderStep, Purpose, ReadAnswer, RefundSeen, RefundStep,
-    Request, ReversalKind, ReversedAmount, Text,
+    HistoryClosed, Outcome, ProviderStep, Purpose, RefundSeen, RefundStep, Request, ReversalKind,
+    ReversedAmount, Text,
 };
 
 use super::{Reversal, UNARY};
@@ -106,11 +106,7 @@ impl Workload {
 
     /// Corrects each refund at the gateway that the ledger took for the clerk's earlier payout.
     pub(super) async fn book_second_transfers(&self, charge: &Charge) -> Result<(), HistoryClosed> {
-        let get = Request::GetPayment {
-            payment: charge.payment.clone(),
-            consistency: Consistency::Linearizable,
-        };
-        let Some(ReadAnswer::Payment(seen)) = self.look_up(get).await? else { return Ok(()) };
+        let Some(seen) = self.read_payment(&charge.payment).await? else { return Ok(()) };
         let settled = seen.refund.as_ref().and_then(|refund| refund.settled.as_ref());
         let Some(settled) = settled else { return Ok(()) };
 
@@ -154,11 +150,7 @@ impl Workload {
     /// followed by a wait until every unanswered attempt has expired. Otherwise a node could apply
     /// such an attempt after the dispute has ended.
     async fn try_to_correct(&self, charge: &Charge) -> Result<(), HistoryClosed> {
-        let get = Request::GetPayment {
-            payment: charge.payment.clone(),
-            consistency: Consistency::Linearizable,
-        };
-        let Some(ReadAnswer::Payment(seen)) = self.look_up(get).await? else { return Ok(()) };
+        let Some(seen) = self.read_payment(&charge.payment).await? else { return Ok(()) };
         if seen.open_disputes.is_empty() {
             return Ok(());
         }

@@ -17,7 +17,7 @@ use stampede_chaos_scenario::Flood;
 use tokio::time::{Instant, interval, sleep_until};
 
 use super::PortalTraffic;
-use crate::limits;
+use crate::{limits, plan};
 
 /// The flood numbers its orders from here. The operator's orders have lower numbers.
 const FIRST_ORDER: u64 = 1 << 32;
@@ -86,8 +86,7 @@ impl PortalTraffic {
     fn new_orders(&self, next: &mut u64, count: u32) -> Vec<Request> {
         let traffic = &self.scenario.traffic;
         let now_ms = self.now_ms();
-        let series =
-            traffic.series[0].code.as_bytes().try_into().expect("checked: three characters");
+        let series = plan::code_of(&traffic.series[0]);
         let order = |number: u64| Request::PlaceOrder {
             order: Self::order_id(now_ms, number),
             account: ecow::eco_format!("{NOISY}.{}", number % u64::from(traffic.accounts)),

@@ -28,6 +28,7 @@ use tonic::{Response, Status};
 
 use super::Workload;
 use crate::limits;
+use crate::plan::order_id_at;
 
 pub struct PortalTraffic {
     workload: Arc<Workload>,
@@ -126,7 +127,7 @@ impl PortalTraffic {
     }
 
     fn now_ms(&self) -> u64 {
-        self.epoch_ms + self.workload.client.recorder().now_ns() / 1_000_000
+        self.workload.now_ms(self.epoch_ms)
     }
 
     /// A UUID of version 7. `tail` must be unique among the portals' own orders.
@@ -135,7 +136,7 @@ impl PortalTraffic {
         // parts of them.
         let mut bytes = [0; 10];
         bytes[3..].copy_from_slice(&tail.to_be_bytes()[1..]);
-        uuid::Builder::from_unix_timestamp_millis(now_ms, &bytes).into_uuid().into_bytes()
+        order_id_at(now_ms, bytes)
     }
 
     /// Sends an idempotent call to each node in turn, until it succeeds or is refused.

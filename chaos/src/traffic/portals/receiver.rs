@@ -4,22 +4,18 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use http_body_util::{BodyExt, Empty, Limited};
-use hyper::body::{Bytes, Incoming};
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
+use http_body_util::Full;
+use hyper::body::Bytes;
+use hyper::http::request::Parts;
+use hyper::{Response, StatusCode};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede_chaos_client::limits::WEBHOOK_RESPONSE_BYTES_MAX;
 use stampede_chaos_history::wire::portals::{Delivery, Reaction, Seen, portal_name};
 use stampede_chaos_scenario::{Share, Webhooks};
 use tokio::net::TcpListener;
-use tokio::time::sleep;
 
 use super::PortalTraffic;
-use crate::limits;
+use crate::http_server::{self, Handled};
 
 /// The indexes of the portals whose endpoints fail until the drain.
 const FLAKY: u32 = 1;
@@ -69,41 +65,17 @@ impl Receiver {
     pub(super) async fn start(traffic: &Arc<PortalTraffic>, portal: u32) -> io::Result<String> {
         let listener = TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0)).await?;
         let url = format!("http://{}/events", listener.local_addr()?);
+        let traffic = Arc::clone(traffic);
+        let receiver =
+            Arc::new(Self { traffic: Arc::clone(&traffic), portal, deliveries: AtomicU64::new(0) });
+        let respond = move |head, body| receiver.respond(head, body);
         tokio::spawn(
-            Arc::new(Self { traffic: Arc::clone(traffic), portal, deliveries: AtomicU64::new(0) })
-                .serve(listener),
+            async move { http_server::serve(listener, &traffic.connections, respond).await },
         );
         Ok(url)
     }
 
-    async fn serve(self: Arc<Self>, listener: TcpListener) {
-        loop {
-            let Ok((stream, _)) = listener.accept().await else {
-                // Pause, because an error such as "too many open files" would recur at once.
-                sleep(limits::SCRAPE_ACCEPT_PAUSE).await;
-                continue;
-            };
-            let receiver = Arc::clone(&self);
-            let service = service_fn(move |request| Arc::clone(&receiver).respond(request));
-            // An error only means that the node disconnected, or that the endpoint closed the
-            // connection on purpose.
-            let connection = async move {
-                drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await)
-            };
-            self.traffic.connections.admit(connection);
-        }
-    }
-
-    async fn respond(
-        self: Arc<Self>,
-        request: Request<Incoming>,
-    ) -> io::Result<Response<Empty<Bytes>>> {
-        let (head, body) = request.into_parts();
-        let body = Limited::new(body, WEBHOOK_RESPONSE_BYTES_MAX)
-            .collect()
-            .await
-            .map_err(io::Error::other)?
-            .to_bytes();
+    async fn respond(self: Arc<Self>, head: Parts, body: Bytes) -> Handled {
         let header = |name| {
             head.headers
                 .get(name)
@@ -138,6 +110,6 @@ impl Receiver {
             Reaction::LostResponse => return Err(io::ErrorKind::ConnectionAborted.into()),
             Reaction::Silence => std::future::pending().await,
         };
-        Response::builder().status(status).body(Empty::new()).map_err(io::Error::other)
+        Response::builder().status(status).body(Full::default()).map_err(io::Error::other)
     }
 }

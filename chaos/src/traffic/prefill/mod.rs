@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use futures_util::future::BoxFuture;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_chaos_client::{Gateway, Transport};
@@ -22,7 +21,7 @@ use self::old_requests::Sample;
 use super::charge::{Charge, payment_name};
 use super::documents::accounts::AccountBuyer;
 use super::retry::RetryableCall;
-use super::{Workload, buyer, operator, plan};
+use super::{Workload, buyer, operator, plan, run_concurrently};
 use crate::limits;
 
 pub(super) use self::old_requests::OldRequests;
@@ -55,12 +54,9 @@ impl Prefill {
         );
         let order = buyer.order;
         let first = &traffic.series[0];
-        let series = first.code.as_bytes().try_into().expect("checked: three characters");
-        let charge = Charge::plain(
-            payment_name(Gateway::Midtrans, number, 1, order),
-            order,
-            first.face_value_idr.into(),
-        );
+        let series = plan::code_of(first);
+        let payment = payment_name(Gateway::Midtrans, number, 1, order);
+        let charge = Charge::plain(payment, order, first.face_value_idr.into());
         let charge = Charge { first_node: buyer.first_node, way: Transport::Stream, ..charge };
         (Request::PlaceOrder { order, account: buyer.account, series, quantity: 1 }, charge)
     }
@@ -71,17 +67,9 @@ impl Prefill {
         request: Request,
         first_node: usize,
     ) -> Result<Option<Outcome>, HistoryClosed> {
-        let session = self.workload.provider.session();
-        let intended_ns = self.workload.client.recorder().now_ns();
+        let call = self.workload.call(self.workload.provider.session(), purpose, request);
         self.workload
-            .until_known(RetryableCall {
-                session,
-                intended_ns,
-                purpose,
-                request,
-                first_node,
-                way: Transport::Stream,
-            })
+            .until_known(RetryableCall { first_node, way: Transport::Stream, ..call })
             .await
     }
 
@@ -89,7 +77,7 @@ impl Prefill {
     async fn buy_as_usual(&self, nth: u32) -> Result<(), HistoryClosed> {
         let workload = &self.workload;
         let number = FIRST_BUYER + self.scenario.traffic.prefill + nth;
-        let now_ns = workload.client.recorder().now_ns();
+        let now_ns = workload.now_ns();
         let plan =
             plan::buyer(&self.scenario, self.seed, number, self.epoch_ms + now_ns / 1_000_000);
         let payments: Vec<_> = plan.payments.iter().map(|charge| charge.payment.clone()).collect();
@@ -114,17 +102,9 @@ impl Prefill {
         let with_account = |nth| {
             Box::pin(AccountBuyer::new(workload, scenario, (self.seed, self.epoch_ms), nth).run())
         };
-        stream::iter(0..accounts)
-            .map(with_account)
-            .buffer_unordered(limits::PREFILL_BUYERS)
-            .try_collect::<()>()
-            .await?;
-        let buyers = stream::iter(0..scenario.traffic.prefill.min(limits::OLD_BUYERS_MAX));
-        buyers
-            .map(|nth| self.buy_as_usual(nth))
-            .buffer_unordered(limits::PREFILL_BUYERS)
-            .try_collect()
-            .await
+        run_concurrently(limits::PREFILL_BUYERS, (0..accounts).map(with_account)).await?;
+        let buyers = 0..scenario.traffic.prefill.min(limits::OLD_BUYERS_MAX);
+        run_concurrently(limits::PREFILL_BUYERS, buyers.map(|nth| self.buy_as_usual(nth))).await
     }
 
     /// Sends requests of every kind, and then places and pays every order.
@@ -153,11 +133,8 @@ impl Prefill {
                 );
                 Ok(())
             };
-            stream::iter(0..self.scenario.traffic.prefill)
-                .map(buy)
-                .buffer_unordered(limits::PREFILL_BUYERS)
-                .try_collect()
-                .await
+            let orders = 0..self.scenario.traffic.prefill;
+            run_concurrently(limits::PREFILL_BUYERS, orders.map(buy)).await
         })
     }
 
@@ -197,10 +174,6 @@ impl Prefill {
         let repeat = |(request, way)| async move {
             self.workload.insist(Purpose::Duplicate, request, way).await.map(drop)
         };
-        stream::iter(requests)
-            .map(repeat)
-            .buffer_unordered(limits::OLD_REQUESTS_IN_FLIGHT_MAX)
-            .try_collect()
-            .await
+        run_concurrently(limits::OLD_REQUESTS_IN_FLIGHT_MAX, requests.into_iter().map(repeat)).await
     }
 }

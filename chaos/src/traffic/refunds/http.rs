@@ -4,21 +4,17 @@ use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::{Bytes, Incoming};
+use http_body_util::Full;
+use hyper::body::Bytes;
 use hyper::header::CONTENT_TYPE;
 use hyper::http::request::Parts;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
+use hyper::{Response, StatusCode};
 use serde_json::Value;
-use stampede_chaos_client::limits::WEBHOOK_RESPONSE_BYTES_MAX;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
 use super::{RefundProvider, midtrans, xendit};
-use crate::limits;
+use crate::http_server::{self, Handled};
 
 /// A node's request.
 pub(super) struct Call {
@@ -74,32 +70,13 @@ pub(super) type Routed = Result<Ending, Reply>;
 
 impl RefundProvider {
     pub(super) async fn serve(self: Arc<Self>, listener: TcpListener) {
-        loop {
-            let Ok((stream, _)) = listener.accept().await else {
-                // Pause, because an error such as "too many open files" would recur at once.
-                sleep(limits::SCRAPE_ACCEPT_PAUSE).await;
-                continue;
-            };
-            let provider = Arc::clone(&self);
-            let service = service_fn(move |request| Arc::clone(&provider).respond(request));
-            // An error only means that the node disconnected, or that the provider closed the
-            // connection on purpose.
-            self.spawn(async move {
-                drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await)
-            });
-        }
+        let provider = Arc::clone(&self);
+        http_server::serve(listener, &self.tasks, move |head, body| provider.respond(head, body))
+            .await;
     }
 
-    async fn respond(
-        self: Arc<Self>,
-        request: Request<Incoming>,
-    ) -> io::Result<Response<Full<Bytes>>> {
-        let (head, body) = request.into_parts();
-        let body = Limited::new(body, WEBHOOK_RESPONSE_BYTES_MAX)
-            .collect()
-            .await
-            .map_err(io::Error::other)?;
-        let body = serde_json::from_slice(&body.to_bytes()).unwrap_or_default();
+    async fn respond(self: Arc<Self>, head: Parts, body: Bytes) -> Handled {
+        let body = serde_json::from_slice(&body).unwrap_or_default();
         let ending = self.route(&Call { head, body, arrived: Instant::now() });
         if ending == Ending::Silence {
             sleep(2 * self.times.request_timeout).await;

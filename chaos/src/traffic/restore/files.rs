@@ -6,12 +6,11 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::BoxFuture;
-use futures_util::{StreamExt, TryStreamExt};
 use stampede_chaos_history::wire::uploads::{Response, Upload, sha256};
 use stampede_chaos_history::{Digest, Request, order_id, wire};
 
 use super::recovery::{records, send};
-use crate::{Workload, limits};
+use crate::{Workload, limits, run_concurrently};
 
 #[derive(Default)]
 pub(super) struct FileReceipts {
@@ -60,10 +59,7 @@ pub fn redeem_file_receipts(workload: &Workload) -> BoxFuture<'_, anyhow::Result
             }
             anyhow::Ok(())
         };
-        futures_util::stream::iter(accounts.into_values())
-            .map(redeem)
-            .buffer_unordered(limits::LOST_ORDERS_IN_FLIGHT_MAX)
-            .try_collect()
+        run_concurrently(limits::LOST_ORDERS_IN_FLIGHT_MAX, accounts.into_values().map(redeem))
             .await
     })
 }

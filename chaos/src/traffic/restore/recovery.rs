@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures_util::future::BoxFuture;
-use futures_util::{StreamExt, TryStreamExt};
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -27,7 +26,9 @@ use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::sleep;
 
 use super::{ClientRecords, Payout};
-use crate::{Workload, limits};
+use crate::incidents::get_payment;
+use crate::retry::RetryableCall;
+use crate::{Workload, limits, run_concurrently};
 
 /// For one lost order in this many, the portal has kept no receipt.
 const WITHOUT_RECEIPTS_ONE_IN: u32 = 10;
@@ -141,7 +142,8 @@ pub(super) async fn send(
     session: u32,
     request: Request,
 ) -> anyhow::Result<Outcome> {
-    let outcome = workload.until_known_urgently(workload.call(session, Purpose::Traffic, request));
+    let call = workload.call(session, Purpose::Traffic, request);
+    let outcome = workload.until_known(RetryableCall { is_urgent: true, ..call });
     outcome.await?.context("the restored cluster did not answer a portal")
 }
 
@@ -158,11 +160,7 @@ async fn send_all(workload: &Workload, sequences: Vec<Vec<Request>>) -> anyhow::
         }
         anyhow::Ok(())
     };
-    futures_util::stream::iter(sequences)
-        .map(run)
-        .buffer_unordered(limits::LOST_ORDERS_IN_FLIGHT_MAX)
-        .try_collect()
-        .await
+    run_concurrently(limits::LOST_ORDERS_IN_FLIGHT_MAX, sequences.into_iter().map(run)).await
 }
 
 /// Redeems the receipts of some lost orders. This works even while the restored cluster holds back
@@ -255,9 +253,7 @@ async fn await_early_payments(workload: &Workload, records: &ClientRecords) -> a
         };
         let is_unpaid = |answer| matches!(answer, ReadAnswer::Order(seen) if seen.state == OrderState::AwaitingPayment);
         while !until.has_passed()
-            && is_waiting(
-                read(Request::GetPayment { payment: payment.clone(), consistency }).await?,
-            )
+            && is_waiting(read(get_payment(&payment)).await?)
             && is_unpaid(read(Request::GetOrder { order, consistency }).await?)
         {
             sleep(limits::REFUND_INTERVAL).await;
