@@ -23,7 +23,7 @@ use tokio::process::Command;
 use tokio::sync::watch;
 use toml::Table;
 
-use super::member_commands::run_command;
+use super::member_commands::{run_to_end, stdout_of_success};
 use crate::limits;
 
 const AUTHORITIES: &str = "ca.crt";
@@ -106,8 +106,9 @@ impl Issuer {
         let mut command = Command::new(&self.program);
         command.arg("cert").args(arguments).arg("--dir").arg(folder).current_dir(&self.run);
         let shown = format!("stampede cert {}", arguments.join(" "));
-        let ran =
-            run_command(&mut command, &shown, &self.journal, limits::CERT_COMMAND_DEADLINE).await;
+        let deadline = limits::CERT_COMMAND_DEADLINE;
+        let output = run_to_end(&mut command, None, &shown, &self.journal, deadline).await;
+        let ran = output.and_then(|output| stdout_of_success(output, &shown));
         // The command involves no node, so its failure must not blame the cluster.
         ran.map(drop).map_err(|error| anyhow!("{error:#}"))
     }

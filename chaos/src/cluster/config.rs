@@ -117,45 +117,27 @@ pub(crate) fn node_file(
     secrets: &SecretFiles,
     overrides: &Table,
 ) -> anyhow::Result<String> {
-    let text = |path: &Path| {
-        path.to_str()
-            .map(str::to_owned)
-            .with_context(|| format!("{} is not valid UTF-8", path.display()))
+    let mut file = toml::toml! {
+        [node]
+        id = (i64::from(member.id))
+        data_dir = (text(data)?)
+        disk_floor = (limits::DISK_FLOOR)
+        [cluster]
+        name = "drill"
+        [security]
+        // A node listens beyond loopback only with `insecure`. The setting is safe here, because
+        // such a node has its own network namespace, where only its peers can reach it.
+        insecure = (!member.host.is_loopback())
+        [backup]
+        // A scenario decides on leases, because its checks and its disaster depend on them.
+        serial_leases = false
+        [serials]
+        key_file = (text(&secrets.serial_key)?)
+        public_url = (crate::sealers::PUBLIC_URL)
+        [gateways]
+        midtrans_keys_file = (text(&secrets.midtrans_keys)?)
+        xendit_tokens_file = (text(&secrets.xendit_tokens)?)
     };
-    let mut file = Table::new();
-    let mut section = |name: &str, keys: &[(&str, Value)]| {
-        let table: Table =
-            keys.iter().map(|(key, value)| ((*key).to_owned(), value.clone())).collect();
-        file.insert(name.to_owned(), Value::Table(table));
-    };
-    section(
-        "node",
-        &[
-            ("id", i64::from(member.id).into()),
-            ("data_dir", text(data)?.into()),
-            ("disk_floor", limits::DISK_FLOOR.into()),
-        ],
-    );
-    section("cluster", &[("name", "drill".into())]);
-    // A node listens beyond loopback only with `insecure`. The setting is safe here, because such a
-    // node has its own network namespace, where only its peers can reach it.
-    section("security", &[("insecure", (!member.host.is_loopback()).into())]);
-    // A scenario decides on leases, because its checks and its disaster depend on them.
-    section("backup", &[("serial_leases", false.into())]);
-    section(
-        "serials",
-        &[
-            ("key_file", text(&secrets.serial_key)?.into()),
-            ("public_url", crate::sealers::PUBLIC_URL.into()),
-        ],
-    );
-    section(
-        "gateways",
-        &[
-            ("midtrans_keys_file", text(&secrets.midtrans_keys)?.into()),
-            ("xendit_tokens_file", text(&secrets.xendit_tokens)?.into()),
-        ],
-    );
     merge(&mut file, &addresses(member, members, dial));
     merge(&mut file, overrides);
     toml::to_string_pretty(&file).context("writing a node's configuration")
@@ -195,21 +177,31 @@ pub(crate) fn without_id(file: &str) -> anyhow::Result<String> {
     toml::to_string_pretty(&file).context("writing a node's configuration")
 }
 
-/// Returns the ports of the listeners whose keys start with `prefix`, such as `listen.peer`.
-pub(crate) fn listening_ports(file: &str, prefix: &str) -> Option<Vec<u16>> {
-    let file: Table = toml::from_str(file).ok()?;
-    let listeners = file.get("listen")?.as_table()?.iter();
-    let chosen = listeners.filter(|(name, _)| format!("listen.{name}").starts_with(prefix));
-    let addresses = chosen.filter_map(|(_, value)| value.as_str()?.parse::<SocketAddr>().ok());
-    Some(addresses.map(|address| address.port()).collect())
+pub(crate) fn read(path: &Path) -> anyhow::Result<Table> {
+    let file =
+        std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+    toml::from_str(&file).with_context(|| format!("parsing {}", path.display()))
+}
+
+/// Returns the addresses of the listeners whose keys start with `prefix`, such as `listen.peer`.
+pub(crate) fn listen_addresses(path: &Path, prefix: &str) -> anyhow::Result<Vec<SocketAddr>> {
+    let file = read(path)?;
+    let listeners = file.get("listen").and_then(Value::as_table).context("it has no [listen]")?;
+    let chosen = listeners.iter().filter(|(name, _)| format!("listen.{name}").starts_with(prefix));
+    Ok(chosen.filter_map(|(_, value)| value.as_str()?.parse().ok()).collect())
+}
+
+pub(crate) fn text(path: &Path) -> anyhow::Result<&str> {
+    path.to_str().with_context(|| format!("{} is not valid UTF-8", path.display()))
 }
 
 fn member_entry(member: &Member, dial: Option<SocketAddr>) -> Value {
-    let mut entry = Table::new();
-    entry.insert("id".into(), i64::from(member.id).into());
-    entry.insert("client".into(), loopback(member.ports.client).into());
-    entry.insert("peer".into(), member.peer().to_string().into());
-    entry.insert("admin".into(), loopback(member.ports.admin).into());
+    let mut entry = toml::toml! {
+        id = (i64::from(member.id))
+        client = (loopback(member.ports.client))
+        peer = (member.peer().to_string())
+        admin = (loopback(member.ports.admin))
+    };
     entry.extend(dial.map(|address| ("dial".to_owned(), address.to_string().into())));
     entry.into()
 }
@@ -218,20 +210,22 @@ fn member_entry(member: &Member, dial: Option<SocketAddr>) -> Value {
 mod tests {
     use super::*;
 
-    #[test]
-    fn only_peer_listener_uses_namespace_address() {
+    /// The configuration of the first of the nodes at these hosts.
+    fn first_node_file(hosts: &[Ipv4Addr], overrides: &str) -> Table {
         let ports = Ports { client: 1, peer: 2, admin: 3, metrics: 4, webhook: 5 };
-        let members = [1, 2].map(|id: u8| Member {
-            id: id.into(),
-            host: Ipv4Addr::new(10, 77, 0, id),
-            ports,
-        });
+        let members: Vec<_> =
+            hosts.iter().zip(1..).map(|(&host, id)| Member { id, host, ports }).collect();
         let folder = tempfile::tempdir().unwrap();
         let secrets = SecretFiles::write(folder.path(), "07").unwrap();
-        let text =
-            node_file(&members[0], &members, &|_| None, Path::new("/d"), &secrets, &Table::new())
-                .unwrap();
-        let file: Table = toml::from_str(&text).unwrap();
+        let overrides = toml::from_str(overrides).unwrap();
+        let file =
+            node_file(&members[0], &members, &|_| None, Path::new("/d"), &secrets, &overrides);
+        toml::from_str(&file.unwrap()).unwrap()
+    }
+
+    #[test]
+    fn only_peer_listener_uses_namespace_address() {
+        let file = first_node_file(&[1, 2].map(|id| Ipv4Addr::new(10, 77, 0, id)), "");
         assert_eq!(file["listen"]["peer"].as_str(), Some("10.77.0.1:2"));
         assert_eq!(file["listen"]["admin"].as_str(), Some("127.0.0.1:3"));
         assert_eq!(file["cluster"]["members"][1]["peer"].as_str(), Some("10.77.0.2:2"));
@@ -240,16 +234,8 @@ mod tests {
 
     #[test]
     fn scenario_overrides_single_keys() {
-        let ports = Ports { client: 1, peer: 2, admin: 3, metrics: 4, webhook: 5 };
-        let members = [Member { id: 1, host: Ipv4Addr::LOCALHOST, ports }];
-        let overrides: Table =
-            toml::from_str("raft.snapshot_after_entries = 500\nnode.worker_threads = 1").unwrap();
-        let folder = tempfile::tempdir().unwrap();
-        let secrets = SecretFiles::write(folder.path(), "07").unwrap();
-        let text =
-            node_file(&members[0], &members, &|_| None, Path::new("/d"), &secrets, &overrides)
-                .unwrap();
-        let file: Table = toml::from_str(&text).unwrap();
+        let overrides = "raft.snapshot_after_entries = 500\nnode.worker_threads = 1";
+        let file = first_node_file(&[Ipv4Addr::LOCALHOST], overrides);
         assert_eq!(file["node"]["id"].as_integer(), Some(1));
         assert_eq!(file["node"]["worker_threads"].as_integer(), Some(1));
         assert_eq!(file["raft"]["snapshot_after_entries"].as_integer(), Some(500));

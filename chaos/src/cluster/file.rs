@@ -16,7 +16,7 @@ use hyper::header::HeaderValue;
 use hyper::http::uri::Authority;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use stampede_chaos_client::{GatewaySecrets, NodeAddress};
 use stampede_chaos_host::undo::{ConfirmedCommands, UndoCommand};
 use stampede_chaos_model::serial_code::SerialCodes;
@@ -59,16 +59,16 @@ fn default_name() -> String {
     "drill".into()
 }
 
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-struct NodeEntry {
-    id: u16,
-    client: String,
-    admin: String,
-    webhook: Option<String>,
-    tls_name: Option<String>,
+pub(crate) struct NodeEntry {
+    pub(crate) id: u16,
+    pub(crate) client: String,
+    pub(crate) admin: String,
+    pub(crate) webhook: Option<String>,
+    pub(crate) tls_name: Option<String>,
     #[serde(default)]
-    variables: BTreeMap<String, String>,
+    pub(crate) variables: BTreeMap<String, String>,
 }
 
 /// The operator's load balancer. Its credentials default to those for the nodes.
@@ -132,10 +132,16 @@ impl ClusterFile {
     /// # Errors
     /// The file cannot be read, or as [`Self::parse`].
     pub fn load(path: &Path) -> anyhow::Result<Self> {
+        Self::load_with(path, Self::parse)
+    }
+
+    fn load_with(
+        path: &Path,
+        parse: fn(String, &Path) -> anyhow::Result<Self>,
+    ) -> anyhow::Result<Self> {
         let read = || {
             let text = std::fs::read_to_string(path)?;
-            let path = path.canonicalize()?;
-            Self::parse(text, path.parent().unwrap_or(Path::new(".")))
+            parse(text, path.canonicalize()?.parent().unwrap_or(Path::new(".")))
         };
         read().with_context(|| format!("cluster file {}", path.display()))
     }
@@ -223,13 +229,7 @@ impl ClusterFile {
     /// As [`Self::load`], but does not read the serial key or the gateways' secrets. Unreadable
     /// credentials are no error, because most of a clean-up works without them.
     pub fn load_for_clean_up(path: &Path) -> anyhow::Result<Self> {
-        let read = || {
-            Self::parse_for_clean_up(
-                std::fs::read_to_string(path)?,
-                path.canonicalize()?.parent().unwrap_or(path),
-            )
-        };
-        read().with_context(|| format!("cluster file {}", path.display()))
+        Self::load_with(path, Self::parse_for_clean_up)
     }
 
     pub fn parse_for_clean_up(text: String, folder: &Path) -> anyhow::Result<Self> {
@@ -284,14 +284,8 @@ impl ClusterFile {
             "cluster.tls is supported only on nodes that the tool starts itself, or with tls_dir \
              in the cluster file"
         );
-        ensure!(
-            scenario.traffic.bulk.is_none(),
-            "traffic.bulk is supported only on nodes that the tool starts itself"
-        );
-        ensure!(
-            !scenario.traffic.reconcile,
-            "traffic.reconcile is supported only on nodes that the tool starts itself"
-        );
+        reject_local_feature("traffic.bulk", scenario.traffic.bulk.is_some())?;
+        reject_local_feature("traffic.reconcile", scenario.traffic.reconcile)?;
         let nodes = self.nodes.len() + self.absent.len();
         let wanted = scenario.cluster.nodes;
         ensure!(
@@ -307,40 +301,24 @@ impl ClusterFile {
                  midtrans_keys_file and xendit_tokens_file: add them, or remove test_cluster \
                  for a live drill"
             );
-            let node_without_webhook = self
-                .nodes
-                .iter()
-                .find(|node| node.address.webhook.is_empty())
-                .map(|node| node.address.node);
-            ensure!(
-                node_without_webhook.is_none(),
-                "traffic.shares.through_webhook is {share}, but node {} has no webhook address in \
-                 this cluster file",
-                node_without_webhook.unwrap_or_default()
-            );
+            if let Some(node) = self.nodes.iter().find(|node| node.address.webhook.is_empty()) {
+                bail!(
+                    "traffic.shares.through_webhook is {share}, but node {} has no webhook address \
+                     in this cluster file",
+                    node.address.node
+                );
+            }
         }
-        ensure!(
-            scenario.refunds.is_none(),
-            "[refunds] is supported only on nodes that the tool starts itself"
-        );
-        ensure!(
-            scenario.documents.is_none(),
-            "[documents] is supported only on nodes that the tool starts itself"
-        );
-        ensure!(
-            scenario.portals.is_none(),
-            "[portals] is supported only on nodes that the tool starts itself"
-        );
+        reject_local_feature("[refunds]", scenario.refunds.is_some())?;
+        reject_local_feature("[documents]", scenario.documents.is_some())?;
+        reject_local_feature("[portals]", scenario.portals.is_some())?;
         ensure!(
             self.is_test_cluster
                 || scenario.surge.is_none_or(|it| it.times_capacity.get().is_none()),
             "surge.times_capacity would overload a cluster with customers: set it to false, and \
              give the peak in surge.orders"
         );
-        ensure!(
-            scenario.disaster.is_none(),
-            "a disaster is supported only on nodes that the tool starts itself"
-        );
+        reject_local_feature("a disaster", scenario.disaster.is_some())?;
         ensure!(
             scenario.purchases().is_none() || scenario.balancer_program().is_some(),
             "balancer.purchases is supported only on nodes that the tool starts itself, or \
@@ -385,6 +363,11 @@ impl ClusterFile {
         );
         Ok(())
     }
+}
+
+fn reject_local_feature(feature: &str, is_used: bool) -> anyhow::Result<()> {
+    ensure!(!is_used, "{feature} is supported only on nodes that the tool starts itself");
+    Ok(())
 }
 
 /// The credentials that the tool presents to the nodes.
@@ -693,6 +676,12 @@ mod tests {
         text.replacen(from, to, 1)
     }
 
+    #[track_caller]
+    fn assert_fails_with<T: std::fmt::Debug>(result: anyhow::Result<T>, expected: &str) {
+        let error = format!("{:#}", result.expect_err(expected));
+        assert!(error.contains(expected), "{error}");
+    }
+
     fn words(line: &[String]) -> String {
         line.join(" ")
     }
@@ -733,11 +722,8 @@ mod tests {
             ("{id", "unmatched brace"),
             ("}", "unmatched brace"),
         ] {
-            let error = format!(
-                "{:#}",
-                expand(word, &[("host".to_owned(), String::new())].into()).unwrap_err()
-            );
-            assert!(error.contains(expected), "{error}");
+            let values = [("host".to_owned(), String::new())].into();
+            assert_fails_with(expand(word, &values), expected);
         }
     }
 
@@ -753,9 +739,7 @@ mod tests {
             with_restore("{to}").unwrap().impairments[&(1, 3)].0,
             ["3: {netem}", "{seconds}"]
         );
-        assert!(
-            format!("{:#}", with_restore("{netem}").unwrap_err()).contains("{netem} is unknown")
-        );
+        assert_fails_with(with_restore("{netem}"), "{netem} is unknown");
     }
 
     #[test]
@@ -797,8 +781,7 @@ mod tests {
                 "the key would travel to 10.0.0.11:7700 in plaintext",
             ),
         ] {
-            let error = format!("{:#}", read(&text).expect_err(expected));
-            assert!(error.contains(expected), "{error}");
+            assert_fails_with(read(&text), expected);
         }
     }
 
@@ -861,26 +844,15 @@ mod tests {
             let (scenario, _) = Scenario::load(scenario).unwrap();
             format!("{:#}", read(text).unwrap().serves(&scenario).expect_err("it cannot"))
         };
-        for (commands, scenario, expected) in [
-            (
-                "kill stop start",
-                "leader-kill",
-                "no command for kill and start, which kill-leader needs",
-            ),
-            ("stop", "rolling-restart", "no command for stop, which stop-follower needs"),
-            (
-                "pause resume",
-                "pause-leader",
-                "no command for pause and resume, which pause-leader needs",
-            ),
-            (
-                "cut heal",
-                "isolate-leader",
-                "no command for cut and heal, which isolate-leader needs",
-            ),
+        for (commands, scenario, missing, fault) in [
+            ("kill stop start", "leader-kill", "kill and start", "kill-leader"),
+            ("stop", "rolling-restart", "stop", "stop-follower"),
+            ("pause resume", "pause-leader", "pause and resume", "pause-leader"),
+            ("cut heal", "isolate-leader", "cut and heal", "isolate-leader"),
         ] {
             let error = refused(&without(commands), scenario);
-            assert!(error.contains(expected), "{error}");
+            let expected = format!("no command for {missing}, which {fault} needs");
+            assert!(error.contains(&expected), "{error}");
         }
         for (scenario, expected) in [
             ("power-cut", "is supported only on nodes that the tool starts itself"),

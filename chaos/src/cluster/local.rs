@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
-use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
@@ -83,15 +82,6 @@ impl LocalProcess {
     }
 
     /// Starts a process that is expected to exit, possibly at once.
-    pub(crate) fn start_expecting_exit(
-        &self,
-        state: &ProcessState,
-        environment: &[(&str, &str)],
-        arguments: &[&str],
-    ) -> anyhow::Result<()> {
-        self.launch_expecting_exit(self.command(), state, environment, arguments)
-    }
-
     pub(crate) fn launch_expecting_exit(
         &self,
         command: Command,
@@ -147,21 +137,18 @@ impl LocalProcess {
         let ports = self.ports.clone();
         let exit_state = state.clone();
         Ok(wait_for_exit(child, state.clone(), self.journal.clone(), undo, move || {
-            ports.take(config.and_then(|config| listen_addresses(&config)).unwrap_or_default());
+            let addresses = config.and_then(|path| config::listen_addresses(&path, "listen").ok());
+            ports.take(addresses.unwrap_or_default());
             exit_state.set_fatal_message(output.fatal_message());
         }))
     }
 }
 
-/// Returns `None` for a missing or invalid file, which the node itself reports.
-fn read_settings(config: &Path) -> Option<toml::Table> {
-    std::fs::read_to_string(config).ok()?.parse().ok()
-}
-
 /// The arguments that raise a node's shutdown timeout above the default. There are none if the
 /// scenario sets the timeout itself.
 fn shutdown_arguments(config: &Path, timeout: Duration) -> Vec<String> {
-    let settings = read_settings(config).unwrap_or_default();
+    // The node itself reports a missing or invalid file.
+    let settings = config::read(config).unwrap_or_default();
     let configured = settings.get("node").and_then(|node| node.get("shutdown_timeout"));
     if configured.is_some() || timeout <= limits::SHUTDOWN_TIMEOUT {
         return Vec::new();
@@ -170,17 +157,14 @@ fn shutdown_arguments(config: &Path, timeout: Duration) -> Vec<String> {
     vec!["--set".to_owned(), format!("node.shutdown_timeout={timeout_s}s")]
 }
 
-/// The addresses at which a node with this configuration listens.
-fn listen_addresses(config: &Path) -> Option<Vec<SocketAddr>> {
-    let settings = read_settings(config)?;
-    Some(
-        settings
-            .get("listen")?
-            .as_table()?
-            .values()
-            .filter_map(|value| value.as_str()?.parse().ok())
-            .collect(),
-    )
+/// Reads at most the last `bytes_max` bytes of a file, and none before `from_byte`.
+pub(crate) fn read_tail(path: &Path, bytes_max: u64, from_byte: u64) -> anyhow::Result<String> {
+    let mut file = File::open(path).with_context(|| format!("opening {}", path.display()))?;
+    let start = file.metadata()?.len().saturating_sub(bytes_max).max(from_byte);
+    let mut tail = Vec::new();
+    file.seek(SeekFrom::Start(start))?;
+    file.read_to_end(&mut tail)?;
+    Ok(String::from_utf8_lossy(&tail).into_owned())
 }
 
 /// The part of a standard error file that one process wrote.
@@ -198,12 +182,7 @@ impl Output {
 
     /// The last error or panic that the process printed, as one line.
     pub(crate) fn fatal_message(&self) -> Option<String> {
-        let mut file = File::open(&self.path).ok()?;
-        let mut tail = Vec::new();
-        let from_byte =
-            file.metadata().ok()?.len().saturating_sub(Self::TAIL_BYTES).max(self.from_byte);
-        file.seek(SeekFrom::Start(from_byte)).and_then(|_| file.read_to_end(&mut tail)).ok()?;
-        let tail = String::from_utf8_lossy(&tail);
+        let tail = read_tail(&self.path, Self::TAIL_BYTES, self.from_byte).ok()?;
         let lines: Vec<&str> = tail.lines().collect();
         let is_fatal = |line: &&str| {
             line.starts_with("error: ")

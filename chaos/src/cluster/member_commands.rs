@@ -91,18 +91,9 @@ impl MemberCommands {
         let old = old.to_string();
         let new = new.to_string();
         let wait = format!("{}s", slowdown::scaled(limits::CAUGHT_UP_WITHIN).as_secs());
-        self.run(&[
-            "replace",
-            &old,
-            "--with",
-            &new,
-            "--wait",
-            &wait,
-            "--confirm",
-            &self.cluster_name,
-        ])
-        .await
-        .map(drop)
+        let name = &self.cluster_name;
+        let arguments = ["replace", &old, "--with", &new, "--wait", &wait, "--confirm", name];
+        self.run(&arguments).await.map(drop)
     }
 
     /// Runs `member give-up`. When it returns, a leader has removed the member.
@@ -135,41 +126,33 @@ impl MemberCommands {
         command.args(["--apply", "--yes", "--fee-max-idr", &FEE_IDR_MAX.to_string()]);
         command.args(["--server", &servers, "--admin", &self.admins]).current_dir(&self.folder);
         command.args(tls_arguments(self.tls_dir.as_deref()));
-        run_to_end(&mut command, "stampede reconcile", &self.journal, limits::RECONCILE_DEADLINE)
-            .await
+        let deadline = limits::RECONCILE_DEADLINE;
+        run_to_end(&mut command, None, "stampede reconcile", &self.journal, deadline).await
     }
 
     /// Runs a `recover` subcommand against a restored cluster. A non-zero exit code is not an
     /// error.
     pub async fn recover(&self, arguments: &[&str]) -> anyhow::Result<Output> {
-        let shown = format!("stampede recover {}", arguments.join(" "));
+        let (mut command, shown) = self.json_command("recover", arguments);
+        let deadline = limits::RESTORE_COMMAND_DEADLINE;
+        run_to_end(&mut command, None, &shown, &self.journal, deadline).await
+    }
+
+    /// Returns a command that prints JSON, and the text that names it in error messages.
+    fn json_command(&self, group: &str, arguments: &[&str]) -> (Command, String) {
         let mut command = Command::new(&self.program);
-        command.arg("recover").args(arguments).args([
-            "--output",
-            "json",
-            "--admin",
-            self.admins.as_str(),
-        ]);
+        command.arg(group).args(arguments).args(["--output", "json", "--admin", &self.admins]);
         command.args(tls_arguments(self.tls_dir.as_deref())).current_dir(&self.folder);
-        run_to_end(&mut command, &shown, &self.journal, limits::RESTORE_COMMAND_DEADLINE).await
+        (command, format!("stampede {group} {}", arguments.join(" ")))
     }
 
     /// Runs a `member` subcommand, and returns its output.
     async fn run(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
-        let shown = format!("stampede member {}", arguments.join(" "));
-        let mut command = Command::new(&self.program);
-        command.arg("member").args(arguments).args([
-            "--output",
-            "json",
-            "--admin",
-            self.admins.as_str(),
-        ]);
-        command.args(tls_arguments(self.tls_dir.as_deref())).current_dir(&self.folder);
+        let (mut command, shown) = self.json_command("member", arguments);
 
         let namespace = self.namespace.as_ref();
         let deadline = limits::MEMBER_COMMAND_DEADLINE;
-        let output =
-            run_in_namespace(&mut command, namespace, &shown, &self.journal, deadline).await?;
+        let output = run_to_end(&mut command, namespace, &shown, &self.journal, deadline).await?;
         stdout_of_success(output, &shown)
     }
 }
@@ -178,20 +161,9 @@ pub(crate) fn tls_arguments(tls_dir: Option<&Path>) -> impl Iterator<Item = &OsS
     tls_dir.into_iter().flat_map(|folder| ["--tls-dir".as_ref(), folder.as_os_str()])
 }
 
-/// Runs an operator's command, and returns its output. `shown` names the command in error messages.
-///
 /// # Errors
-/// [`NodeUnavailable`] if the command failed. Any other error means that it could not be run.
-pub(crate) async fn run_command(
-    command: &mut Command,
-    shown: &str,
-    journal: &Journal,
-    deadline: Duration,
-) -> anyhow::Result<Vec<u8>> {
-    stdout_of_success(run_to_end(command, shown, journal, deadline).await?, shown)
-}
-
-fn stdout_of_success(output: Output, shown: &str) -> anyhow::Result<Vec<u8>> {
+/// [`NodeUnavailable`] if the command failed.
+pub(crate) fn stdout_of_success(output: Output, shown: &str) -> anyhow::Result<Vec<u8>> {
     let Output { status, stdout, stderr } = output;
     if status.success() {
         return Ok(stdout);
@@ -203,18 +175,9 @@ fn stdout_of_success(output: Output, shown: &str) -> anyhow::Result<Vec<u8>> {
     .into())
 }
 
-/// As [`run_command`], but a non-zero exit code is not an error.
+/// Runs an operator's command, in a node's network if `namespace` is set. `shown` names the command
+/// in error messages. A non-zero exit code is not an error.
 pub(crate) async fn run_to_end(
-    command: &mut Command,
-    shown: &str,
-    journal: &Journal,
-    deadline: Duration,
-) -> anyhow::Result<Output> {
-    run_in_namespace(command, None, shown, journal, deadline).await
-}
-
-/// As [`run_to_end`], in a node's network.
-pub(crate) async fn run_in_namespace(
     command: &mut Command,
     namespace: Option<&Namespace>,
     shown: &str,
@@ -350,13 +313,11 @@ impl Cluster {
 
         let mut command = Command::new(&binaries.node);
         let shown = format!("stampede {}", words.join(" "));
-        // Any credentials in the user's environment belong to another cluster.
-        command.env_remove("STAMPEDE_TLS_DIR").env_remove("STAMPEDE_API_KEY_FILE");
         add_flags(command.args(words).current_dir(&files.directory));
 
         let namespace = resources.namespace.as_ref();
         let deadline = limits::CERT_COMMAND_DEADLINE;
-        let output = run_in_namespace(&mut command, namespace, &shown, journal, deadline).await;
+        let output = run_to_end(&mut command, namespace, &shown, journal, deadline).await;
         let ran = output.and_then(|output| stdout_of_success(output, &shown));
         ran.map(drop).map_err(|error| anyhow!("{error:#}"))
     }

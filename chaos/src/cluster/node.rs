@@ -6,8 +6,7 @@
 //! returns `false` if the node is not running, as when it has just exited by itself. An error
 //! always means that the tool itself failed.
 
-use std::fs::File;
-use std::io::{Read as _, Seek as _, SeekFrom};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -112,9 +111,9 @@ impl Node {
     /// The node is external, or its configuration cannot be read.
     pub fn listening_ports(&self, prefix: &str) -> anyhow::Result<Vec<u16>> {
         let path = &self.local()?.files.config;
-        let context = || format!("reading the listeners in {}", path.display());
-        let file = std::fs::read_to_string(path).with_context(context)?;
-        config::listening_ports(&file, prefix).with_context(context)
+        let addresses = config::listen_addresses(path, prefix)
+            .with_context(|| format!("reading the listeners in {}", path.display()))?;
+        Ok(addresses.iter().map(SocketAddr::port).collect())
     }
 
     pub(crate) fn local(&self) -> anyhow::Result<&LocalProcess> {
@@ -214,19 +213,6 @@ impl Node {
         self.state.exited_unexpectedly()
     }
 
-    /// Records that an external node is already running.
-    ///
-    /// # Errors
-    /// The history can no longer be written.
-    pub(crate) fn mark_running(&self) -> anyhow::Result<()> {
-        self.state.record_start(0)
-    }
-
-    /// Whether a process with this uptime was started by something other than the tool.
-    pub(crate) fn was_restarted_externally(&self, uptime_ms: u64) -> bool {
-        self.state.was_restarted_externally(uptime_ms)
-    }
-
     /// # Errors
     /// The node is already running, or cannot be started.
     pub async fn start(&self) -> anyhow::Result<()> {
@@ -242,8 +228,7 @@ impl Node {
     /// # Errors
     /// As [`Self::start`].
     pub fn start_expecting_exit(&self) -> anyhow::Result<()> {
-        ensure!(!self.is_running(), "node {} is already running", self.id());
-        self.local()?.start_expecting_exit(&self.state, &[], &[])
+        self.start_exiting(&[], &[])
     }
 
     /// Starts the node so that it aborts at `point`, as an expected exit.
@@ -251,8 +236,7 @@ impl Node {
     /// # Errors
     /// As [`Self::start`].
     pub fn start_armed(&self, point: CrashPoint) -> anyhow::Result<()> {
-        ensure!(!self.is_running(), "node {} is already running", self.id());
-        self.local()?.start_expecting_exit(&self.state, &[(CRASH_POINT, point.name())], &[])
+        self.start_exiting(&[(CRASH_POINT, point.name())], &[])
     }
 
     /// Starts the node with a `section.key=value` that it must refuse by exiting.
@@ -260,8 +244,17 @@ impl Node {
     /// # Errors
     /// As [`Self::start`].
     pub fn start_wrongly(&self, setting: &str) -> anyhow::Result<()> {
+        self.start_exiting(&[], &["--set", setting])
+    }
+
+    fn start_exiting(
+        &self,
+        environment: &[(&str, &str)],
+        arguments: &[&str],
+    ) -> anyhow::Result<()> {
         ensure!(!self.is_running(), "node {} is already running", self.id());
-        self.local()?.start_expecting_exit(&self.state, &[], &["--set", setting])
+        let local = self.local()?;
+        local.launch_expecting_exit(local.command(), &self.state, environment, arguments)
     }
 
     /// # Errors
@@ -431,20 +424,24 @@ impl Node {
     /// The node does not respond, or was built without `drill-controls`.
     pub async fn arm(&self, point: Option<CrashPoint>) -> Result<(), NodeUnavailable> {
         let mut drill = self.drill.get();
-        let armed = drill.arm_crash_point(ArmCrashPointRequest {
-            point: point.map_or("", CrashPoint::name).to_owned(),
-        });
-        match timeout(limits::CONTROL_DEADLINE, armed).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(status)) => Err(NodeUnavailable(format!(
-                "node {} refused the crash point: {}",
-                self.id(),
-                status.message()
-            ))),
-            Err(_) => {
-                Err(NodeUnavailable(format!("node {} did not respond to ArmCrashPoint", self.id())))
-            }
-        }
+        let point = point.map_or("", CrashPoint::name).to_owned();
+        let armed = drill.arm_crash_point(ArmCrashPointRequest { point });
+        self.call_control(armed, "ArmCrashPoint", "refused the crash point").await
+    }
+
+    /// Awaits a call of the drill controls. `refusal` says what an error from the node means.
+    async fn call_control<T>(
+        &self,
+        call: impl Future<Output = Result<T, Status>>,
+        method: &str,
+        refusal: &str,
+    ) -> Result<(), NodeUnavailable> {
+        let problem = match timeout(limits::CONTROL_DEADLINE, call).await {
+            Ok(Ok(_)) => return Ok(()),
+            Ok(Err(status)) => format!("{refusal}: {}", status.message()),
+            Err(_) => format!("did not respond to {method}"),
+        };
+        Err(NodeUnavailable(format!("node {} {problem}", self.id())))
     }
 
     /// # Errors
@@ -461,18 +458,10 @@ impl Node {
     /// # Errors
     /// The node does not respond, or was built without `drill-controls`.
     pub async fn set_clock(&self, clock: Clock) -> Result<(), NodeUnavailable> {
-        let id = self.id();
         let Clock { ahead_ms, gain_ppm } = clock;
         let mut drill = self.drill.get();
         let set = drill.set_clock(SetClockRequest { ahead_ms, gain_ppm });
-        match timeout(limits::CONTROL_DEADLINE, set).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(status)) => Err(NodeUnavailable(format!(
-                "node {id} did not set its clock: {}",
-                status.message()
-            ))),
-            Err(_) => Err(NodeUnavailable(format!("node {id} did not respond to SetClock"))),
-        }
+        self.call_control(set, "SetClock", "did not set its clock").await
     }
 
     /// Resets the node's clock to the machine's. The call is retried, because a restarted node that
@@ -494,13 +483,7 @@ impl Node {
     /// It cannot be read.
     pub fn last_words(&self) -> anyhow::Result<String> {
         const LAST_BYTES: u64 = 4 << 10;
-        let path = self.local()?.stderr_path();
-        let mut file = File::open(&path).with_context(|| format!("opening {}", path.display()))?;
-        let from = file.metadata()?.len().saturating_sub(LAST_BYTES);
-        file.seek(SeekFrom::Start(from))?;
-        let mut words = Vec::new();
-        file.read_to_end(&mut words)?;
-        Ok(String::from_utf8_lossy(&words).into_owned())
+        local::read_tail(&self.local()?.stderr_path(), LAST_BYTES, 0)
     }
 
     /// How often the node's processes have logged this event.

@@ -180,7 +180,7 @@ impl ProcessState {
 
     fn mark_starting(&self, pid: u32) {
         self.expect_exit(false);
-        self.set_first_response(None);
+        *self.shared.first_response.lock() = None;
         self.shared.exited_unexpectedly.store(false, Ordering::SeqCst);
         self.shared.process.send_replace(Process::Up { pid, ready: false });
     }
@@ -190,10 +190,6 @@ impl ProcessState {
     pub(crate) fn was_restarted_externally(&self, uptime_ms: u64) -> bool {
         let answered = *self.shared.first_response.lock();
         answered.is_some_and(|answered| is_younger(uptime_ms, answered.elapsed()))
-    }
-
-    fn set_first_response(&self, at: Option<Instant>) {
-        *self.shared.first_response.lock() = at;
     }
 
     /// Forgets the process id. Call this right after an exit, because the id may be reused, and a
@@ -251,7 +247,7 @@ impl ProcessState {
                     is_same_process
                 });
                 if is_same_process {
-                    self.set_first_response(Some(Instant::now()));
+                    *self.shared.first_response.lock() = Some(Instant::now());
                     if start_time == StartTime::FromUptime {
                         let _closed =
                             self.record_past(ProcessStep::Started { pid }, status.uptime_ms);

@@ -20,7 +20,7 @@ use stampede_chaos_scenario::{ActionKind, Scenario};
 use super::commands::{Commands, Runner};
 use super::file::{ClusterFile, ExternalNode};
 use super::links::Links;
-use super::live::{self, DrillLedger};
+use super::live;
 use super::node::Control;
 use super::{Cluster, Node};
 use crate::limits;
@@ -38,21 +38,9 @@ impl Cluster {
         folder: &RunFolder,
         recorder: &Recorder,
     ) -> anyhow::Result<Self> {
-        Self::attach(live::survey(file).await?.as_ref(), file, tool, folder, recorder)
-    }
-
-    /// Creates handles to the nodes without contacting them. Without a drill `ledger`, the drill
-    /// uses the real one.
-    ///
-    /// # Errors
-    /// The file has no serial key, a file cannot be written, or the watchdog cannot be started.
-    pub(crate) fn attach(
-        ledger: Option<&DrillLedger>,
-        file: &ClusterFile,
-        tool: &Path,
-        folder: &RunFolder,
-        recorder: &Recorder,
-    ) -> anyhow::Result<Self> {
+        // Without a ledger of its own, the drill uses the real one.
+        let ledger = live::survey(file).await?;
+        let ledger = ledger.as_ref();
         let (serial_key, gateways) = match ledger {
             Some(ledger) => (live::public_serial_key(), ledger.gateways.clone()),
             None => (
@@ -107,7 +95,8 @@ impl Cluster {
     /// could not undo its drains, or it needs the real ledger and that has already been used.
     pub(crate) async fn form_external(&self, scenario: &Scenario) -> anyhow::Result<()> {
         for node in &self.nodes {
-            node.mark_running()?;
+            // The node is already running, and the tool cannot see its process id.
+            node.state().record_start(0)?;
         }
         for node in &self.nodes {
             node.wait_ready(limits::READY_DEADLINE).await?;
@@ -156,9 +145,9 @@ impl Cluster {
     /// process exit, so it infers this from the uptime.
     pub async fn started_by_others(&self) -> Vec<String> {
         let statuses = self.statuses().await;
-        let restarted = statuses
-            .into_iter()
-            .filter(|(id, status)| self.node(*id).was_restarted_externally(status.uptime_ms));
+        let restarted = statuses.into_iter().filter(|(id, status)| {
+            self.node(*id).state().was_restarted_externally(status.uptime_ms)
+        });
         restarted
             .map(|(id, _)| format!("node {id} exited and was restarted, but not by this tool"))
             .collect()

@@ -3,7 +3,7 @@
 use anyhow::bail;
 use stampede_chaos_history::final_state::SelfCheck;
 
-use super::member_commands::{run_in_namespace, tls_arguments};
+use super::member_commands::{run_to_end, tls_arguments};
 use super::node::Node;
 use crate::limits;
 
@@ -25,8 +25,7 @@ impl Node {
         command.current_dir(&local.files.directory).arg("--work-dir").arg(&local.files.directory);
         let namespace = local.resources.namespace.as_ref();
         let deadline = limits::SELF_CHECK_DEADLINE;
-        let output =
-            run_in_namespace(&mut command, namespace, COMMAND, &local.journal, deadline).await?;
+        let output = run_to_end(&mut command, namespace, COMMAND, &local.journal, deadline).await?;
         let stderr = String::from_utf8_lossy(&output.stderr);
         let error = stderr.lines().find_map(|line| line.strip_prefix("error: "));
         let message = error.unwrap_or(stderr.trim()).replace(char::is_control, " ");

@@ -11,6 +11,7 @@ use stampede_chaos_proto::admin::SetDrainedRequest;
 use tokio::time::timeout;
 
 use super::{DRILL_IDS, in_drill, until_served};
+use crate::target::block_on;
 use crate::{AdminApi, Cluster, Node, NodeUnavailable, admin_client, limits};
 
 impl Node {
@@ -55,10 +56,8 @@ fn undrain_command(node: &NodeAddress) -> UndoCommand {
 pub(crate) fn confirm_undo(node: &NodeAddress, confirmed: &mut ConfirmedCommands) {
     let line = undrain_command(node).command;
     let node = in_drill(node, DRILL_IDS.start);
-    let undrain = move || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        runtime.block_on(async { send(admin_client(&node.admin, &node.door), false).await })
-    };
+    let undrain =
+        move || block_on(async { send(admin_client(&node.admin, &node.door), false).await })?;
     confirmed.add_call(line, Box::new(undrain));
 }
 

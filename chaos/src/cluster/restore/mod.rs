@@ -7,6 +7,7 @@ mod spare;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::process::Output;
 
 use anyhow::{Context, ensure};
 use serde::Deserialize;
@@ -15,11 +16,10 @@ use stampede_chaos_history::Announcement;
 use stampede_chaos_history::restore::{GapBasis, RecoveryStep};
 use stampede_chaos_scenario::{DisasterKind, Scenario, merge};
 use stampede_chaos_util::slowdown::scaled;
-use tokio::process::Command;
 use toml::Table;
 
-use super::config::{self, SURVIVOR, TARGET};
-use super::member_commands::{run_command, run_to_end, tls_arguments};
+use super::config::{self, SURVIVOR, TARGET, text};
+use super::member_commands::{run_to_end, stdout_of_success, tls_arguments};
 use super::{Cluster, Node};
 use crate::limits;
 
@@ -147,10 +147,6 @@ pub(crate) fn node_settings(scenario: &Scenario, run: &Path) -> anyhow::Result<T
     Ok(settings)
 }
 
-fn text(path: &Path) -> anyhow::Result<&str> {
-    path.to_str().with_context(|| format!("{} is not valid UTF-8", path.display()))
-}
-
 /// Follows the target's archive from log index `index` up to the first gap, and returns the last
 /// index reached. Only the names of the segments are read: `audit/FIRST-LAST-HASH`.
 pub fn archived_through(target: &Path, index: u64) -> std::io::Result<u64> {
@@ -240,19 +236,10 @@ impl Node {
 
     /// Runs `backup restore` into this node's data directory. Returns `None` if it is refused.
     pub async fn restore_unless_refused(&self, target: &Path) -> anyhow::Result<Option<Restored>> {
-        let local = self.local()?;
-        let (mut command, shown) = self.command(&[
-            "backup",
-            "restore",
-            text(target)?,
-            "--yes",
-            "--no-hold",
-            "--config",
-            text(&local.files.config)?,
-        ])?;
-        let output =
-            run_to_end(&mut command, &shown, &local.journal, limits::RESTORE_COMMAND_DEADLINE)
-                .await?;
+        let config = text(&self.local()?.files.config)?;
+        let arguments =
+            ["backup", "restore", text(target)?, "--yes", "--no-hold", "--config", config];
+        let (output, shown) = self.run_program(&arguments).await?;
         if output.status.code() == Some(RecoveryStep::REFUSED) {
             return Ok(None);
         }
@@ -275,10 +262,7 @@ impl Node {
     }
 
     fn settings(&self) -> anyhow::Result<Table> {
-        let path = &self.local()?.files.config;
-        let file =
-            std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
-        toml::from_str(&file).with_context(|| format!("parsing {}", path.display()))
+        config::read(&self.local()?.files.config)
     }
 
     /// Merges `changes` into the node's configuration file.
@@ -305,18 +289,19 @@ impl Node {
 
     /// Runs the node's program with its planted bug, if any, and returns the output.
     async fn operate(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
-        let (mut command, shown) = self.command(arguments)?;
-        run_command(&mut command, &shown, &self.local()?.journal, limits::RESTORE_COMMAND_DEADLINE)
-            .await
+        let (output, shown) = self.run_program(arguments).await?;
+        stdout_of_success(output, &shown)
     }
 
-    /// Returns a command of the node's program, and the text that names it in error messages.
-    fn command(&self, arguments: &[&str]) -> anyhow::Result<(Command, String)> {
+    /// Returns the command's output, and the text that names it in error messages.
+    async fn run_program(&self, arguments: &[&str]) -> anyhow::Result<(Output, String)> {
         let local = self.local()?;
         let mut command = local.binaries.node_command();
         command.args(arguments).args(["--output", "json"]).current_dir(&local.files.directory);
         command.args(tls_arguments(local.files.admin_tls_dir.as_deref()));
-        Ok((command, format!("stampede {}", arguments.join(" "))))
+        let shown = format!("stampede {}", arguments.join(" "));
+        let deadline = limits::RESTORE_COMMAND_DEADLINE;
+        Ok((run_to_end(&mut command, None, &shown, &local.journal, deadline).await?, shown))
     }
 }
 

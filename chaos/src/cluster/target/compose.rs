@@ -114,7 +114,8 @@ fn entry(container: &Value) -> anyhow::Result<NodeEntry> {
         admin: address(container, 7703),
         webhook: Some(address(container, 7702)),
         tls_name: Some(label(container, SERVICE).to_owned()),
-        variables: [("container", name(container).to_owned()), ("image", image.to_owned())].into(),
+        variables: [("container".into(), name(container).into()), ("image".into(), image.into())]
+            .into(),
     })
 }
 

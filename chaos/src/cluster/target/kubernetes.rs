@@ -151,7 +151,7 @@ fn nodes(set: &Value) -> anyhow::Result<Vec<NodeEntry>> {
             admin: required("admin")?,
             webhook: address("webhook"),
             tls_name: None,
-            variables: [("pod", pod.clone())].into(),
+            variables: [("pod".to_owned(), pod.clone())].into(),
         })
     };
     (first..first + spec["replicas"].as_u64().unwrap_or(1)).map(node).collect()

@@ -13,9 +13,11 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail, ensure};
 use serde::Serialize;
+use serde_json::Value;
 use tempfile::TempDir;
 
 use super::ClusterFile;
+use super::file::NodeEntry;
 use super::live::health::reported_ids;
 use super::live::lease;
 
@@ -192,16 +194,6 @@ struct File {
     leftovers: Vec<Leftover>,
 }
 
-#[derive(Debug, Serialize)]
-struct NodeEntry {
-    id: u16,
-    client: String,
-    admin: String,
-    webhook: Option<String>,
-    tls_name: Option<String>,
-    variables: BTreeMap<&'static str, String>,
-}
-
 impl File {
     fn parsed(&self) -> anyhow::Result<ClusterFile> {
         ClusterFile::parse(toml::to_string(self)?, Path::new("."))
@@ -276,12 +268,32 @@ fn pick<T>(
     }
 }
 
-/// Runs kubectl with the flags in `scope`, followed by `words`, and returns what it prints.
-fn kubectl(scope: &[String], words: &[&str], input: &str) -> anyhow::Result<String> {
-    let mut command = vec!["kubectl"];
-    command.extend(scope.iter().map(String::as_str));
-    command.extend_from_slice(words);
-    output_of(&command, input)
+#[derive(Debug, clap::Args)]
+pub struct PodLink {
+    /// The sender's pod.
+    from: String,
+    /// The receiver's pod.
+    to: String,
+    /// Flags for kubectl.
+    #[arg(last = true)]
+    scope: Vec<String>,
+}
+
+impl PodLink {
+    /// Runs kubectl with the flags in `scope`, followed by `words`, and returns what it prints.
+    fn kubectl(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
+        let mut command = vec!["kubectl"];
+        command.extend(self.scope.iter().map(String::as_str));
+        command.extend_from_slice(words);
+        output_of(&command, input)
+    }
+
+    /// Returns null if there is no such object.
+    fn get(&self, kind: &str, name: &str) -> anyhow::Result<Value> {
+        let found =
+            self.kubectl(&["get", kind, name, "--ignore-not-found", "--output=json"], "")?;
+        Ok(if found.trim().is_empty() { Value::Null } else { serde_json::from_str(&found)? })
+    }
 }
 
 /// Runs a program with `input`, and returns what it prints.

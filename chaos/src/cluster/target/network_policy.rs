@@ -6,7 +6,7 @@
 
 use serde_json::{Value, json};
 
-use super::kubectl;
+use super::PodLink;
 
 /// The tool's hidden subcommand.
 pub const COMMAND: &str = "kubernetes-link";
@@ -26,13 +26,8 @@ pub(crate) enum Action {
 #[derive(Debug, clap::Args)]
 pub struct Link {
     action: Action,
-    /// The sender's pod.
-    from: String,
-    /// The receiver's pod.
-    to: String,
-    /// Flags for kubectl.
-    #[arg(last = true)]
-    scope: Vec<String>,
+    #[command(flatten)]
+    pods: PodLink,
 }
 
 impl Link {
@@ -54,49 +49,36 @@ impl Link {
     }
 
     fn attempt(&self) -> anyhow::Result<()> {
-        let name = format!("{PREFIX}{}", self.to);
-        let found = kubectl(
-            &self.scope,
-            &["get", "networkpolicy", &name, "--ignore-not-found", "--output=json"],
-            "",
-        )?;
-        if found.trim().is_empty() {
-            let policy = policy(&name, &self.to, &[&self.from]).to_string();
+        let PodLink { from, to, .. } = &self.pods;
+        let kubectl = |words: &[&str], input: &str| self.pods.kubectl(words, input).map(drop);
+        let name = format!("{PREFIX}{to}");
+        let found = self.pods.get("networkpolicy", &name)?;
+        if found.is_null() {
+            let policy = policy(&name, to, &[from]).to_string();
             return match self.action {
-                Action::Cut => {
-                    kubectl(&self.scope, &["create", "--validate=false", "--filename=-"], &policy)
-                        .map(drop)
-                }
+                Action::Cut => kubectl(&["create", "--validate=false", "--filename=-"], &policy),
                 Action::Heal => Ok(()),
             };
         }
-        let found: Value = serde_json::from_str(&found)?;
+
         let listed = found
             .pointer(SENDERS)
             .and_then(Value::as_array)
             .into_iter()
             .flatten()
             .filter_map(Value::as_str);
-        let mut senders: Vec<&str> = listed.filter(|sender| *sender != self.from).collect();
-        senders.extend((self.action == Action::Cut).then_some(self.from.as_str()));
+        let mut senders: Vec<&str> = listed.filter(|sender| *sender != from.as_str()).collect();
+        senders.extend((self.action == Action::Cut).then_some(from.as_str()));
         // The delete cannot lose a sender that was added after the read, because a run never cuts
         // and heals links at the same time.
         if senders.is_empty() {
-            return kubectl(
-                &self.scope,
-                &["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"],
-                "",
-            )
-            .map(drop);
+            let delete = ["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"];
+            return kubectl(&delete, "");
         }
-        let mut patch = policy(&name, &self.to, &senders);
+        let mut patch = policy(&name, to, &senders);
         patch["metadata"]["resourceVersion"] = found["metadata"]["resourceVersion"].clone();
-        kubectl(
-            &self.scope,
-            &["patch", "networkpolicy", &name, "--type=merge", "--patch", &patch.to_string()],
-            "",
-        )
-        .map(drop)
+        let patch = patch.to_string();
+        kubectl(&["patch", "networkpolicy", &name, "--type=merge", "--patch", &patch], "")
     }
 }
 

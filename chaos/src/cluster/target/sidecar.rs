@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use stampede_chaos_network::Impairment;
 use stampede_chaos_network::switch::sidecar::{self, READY, from_netem, to_netem};
 
-use super::{Leftover, block_on, kubectl};
+use super::{Leftover, PodLink, block_on};
 use crate::limits;
 
 /// The name of the command in the tool's command line.
@@ -55,17 +55,6 @@ pub struct Terms {
     seconds: u32,
 }
 
-#[derive(Debug, clap::Args)]
-pub struct PodLink {
-    /// The sender's pod.
-    from: String,
-    /// The receiver's pod.
-    to: String,
-    /// Flags for kubectl.
-    #[arg(last = true)]
-    scope: Vec<String>,
-}
-
 impl LinkSidecar {
     /// # Errors
     /// The kernel or Kubernetes refuses, or a container does not start or exit in time.
@@ -87,7 +76,7 @@ impl LinkSidecar {
 
 impl PodLink {
     fn add(&self, terms: &Terms, image: &str) -> anyhow::Result<()> {
-        let receiver = self.pod(&self.to)?;
+        let receiver = self.get("pod", &self.to)?;
         let address = receiver["status"]["podIP"]
             .as_str()
             .with_context(|| format!("the pod {} has no address", self.to))?;
@@ -100,9 +89,9 @@ impl PodLink {
             "",
         )?;
         poll_until(&format!("the sidecar {name} of {} did not start", self.from), || {
-            let state = state(&self.pod(&self.from)?, &name);
+            let state = state(&self.get("pod", &self.from)?, &name);
             if state != State::Waiting {
-                let log = kubectl(&self.scope, &["logs", &self.from, "--container", &name], "")?;
+                let log = self.kubectl(&["logs", &self.from, "--container", &name], "")?;
                 ensure!(
                     state == State::Running,
                     "the sidecar {name} of {} exited: {}",
@@ -118,7 +107,7 @@ impl PodLink {
     fn remove(&self) -> anyhow::Result<()> {
         let mut is_asked = false;
         poll_until(&format!("the sidecar of {} for {} did not exit", self.from, self.to), || {
-            let pod = self.pod(&self.from)?;
+            let pod = self.get("pod", &self.from)?;
             let Some((_, container)) = active(&pod).find(|(peer, _)| *peer == self.to) else {
                 return Ok(Some(()));
             };
@@ -144,7 +133,7 @@ impl PodLink {
     /// at once, so a write that loses a race is tried again.
     fn start(&self, mut container: Value, query: &str) -> anyhow::Result<String> {
         poll_until(&format!("the pod {} kept changing", self.from), || {
-            let mut pod = self.pod(&self.from)?;
+            let mut pod = self.get("pod", &self.from)?;
             let namespace = pod["metadata"]["namespace"]
                 .as_str()
                 .with_context(|| format!("there is no pod {}", self.from))?;
@@ -158,22 +147,11 @@ impl PodLink {
             container["name"] = json!(name);
             containers.push(container.clone());
             pod["spec"]["ephemeralContainers"] = json!(containers);
-            match kubectl(
-                &self.scope,
-                &["replace", "--raw", &path, "--filename=-"],
-                &pod.to_string(),
-            ) {
+            match self.kubectl(&["replace", "--raw", &path, "--filename=-"], &pod.to_string()) {
                 Err(error) if error.to_string().contains("(Conflict)") => Ok(None),
                 result => result.map(|_| Some(name)),
             }
         })
-    }
-
-    /// Returns null if there is no such pod.
-    fn pod(&self, name: &str) -> anyhow::Result<Value> {
-        let found =
-            kubectl(&self.scope, &["get", "pod", name, "--ignore-not-found", "--output=json"], "")?;
-        Ok(if found.trim().is_empty() { Value::Null } else { serde_json::from_str(&found)? })
     }
 }
 
