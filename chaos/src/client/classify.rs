@@ -68,17 +68,9 @@ fn outcome_without_info(status: &Status) -> Outcome {
 /// Whether the connection was refused. The kernel reports that only while connecting, so no byte of
 /// the request was sent.
 pub(crate) fn was_never_sent(error: &dyn Error) -> bool {
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        if error
-            .downcast_ref::<io::Error>()
-            .is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
-        {
-            return true;
-        }
-        cause = error.source();
-    }
-    false
+    let causes = std::iter::successors(error.source(), |&cause| cause.source());
+    let mut io_errors = causes.filter_map(|cause| cause.downcast_ref::<io::Error>());
+    io_errors.any(|error| error.kind() == io::ErrorKind::ConnectionRefused)
 }
 
 /// Classifies the error of one command in a batch.
@@ -102,6 +94,7 @@ pub(crate) fn outcome_of_command(error: &CommandError) -> Outcome {
 #[cfg(test)]
 mod tests {
     use stampede_chaos_network::Dialer;
+    use stampede_chaos_proto::v1::CancelOrderRequest;
     use tonic::Code;
     use tonic_types::ErrorDetails;
 
@@ -126,27 +119,16 @@ mod tests {
             Outcome::Read(_) => "read",
             Outcome::Written(_) => "written",
         };
+        let with_effect = |code, reason, effect| status(code, reason, &[("effect", effect)]);
         let rows: [(Status, bool, &str); 12] = [
-            (
-                status(Code::AlreadyExists, "ORDER_ID_REUSED", &[("effect", "none")]),
-                false,
-                "refused",
-            ),
-            (status(Code::Unavailable, "NO_LEADER", &[("effect", "retry")]), false, "not done"),
-            (
-                status(Code::ResourceExhausted, "DISK_LOW", &[("effect", "retry")]),
-                false,
-                "not done",
-            ),
-            (
-                status(Code::DeadlineExceeded, "TIMED_OUT", &[("effect", "unknown")]),
-                false,
-                "unknown",
-            ),
+            (with_effect(Code::AlreadyExists, "ORDER_ID_REUSED", "none"), false, "refused"),
+            (with_effect(Code::Unavailable, "NO_LEADER", "retry"), false, "not done"),
+            (with_effect(Code::ResourceExhausted, "DISK_LOW", "retry"), false, "not done"),
+            (with_effect(Code::DeadlineExceeded, "TIMED_OUT", "unknown"), false, "unknown"),
             (status(Code::Unavailable, "NO_LEADER", &[]), false, "unknown"),
-            (status(Code::Unavailable, "NO_LEADER", &[("effect", "maybe")]), false, "unknown"),
-            (status(Code::NotFound, "ORDER_UNKNOWN", &[("effect", "none")]), true, "read"),
-            (status(Code::NotFound, "ORDER_UNKNOWN", &[("effect", "none")]), false, "refused"),
+            (with_effect(Code::Unavailable, "NO_LEADER", "maybe"), false, "unknown"),
+            (with_effect(Code::NotFound, "ORDER_UNKNOWN", "none"), true, "read"),
+            (with_effect(Code::NotFound, "ORDER_UNKNOWN", "none"), false, "refused"),
             (Status::unavailable("connection reset"), false, "unknown"),
             (Status::deadline_exceeded("time-out"), false, "unknown"),
             (Status::invalid_argument("no field named"), false, "unknown"),
@@ -189,15 +171,14 @@ mod tests {
         assert_eq!((place, term), (Some(Place { log_index: 7, offset: 3 }), 2));
     }
 
+    async fn error_of_call_to(address: &str) -> Status {
+        let mut client = crate::issuance_client(address, &Dialer::default());
+        client.cancel_order(CancelOrderRequest::default()).await.unwrap_err()
+    }
+
     #[tokio::test]
     async fn refused_connection_is_not_done() {
-        let channel = crate::channel("127.0.0.1:1", &Dialer::default());
-        let mut client =
-            stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient::new(channel);
-        let status = client
-            .cancel_order(stampede_chaos_proto::v1::CancelOrderRequest::default())
-            .await
-            .unwrap_err();
+        let status = error_of_call_to("127.0.0.1:1").await;
         assert!(matches!(outcome_of_status(&status, false), Outcome::NotDone { .. }), "{status:?}");
     }
 
@@ -210,14 +191,7 @@ mod tests {
                 drop(connection);
             }
         });
-        let mut client =
-            stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient::new(
-                crate::channel(&address.to_string(), &Dialer::default()),
-            );
-        let status = client
-            .cancel_order(stampede_chaos_proto::v1::CancelOrderRequest::default())
-            .await
-            .unwrap_err();
+        let status = error_of_call_to(&address.to_string()).await;
         assert!(matches!(outcome_of_status(&status, false), Outcome::Unknown { .. }), "{status:?}");
     }
 }

@@ -146,14 +146,20 @@ pub(crate) fn list_payments(list: PaymentList) -> admin::ListPaymentsRequest {
 }
 
 /// Turns `None`, a response that lacks a required field, into an unknown outcome.
-pub(crate) fn or_unknown(outcome: Option<Outcome>, what: &str) -> Outcome {
+fn or_unknown(outcome: Option<Outcome>, what: &str) -> Outcome {
     outcome.unwrap_or_else(|| Outcome::Unknown {
         why: format!("{what} was answered without a part that it must have").into(),
     })
 }
 
-pub(crate) fn written(commit_info: Option<v1::Receipt>, answer: WriteAnswer) -> Option<Outcome> {
-    Some(Outcome::Written(Written { receipt: wire::receipt(commit_info)?, answer }))
+/// The outcome of the write `what`. It is unknown without the commit info or the answer.
+pub(crate) fn written(
+    commit_info: Option<v1::Receipt>,
+    answer: impl Into<Option<WriteAnswer>>,
+    what: &str,
+) -> Outcome {
+    let parts = wire::receipt(commit_info).zip(answer.into());
+    or_unknown(parts.map(|(receipt, answer)| Outcome::Written(Written { receipt, answer })), what)
 }
 
 pub(crate) fn placed(response: v1::PlaceOrderResponse) -> Outcome {
@@ -161,7 +167,7 @@ pub(crate) fn placed(response: v1::PlaceOrderResponse) -> Outcome {
         amount_idr: response.amount_idr,
         expires_at_ms: response.expires_at_ms,
     };
-    or_unknown(written(response.receipt, answer), "PlaceOrder")
+    written(response.receipt, answer, "PlaceOrder")
 }
 
 pub(crate) fn recorded(response: v1::RecordPaymentResponse) -> Outcome {
@@ -171,16 +177,16 @@ pub(crate) fn recorded(response: v1::RecordPaymentResponse) -> Outcome {
     };
     let answer = wire::payment_outcome(response.outcome).zip(serials);
     let answer = answer.map(|(outcome, serials)| WriteAnswer::Recorded { outcome, serials });
-    or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "RecordPayment")
+    written(response.receipt, answer, "RecordPayment")
 }
 
 pub(crate) fn cancelled(response: v1::CancelOrderResponse) -> Outcome {
-    or_unknown(written(response.receipt, WriteAnswer::Cancelled), "CancelOrder")
+    written(response.receipt, WriteAnswer::Cancelled, "CancelOrder")
 }
 
 pub(crate) fn voided(response: v1::VoidOrderResponse) -> Outcome {
     let answer = WriteAnswer::Voided { refund_idr: response.refund_idr };
-    or_unknown(written(response.receipt, answer), "VoidOrder")
+    written(response.receipt, answer, "VoidOrder")
 }
 
 pub(crate) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
@@ -191,38 +197,40 @@ pub(crate) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
         number,
         code,
     });
-    or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "StampDocument")
+    written(response.receipt, answer, "StampDocument")
 }
 
 pub(crate) fn redeemed(response: v1::RedeemReceiptResponse) -> Outcome {
     let answer = order_id(&response.order_id)
         .map(|order| WriteAnswer::Redeemed { order, code: response.code.into() });
-    or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "RedeemReceipt")
+    written(response.receipt, answer, "RedeemReceipt")
 }
 
-pub(crate) fn read(mark: Option<v1::ReadMark>, answer: ReadAnswer) -> Outcome {
+/// The outcome of the read `what`. It is unknown without the answer.
+pub(crate) fn read(mark: Option<v1::ReadMark>, answer: Option<ReadAnswer>, what: &str) -> Outcome {
     // A missing read position is not an error here. It is recorded as `None`, and the checker
     // decides whether this response needed one.
     let ledger_time_ms = mark.map(|mark| mark.ledger_time_ms).unwrap_or_default();
-    Outcome::Read(Read { read_index: mark.map(|mark| mark.read_index), ledger_time_ms, answer })
+    let read_index = mark.map(|mark| mark.read_index);
+    or_unknown(
+        answer.map(|answer| Outcome::Read(Read { read_index, ledger_time_ms, answer })),
+        what,
+    )
 }
 
 pub(crate) fn order_read(response: v1::GetOrderResponse) -> Outcome {
-    let order = response
-        .order
-        .as_ref()
-        .and_then(wire::order)
-        .map(|order| ReadAnswer::Order(Box::new(order)));
-    or_unknown(order.map(|order| read(response.mark, order)), "GetOrder")
+    let order = response.order.as_ref().and_then(wire::order).map(Box::new);
+    read(response.mark, order.map(ReadAnswer::Order), "GetOrder")
 }
 
 pub(crate) fn payment_read(response: v1::GetPaymentResponse) -> Outcome {
-    let payment = response
-        .payment
-        .as_ref()
-        .and_then(wire::payment)
-        .map(|payment| ReadAnswer::Payment(Box::new(payment)));
-    or_unknown(payment.map(|payment| read(response.mark, payment)), "GetPayment")
+    let payment = response.payment.as_ref().and_then(wire::payment).map(Box::new);
+    read(response.mark, payment.map(ReadAnswer::Payment), "GetPayment")
+}
+
+pub(crate) fn orders_page(orders: &[v1::Order], next_page_token: &str) -> Option<ReadAnswer> {
+    let orders = orders.iter().map(wire::order).collect::<Option<_>>()?;
+    Some(ReadAnswer::Orders { orders, next_page_token: next_page_token.into() })
 }
 
 pub(crate) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
@@ -257,7 +265,7 @@ pub(crate) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
         }
         v1::SerialStatus::Unspecified => None,
     };
-    or_unknown(answer.map(|answer| read(response.mark, answer)), "VerifySerial")
+    read(response.mark, answer, "VerifySerial")
 }
 
 #[cfg(test)]

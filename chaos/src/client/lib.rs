@@ -588,20 +588,26 @@ mod tests {
         (client, TestHistory { folder, writer })
     }
 
+    pub(crate) fn test_call(request: Request, way: Transport) -> Call {
+        Call { session: 1, intended_ns: 0, node: 1, purpose: Purpose::Traffic, request, way }
+    }
+
+    pub(crate) fn pay() -> Request {
+        let payment = PaymentName { gateway: "xendit".into(), payment_id: "p-1".into() };
+        Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None }
+    }
+
     #[tokio::test]
     async fn payments_and_orders_use_separate_streams() {
         let (client, _history) = test_client(UNUSED_PORT, |_| {});
         let node = &client.nodes[0];
-        let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
-        let pay =
-            Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
         let place = Request::PlaceOrder {
             order: [1; 16],
             account: "buyer".into(),
             series: *b"A24",
             quantity: 1,
         };
-        assert!(!std::ptr::eq(node.stream_for(&pay), node.stream_for(&place)));
+        assert!(!std::ptr::eq(node.stream_for(&pay()), node.stream_for(&place)));
     }
 
     #[tokio::test]
@@ -613,16 +619,7 @@ mod tests {
             clients.connection_calls_max = 1;
         });
         let send = async |request: &Request| {
-            let request = request.clone();
-            let way = Transport::Unary { deadline_on_wire: false };
-            let call = Call {
-                session: 1,
-                intended_ns: 0,
-                node: 1,
-                purpose: Purpose::Traffic,
-                request,
-                way,
-            };
+            let call = test_call(request.clone(), Transport::Unary { deadline_on_wire: false });
             let Ok(CallResult::Sent(_, outcome)) = client.send(call, None).await else {
                 panic!("it is in the history")
             };
@@ -631,11 +628,8 @@ mod tests {
         let cancel = Request::CancelOrder { order: [1; 16] };
         assert!(matches!(send(&cancel).await, Outcome::Unknown { .. }));
         assert_eq!(send(&cancel).await, Outcome::NotDone { reason: CONNECTION_FULL.into() });
-        let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
-        let pay =
-            Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
         assert!(
-            matches!(send(&pay).await, Outcome::Unknown { .. }),
+            matches!(send(&pay()).await, Outcome::Unknown { .. }),
             "payments have a connection of their own"
         );
         assert!(

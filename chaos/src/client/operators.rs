@@ -6,7 +6,7 @@ use stampede_chaos_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_chaos_proto::admin::payment_service_client::PaymentServiceClient;
 use tonic::Status;
 
-use super::convert::{self, or_unknown, read, written};
+use super::convert::{self, read, written};
 use super::deadline::Deadline;
 use super::{Channel, Receipts};
 
@@ -20,12 +20,12 @@ pub(crate) async fn call_admin(
         Request::OpenSeries { .. } | Request::OpenSeriesWithFloor { .. } => {
             let open = wire::open_series_request(&request).expect("matched above");
             let response = client.open_series(deadline.on(open)).await?.into_inner();
-            or_unknown(written(response.receipt, WriteAnswer::SeriesOpened), "OpenSeries")
+            written(response.receipt, WriteAnswer::SeriesOpened, "OpenSeries")
         }
         Request::SetSeriesState { .. } => {
             let set = wire::set_series_state_request(&request).expect("matched above");
             let response = client.set_series_state(deadline.on(set)).await?.into_inner();
-            or_unknown(written(response.receipt, WriteAnswer::StepTaken), "SetSeriesState")
+            written(response.receipt, WriteAnswer::StepTaken, "SetSeriesState")
         }
         Request::SettleRefund { payment, amount_idr, reference } => {
             let settle = admin::SettleRefundRequest {
@@ -35,18 +35,18 @@ pub(crate) async fn call_admin(
                 reference: reference.into(),
             };
             let response = client.settle_refund(deadline.on(settle)).await?.into_inner();
-            let outcome = written(response.receipt, WriteAnswer::RefundSettled);
-            receipts.with_state(response.present, or_unknown(outcome, "SettleRefund"))
+            let outcome = written(response.receipt, WriteAnswer::RefundSettled, "SettleRefund");
+            receipts.with_state(response.present, outcome)
         }
         Request::SetPolicy { version, void_refund_percent, void_window_ms } => {
             let set = admin::SetPolicyRequest { version, void_refund_percent, void_window_ms };
             let response = client.set_policy(deadline.on(set)).await?.into_inner();
-            or_unknown(written(response.receipt, WriteAnswer::PolicySet), "SetPolicy")
+            written(response.receipt, WriteAnswer::PolicySet, "SetPolicy")
         }
         Request::RotateSerialKey { to, .. } => {
             let rotate = admin::RotateSerialKeyRequest { key_check: to.into() };
             let response = client.rotate_serial_key(deadline.on(rotate)).await?.into_inner();
-            or_unknown(written(response.receipt, WriteAnswer::StepTaken), "a rotation")
+            written(response.receipt, WriteAnswer::StepTaken, "a rotation")
         }
         Request::GetPolicy => {
             let get = deadline.on(admin::GetPolicyRequest {});
@@ -58,7 +58,8 @@ pub(crate) async fn call_admin(
         }
         Request::ListOrders(list) => {
             let list = deadline.on(convert::list_orders(*list));
-            orders_listed(client.list_orders(list).await?.into_inner())
+            let page = client.list_orders(list).await?.into_inner();
+            read(page.mark, convert::orders_page(&page.orders, &page.next_page_token), "ListOrders")
         }
         Request::ListPayments(list) => {
             let list = deadline.on(convert::list_payments(*list));
@@ -86,41 +87,31 @@ pub(crate) async fn call_payments(
 
 fn payment_reversed(response: admin::ReversePaymentResponse, receipts: &Receipts) -> Outcome {
     let reversed = response.reversed.as_ref().and_then(wire::payment_reversed);
-    let outcome =
-        reversed.and_then(|seen| written(response.receipt, WriteAnswer::Reversed(seen.into())));
-    receipts.with_state(response.present, or_unknown(outcome, "ReversePayment"))
+    let answer = reversed.map(|seen| WriteAnswer::Reversed(seen.into()));
+    receipts.with_state(response.present, written(response.receipt, answer, "ReversePayment"))
 }
 
 fn entry_corrected(response: admin::CorrectEntryResponse) -> Outcome {
     let correction = response.correction.as_ref().and_then(wire::correction);
-    or_unknown(
-        correction.and_then(|seen| written(response.receipt, WriteAnswer::Corrected(seen.into()))),
-        "CorrectEntry",
-    )
+    let answer = correction.map(|seen| WriteAnswer::Corrected(seen.into()));
+    written(response.receipt, answer, "CorrectEntry")
 }
 
 fn policy_read(response: admin::GetPolicyResponse) -> Outcome {
     let policy = response.policy.as_ref().map(wire::policy).map(ReadAnswer::Policy);
-    or_unknown(policy.map(|policy| read(response.mark, policy)), "GetPolicy")
+    read(response.mark, policy, "GetPolicy")
 }
 
 fn refunds_listed(response: admin::ListRefundsDueResponse) -> Outcome {
     let refunds = response.refunds.iter().map(wire::refund).collect::<Option<Vec<_>>>();
     let next_page_token = response.next_page_token.as_str().into();
     let answer = refunds.map(|refunds| ReadAnswer::RefundsDue { refunds, next_page_token });
-    or_unknown(answer.map(|answer| read(response.mark, answer)), "ListRefundsDue")
-}
-
-fn orders_listed(response: admin::ListOrdersResponse) -> Outcome {
-    let orders = response.orders.iter().map(wire::order).collect::<Option<Vec<_>>>();
-    let next_page_token = response.next_page_token.as_str().into();
-    let answer = orders.map(|orders| ReadAnswer::Orders { orders, next_page_token });
-    or_unknown(answer.map(|answer| read(response.mark, answer)), "ListOrders")
+    read(response.mark, answer, "ListRefundsDue")
 }
 
 fn payments_listed(response: admin::ListPaymentsResponse) -> Outcome {
     let payments = response.payments.iter().map(wire::payment).collect::<Option<Vec<_>>>();
     let next_page_token = response.next_page_token.as_str().into();
     let answer = payments.map(|payments| ReadAnswer::Payments { payments, next_page_token });
-    or_unknown(answer.map(|answer| read(response.mark, answer)), "ListPayments")
+    read(response.mark, answer, "ListPayments")
 }

@@ -134,10 +134,7 @@ impl Receipts {
     }
 
     pub(crate) fn sealed(&self, response: v1::RecordSealResponse) -> Outcome {
-        let outcome = convert::or_unknown(
-            convert::written(response.receipt, WriteAnswer::SealRecorded),
-            "RecordSeal",
-        );
+        let outcome = convert::written(response.receipt, WriteAnswer::SealRecorded, "RecordSeal");
         self.keep(&response.recovery_receipt, outcome)
     }
 

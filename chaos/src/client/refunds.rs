@@ -9,7 +9,7 @@ use stampede_chaos_proto::admin::refund_service_client::RefundServiceClient;
 use stampede_chaos_proto::{admin, v1};
 use tonic::Status;
 
-use super::convert::{or_unknown, written};
+use super::convert::written;
 use super::deadline::Deadline;
 use super::{Channel, Client};
 
@@ -123,7 +123,7 @@ impl Client {
 }
 
 fn taken(response: admin::RefundStepResponse) -> Outcome {
-    or_unknown(written(response.receipt, WriteAnswer::StepTaken), "a step of a payout")
+    written(response.receipt, WriteAnswer::StepTaken, "a step of a payout")
 }
 
 /// A node reads the refund after committing the claim. The claim may have ended by then, in which
@@ -133,13 +133,11 @@ fn claimed(response: admin::ClaimRefundResponse) -> Outcome {
     let answer = refund.map_or(WriteAnswer::StepTaken, |refund| WriteAnswer::Claimed {
         amount_idr: refund.amount_idr,
     });
-    or_unknown(written(response.receipt, answer), "ClaimRefund")
+    written(response.receipt, answer, "ClaimRefund")
 }
 
 fn failed(response: admin::FailTransferResponse) -> Outcome {
     let failed = response.failed.as_ref().and_then(wire::transfer_failed);
-    or_unknown(
-        failed.and_then(|seen| written(response.receipt, WriteAnswer::TransferFailed(seen.into()))),
-        "FailTransfer",
-    )
+    let answer = failed.map(|seen| WriteAnswer::TransferFailed(seen.into()));
+    written(response.receipt, answer, "FailTransfer")
 }

@@ -16,7 +16,7 @@ use stampede_chaos_proto::v1::stamp_service_client::StampServiceClient;
 use stampede_chaos_proto::{admin, v1};
 use tonic::Status;
 
-use super::convert::{self, or_unknown, read, wire_consistency, written};
+use super::convert::{self, read, wire_consistency, written};
 use super::deadline::Deadline;
 use super::{Channel, Receipts};
 
@@ -95,7 +95,9 @@ impl AccountClients {
                     page_token,
                     consistency: 0,
                 };
-                orders_listed(issuance.list_account_orders(deadline.on(list)).await?.into_inner())
+                let page = issuance.list_account_orders(deadline.on(list)).await?.into_inner();
+                let orders = convert::orders_page(&page.orders, &page.next_page_token);
+                read(page.mark, orders, "ListAccountOrders")
             }
             Query::ListAccountStamps {
                 account,
@@ -192,11 +194,11 @@ pub(crate) fn stamp_used(response: v1::StampFromAccountResponse) -> Outcome {
     let stamp = order_id(&response.order_id).zip(series_code(&response.series_code));
     let answer =
         stamp.map(|(order, series)| WriteAnswer::StampUsed { order, series, number, code });
-    or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "a stamping")
+    written(response.receipt, answer, "a stamping")
 }
 
 pub(crate) fn report(mark: Option<v1::ReadMark>, report: Option<Report>, what: &str) -> Outcome {
-    or_unknown(report.map(|report| read(mark, ReadAnswer::Report(Box::new(report)))), what)
+    read(mark, report.map(Box::new).map(ReadAnswer::Report), what)
 }
 
 pub(crate) fn balance_read(response: v1::GetBalanceResponse) -> Outcome {
@@ -205,15 +207,6 @@ pub(crate) fn balance_read(response: v1::GetBalanceResponse) -> Outcome {
 
 pub(crate) fn stock_read(response: v1::GetStockResponse) -> Outcome {
     report(response.mark, reports::stock(&response), "GetStock")
-}
-
-fn orders_listed(response: v1::ListAccountOrdersResponse) -> Outcome {
-    let orders = response.orders.iter().map(wire::order).collect::<Option<Vec<_>>>();
-    let answer = orders.map(|orders| ReadAnswer::Orders {
-        orders,
-        next_page_token: response.next_page_token.into(),
-    });
-    or_unknown(answer.map(|answer| read(response.mark, answer)), "ListAccountOrders")
 }
 
 pub(crate) fn stamps_listed(response: v1::ListAccountStampsResponse) -> Outcome {

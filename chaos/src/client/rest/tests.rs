@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 use stampede_chaos_history::{
-    PaymentName, PaymentOutcome, Place, Purpose, Read, ReadAnswer, Receipt, Record, WriteAnswer,
-    Written,
+    PaymentOutcome, Place, Read, ReadAnswer, Receipt, Record, WriteAnswer, Written,
 };
 use stampede_chaos_network::Dialer;
 use stampede_chaos_scenario::limits::DELAY_MAX;
@@ -12,8 +11,8 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use super::*;
-use crate::tests::{UNUSED_PORT, test_client};
-use crate::{Call, CallResult, Transport};
+use crate::tests::{UNUSED_PORT, pay, test_call, test_client};
+use crate::{CallResult, Transport};
 
 const PROBLEM: &str = "application/problem+json";
 const CANCEL: Request = Request::CancelOrder { order: [1; 16] };
@@ -56,15 +55,12 @@ fn address(port: u16, dialer: Dialer) -> NodeAddress {
     }
 }
 
-async fn outcome(request: &Request, response: String) -> Result<Outcome, Malformed> {
-    Rest::new(&address(serve(response).await.0, Dialer::default()))
-        .call(request, None, &Receipts::default())
-        .await
+async fn call(port: u16, request: &Request) -> Result<Outcome, Malformed> {
+    Rest::new(&address(port, Dialer::default())).call(request, None, &Receipts::default()).await
 }
 
-fn pay() -> Request {
-    let payment = PaymentName { gateway: "xendit".into(), payment_id: "p-1".into() };
-    Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None }
+async fn outcome(request: &Request, response: String) -> Result<Outcome, Malformed> {
+    call(serve(response).await.0, request).await
 }
 
 fn paid() -> Value {
@@ -171,9 +167,8 @@ async fn problem_is_classified_by_its_effect() {
 #[tokio::test]
 async fn error_without_problem_details_may_come_only_from_a_proxy() {
     let (port, _) = serve(http(502, "text/html", &"Bad Gateway")).await;
-    let local = address(port, Dialer::default());
     let external = address(port, Dialer::external(External::default()));
-    assert!(Rest::new(&local).call(&CANCEL, None, &Receipts::default()).await.is_err());
+    assert!(call(port, &CANCEL).await.is_err());
     assert!(matches!(
         Rest::new(&external).call(&CANCEL, None, &Receipts::default()).await,
         Ok(Outcome::Unknown { .. })
@@ -183,16 +178,12 @@ async fn error_without_problem_details_may_come_only_from_a_proxy() {
 
 #[tokio::test]
 async fn only_a_refused_connection_is_certainly_not_sent() {
-    let refused = Rest::new(&address(UNUSED_PORT, Dialer::default()))
-        .call(&CANCEL, None, &Receipts::default())
-        .await;
+    let refused = call(UNUSED_PORT, &CANCEL).await;
     assert_eq!(refused, Ok(Outcome::NotDone { reason: CONNECTION_REFUSED.into() }));
     let whole = http(200, JSON, &paid());
     for cut in [0, 20, whole.len() - 1] {
         let (port, requests) = serve(whole[..cut].to_owned()).await;
-        let broken = Rest::new(&address(port, Dialer::default()))
-            .call(&pay(), None, &Receipts::default())
-            .await;
+        let broken = call(port, &pay()).await;
         assert!(matches!(broken, Ok(Outcome::Unknown { .. })), "{broken:?}");
         assert_eq!(requests.len(), 1, "the pool does not retry");
     }
@@ -228,15 +219,7 @@ async fn malformed_response_is_unknown_and_a_problem_of_the_run() {
     let (port, _) = serve(http(200, JSON, &"{}")).await;
     let (client, recorded) =
         test_client(port, |clients| clients.attempt_deadline = DELAY_MAX.into());
-    let way = Transport::Rest { deadline_on_wire: false };
-    let call = Call {
-        session: 1,
-        intended_ns: 0,
-        node: 1,
-        purpose: Purpose::Traffic,
-        request: pay(),
-        way,
-    };
+    let call = test_call(pay(), Transport::Rest { deadline_on_wire: false });
     let sent = client.send(call, None).await;
     assert!(matches!(sent, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))), "{sent:?}");
     assert_eq!(
