@@ -25,7 +25,7 @@ use stampede_chaos_proto::admin::scan_ledger_response::Item;
 use stampede_chaos_proto::admin::{ScanHeader, ScanLedgerRequest};
 use stampede_chaos_util::slowdown::timeout;
 
-use log::ReadError;
+use log::node_error;
 
 pub use books::save_books;
 pub use events::EventTail;
@@ -72,10 +72,7 @@ pub fn read_all_data<'a>(
         }
         // Read the audit trail separately, because a scan does not touch its files.
         let _may_exit = audit::hashes(node, 0).await;
-        match log.add_all_of(node).await {
-            Ok(()) | Err(ReadError::Node(_) | ReadError::Purged { .. }) => Ok(()),
-            Err(ReadError::File(error)) => Err(error).context("writing log.bin"),
-        }
+        node_error(log.add_all_of(node).await).map(drop)
     })
 }
 

@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use stampede_chaos_client::limits::ADMIN_DEADLINE;
@@ -112,15 +112,14 @@ impl LogTail {
     /// The log does not reach `index`, or the file cannot be written.
     pub fn finish_early(mut self, node: &Node, index: u64) -> BoxFuture<'_, anyhow::Result<u64>> {
         Box::pin(async move {
-            match self.read_from(node, ADMIN_DEADLINE).await {
-                Ok(()) if self.next_index > index => {}
-                Ok(()) => bail!(
-                    "the exported log ends before index {}, but must reach {index}",
-                    self.next_index
-                ),
-                Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => bail!(error),
-                Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
+            if let Some(error) = node_error(self.read_from(node, ADMIN_DEADLINE).await)? {
+                bail!(error);
             }
+            let next = self.next_index;
+            ensure!(
+                next > index,
+                "the exported log ends before index {next}, but must reach {index}"
+            );
             self.file.finish().context("closing log.bin")?;
             Ok(self.next_index - 1)
         })
@@ -155,17 +154,12 @@ impl LogTail {
                         read = self.read_from(node, deadline) => read,
                     };
                     has_response |= read.is_ok();
-                    match read {
-                        Ok(()) if self.next_index > next_index => break,
-                        Ok(()) => {}
+                    match node_error(read)? {
+                        None if self.next_index > next_index => break,
+                        None => {}
                         // Try the next node, which may be up, or may not have purged these entries
                         // yet.
-                        Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => {
-                            self.last_error = Some(error)
-                        }
-                        Err(ReadError::File(error)) => {
-                            return Err(error).context("writing log.bin");
-                        }
+                        Some(error) => self.last_error = Some(error),
                     }
                     turn += 1;
                 }
@@ -195,12 +189,8 @@ impl LogTail {
                 if self.next_index > index {
                     break;
                 }
-                match self.read_from(node, ADMIN_DEADLINE).await {
-                    Ok(()) => {}
-                    Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => {
-                        self.last_error = Some(error)
-                    }
-                    Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
+                if let Some(error) = node_error(self.read_from(node, ADMIN_DEADLINE).await)? {
+                    self.last_error = Some(error);
                 }
             }
             let mut errors = Vec::new();
@@ -216,11 +206,8 @@ impl LogTail {
                     Some(live) => self.file.add_range_of(node, live.first_index..=index).await,
                     None => self.file.add_all_of(node).await,
                 };
-                match added {
-                    Ok(()) => {}
-                    Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => errors
-                        .push(format!("failed to export a node's log for comparison: {error}")),
-                    Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
+                if let Some(error) = node_error(added)? {
+                    errors.push(format!("failed to export a node's log for comparison: {error}"));
                 }
             }
             self.file.finish().context("closing log.bin")?;
@@ -288,6 +275,15 @@ impl Export {
     async fn next(&mut self) -> Result<Option<ExportLogResponse>, ReadError> {
         let next = timeout(self.deadline, self.entries.message()).await;
         next.map_err(|_| no_response(self.node))?.map_err(|status| refused(self.node, &status))
+    }
+}
+
+/// Returns the error of a read if the node caused it. Fails if the file cannot be written.
+pub(crate) fn node_error(read: Result<(), ReadError>) -> anyhow::Result<Option<String>> {
+    match read {
+        Ok(()) => Ok(None),
+        Err(ReadError::Node(error) | ReadError::Purged { error, .. }) => Ok(Some(error)),
+        Err(ReadError::File(error)) => Err(error).context("writing log.bin"),
     }
 }
 

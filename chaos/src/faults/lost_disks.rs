@@ -192,12 +192,7 @@ impl Injection<'_> {
     }
 
     pub(crate) async fn wait_for_vote(&self, node: &Node) -> anyhow::Result<()> {
-        let has_vote = |status: &GetStatusResponse| {
-            matches!(
-                wire::node_role(status.role),
-                NodeRole::Follower | NodeRole::Candidate | NodeRole::Leader
-            )
-        };
+        let has_vote = |status: &GetStatusResponse| wire::node_role(status.role).has_vote();
         self.wait_for_status(node, limits::VOTE_KNOWN_WITHIN, has_vote, "become a voter")
             .await
             .map(drop)

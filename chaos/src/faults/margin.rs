@@ -84,34 +84,22 @@ mod tests {
     use crate::plan::PlannedFault;
     use crate::target::Target;
 
-    fn status(
-        node: u16,
-        role: WireRole,
-        hears_leader: bool,
-        draining: bool,
-    ) -> (u16, GetStatusResponse) {
-        (
-            node,
-            GetStatusResponse {
-                role: role.into(),
-                hears_leader,
-                draining,
-                ..GetStatusResponse::default()
-            },
-        )
-    }
-
     #[test]
     fn leaderless_draining_or_repairing_node_is_not_healthy() {
-        let (_, follower) = status(7, WireRole::Follower, true, false);
+        let status = |role: WireRole, hears_leader| GetStatusResponse {
+            role: role.into(),
+            hears_leader,
+            ..GetStatusResponse::default()
+        };
+        let follower = || status(WireRole::Follower, true);
         let statuses = [
-            status(1, WireRole::Leader, true, false),
-            status(2, WireRole::Follower, true, false),
-            status(3, WireRole::Follower, false, false),
-            status(4, WireRole::Follower, true, true),
-            status(5, WireRole::Learner, true, false),
-            status(6, WireRole::Candidate, false, false),
-            (7, GetStatusResponse { repair: Some(RepairStatus::default()), ..follower }),
+            (1, status(WireRole::Leader, true)),
+            (2, follower()),
+            (3, status(WireRole::Follower, false)),
+            (4, GetStatusResponse { draining: true, ..follower() }),
+            (5, status(WireRole::Learner, true)),
+            (6, status(WireRole::Candidate, false)),
+            (7, GetStatusResponse { repair: Some(RepairStatus::default()), ..follower() }),
         ];
         assert_eq!(healthy_nodes(&statuses), BTreeSet::from([1, 2]));
     }

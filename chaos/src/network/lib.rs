@@ -82,6 +82,19 @@ pub struct Network {
 }
 
 impl Network {
+    /// A network in the host's namespace, without forwarders.
+    fn new(directions: Vec<Direction>, control: impl LinkControl + 'static) -> Self {
+        Self {
+            directions,
+            control: Box::new(control),
+            link_states: Mutex::default(),
+            dials: BTreeMap::new(),
+            namespaces: BTreeMap::new(),
+            undo: None,
+            _forwarders: JoinSet::new(),
+        }
+    }
+
     /// Starts proxies for nodes whose peer listeners are at these addresses.
     ///
     /// # Errors
@@ -91,18 +104,7 @@ impl Network {
             let directions = directions(peers.keys().copied());
             let matrix = LinkMatrix::new(&directions);
             let (dials, forwarders) = proxies::start(peers, &matrix, &directions).await?;
-            let namespaces = BTreeMap::new();
-            let control = Box::new(matrix);
-            let link_states = Mutex::default();
-            Ok(Self {
-                directions,
-                control,
-                link_states,
-                dials,
-                namespaces,
-                undo: None,
-                _forwarders: forwarders,
-            })
+            Ok(Self { dials, _forwarders: forwarders, ..Self::new(directions, matrix) })
         })
     }
 
@@ -127,18 +129,8 @@ impl Network {
         let directions = directions(nodes.iter().copied());
         let matrix = LinkMatrix::new(&directions);
         let forwarders = switch::start(ends, seed, &matrix)?;
-        let control = Box::new(matrix);
-        let dials = BTreeMap::new();
         let undo = Some((run.to_owned(), journal, undo));
-        Ok(Self {
-            directions,
-            control,
-            link_states: Mutex::default(),
-            dials,
-            namespaces,
-            undo,
-            _forwarders: forwarders,
-        })
+        Ok(Self { namespaces, undo, _forwarders: forwarders, ..Self::new(directions, matrix) })
     }
 
     /// Creates a namespace for each node, all on one bridge and filtered by the kernel.
@@ -155,19 +147,9 @@ impl Network {
             set_up(&namespace, node, &link)?;
             namespaces.insert(node, namespace);
         }
-        let control = Box::new(nftables::Rules::new(hub, namespaces.clone()));
-        let directions = directions(nodes.iter().copied());
-        let dials = BTreeMap::new();
+        let rules = nftables::Rules::new(hub, namespaces.clone());
         let undo = Some((run.to_owned(), journal, undo));
-        Ok(Self {
-            directions,
-            control,
-            link_states: Mutex::default(),
-            dials,
-            namespaces,
-            undo,
-            _forwarders: JoinSet::new(),
-        })
+        Ok(Self { namespaces, undo, ..Self::new(directions(nodes.iter().copied()), rules) })
     }
 
     /// Returns the address that the sender dials, if it is not the receiver's own.

@@ -103,22 +103,15 @@ fn own_group(tree: &Tree, path: &Path) -> PathBuf {
 
 /// The mounted hierarchies. A machine may have both versions at once.
 fn trees() -> io::Result<Vec<Tree>> {
-    Ok(mount_table()?
-        .into_iter()
-        .filter_map(|mount| tree(mount.kind, mount.at, mount.root, &mount.options))
-        .collect())
+    let mounts = mount_table()?.into_iter();
+    Ok(mounts.filter_map(|mount| tree(mount.kind, mount.at, mount.root, &mount.options)).collect())
 }
 
 fn tree(kind: String, at: PathBuf, root: PathBuf, options: &str) -> Option<Tree> {
-    let version = match kind.as_str() {
-        "cgroup" => Version::One,
-        "cgroup2" => Version::Two,
+    let (version, controllers) = match kind.as_str() {
+        "cgroup" => (Version::One, options.split(',').map(str::to_owned).collect()),
+        "cgroup2" => (Version::Two, Vec::new()),
         _ => return None,
-    };
-    let controllers = if version == Version::One {
-        options.split(',').map(str::to_owned).collect()
-    } else {
-        Vec::new()
     };
     Some(Tree { version, at, root, controllers })
 }

@@ -176,18 +176,19 @@ pub fn is_run_active(folder: &Path) -> anyhow::Result<bool> {
 mod tests {
     use super::*;
 
+    const PARTIAL_LINE: &[u8] = b"{\"will\":{\"thaw\":";
+
+    fn append(folder: &Path, bytes: &[u8]) {
+        File::options().append(true).open(folder.join(FILE)).unwrap().write_all(bytes).unwrap();
+    }
+
     #[test]
     fn partial_line_is_ignored() {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         let undo = Undo::Unmount { at: "/mnt/one".into() };
         journal.will(&undo).unwrap();
-        File::options()
-            .append(true)
-            .open(folder.path().join(FILE))
-            .unwrap()
-            .write_all(b"{\"will\":{\"thaw\":")
-            .unwrap();
+        append(folder.path(), PARTIAL_LINE);
         assert_eq!(pending(folder.path()).unwrap(), BTreeSet::from([undo]));
         assert!(is_run_active(folder.path()).unwrap(), "this process made it");
     }
@@ -199,16 +200,9 @@ mod tests {
         let undo = |at: &str| Undo::Unmount { at: at.into() };
         journal.will(&undo("/mnt/one")).unwrap();
         let path = folder.path().join(FILE);
-        let mut bytes = std::fs::read(&path).unwrap();
-        bytes.extend(b"{\"will\":{\"unm\xff\0\n");
-        std::fs::write(&path, bytes).unwrap();
+        append(folder.path(), b"{\"will\":{\"unm\xff\0\n");
         let more = serde_json::to_string(&Line::Will(undo("/mnt/two"))).unwrap();
-        File::options()
-            .append(true)
-            .open(&path)
-            .unwrap()
-            .write_all(format!("{more}\n").as_bytes())
-            .unwrap();
+        append(folder.path(), format!("{more}\n").as_bytes());
         assert_eq!(
             pending(folder.path()).unwrap(),
             BTreeSet::from([undo("/mnt/one"), undo("/mnt/two")])
@@ -224,12 +218,7 @@ mod tests {
     fn failed_write_does_not_corrupt_next_line() {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
-        File::options()
-            .append(true)
-            .open(folder.path().join(FILE))
-            .unwrap()
-            .write_all(b"{\"will\":{\"thaw\":")
-            .unwrap();
+        append(folder.path(), PARTIAL_LINE);
         let undo = Undo::Unmount { at: "/mnt/one".into() };
         journal.will(&undo).unwrap();
         assert_eq!(pending(folder.path()).unwrap(), BTreeSet::from([undo]));

@@ -301,32 +301,18 @@ mod tests {
         Journal::create(folder.path()).unwrap();
         let root = folder.path().canonicalize().unwrap();
         std::fs::write(root.join("node"), "read line\n").unwrap();
-        let waits = |name: &str, arguments: &[&OsStr]| {
-            Command::new("sh")
-                .arg0(name)
-                .args(arguments)
-                .current_dir("/")
-                .stdin(Stdio::piped())
-                .spawn()
-                .unwrap()
+        std::fs::write(root.join("member"), "read line\n").unwrap();
+        let shell = |name: &str, arguments: &[&OsStr], directory: &Path| {
+            let mut command = Command::new("sh");
+            command.arg0(name).args(arguments).current_dir(directory);
+            command.stdin(Stdio::piped()).spawn().unwrap()
         };
         let node_file = root.join("nodes/node-1/node.toml");
-        let mount = waits("mount", &[OsStr::new("-c"), OsStr::new("read line"), root.as_os_str()]);
-        let node = Command::new("sh")
-            .arg("node")
-            .arg(node_file)
-            .current_dir(&root)
-            .stdin(Stdio::piped())
-            .spawn()
-            .unwrap();
-        std::fs::write(root.join("member"), "read line\n").unwrap();
-        let member = Command::new("sh")
-            .arg("member")
-            .current_dir(&root)
-            .stdin(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let mut children = [mount, node, member];
+        let mut children = [
+            shell("mount", &["-c".as_ref(), "read line".as_ref(), root.as_ref()], Path::new("/")),
+            shell("sh", &["node".as_ref(), node_file.as_ref()], &root),
+            shell("sh", &["member".as_ref()], &root),
+        ];
         // The arguments of a process appear in `/proc` only a moment after its start.
         while scan::processes_of(&root).unwrap().len() < children.len() {
             std::thread::yield_now();
