@@ -105,7 +105,7 @@ async fn pay_for_order(
     quantity: u32,
 ) -> Result<Option<OrderId>, HistoryClosed> {
     let DocumentTraffic { workload, scenario, epoch_ms, .. } = traffic;
-    let now_ms = workload.now_ms(epoch_ms);
+    let now_ms = workload.now_ms(*epoch_ms);
     let order = order_id_at(now_ms, rng.random());
     let series = code_of(&scenario.traffic.series[0]);
     let place = Request::PlaceOrder { order, account: account.into(), series, quantity };

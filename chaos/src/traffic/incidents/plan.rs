@@ -173,7 +173,6 @@ fn draw_reversals(charge: &Charge, rng: &mut ChaCha8Rng) -> Vec<Reversal> {
 
 #[cfg(test)]
 mod tests {
-
     use super::*;
     use crate::tests::planned_buyers;
 
