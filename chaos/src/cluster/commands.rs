@@ -5,7 +5,7 @@
 //! still have had its effect, so its undo command stays in the journal and runs at the end.
 
 use std::fs::File;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -33,8 +33,8 @@ const QUOTED_CHARS_MAX: usize = 2_000;
 /// Runs commands, possibly concurrently, and appends their output to one file in the run folder.
 #[derive(Clone)]
 pub(crate) struct Runner {
-    pub(crate) output_path: PathBuf,
-    pub(crate) journal: Journal,
+    output_path: PathBuf,
+    journal: Journal,
 }
 
 /// Kills the process group of an abandoned command. Otherwise a child of the command could inject
@@ -49,6 +49,10 @@ impl Drop for KillGroupOnDrop {
 }
 
 impl Runner {
+    pub(crate) fn new(run_folder: &Path, journal: Journal) -> Self {
+        Self { output_path: run_folder.join("commands.log"), journal }
+    }
+
     /// Runs a command for at most [`COMMAND_DEADLINE`]. Processes that it leaves running
     /// may keep writing to the file.
     ///
@@ -288,9 +292,7 @@ mod tests {
     #[tokio::test]
     async fn undo_is_journalled_first_and_survives_failed_command() {
         let folder = tempfile::tempdir().unwrap();
-        let printed = folder.path().join("commands.log");
-        let journal = Journal::create(folder.path()).unwrap();
-        let runner = Runner { output_path: printed.clone(), journal };
+        let runner = Runner::new(folder.path(), Journal::create(folder.path()).unwrap());
         let undo = UndoCommand { what: "the kill of node 1".into(), command: line(&["true"]) };
         let error = runner
             .run_with_undo(&line(&["sh", "-c", "echo half; exit 3"]), &undo)
@@ -301,7 +303,7 @@ mod tests {
                 && error.to_string().ends_with("commands.log, which ends with: half"),
             "{error}"
         );
-        assert_eq!(std::fs::read_to_string(&printed).unwrap(), "half\n");
+        assert_eq!(std::fs::read_to_string(&runner.output_path).unwrap(), "half\n");
         assert_eq!(undo::pending(folder.path()).unwrap().len(), 1, "it may have had its effect");
         runner.undo(&undo).await.unwrap();
         assert!(undo::pending(folder.path()).unwrap().is_empty());
@@ -310,9 +312,7 @@ mod tests {
     #[tokio::test]
     async fn command_returns_despite_background_process() {
         let folder = tempfile::tempdir().unwrap();
-        let printed = folder.path().join("commands.log");
-        let journal = Journal::create(folder.path()).unwrap();
-        let runner = Runner { output_path: printed, journal };
+        let runner = Runner::new(folder.path(), Journal::create(folder.path()).unwrap());
         let pid = folder.path().join("pid");
         let script = format!("sleep 600 & echo $! > {}", pid.display());
         runner.run(&line(&["sh", "-c", &script])).await.unwrap();

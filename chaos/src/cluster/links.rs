@@ -106,8 +106,7 @@ mod tests {
             };
             ((from, to), (says(format!("cut {from} {to}")), recall))
         };
-        let journal = Journal::create(folder.path()).unwrap();
-        let runner = Runner { output_path: folder.path().join("commands.log"), journal };
+        let runner = Runner::new(folder.path(), Journal::create(folder.path()).unwrap());
         let links = Links::new(runner, [(1, 2), (2, 1)].map(command).into(), LinkCommands::new());
         links.cut(&[(1, 2)]).await.unwrap();
         links.cut(&[(1, 2), (2, 1)]).await.unwrap();

@@ -56,7 +56,7 @@ impl Cluster {
         let journal = Journal::create(&root).context("creating the undo journal")?;
         let watchdog =
             Watchdog::start(tool, &root, Some(&copy)).context("starting the watchdog")?;
-        let runner = Runner { output_path: root.join("commands.log"), journal };
+        let runner = Runner::new(&root, journal);
         let in_ledger = |address: &NodeAddress| {
             let dialer = &address.door;
             let dialer = ledger

@@ -8,11 +8,11 @@ use anyhow::Context;
 use stampede_chaos_cluster::Node;
 use stampede_chaos_cluster::limits::CAUGHT_UP_WITHIN;
 use stampede_chaos_collect as collect;
-use stampede_chaos_history::{FaultStage, NodeRole};
+use stampede_chaos_history::FaultStage;
 use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::sleep;
 
-use super::target::all_statuses;
+use super::target::{all_statuses, split_leader};
 use super::{Injection, Target, poll_until};
 use crate::limits;
 
@@ -22,13 +22,10 @@ impl Injection<'_> {
     pub(crate) async fn give_up_member(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let commands =
             self.cluster.member_commands().context("the tool did not start these nodes")?;
-        let leaders = targets.iter().filter(|target| target.role == NodeRole::Leader);
-        let absent = *leaders.max_by_key(|it| it.term).context("this fault needs a leader")?;
+        let (absent, rest) = split_leader(targets)?;
         let node = self.cluster.node(absent.node);
         let Some(status) = node.status_patiently().await else { return Ok(false) };
         let member = status.node_id;
-        let rest: Vec<Target> =
-            targets.iter().copied().filter(|target| target.node != absent.node).collect();
         // Tear so many logs that the nodes with intact logs are one short of a majority. Of five
         // nodes, one is lost, two are torn and two stay intact.
         let torn = &rest[targets.len() / 2..];

@@ -13,8 +13,8 @@ use futures_util::future::try_join_all;
 use stampede_chaos_cluster::limits::READY_DEADLINE;
 use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
 use stampede_chaos_collect as collect;
+use stampede_chaos_history::FaultStage;
 use stampede_chaos_history::cluster::repair::RepairSample;
-use stampede_chaos_history::{FaultStage, NodeRole};
 use stampede_chaos_host::data_folder::simulate_reboot;
 use stampede_chaos_host::journal_tail::{JournalEnd, tear_page};
 use stampede_chaos_util::slowdown::Deadline;
@@ -22,7 +22,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::time::sleep;
 
-use super::{Injection, POLL_INTERVAL, Target, kill, poll_until};
+use super::{Injection, POLL_INTERVAL, Target, kill, poll_until, target};
 use crate::limits;
 
 /// An event of `cluster-config/monitoring/log.md`.
@@ -275,13 +275,7 @@ fn outage_roles(
     targets: &[Target],
     choice: u32,
 ) -> anyhow::Result<(Target, Vec<Target>, Vec<Target>)> {
-    let leader = targets
-        .iter()
-        .filter(|target| target.role == NodeRole::Leader)
-        .max_by_key(|target| target.term);
-    let leader = *leader.context("this fault needs a leader")?;
-    let mut others: Vec<Target> =
-        targets.iter().copied().filter(|target| target.node != leader.node).collect();
+    let (leader, mut others) = target::split_leader(targets)?;
     let damaged = others.remove(choice as usize % others.len());
     let mut holders = others.split_off((targets.len() - 1) / 2);
     holders.push(leader);
@@ -336,6 +330,8 @@ async fn run(command: &mut Command, data: &Path) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::NodeRole;
+
     use super::*;
     use crate::target::nodes;
 

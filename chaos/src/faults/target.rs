@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use anyhow::Context;
 use futures_util::future::join_all;
 use stampede_chaos_cluster::Cluster;
 use stampede_chaos_history::{NodeRole, wire};
@@ -32,6 +33,13 @@ impl Target {
 
 pub(crate) fn nodes(targets: &[Target]) -> Vec<u16> {
     targets.iter().map(|target| target.node).collect()
+}
+
+/// Returns the leader with the highest term, and all other targets.
+pub(crate) fn split_leader(targets: &[Target]) -> anyhow::Result<(Target, Vec<Target>)> {
+    let leaders = targets.iter().filter(|target| target.role == NodeRole::Leader);
+    let leader = *leaders.max_by_key(|target| target.term).context("this fault needs a leader")?;
+    Ok((leader, targets.iter().copied().filter(|target| target.node != leader.node).collect()))
 }
 
 /// Waits until every node is up and there is a leader, and returns the targets of each fault. They

@@ -51,7 +51,7 @@ macro_rules! call {
             let request = request.clone();
             async move { EndpointServiceClient::new(node).$method(request).await }
         };
-        $traffic.until_served(&$traffic.admins, call).await
+        $traffic.until_served(call).await
     }};
 }
 

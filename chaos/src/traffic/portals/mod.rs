@@ -167,17 +167,12 @@ impl PortalTraffic {
         }
     }
 
-    /// As [`Self::until_answered`], but a refusal is an error too.
-    async fn until_served<T, F>(
-        &self,
-        nodes: &[Channel],
-        call: impl Fn(Channel) -> F,
-    ) -> anyhow::Result<T>
+    /// As [`Self::until_answered`] at the admin ports, but a refusal is an error too.
+    async fn until_served<T, F>(&self, call: impl Fn(Channel) -> F) -> anyhow::Result<T>
     where
         F: Future<Output = tonic::Result<Response<T>>>,
     {
-        self.until_answered(nodes, call)
-            .await?
-            .map_err(|refusal| anyhow::anyhow!("{}", refusal.message()))
+        let answer = self.until_answered(&self.admins, call).await?;
+        answer.map_err(|refusal| anyhow::anyhow!("{}", refusal.message()))
     }
 }

@@ -124,7 +124,7 @@ impl PortalTraffic {
         let call = |node| async move {
             QuotaServiceClient::new(node).list_quotas(ListQuotasRequest::default()).await
         };
-        self.record(Seen::QuotaList(self.until_served(&self.admins, call).await?));
+        self.record(Seen::QuotaList(self.until_served(call).await?));
         Ok(())
     }
 }
