@@ -2,7 +2,7 @@
 
 mod console;
 
-use stampede_chaos_history::wire::{self, accounts as reports};
+use stampede_chaos_history::wire::accounts as reports;
 use stampede_chaos_history::{
     DocumentCall, OrderId, Outcome, Query, ReadAnswer, Report, WriteAnswer, order_id, order_text,
     series_code,
