@@ -392,6 +392,7 @@ impl Credentials {
             drill_id: None,
             authorization: key.transpose()?,
             has_plain_webhook: file.webhook_tls == Some(false),
+            is_balancer: false,
         };
         if tls.is_none() {
             ensure!(file.webhook_tls != Some(true), "webhook_tls needs tls_dir");
@@ -445,8 +446,9 @@ impl BalancerEntry {
              with the load balancer's ca.crt"
         );
 
-        let dialer = Dialer::external(External { authorization, ..External::default() })
-            .with_identity(tls.map(|tls| Identity::fixed(&tls, name)));
+        let calls = External { authorization, is_balancer: true, ..External::default() };
+        let dialer =
+            Dialer::external(calls).with_identity(tls.map(|tls| Identity::fixed(&tls, name)));
         Ok(balancer::address(portals, public, dialer))
     }
 }

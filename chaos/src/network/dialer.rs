@@ -38,6 +38,8 @@ pub struct External {
     pub authorization: Option<HeaderValue>,
     /// The webhook port has no TLS, even if the other ports do.
     pub has_plain_webhook: bool,
+    /// The server is an operator's load balancer.
+    pub is_balancer: bool,
 }
 
 impl Dialer {
@@ -71,9 +73,12 @@ impl Dialer {
         Self { external: Some(external), ..self.clone() }
     }
 
-    /// The same dialer, for a client that speaks HTTP/1.1.
+    /// The same dialer, for a client that speaks HTTP/1.1. An operator's load balancer may still
+    /// choose HTTP/2: with a connection for each call, a brief delay would cause a burst of TLS
+    /// handshakes, and a drill would measure those.
     pub fn for_http1(&self) -> Self {
-        Self { speaks_http1: true, ..self.clone() }
+        let is_balancer = self.external.as_ref().is_some_and(|external| external.is_balancer);
+        Self { speaks_http1: !is_balancer, ..self.clone() }
     }
 
     /// The same dialer, for the webhook port.

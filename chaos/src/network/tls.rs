@@ -19,15 +19,18 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{AlertDescription, ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
 use tower_service::Service;
 
 use super::Dialer;
 use super::dialer::authority;
 
-/// The ALPN name of HTTP/1.1.
+/// The ALPN names of HTTP/1.1 and HTTP/2.
 const HTTP1: &[u8] = b"http/1.1";
+const HTTP2: &[u8] = b"h2";
 
 /// The roles in which the tool calls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,7 +87,7 @@ pub fn client_config(
         }
         None => builder.with_no_client_auth(),
     };
-    config.alpn_protocols = vec![b"h2".to_vec(), HTTP1.to_vec()];
+    config.alpn_protocols = vec![HTTP2.to_vec(), HTTP1.to_vec()];
     // A resumed session would skip the certificates that a drill is meant to test.
     config.resumption = Resumption::disabled();
     Ok(Arc::new(config))
@@ -149,13 +152,24 @@ impl Renewal {
 }
 
 /// A connection with or without TLS.
-pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {
+    /// Whether the TLS handshake chose HTTP/2.
+    fn is_http2(&self) -> bool {
+        false
+    }
+}
 
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
+impl Socket for TcpStream {}
+
+impl Socket for TlsStream<TcpStream> {
+    fn is_http2(&self) -> bool {
+        self.get_ref().1.alpn_protocol() == Some(HTTP2)
+    }
+}
 
 impl Connection for Box<dyn Socket> {
     fn connected(&self) -> Connected {
-        Connected::new()
+        if self.is_http2() { Connected::new().negotiated_h2() } else { Connected::new() }
     }
 }
 
@@ -212,5 +226,47 @@ impl Service<Uri> for Connector {
     fn call(&mut self, uri: Uri) -> Self::Future {
         let connector = self.clone();
         Box::pin(async move { connector.open(authority(&uri)?).await.map(TokioIo::new) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustls::ServerConfig;
+    use tokio::net::TcpListener;
+    use tokio_rustls::TlsAcceptor;
+
+    use super::*;
+    use crate::External;
+
+    /// Whether a REST client chooses HTTP/2 with a server that offers these protocols.
+    async fn chooses_http2(is_balancer: bool, offered: &[&[u8]]) -> bool {
+        let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+        let key = PrivateKeyDer::try_from(own.signing_key.serialize_der()).unwrap();
+        let mut server = ServerConfig::builder_with_provider(Arc::new(crypto_provider()))
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_no_client_auth()
+            .with_single_cert(vec![own.cert.der().clone()], key)
+            .unwrap();
+        server.alpn_protocols = offered.iter().map(|name| name.to_vec()).collect();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let accept = async {
+            let (tcp, _) = listener.accept().await?;
+            TlsAcceptor::from(Arc::new(server)).accept(tcp).await
+        };
+
+        let identity = Identity::fixed(&client_config(&own.cert.pem(), None).unwrap(), None);
+        let dialer = Dialer::external(External { is_balancer, ..External::default() });
+        let connector = Connector(dialer.with_identity(Some(identity)).for_http1());
+        let (socket, _) = tokio::try_join!(connector.open(&address), accept).unwrap();
+        socket.connected().is_negotiated_h2()
+    }
+
+    #[tokio::test]
+    async fn rest_uses_http2_only_with_a_load_balancer_that_offers_it() {
+        assert!(chooses_http2(true, &[HTTP2, HTTP1]).await);
+        assert!(!chooses_http2(true, &[HTTP1]).await);
+        assert!(!chooses_http2(false, &[HTTP2, HTTP1]).await);
     }
 }

@@ -1,4 +1,4 @@
-//! The REST client: the unary calls of the public API as JSON over HTTP/1.1.
+//! The REST client: the unary calls of the public API as JSON over HTTP.
 //!
 //! It is written from `docs/integrate/api.md`. `share` chooses the calls, `request` and `response`
 //! convert them, and `messages` reads the JSON strictly. A response is classified as its gRPC form
