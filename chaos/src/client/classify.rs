@@ -65,8 +65,8 @@ fn outcome_without_info(status: &Status) -> Outcome {
     Outcome::Unknown { why: format!("{:?}: {}", status.code(), status.message()).into() }
 }
 
-/// Whether the connection was refused. The kernel reports that only while connecting, so no byte of
-/// the request was sent.
+/// Whether the connection was refused, so that no byte of the request was sent. The kernel can also
+/// report this for an open connection, but only after its retransmissions have timed out.
 pub(crate) fn was_never_sent(error: &dyn Error) -> bool {
     let causes = std::iter::successors(error.source(), |&cause| cause.source());
     let mut io_errors = causes.filter_map(|cause| cause.downcast_ref::<io::Error>());

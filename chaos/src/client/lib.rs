@@ -29,6 +29,7 @@ mod failures;
 pub mod limits;
 mod notices;
 mod operators;
+mod pool;
 mod portals;
 mod receipts;
 mod refunds;
@@ -122,7 +123,7 @@ impl Call {
 pub enum Transport {
     /// A unary call. With `deadline_on_wire`, the deadline is sent to the server.
     Unary { deadline_on_wire: bool },
-    /// A unary call of the public API, as JSON over HTTP/1.1.
+    /// A unary call of the public API, as JSON over HTTP.
     Rest { deadline_on_wire: bool },
     /// In a batch on a stream to that node. Writes only.
     Stream,

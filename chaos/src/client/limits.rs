@@ -40,7 +40,7 @@ pub(crate) const WEBHOOKS_IN_FLIGHT_MAX: u32 = 128;
 /// Size of a webhook response, which holds an outcome and its log position.
 pub const WEBHOOK_RESPONSE_BYTES_MAX: usize = 64 << 10;
 /// Concurrent REST calls to one node. The portal's calls and the payments each have a pool with
-/// this limit, and each call uses one connection. Idle connections can double the 256 connections,
+/// this limit. With HTTP/1.1, each call uses one connection. Idle connections can double those 256,
 /// and a certificate rotation can double them again. The total still fits a node's limit of 1,024.
 pub(crate) const REST_CALLS_IN_FLIGHT_MAX: u32 = 128;
 /// An idle REST connection is not reused after this long. A node closes idle connections after 30

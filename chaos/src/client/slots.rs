@@ -10,7 +10,7 @@ use super::unary::{clerk_requests, operator_requests, refund_requests};
 use super::{Call, Transport, rest};
 use crate::limits;
 
-/// One limit for each gRPC connection, and for each pool of HTTP/1.1 connections. A call holds its
+/// One limit for each gRPC connection, and for each pool of HTTP connections. A call holds its
 /// slot until the response, even if its caller no longer waits.
 pub(crate) struct ConnectionSlots {
     public: Arc<Semaphore>,

@@ -11,7 +11,6 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
 use hyper::{Method, StatusCode};
 use hyper_util::client::legacy;
-use hyper_util::rt::TokioExecutor;
 use serde::Deserialize;
 use stampede_chaos_history::{
     Outcome, PaymentOutcome, Place, Purpose, Receipt, ReversalEffect, ReversalKind, WriteAnswer,
@@ -21,6 +20,7 @@ use stampede_chaos_network::{Connector, Dialer};
 use stampede_chaos_proto::v1;
 
 use super::classify::{outcome_of_info, was_never_sent};
+use super::pool::pool_builder;
 use super::{Call, notices};
 use crate::limits;
 
@@ -72,9 +72,7 @@ pub(crate) struct Webhook {
 
 impl Webhook {
     pub(crate) fn new(address: &str, dialer: &Dialer, secrets: &Arc<GatewaySecrets>) -> Self {
-        // Each notification is one call in the history, so the HTTP client must not retry it.
-        let http = legacy::Client::builder(TokioExecutor::new())
-            .retry_canceled_requests(false)
+        let http = pool_builder()
             .pool_idle_timeout(limits::WEBHOOK_IDLE_TIMEOUT)
             .build(Connector(dialer.for_webhooks()));
         let secrets = Arc::clone(secrets);
@@ -89,7 +87,7 @@ impl Webhook {
         };
         let answer = match self.http.request(self.request(gateway, &call)).await {
             Ok(answer) => answer,
-            Err(error) if was_never_sent(&error) => {
+            Err(error) if error.is_connect() && was_never_sent(&error) => {
                 return Outcome::NotDone { reason: super::CONNECTION_REFUSED.into() };
             }
             Err(error) => return unknown(&error),

@@ -18,12 +18,13 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
 use hyper_util::client::legacy;
-use hyper_util::rt::{TokioExecutor, TokioTimer};
+use hyper_util::rt::TokioTimer;
 use stampede_chaos_history::{Consistency, Outcome, Request};
 use stampede_chaos_network::{Connector, External, Role};
 
 use super::channel::DRILL_KEY;
 use super::classify::was_never_sent;
+use super::pool::pool_builder;
 use super::{CONNECTION_REFUSED, NodeAddress, Receipts};
 use crate::limits;
 use response::{Malformed, Response};
@@ -52,10 +53,8 @@ pub(crate) const fn is_about_payment(request: &Request) -> bool {
 
 impl Rest {
     pub(crate) fn new(NodeAddress { client, door: dialer, .. }: &NodeAddress) -> Self {
-        // Each attempt is one call in the history, so the pool must not retry it.
         let pool = |role| {
-            legacy::Client::builder(TokioExecutor::new())
-                .retry_canceled_requests(false)
+            pool_builder()
                 .pool_timer(TokioTimer::new())
                 .pool_idle_timeout(limits::REST_IDLE_TIMEOUT)
                 .pool_max_idle_per_host(limits::REST_CALLS_IN_FLIGHT_MAX as usize)
