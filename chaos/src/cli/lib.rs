@@ -201,8 +201,8 @@ fn list(folder: &Path, output: Format) -> Result<Exit, NotStarted> {
     Ok(Exit::Held)
 }
 
-/// Prints the output of a command whose only job is to print. A write error therefore fails the
-/// command, unless the reader has closed the pipe.
+/// Prints the output of a command whose only job is to print, and returns its exit code. A write
+/// error fails the command, unless the reader has closed the pipe.
 fn print_output(text: &str) -> anyhow::Result<Exit> {
     match stdout().write_all(text.as_bytes()) {
         Err(cause) if cause.kind() != ErrorKind::BrokenPipe => {

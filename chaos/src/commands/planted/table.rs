@@ -66,7 +66,7 @@ fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {
         lines.extend(number.map(|number| (number, line.to_owned())));
     }
     lines.extend(rows.iter().map(|row| (row.number, line(row))));
-    let rows = Vec::from_iter(lines.into_values().map(|line| line + "\n")).concat();
+    let rows: String = lines.into_values().map(|line| line + "\n").collect();
     let header = "| bug | scenario | found by | found | median s |\n|---|---|---|---|---|\n";
     Ok(format!("{before}{BEGIN}{header}{rows}{END}{after}"))
 }

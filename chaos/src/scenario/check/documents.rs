@@ -2,17 +2,21 @@
 
 use anyhow::{Context, ensure};
 
-use super::{check_count, check_range};
+use super::{check_positive, check_range};
 use crate::{ActionKind, Scenario, Share, limits};
 
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     let calls = scenario.calls;
     if let Some(buyers) = calls.account_buyers {
-        check_count("calls.account_buyers", buyers.per_second(), limits::ACCOUNT_BUYERS_PER_S_MAX)?;
+        check_positive(
+            "calls.account_buyers",
+            buyers.per_second(),
+            limits::ACCOUNT_BUYERS_PER_S_MAX,
+        )?;
     }
     if let Some(purchases) = scenario.purchases() {
         let key = "balancer.purchases";
-        check_count(
+        check_positive(
             &format!("{key}.rate"),
             purchases.rate.per_second(),
             limits::PURCHASES_PER_S_MAX,
@@ -31,12 +35,12 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
         let series =
             scenario.traffic.bulk_series().context("calls.stamp_bulk needs [traffic.bulk]")?;
         let key = "with calls.stamp_bulk, traffic.stamps_per_order_max";
-        check_count(
+        check_positive(
             key,
             scenario.traffic.stamps_per_order_max,
             limits::BULK_STAMPINGS_PER_ORDER_MAX,
         )?;
-        check_count(
+        check_positive(
             &format!("{key} times traffic.bulk.orders"),
             series.capacity,
             limits::BULK_ORDERS_MAX.into(),
@@ -53,7 +57,7 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     };
     check_range("documents.sealers", documents.sealers, 2, limits::SEALERS_MAX)?;
     let key = "documents.buyers times the length of the phases";
-    check_count(key, scenario.document_buyers(), limits::DOCUMENT_BUYERS_MAX)?;
+    check_positive(key, scenario.document_buyers(), limits::DOCUMENT_BUYERS_MAX)?;
     let together: u32 = documents.use_cases().map(|(_, share)| share.ppm()).sum();
     ensure!(
         together <= Share::WHOLE,

@@ -6,7 +6,7 @@ use anyhow::{Context, anyhow, bail, ensure};
 use stampede_chaos_history::former_faults::true_name;
 
 use super::{
-    MILLISECOND, SECOND, check_count, check_delay, check_range, check_span_range, exclusions,
+    MILLISECOND, SECOND, check_delay, check_positive, check_range, check_span_range, exclusions,
 };
 use crate::{
     ActionKind, Fault, FaultKind, FaultsWhen, Lasts, Limit, Packets, Parameters, RandomFaults,
@@ -91,7 +91,7 @@ fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
 
 fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
     let phase = scenario.phases.faults;
-    check_count("faults.when.times", when.times, limits::WHEN_TIMES_MAX)?;
+    check_positive("faults.when.times", when.times, limits::WHEN_TIMES_MAX)?;
     check_range("faults.when.required", when.required, 0, when.times)?;
     check_span_range("faults.when.apart", when.apart, Duration::ZERO, phase.get())?;
     ensure!(

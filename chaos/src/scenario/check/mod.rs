@@ -30,7 +30,7 @@ const SECOND: Duration = Duration::from_secs(1);
 pub fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_name(&scenario.name)?;
     scenario.alerts.check()?;
-    check_count("cluster.nodes", scenario.cluster.nodes, limits::NODES_MAX)?;
+    check_positive("cluster.nodes", scenario.cluster.nodes, limits::NODES_MAX)?;
     scenario.cluster.cpu.map_or(Ok(()), |share| faults::check_cpu("cluster.cpu", share))?;
     let phases = &scenario.phases;
     let faults_max =
@@ -70,13 +70,13 @@ fn check_name(name: &str) -> anyhow::Result<()> {
     let is_plain = !name.is_empty()
         && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
     ensure!(is_plain, "name must consist of a-z, 0-9 and -, but is {name:?}");
-    check_count("name (length)", name.len(), limits::NAME_CHARS_MAX)
+    check_positive("name (length)", name.len(), limits::NAME_CHARS_MAX)
 }
 
 fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
-    check_count("traffic.orders", traffic.orders.per_second(), limits::ORDERS_PER_S_MAX)?;
-    check_count(
+    check_positive("traffic.orders", traffic.orders.per_second(), limits::ORDERS_PER_S_MAX)?;
+    check_positive(
         "traffic.stamps_per_order_min",
         traffic.stamps_per_order_min,
         limits::STAMPS_PER_ORDER_MAX,
@@ -87,7 +87,7 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         traffic.stamps_per_order_min,
         limits::STAMPS_PER_ORDER_MAX,
     )?;
-    check_count("traffic.accounts", traffic.accounts, limits::ACCOUNTS_MAX)?;
+    check_positive("traffic.accounts", traffic.accounts, limits::ACCOUNTS_MAX)?;
     check_span_range(
         "traffic.payment_window",
         traffic.payment_window,
@@ -117,7 +117,7 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         "traffic.shares: void and stamp together must be at most 100%"
     );
     if let Some(policy) = &traffic.policy {
-        check_count("traffic.policy.void_refund_percent", policy.void_refund_percent, 100)?;
+        check_positive("traffic.policy.void_refund_percent", policy.void_refund_percent, 100)?;
         let key = "traffic.policy.void_window";
         check_span_range(key, policy.void_window, SECOND, limits::VOID_WINDOW_MAX)?;
     }
@@ -129,14 +129,14 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
 fn check_bulk(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     let (Some(bulk), Some(series)) = (&traffic.bulk, traffic.bulk_series()) else { return Ok(()) };
-    check_count("traffic.bulk.orders", bulk.orders, limits::BULK_ORDERS_MAX)?;
-    check_count(
+    check_positive("traffic.bulk.orders", bulk.orders, limits::BULK_ORDERS_MAX)?;
+    check_positive(
         "traffic.bulk.orders times traffic.stamps_per_order_max",
         series.capacity,
         limits::SERIES_STAMPS_MAX,
     )?;
-    check_count("traffic.bulk.batch", bulk.batch, limits::BATCH_COMMANDS_MAX)?;
-    check_count("traffic.bulk.senders", bulk.senders, limits::BULK_SENDERS_MAX)?;
+    check_positive("traffic.bulk.batch", bulk.batch, limits::BATCH_COMMANDS_MAX)?;
+    check_positive("traffic.bulk.senders", bulk.senders, limits::BULK_SENDERS_MAX)?;
     check_span_range("traffic.bulk.within", bulk.within, MILLISECOND, limits::WALL_TIME_MAX)?;
     check_series_code("traffic.bulk.series", &series.code)?;
     let is_own = traffic.series.iter().all(|other| other.code != series.code);
@@ -163,7 +163,7 @@ fn check_prefill(scenario: &Scenario) -> anyhow::Result<()> {
 
 fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     let series = &scenario.traffic.series;
-    check_count("traffic.series (count)", series.len(), limits::SERIES_MAX)?;
+    check_positive("traffic.series (count)", series.len(), limits::SERIES_MAX)?;
     let codes: BTreeSet<&String> = series.iter().map(|one| &one.code).collect();
     ensure!(codes.len() == series.len(), "traffic.series: two series have the same code");
     let whole: u32 = series.iter().map(|one| one.share.ppm()).sum();
@@ -173,8 +173,8 @@ fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     );
     for one in series {
         check_series_code("traffic.series", &one.code)?;
-        check_count("traffic.series.capacity", one.capacity, limits::SERIES_STAMPS_MAX)?;
-        check_count("traffic.series.face_value_idr", one.face_value_idr, 1_000_000)?;
+        check_positive("traffic.series.capacity", one.capacity, limits::SERIES_STAMPS_MAX)?;
+        check_positive("traffic.series.face_value_idr", one.face_value_idr, 1_000_000)?;
     }
     Ok(())
 }
@@ -197,13 +197,13 @@ fn check_clients(scenario: &Scenario) -> anyhow::Result<()> {
     check_delay("clients.attempt_deadline", clients.attempt_deadline, MILLISECOND)?;
     check_delay("clients.retry_pause", clients.retry_pause, MILLISECOND)?;
     check_delay("clients.retry_pause_max", clients.retry_pause_max, clients.retry_pause.get())?;
-    check_count("clients.attempts_max", clients.attempts_max, limits::ATTEMPTS_MAX)?;
-    check_count(
+    check_positive("clients.attempts_max", clients.attempts_max, limits::ATTEMPTS_MAX)?;
+    check_positive(
         "clients.connection_calls_max",
         clients.connection_calls_max,
         limits::CONNECTION_CALLS_MAX,
     )?;
-    check_count(
+    check_positive(
         "clients.buyers_in_flight_max",
         clients.buyers_in_flight_max,
         limits::BUYERS_IN_FLIGHT_MAX,
@@ -250,7 +250,7 @@ fn check_range<T: PartialOrd + Display>(key: &str, value: T, min: T, max: T) -> 
     Ok(())
 }
 
-fn check_count<T>(key: &str, value: T, max: T) -> anyhow::Result<()>
+fn check_positive<T>(key: &str, value: T, max: T) -> anyhow::Result<()>
 where
     T: PartialOrd + Display + From<u8>,
 {

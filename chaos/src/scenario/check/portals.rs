@@ -2,7 +2,7 @@
 
 use anyhow::ensure;
 
-use super::{check_count, check_range};
+use super::{check_positive, check_range};
 use crate::{Flood, Scenario, Share, limits};
 
 /// The stamps that an account buyer or a buyer with documents orders.
@@ -10,10 +10,14 @@ const STAMPS_PER_ACCOUNT: u32 = 4;
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(portals) = &scenario.portals else { return Ok(()) };
-    check_count("portals.count", portals.count, limits::PORTALS_MAX)?;
+    check_positive("portals.count", portals.count, limits::PORTALS_MAX)?;
     // A single order must be able to exceed the account's quota. The portal's quota must be at
     // least 2, because the run halves it.
-    check_count("portals.account_quota", portals.account_quota, limits::STAMPS_PER_ORDER_MAX - 1)?;
+    check_positive(
+        "portals.account_quota",
+        portals.account_quota,
+        limits::STAMPS_PER_ORDER_MAX - 1,
+    )?;
     check_range("portals.portal_quota", portals.portal_quota, 2, u32::MAX)?;
     portals.flood.map_or(Ok(()), check_flood)?;
     check_account_quota(scenario, portals.account_quota)?;
@@ -54,7 +58,11 @@ fn check_flood(flood: Flood) -> anyhow::Result<()> {
         2,
         limits::FLOOD_MULTIPLE_MAX,
     )?;
-    check_count("portals.flood.orders", flood.orders.per_second(), limits::FLOOD_ORDERS_PER_S_MAX)?;
-    check_count("portals.flood.batch", flood.batch, limits::BATCH_COMMANDS_MAX)?;
-    check_count("portals.flood.senders", flood.senders, limits::FLOOD_SENDERS_MAX)
+    check_positive(
+        "portals.flood.orders",
+        flood.orders.per_second(),
+        limits::FLOOD_ORDERS_PER_S_MAX,
+    )?;
+    check_positive("portals.flood.batch", flood.batch, limits::BATCH_COMMANDS_MAX)?;
+    check_positive("portals.flood.senders", flood.senders, limits::FLOOD_SENDERS_MAX)
 }

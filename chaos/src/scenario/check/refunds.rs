@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use anyhow::ensure;
 
-use super::{MILLISECOND, SECOND, check_count, check_delay, check_range, check_span_range};
+use super::{MILLISECOND, SECOND, check_delay, check_positive, check_range, check_span_range};
 use crate::{Mishap, Refunds, Scenario, Share, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(refunds) = &scenario.refunds else { return Ok(()) };
     let traffic = &scenario.traffic;
-    check_count("refunds.at_least", refunds.at_least, limits::REFUNDS_MAX)?;
+    check_positive("refunds.at_least", refunds.at_least, limits::REFUNDS_MAX)?;
     check_delay("refunds.transfer_delay_max", refunds.transfer_delay_max, Duration::ZERO)?;
     check_delay("refunds.notice_delay_max", refunds.notice_delay_max, Duration::ZERO)?;
     // A bounce and its notification can arrive this long after the last payout, and the run must

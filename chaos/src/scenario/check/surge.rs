@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use anyhow::ensure;
 
-use super::{SECOND, check_count, check_delay, check_span_range};
+use super::{SECOND, check_delay, check_positive, check_span_range};
 use crate::{Scenario, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(surge) = scenario.surge else { return Ok(()) };
     let phase = scenario.phases.faults;
 
-    check_count("surge.orders", surge.orders.per_second(), limits::ORDERS_PER_S_MAX)?;
+    check_positive("surge.orders", surge.orders.per_second(), limits::ORDERS_PER_S_MAX)?;
 
     check_span_range("surge.at", surge.at, Duration::ZERO, phase.get())?;
     check_span_range("surge.ramp", surge.ramp, Duration::ZERO, limits::SURGE_PART_MAX)?;
