@@ -8,6 +8,7 @@ use stampede_domain::DrillId;
 
 use super::buffer::{BufferView, Item};
 use super::generation::Generation;
+use super::read_count::count_read;
 use crate::files::{io, rocks};
 use crate::keys::Key;
 use crate::{StorageError, keys};
@@ -196,6 +197,7 @@ impl<'a, S: ReadSource> Records<'a, S> {
         key: impl AsRef<[u8]>,
         decode: impl Fn(&[u8]) -> Result<R, StorageError>,
     ) -> Result<Option<R>, StorageError> {
+        count_read();
         let found = match self.drill {
             Some(drill) => self.source.find(&Key::in_drill(drill, key.as_ref()), decode),
             None => self.source.find(key.as_ref(), decode),
@@ -283,6 +285,7 @@ impl Cursor<'_> {
 
     /// Returns the buffers' last item before `end`, unless `raw` is at a later one.
     fn last_buffered(&self, end: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
+        count_read();
         // If several buffers have the key, the newest buffer wins. `max_by` returns the last of
         // equal items, so visit the oldest buffer first.
         let last =
@@ -301,6 +304,7 @@ impl Cursor<'_> {
     /// Moves to the lowest remaining key that is not deleted. If several layers have that key, the
     /// newest layer wins.
     fn choose(&mut self) {
+        count_read();
         self.buffered = None;
         while self.buffered.is_none()
             && let Some((lowest, _)) = self.heads.iter().flatten().min_by_key(|(key, _)| key)
