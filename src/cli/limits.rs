@@ -41,6 +41,13 @@ pub(crate) const HEALTH_POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(100);
 pub(crate) const REFRESH_INTERVAL_MAX: Duration = Duration::from_secs(60 * 60);
 
+/// Time after which work shows its progress. Nobody takes a shorter silence for a hang.
+pub(crate) const PROGRESS_DELAY: Duration = Duration::from_secs(2);
+/// Interval between lines of progress without a terminal. An hour of work adds 360 lines to a log.
+pub(crate) const PROGRESS_LINE_INTERVAL: Duration = Duration::from_secs(10);
+/// Interval between updates of a progress bar's text, which a person must be able to read.
+pub(crate) const PROGRESS_REDRAW_INTERVAL: Duration = Duration::from_millis(250);
+
 /// How long blocking work may delay the exit after everything else has stopped.
 pub(crate) const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
