@@ -15,14 +15,14 @@ mod security;
 mod storage;
 pub(crate) mod waits;
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use stampede_backup::schedule::BackupStats;
 use stampede_base::clock;
-use stampede_base::metrics::Histogram;
 use stampede_base::metrics::publish::{Page, US_PER_SECOND};
+use stampede_base::metrics::{Counter, Histogram};
 use stampede_consensus::NodeStatus;
 use stampede_consensus::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
@@ -92,6 +92,8 @@ pub struct Metrics<O> {
     pub peers: Arc<PeerMetrics>,
     pub runtimes: Runtimes,
     pub log_times: Arc<LogLatencies>,
+    /// Set when the read pool starts, which is after the metrics port opens.
+    pub records_read: OnceLock<Arc<Counter>>,
     /// Sampled periodically by a background task.
     pub figures: Arc<StorageStatsCache>,
     /// Updated by the peer watch.
@@ -191,6 +193,11 @@ impl<O: Observed> Metrics<O> {
         stampede_storage::metrics::publish_api_keys(page, &self.observed.access(), now);
         storage::publish_disk(page, self, status);
         storage::publish(page, &self.figures);
+        page.counter(
+            "stampede_ledger_records_read_total",
+            "Look-ups and cursor moves of the threads that serve reads of the ledger",
+            self.records_read.get().map_or(0, |records| records.get()),
+        );
     }
 
     fn publish_ports(&self, page: &mut Page) {

@@ -124,6 +124,7 @@ fn render_with(
         peers: Arc::default(),
         runtimes: Runtimes::new(runtime.handle(), runtime.handle()),
         log_times: Arc::default(),
+        records_read: OnceLock::new(),
         figures: Arc::default(),
         findings: Arc::default(),
         backups: Arc::default(),

@@ -1,6 +1,6 @@
 //! Sources of a running node's metrics, and of the parts of its status that this layer knows.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use stampede_base::clock;
 use stampede_base::metrics::Histogram;
@@ -94,6 +94,7 @@ pub(super) fn node_metrics(
         peers: running.peers.metrics(),
         runtimes: Runtimes::new(&Handle::current(), clients),
         log_times: running.log.times(),
+        records_read: OnceLock::new(),
         figures: Arc::default(),
         findings: Arc::default(),
         backups: super::backups::stats(config),

@@ -131,6 +131,7 @@ impl Ports {
 
         let apis = super::refunds::apis(&secrets);
         let edge = start_handler(running, secrets.serial_keys).await?;
+        metrics.records_read.get_or_init(|| edge.records_read());
         start_watchers(config, running, &edge, &metrics, fingerprinter, clients, &close_outer);
         protection.lock_out_removed_nodes(running, wait_for(close_peers.subscribe()));
         super::routes::start(edge.clone(), &apis, wait_for(close_outer.subscribe()));

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use key_check::Keys;
 use read_pool::{ReadPool, ReadPoolError};
+use stampede_base::metrics::Counter;
 use stampede_base::trace::{Phase, Spans};
 use stampede_consensus::{Consistency, ReadError};
 use stampede_domain::serial_keys::KeyRing;
@@ -113,6 +114,12 @@ impl<N: LedgerNode> Handler<N> {
 
     pub fn limiter(&self) -> &Arc<ConcurrencyLimiter> {
         &self.inner.limiter
+    }
+
+    /// Returns the counter of the ledger records that the read pool has read.
+    #[must_use]
+    pub fn records_read(&self) -> Arc<Counter> {
+        Arc::clone(&self.inner.reads.records_read)
     }
 
     #[must_use]

@@ -11,6 +11,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Weak};
 
 use parking_lot::{Condvar, Mutex};
+use stampede_base::metrics::Counter;
+use stampede_storage::count_reads;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use crate::admission::sharer::Sharer;
@@ -53,6 +55,8 @@ pub(crate) struct ReadPool {
     gates: Arc<Mutex<Vec<Gate>>>,
     /// Each waiting job holds a permit, which bounds the queue.
     queue_slots: Arc<Semaphore>,
+    /// The look-ups and cursor moves of all finished reads.
+    pub(super) records_read: Arc<Counter>,
 }
 
 impl ReadPool {
@@ -72,6 +76,7 @@ impl ReadPool {
             lanes: Arc::new(std::array::from_fn(|_| Semaphore::new(1))),
             gates: Arc::default(),
             queue_slots: Arc::new(Semaphore::new(stampede_consensus::limits::READS_WAITING_MAX)),
+            records_read: Arc::default(),
         })
     }
 
@@ -114,12 +119,15 @@ impl ReadPool {
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
         let (done, result) = oneshot::channel();
+        let records_read = Arc::clone(&self.records_read);
         let job: Job = Box::new(move || {
             drop(slot);
             // Skip a read whose caller has gone away. It no longer counts towards any caller's
             // share, so such reads could otherwise keep the queue full.
             if !done.is_closed() {
-                drop(done.send(read()));
+                let (found, records) = count_reads(read);
+                records_read.add(usize::try_from(records).unwrap_or(usize::MAX));
+                drop(done.send(found));
             }
         });
         self.jobs.send(job);
