@@ -343,15 +343,11 @@ pub(crate) const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 /// itself. Each command needs up to four look-ups. A larger call uses the read pool: its reads
 /// would delay other calls, and they cost far more than the hand-off.
 pub(crate) const INLINE_READ_COMMANDS_MAX: usize = 16;
-/// Threads that serve ledger reads. A point read takes microseconds, and the second thread keeps
-/// one slow read from blocking all others.
-pub(crate) const READ_THREADS: usize = 2;
-/// How many read threads may read history pages at a time, such as for watches and audit exports. A
-/// page of `AUDIT_PAGE_BYTES` takes far longer than a point read, so pages on all threads would
-/// delay every other read.
-pub(crate) const HISTORY_READ_THREADS: usize = 1;
-const _: () =
-    assert!(HISTORY_READ_THREADS < READ_THREADS, "one thread must be left for point reads");
+/// Threads that may read pages of lists or of history at a time. The pages about one subject use
+/// only one, so the second serves other subjects meanwhile. More would take CPU time from sales.
+pub(crate) const PAGE_READ_THREADS: usize = 2;
+/// Threads that serve ledger reads. One is left for point reads, which take microseconds.
+pub(crate) const READ_THREADS: usize = PAGE_READ_THREADS + 1;
 /// Maximum number of payments in the response to `GetOrder`. A normal order has only a few. This
 /// many payments with all their reversals take under 400 KiB, which leaves room for the order's
 /// codes.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use key_check::Keys;
-use read_pool::{ReadPool, ReadPoolError};
+use read_pool::{Lane, ReadPool, ReadPoolError};
 use stampede_base::metrics::Counter;
 use stampede_base::trace::{Phase, Spans};
 use stampede_consensus::{Consistency, ReadError};
@@ -342,22 +342,35 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Like [`Self::look_up`], for a page of history or a list, which must not delay point reads.
+    /// A caller's pages are read one at a time.
     pub async fn look_up_page<T: Send + 'static>(
         &self,
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.await_read(deadline, self.inner.reads.run_page(look_up)).await
+        self.look_up_in(Lane::Lists, deadline, look_up).await
+    }
+
+    /// Like [`Self::look_up_page`], for a page about `subject`, such as an account. It does not
+    /// queue behind the caller's pages about another subject, so a portal's buyers do not wait for
+    /// its largest account.
+    pub async fn look_up_page_about<T: Send + 'static>(
+        &self,
+        subject: String,
+        deadline: tokio::time::Instant,
+        look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, Failure> {
+        self.await_read(deadline, self.inner.reads.run_page(Lane::Lists, subject, look_up)).await
     }
 
     /// Like [`Self::look_up_page`], but queues in `lane` instead of the lane for lists.
     pub async fn look_up_in<T: Send + 'static>(
         &self,
-        lane: read_pool::Lane,
+        lane: Lane,
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.await_read(deadline, self.inner.reads.run_page_in(lane, look_up)).await
+        self.await_read(deadline, self.inner.reads.run_page(lane, String::new(), look_up)).await
     }
 
     async fn await_read<T>(

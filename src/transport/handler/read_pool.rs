@@ -5,6 +5,10 @@
 //! This pool has few threads and a bounded queue, and a running thread takes the next read without
 //! a wake-up. `spawn_blocking` offers none of that: it starts a thread for each waiting read, up to
 //! 512.
+//!
+//! A point read goes straight to the threads, and one thread is always left for such reads. A page
+//! of a list or of history first passes three [gates](Gate), so that slow pages delay other pages
+//! as little as possible.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -19,9 +23,6 @@ use crate::admission::sharer::Sharer;
 use crate::limits;
 
 type Job = Box<dyn FnOnce() + Send>;
-/// A lane and a caller, with the semaphore at which that caller's page reads wait to enter the
-/// lane.
-type Gate = ((usize, Sharer), Weak<Semaphore>);
 
 /// Reason why a read produced no result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -35,24 +36,35 @@ pub(crate) enum ReadPoolError {
 
 /// A queue for one kind of page read. The lanes take turns, so that a flood of one kind does not
 /// starve the others.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lane {
     Lists,
     Feed,
     Deliveries,
 }
 
+/// A queue that admits one page read at a time. A read passes the gates in this order.
+#[derive(PartialEq, Eq)]
+enum Gate {
+    /// A caller's pages about one subject, such as an account. It is held until the page has been
+    /// read. So they use one thread however many there are, and leave another to other subjects.
+    Subject(Lane, Sharer, String),
+    /// It is held until the read has a thread, so the callers take turns within a lane.
+    Caller(Lane, Sharer),
+    /// It is held until the read has a thread, so the lanes take turns.
+    Lane(Lane),
+}
+
+/// A gate with its semaphore, which is freed once no read waits for it or holds it.
+type OpenGate = (Gate, Weak<Semaphore>);
+
 /// Handle to the pool. Clones are cheap, and the threads exit when the last one is dropped.
 #[derive(Clone)]
 pub(crate) struct ReadPool {
     jobs: Arc<Sender>,
-    history: Arc<Semaphore>,
-    /// One semaphore for each [`Lane`], with one permit each. A read must hold its lane's permit
-    /// before it queues for `history`, so the lanes take turns.
-    lanes: Arc<[Semaphore; 3]>,
-    /// One gate for each lane and caller. A read must hold its gate's permit before it queues for
-    /// the lane, so callers take turns within a lane.
-    gates: Arc<Mutex<Vec<Gate>>>,
+    /// One permit for each thread that may read a page.
+    page_threads: Arc<Semaphore>,
+    gates: Arc<Mutex<Vec<OpenGate>>>,
     /// Each waiting job holds a permit, which bounds the queue.
     queue_slots: Arc<Semaphore>,
     /// The look-ups and cursor moves of all finished reads.
@@ -72,8 +84,7 @@ impl ReadPool {
         }
         Ok(Self {
             jobs,
-            history: Arc::new(Semaphore::new(limits::HISTORY_READ_THREADS)),
-            lanes: Arc::new(std::array::from_fn(|_| Semaphore::new(1))),
+            page_threads: Arc::new(Semaphore::new(limits::PAGE_READ_THREADS)),
             gates: Arc::default(),
             queue_slots: Arc::new(Semaphore::new(stampede_consensus::limits::READS_WAITING_MAX)),
             records_read: Arc::default(),
@@ -106,11 +117,7 @@ impl ReadPool {
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
-        self.run_in(
-            self.queue_slots.clone().acquire_owned().await.expect("the semaphore is never closed"),
-            read,
-        )
-        .await
+        self.run_in(acquire(self.queue_slots.clone()).await, read).await
     }
 
     async fn run_in<T: Send + 'static>(
@@ -134,52 +141,47 @@ impl ReadPool {
         result.await.map_err(|_| ReadPoolError::Panicked)
     }
 
-    /// Runs the read of a page of history or of a list. Page reads use at most
-    /// [`limits::HISTORY_READ_THREADS`] threads at a time.
+    /// Runs the read of a page of history or of a list, once it has passed its gates. Page reads
+    /// use at most [`limits::PAGE_READ_THREADS`] threads at a time.
     ///
     /// # Errors
     /// See [`ReadPoolError`].
-    pub(crate) async fn run_page<T: Send + 'static>(
-        &self,
-        read: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, ReadPoolError> {
-        self.run_page_in(Lane::Lists, read).await
-    }
-
-    /// Like [`Self::run_page`], in the given lane. The read at the front of a lane waits for at
-    /// most one read from each other lane.
-    pub(super) async fn run_page_in<T: Send + 'static>(
+    pub(super) async fn run_page<T: Send + 'static>(
         &self,
         lane: Lane,
+        subject: String,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
-        let own = self
-            .gate((lane as usize, Sharer::current()))
-            .acquire_owned()
-            .await
-            .expect("the semaphore is never closed");
-        let first =
-            self.lanes[lane as usize].acquire().await.expect("the semaphore is never closed");
-        let turn =
-            self.history.clone().acquire_owned().await.expect("the semaphore is never closed");
-        drop((first, own));
-        // Hold the permit until the page has been read, even if the caller stops waiting.
-        self.run(move || (read(), turn).0).await
+        let caller = Sharer::current();
+        let subjects_turn = acquire(self.gate(Gate::Subject(lane, caller, subject))).await;
+        let callers_turn = acquire(self.gate(Gate::Caller(lane, caller))).await;
+        let lanes_turn = acquire(self.gate(Gate::Lane(lane))).await;
+        let thread = acquire(self.page_threads.clone()).await;
+        drop((lanes_turn, callers_turn));
+
+        // Hold the permits until the page has been read, even if the caller stops waiting.
+        let held = (thread, subjects_turn);
+        self.run(move || (read(), held).0).await
     }
 
-    /// Returns the gate of a lane and a caller, creating it if needed. A gate is freed once no read
-    /// waits for it or holds it.
-    fn gate(&self, key: (usize, Sharer)) -> Arc<Semaphore> {
+    /// Returns the semaphore of a gate, creating it if needed.
+    fn gate(&self, wanted: Gate) -> Arc<Semaphore> {
         let mut gates = self.gates.lock();
-        gates.retain(|(_, gate)| gate.strong_count() > 0);
-        let open =
-            gates.iter().filter(|(owner, _)| *owner == key).find_map(|(_, gate)| gate.upgrade());
+        gates.retain(|(_, semaphore)| semaphore.strong_count() > 0);
+        let open = gates
+            .iter()
+            .filter(|(gate, _)| *gate == wanted)
+            .find_map(|(_, semaphore)| semaphore.upgrade());
         open.unwrap_or_else(|| {
-            let gate = Arc::new(Semaphore::new(1));
-            gates.push((key, Arc::downgrade(&gate)));
-            gate
+            let semaphore = Arc::new(Semaphore::new(1));
+            gates.push((wanted, Arc::downgrade(&semaphore)));
+            semaphore
         })
     }
+}
+
+async fn acquire(semaphore: Arc<Semaphore>) -> OwnedSemaphorePermit {
+    semaphore.acquire_owned().await.expect("the semaphore is never closed")
 }
 
 /// Job queue in which a new job wakes at most one thread. A channel with its receiver behind a lock
@@ -238,6 +240,36 @@ mod tests {
 
     use super::*;
 
+    /// Leaves one thread for pages, so that they run in the order of their turns, and occupies it.
+    fn occupy_page_threads(threads: &ReadPool) -> OwnedSemaphorePermit {
+        threads.page_threads.forget_permits(limits::PAGE_READ_THREADS - 1);
+        threads.page_threads.clone().try_acquire_owned().unwrap()
+    }
+
+    /// Returns the result of `quick`, which runs while pages about `subjects` block their threads.
+    async fn beside_slow_pages(
+        threads: &ReadPool,
+        subjects: impl Iterator<Item = String>,
+        quick: impl Future<Output = Result<u8, ReadPoolError>>,
+    ) -> Result<u8, ReadPoolError> {
+        let (release, held) = std::sync::mpsc::channel::<()>();
+        let held = Arc::new(Mutex::new(held));
+        let pages = subjects.map(|subject| {
+            let held = held.clone();
+            threads.run_page(Lane::Lists, subject, move || held.lock().recv().is_err())
+        });
+        let other = async {
+            let read = tokio::time::timeout(Duration::from_secs(20), quick).await;
+            drop(release);
+            read
+        };
+
+        let (pages, read) =
+            futures_util::future::join(futures_util::future::join_all(pages), other).await;
+        assert!(pages.iter().all(|page| *page == Ok(true)), "each page was read in the end");
+        read.expect("the quick read does not wait for the pages")
+    }
+
     #[tokio::test]
     async fn panicking_read_is_reported_and_threads_survive() {
         let threads = ReadPool::start().unwrap();
@@ -255,11 +287,14 @@ mod tests {
     async fn callers_take_turns_with_their_pages() {
         let threads = ReadPool::start().unwrap();
         let order = Arc::new(Mutex::new(Vec::new()));
-        let busy = threads.history.clone().try_acquire_owned().unwrap();
-        let pages = [1_u8, 1, 1, 2].map(|host| {
+        let busy = occupy_page_threads(&threads);
+        let pages = [(1_u8, "a"), (1, "b"), (1, "c"), (2, "a")].map(|(host, subject)| {
             let order = order.clone();
-            Sharer::Address([192, 0, 2, host].into())
-                .scope(threads.run_page(move || order.lock().push(host)))
+            Sharer::Address([192, 0, 2, host].into()).scope(threads.run_page(
+                Lane::Lists,
+                subject.to_owned(),
+                move || order.lock().push(host),
+            ))
         });
         futures_util::future::join(
             futures_util::future::join_all(pages),
@@ -288,43 +323,30 @@ mod tests {
     async fn flood_of_lists_starves_no_other_lane() {
         let threads = ReadPool::start().unwrap();
         let order = Arc::new(Mutex::new(Vec::new()));
-        let busy = threads.history.acquire().await.unwrap();
-        let pages =
-            [Lane::Lists; 20].into_iter().chain([Lane::Feed, Lane::Deliveries]).map(|lane| {
-                let order = order.clone();
-                threads.run_page_in(lane, move || order.lock().push(lane as usize))
-            });
+        let busy = occupy_page_threads(&threads);
+        let lanes = [Lane::Lists; 20].into_iter().chain([Lane::Feed, Lane::Deliveries]);
+        let pages = lanes.enumerate().map(|(subject, lane)| {
+            let order = order.clone();
+            threads.run_page(lane, subject.to_string(), move || order.lock().push(lane))
+        });
         // The pages are polled first, so all of them wait when the thread becomes free.
         futures_util::future::join(futures_util::future::join_all(pages), async { drop(busy) })
             .await;
-        assert_eq!(
-            order.lock()[..4],
-            [Lane::Lists, Lane::Feed, Lane::Deliveries, Lane::Lists].map(|lane| lane as usize)
-        );
+        assert_eq!(order.lock()[..4], [Lane::Lists, Lane::Feed, Lane::Deliveries, Lane::Lists]);
     }
 
     #[tokio::test]
-    async fn slow_history_pages_leave_a_thread_for_point_reads() {
+    async fn slow_pages_leave_a_thread_for_point_reads() {
         let threads = ReadPool::start().unwrap();
-        let (release, held) = std::sync::mpsc::channel::<()>();
-        let held = Arc::new(Mutex::new(held));
-        // As many pages as there are threads, submitted first.
-        let pages = (0..limits::READ_THREADS).map(|_| {
-            let held = held.clone();
-            threads.run_page(move || held.lock().recv().is_err())
-        });
-        let others = async {
-            let read = tokio::time::timeout(Duration::from_secs(20), threads.run(|| 7)).await;
-            drop(release);
-            read
-        };
-        let (pages, read) =
-            futures_util::future::join(futures_util::future::join_all(pages), others).await;
-        assert_eq!(read, Ok(Ok(7)), "read while the pages were being read");
-        assert_eq!(
-            pages,
-            vec![Ok(true); limits::READ_THREADS],
-            "and each page was read in the end"
-        );
+        let subjects = (0..limits::READ_THREADS).map(|subject| subject.to_string());
+        assert_eq!(beside_slow_pages(&threads, subjects, threads.run(|| 7)).await, Ok(7));
+    }
+
+    #[tokio::test]
+    async fn slow_pages_of_one_account_do_not_delay_another_account_of_that_caller() {
+        let threads = ReadPool::start().unwrap();
+        let large = std::iter::repeat_n("large".to_owned(), 16);
+        let small = threads.run_page(Lane::Lists, "small".to_owned(), || 7);
+        assert_eq!(beside_slow_pages(&threads, large, small).await, Ok(7));
     }
 }
