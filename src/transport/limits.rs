@@ -142,8 +142,8 @@ pub(crate) const QR_MODULE_PIXELS: u32 = 8;
 
 // Deadlines and retries
 
-/// If a read had at least this long and still timed out, its error blames the disk. Otherwise the
-/// error blames the short deadline. A healthy disk responds in a few milliseconds.
+/// If a read had at least this long and still timed out, its error blames the node. Otherwise the
+/// error blames the short deadline. A healthy node responds in a few milliseconds.
 pub(crate) const READ_SLOW_AFTER: Duration = Duration::from_millis(100);
 /// Timeout for receiving a request body, counted from when the node starts to wait for it, unless
 /// the caller's deadline is sooner. It equals the default deadline.

@@ -6,6 +6,7 @@
 mod accounts;
 mod key_check;
 pub mod read_pool;
+mod read_timer;
 mod submit;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -14,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use key_check::Keys;
 use read_pool::{Lane, ReadPool, ReadPoolError};
+use read_timer::ReadTimer;
 use stampede_base::metrics::Counter;
 use stampede_base::trace::{Phase, Spans};
 use stampede_consensus::{Consistency, ReadError};
@@ -328,7 +330,9 @@ impl<N: LedgerNode> Handler<N> {
         deadline: Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        let found = self.await_read(deadline.into(), self.inner.reads.run_unshed(look_up)).await;
+        let (timer, job) = ReadTimer::attach(look_up);
+        let found =
+            self.await_read(deadline.into(), &timer, self.inner.reads.run_unshed(job)).await;
         found.map_err(|failure| Failure::new(Reason::OutcomeUnknown, failure.message))
     }
 
@@ -338,7 +342,8 @@ impl<N: LedgerNode> Handler<N> {
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.await_read(deadline, self.inner.reads.run(look_up)).await
+        let (timer, job) = ReadTimer::attach(look_up);
+        self.await_read(deadline, &timer, self.inner.reads.run(job)).await
     }
 
     /// Like [`Self::look_up`], for a page of history or a list, which must not delay point reads.
@@ -360,7 +365,9 @@ impl<N: LedgerNode> Handler<N> {
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.await_read(deadline, self.inner.reads.run_page(Lane::Lists, subject, look_up)).await
+        let (timer, job) = ReadTimer::attach(look_up);
+        self.await_read(deadline, &timer, self.inner.reads.run_page(Lane::Lists, subject, job))
+            .await
     }
 
     /// Like [`Self::look_up_page`], but queues in `lane` instead of the lane for lists.
@@ -370,12 +377,14 @@ impl<N: LedgerNode> Handler<N> {
         deadline: tokio::time::Instant,
         look_up: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.await_read(deadline, self.inner.reads.run_page(lane, String::new(), look_up)).await
+        let (timer, job) = ReadTimer::attach(look_up);
+        self.await_read(deadline, &timer, self.inner.reads.run_page(lane, String::new(), job)).await
     }
 
     async fn await_read<T>(
         &self,
         deadline: tokio::time::Instant,
+        timer: &ReadTimer,
         read: impl Future<Output = Result<Result<T, StorageError>, ReadPoolError>>,
     ) -> Result<T, Failure> {
         let is_short = deadline < tokio::time::Instant::now() + limits::READ_SLOW_AFTER;
@@ -383,10 +392,7 @@ impl<N: LedgerNode> Handler<N> {
             true => {
                 Failure::new(Reason::NotInTime, "the deadline passed before the ledger was read")
             }
-            false => Failure::new(
-                Reason::Overloaded,
-                "the ledger was not read within the deadline: the disk may be slow",
-            ),
+            false => timer.failure(Instant::now()),
         };
         let looked_up = tokio::time::timeout_at(deadline, read).await.map_err(slow)?;
         looked_up.map_err(|error| self.pool_failure(error))?.map_err(|error| self.stop_for(error))
