@@ -46,7 +46,10 @@ enum Source {
 impl Source {
     async fn open(data_dir: Option<&Path>) -> Result<Self, Failure> {
         let Some(dir) = data_dir else { return Ok(Self::Cluster) };
+        let progress = Progress::for_step("reading the data directory");
         let node = StoppedNode::open(dir).await.map_err(|error| source_failure(&error))?;
+        progress.finish();
+
         if let Some(error) = &node.log_error {
             note!("warning: the newest entries may be missing, because {error}");
         }

@@ -15,6 +15,7 @@ use stampede_transport::limits::PAGE_SIZE_MAX;
 use super::loss::floor_flags;
 use super::recover;
 use crate::output::pages::{self, ListPage};
+use crate::output::progress::Progress;
 use crate::output::{self, Format, Record, note};
 
 const DIRECTORY_COLUMNS: [&str; 5] =
@@ -48,7 +49,10 @@ pub(crate) struct CompareArgs {
 }
 
 pub(super) async fn run(format: Format, args: &CompareArgs) -> Result<(), Failure> {
+    let progress = Progress::for_step("comparing the data directories");
     let comparison = Comparison::open(&args.dirs).await?;
+    progress.finish();
+
     recover::warn_of_damage(&comparison.directories);
     print(format, &comparison).await?;
     output::check_written()?;

@@ -26,6 +26,7 @@ use tonic::Streaming;
 use super::inspect::describe;
 use super::{Steps, TargetArg};
 use crate::connection::Call;
+use crate::output::progress::Progress;
 use crate::{Global, output};
 
 #[derive(Debug, Args)]
@@ -55,6 +56,7 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
         Failure::new(Code::Usage, problem, "pass --recipient what `stampede backup keygen` printed")
     })?;
     let target = Volume::new(args.at.target.clone(), None).open_or_create()?;
+    let progress = Progress::for_step("preparing the backup");
     // Read the target's history before the node pins its state. An up-to-date node then has every
     // entry that the target has, even if the archive grows meanwhile.
     let known = Known::read_for_owner(&target).await?;
@@ -89,6 +91,8 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
     let Response::Header(header) = next(&mut responses).await? else {
         return Err(interrupted("the node sent no header"));
     };
+    progress.finish();
+
     if header.cluster_id == known.cluster_id {
         known.check_hashes(&target, &hashes_in(&metadata))?;
         let applied = decode_meta(&header.ledger_meta)

@@ -16,6 +16,7 @@ use super::loss::{self, EvidenceArgs, StartArgs};
 use super::{Steps, cost};
 use crate::help::examples;
 use crate::ledger::recovery;
+use crate::output::progress::Progress;
 use crate::output::{self, Format, Record, note};
 use crate::{ConfigArgs, Global, configuration};
 
@@ -126,7 +127,10 @@ fn show_sources(survivors: &Survivors) {
 }
 
 async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
+    let progress = Progress::for_step("reading the data directories");
     let survivors = Survivors::open(&args.dirs, &args.discarded).await?;
+    progress.finish();
+
     warn_of_damage(survivors.directories());
     if let Some((dir, _)) = survivors.directories().recorded_fork()
         && survivors.discarded().is_empty()

@@ -17,6 +17,7 @@ use stampede_storage::offline::{Replayed, Verifier, VerifyError};
 use super::scan::{ISOLATE_NODE, Scan};
 use crate::audit::replay_args::{ReplayArgs, conclude};
 use crate::audit::stream_records;
+use crate::output::progress::Progress;
 use crate::{Global, output};
 
 const REPAIR_INDEXES: &str = "the node rebuilds its indexes, so check it again; if the fault remains, stop the node, and \
@@ -49,9 +50,15 @@ async fn check(global: &Global, verifier: &mut Verifier) -> Result<ScanHeader, F
     verifier.flush().map_err(replay_failed)?;
     // Report an error of the scan before an error of the stream. A node stops when its scan finds
     // damage, so the broken stream may be only a consequence.
+    let progress = Progress::for_step("waiting for the node's scan");
     let scan = scan.header().await?;
+    progress.finish();
     streamed?;
+
+    let progress = Progress::for_step("checking the invariants");
     let Replayed { meta, violations, .. } = verifier.check().map_err(replay_failed)?;
+    progress.finish();
+
     check_not_behind(&scan, verifier.resumed_after())?;
     let index_faults = scan.index_check.iter().flat_map(|check| check.faults.clone());
     output::print_record(
