@@ -12,6 +12,7 @@ use stampede_domain::stamping::DocumentRef;
 use stampede_input as input;
 
 use crate::limits::{CLI_PDF_BYTES_MAX, PDF_HEADER_SEARCH_BYTES};
+use crate::output::progress::Progress;
 
 pub(super) type Sha256Digest = [u8; 32];
 
@@ -56,13 +57,18 @@ impl Document {
     /// Reads the file once, so it may be a pipe.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         let read = || {
-            let mut file = File::open(path)?;
+            let file = File::open(path)?;
+            let file_bytes = file.metadata()?.len();
+            let progress = Progress::for_bytes("reading the document", file_bytes);
+            let mut file = progress.counting(file);
+
             let mut bytes = Vec::new();
-            (&file).take(PDF_HEADER_SEARCH_BYTES).read_to_end(&mut bytes)?;
+            file.by_ref().take(PDF_HEADER_SEARCH_BYTES).read_to_end(&mut bytes)?;
             let is_pdf = bytes.windows(PDF_HEADER.len()).any(|window| window == PDF_HEADER);
-            if is_pdf && file.metadata()?.len() <= CLI_PDF_BYTES_MAX {
-                (&file).take(CLI_PDF_BYTES_MAX).read_to_end(&mut bytes)?;
+            if is_pdf && file_bytes <= CLI_PDF_BYTES_MAX {
+                file.by_ref().take(CLI_PDF_BYTES_MAX).read_to_end(&mut bytes)?;
             }
+
             let mut hasher = Sha256::new_with_prefix(&bytes);
             let contents = match (is_pdf, io::copy(&mut file, &mut hasher)?) {
                 (true, 0) => Contents::Pdf(bytes.into()),
