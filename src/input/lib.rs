@@ -23,24 +23,29 @@ use std::io::{self, Read as _};
 use std::path::Path;
 use std::time::Duration;
 
+use crate::limits::TEXT_FILE_BYTES_MAX;
+
 const BYTE_ORDER_MARK: char = '\u{feff}';
 /// An invisible character that web pages and chat programs put into copied text.
 const ZERO_WIDTH_SPACE: char = '\u{200b}';
 
-/// Reads a text file, and removes its byte order mark. Besides UTF-8 it accepts UTF-16 with a byte
-/// order mark, which is what `>` writes in Windows PowerShell.
+/// Reads a file of settings, keys or certificates, with the limit [`TEXT_FILE_BYTES_MAX`].
 pub fn read_file(path: &Path) -> io::Result<String> {
-    decode(std::fs::read(path)?)
+    read_file_up_to(path, TEXT_FILE_BYTES_MAX)
 }
 
-/// Like [`read_file`], but fails with `FileTooLarge` beyond `bytes_max`, also on a pipe.
+/// Reads a text file, and removes its byte order mark. Besides UTF-8 it accepts UTF-16 with a byte
+/// order mark, which is what `>` writes in Windows PowerShell.
+///
+/// It fails with `FileTooLarge` beyond `bytes_max`, also on a pipe or a device.
 pub fn read_file_up_to(path: &Path, bytes_max: u64) -> io::Result<String> {
     let file = File::open(path)?;
     let mut bytes = Vec::new();
     if file.metadata()?.len() > bytes_max
         || file.take(bytes_max + 1).read_to_end(&mut bytes)? as u64 > bytes_max
     {
-        return Err(io::ErrorKind::FileTooLarge.into());
+        let cause = format!("it has more than {bytes_max} bytes: check that it is the right file");
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, cause));
     }
     decode(bytes)
 }
@@ -157,11 +162,16 @@ mod tests {
     }
 
     #[test]
-    fn endless_file_is_read_only_to_the_limit() {
-        assert_eq!(
-            read_file_up_to(Path::new("/dev/zero"), 100).unwrap_err().kind(),
-            io::ErrorKind::FileTooLarge
-        );
+    fn file_is_read_only_to_the_limit() {
+        let mut bytes = vec![b'#'; usize::try_from(TEXT_FILE_BYTES_MAX).unwrap()];
+        assert_eq!(read(&bytes).unwrap().len(), bytes.len());
+
+        bytes.push(b'#');
+        for refused in [read(&bytes), read_file(Path::new("/dev/zero"))] {
+            let error = refused.unwrap_err();
+            assert_eq!(error.kind(), io::ErrorKind::FileTooLarge);
+            assert!(error.to_string().contains("more than 1048576 bytes"), "{error}");
+        }
     }
 
     #[test]

@@ -7,6 +7,9 @@ pub(crate) const REFERENCE_DIGEST_DIGITS: usize = 16;
 /// bury the result.
 pub(crate) const SKIPPED_ROWS_NAMED_MAX: u64 = 10;
 
+/// Bytes of a file of settings, keys or certificates: about four times a system's whole CA bundle.
+pub const TEXT_FILE_BYTES_MAX: u64 = 1 << 20;
+
 /// Bytes of one saved notification: the largest body with every byte escaped, and its headers.
 pub const REPLAY_NOTIFICATION_BYTES_MAX: usize = 1 << 20;
 /// Maximum bytes in one row of a table. The header must also be within this many bytes of the

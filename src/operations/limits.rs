@@ -100,8 +100,6 @@ pub(crate) const DEBUG_DIGESTS_MAX: usize = 200;
 /// Interval at which the files of certificates and secrets are polled. A changed file is loaded
 /// only when two polls find the same content, so that a half-written file is not loaded.
 pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_millis(500);
-/// Largest file of certificates or keys: about four times a system's whole CA bundle.
-pub(crate) const PEM_FILE_BYTES_MAX: u64 = 1024 * 1024;
 /// Shortest token of `/metrics`. Attempts are not limited, so a token must be too long to guess.
 pub(crate) const METRICS_TOKEN_BYTES_MIN: usize = 16;
 /// Largest file of such tokens. It is read at each scrape.

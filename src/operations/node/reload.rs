@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use stampede_base::exit::{Code, Failure};
+use stampede_input::limits::TEXT_FILE_BYTES_MAX;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::limits::{PEM_FILE_BYTES_MAX, RELOAD_INTERVAL};
+use crate::limits::RELOAD_INTERVAL;
 use crate::metrics::{Reloaded, SecurityStats};
 
 /// Files that are loaded together, and their contents at the last attempt.
@@ -35,7 +36,7 @@ fn hash_contents(paths: &[PathBuf]) -> blake3::Hash {
     for path in paths {
         // Reading a pipe would block.
         let is_small_file =
-            path.metadata().is_ok_and(|stat| stat.is_file() && stat.len() <= PEM_FILE_BYTES_MAX);
+            path.metadata().is_ok_and(|stat| stat.is_file() && stat.len() <= TEXT_FILE_BYTES_MAX);
         let content = is_small_file.then(|| std::fs::read(path).ok()).flatten();
         hasher.update(blake3::hash(&content.unwrap_or_default()).as_bytes());
     }

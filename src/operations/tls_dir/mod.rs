@@ -10,12 +10,11 @@ use std::path::Path;
 
 use rustls::pki_types::CertificateDer;
 use stampede_input as input;
+use stampede_input::limits::TEXT_FILE_BYTES_MAX;
 use stampede_input::pem;
 use stampede_transport::security::{
     Certificate, KeyPair, NodeCertificates, order_chain, read_certificates,
 };
-
-use crate::limits::PEM_FILE_BYTES_MAX;
 
 /// The trusted CAs. During a CA rotation, the file holds both the old and the new CA.
 pub const AUTHORITIES: &str = "ca.crt";
@@ -30,9 +29,9 @@ pub fn read_pem(path: &Path) -> Result<String, String> {
     let unreadable =
         |cause: &dyn std::fmt::Display| format!("cannot read {}: {cause}", path.display());
     let stat = path.metadata().map_err(|error| unreadable(&error))?;
-    if !stat.is_file() || stat.len() > PEM_FILE_BYTES_MAX {
+    if !stat.is_file() || stat.len() > TEXT_FILE_BYTES_MAX {
         return Err(unreadable(&format_args!(
-            "it is not a file of at most {PEM_FILE_BYTES_MAX} bytes"
+            "it is not a file of at most {TEXT_FILE_BYTES_MAX} bytes"
         )));
     }
     let text = input::read_file(path).map_err(|error| match error.kind() {
