@@ -9,6 +9,8 @@ pub(crate) const SKIPPED_ROWS_NAMED_MAX: u64 = 10;
 
 /// Bytes of a file of settings, keys or certificates: about four times a system's whole CA bundle.
 pub const TEXT_FILE_BYTES_MAX: u64 = 1 << 20;
+/// Bytes of an error that quotes a file. It has room for a list of all the keys of a section.
+pub(crate) const QUOTING_ERROR_BYTES_MAX: usize = 1_000;
 
 /// Bytes of one saved notification: the largest body with every byte escaped, and its headers.
 pub const REPLAY_NOTIFICATION_BYTES_MAX: usize = 1 << 20;

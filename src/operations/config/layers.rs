@@ -180,6 +180,7 @@ pub(super) fn merge(sources: &Sources) -> Result<(Values, Vec<String>), ConfigEr
     }
 
     let Reader { values, problems, warnings } = reader;
+    let problems: Vec<_> = problems.iter().map(|text| input::toml_file::abridge(text)).collect();
     if problems.is_empty() { Ok((values, warnings)) } else { Err(ConfigError { problems }) }
 }
 
@@ -194,11 +195,7 @@ struct Reader {
 impl Reader {
     fn read_file(&mut self, path: &Path) {
         let shown = path.display();
-        let parse = |text: String| {
-            text.parse::<toml::Table>().map_err(|error| {
-                input::toml_file::invisible_cause(&text).unwrap_or_else(|| error.to_string())
-            })
-        };
+        let parse = |text: String| input::toml_file::parse::<toml::Table>(&text);
         let table = match input::read_file(path).map(parse) {
             Ok(Ok(table)) => table,
             Ok(Err(error)) => {
