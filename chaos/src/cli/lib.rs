@@ -29,6 +29,7 @@ use stampede_chaos_host::watchdog;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome;
 use stampede_chaos_run::production::NotStarted;
+use stampede_chaos_util::limits::ERROR_LINE_CHARS_MAX;
 use stampede_chaos_util::{say, say_aside};
 
 use crate::arguments::{Cli, Command, ExploreArguments, ShrinkArguments};
@@ -52,7 +53,8 @@ pub fn main(version: &'static str, revision: &str) -> ExitCode {
         match panic::catch_unwind(AssertUnwindSafe(|| execute(cli.command, version, revision))) {
             Ok(Ok(exit)) => exit,
             Ok(Err(NotStarted { exit, reason })) => {
-                say_aside!("error: {reason}");
+                let error = format!("error: {reason}");
+                error.lines().for_each(|line| say_aside!("{line:.ERROR_LINE_CHARS_MAX$}"));
                 exit
             }
             Err(_) => Exit::ToolFailed,

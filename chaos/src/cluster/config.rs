@@ -178,8 +178,7 @@ pub(crate) fn without_id(file: &str) -> anyhow::Result<String> {
 }
 
 pub(crate) fn read(path: &Path) -> anyhow::Result<Table> {
-    let file =
-        std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+    let file = stampede_chaos_util::text_file::read(path)?;
     toml::from_str(&file).with_context(|| format!("parsing {}", path.display()))
 }
 

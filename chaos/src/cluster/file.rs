@@ -22,6 +22,7 @@ use stampede_chaos_host::undo::{ConfirmedCommands, UndoCommand};
 use stampede_chaos_model::serial_code::SerialCodes;
 use stampede_chaos_network::{Dialer, External, Identity, client_config};
 use stampede_chaos_scenario::{ActionKind, FaultKind, FaultTarget, Mechanism, Scenario, Share};
+use stampede_chaos_util::text_file;
 
 use super::balancer;
 use super::links::LinkCommands;
@@ -139,11 +140,9 @@ impl ClusterFile {
         path: &Path,
         parse: fn(String, &Path) -> anyhow::Result<Self>,
     ) -> anyhow::Result<Self> {
-        let read = || {
-            let text = std::fs::read_to_string(path)?;
-            parse(text, path.canonicalize()?.parent().unwrap_or(Path::new(".")))
-        };
-        read().with_context(|| format!("cluster file {}", path.display()))
+        let text = text_file::read(path)?;
+        let parsed = || parse(text, path.canonicalize()?.parent().unwrap_or(Path::new(".")));
+        parsed().with_context(|| format!("cluster file {}", path.display()))
     }
 
     /// Reads the text of a cluster file. Its relative paths start at `folder`.
@@ -476,9 +475,7 @@ fn make_credentials_absolute(table: &mut toml::Table, folder: &Path) -> anyhow::
 /// Reads the TLS files in `folder`. Only `ca.crt` is required, because a caller with an API key
 /// needs no client certificate.
 fn read_tls(folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
-    let file = folder.join("ca.crt");
-    let authorities =
-        std::fs::read_to_string(&file).with_context(|| format!("reading {}", file.display()))?;
+    let authorities = text_file::read(&folder.join("ca.crt"))?;
     let has_client_certificate =
         ["tls.crt", "tls.key"].iter().any(|name| folder.join(name).exists());
     client_config(&authorities, has_client_certificate.then_some(folder))
@@ -633,8 +630,7 @@ fn checked_address(address: &str) -> anyhow::Result<String> {
 }
 
 fn first_line(file: &Path) -> anyhow::Result<String> {
-    let text =
-        std::fs::read_to_string(file).with_context(|| format!("reading {}", file.display()))?;
+    let text = text_file::read(file)?;
     let line = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
     Ok(line.with_context(|| format!("{} is empty", file.display()))?.to_owned())
 }
@@ -686,6 +682,12 @@ mod tests {
 
     fn words(line: &[String]) -> String {
         line.join(" ")
+    }
+
+    #[test]
+    fn endless_file_is_refused() {
+        let error = first_line(Path::new("/dev/zero")).unwrap_err().to_string();
+        assert!(error.contains("/dev/zero: it has more than 8388608 bytes"), "{error}");
     }
 
     #[test]

@@ -31,8 +31,7 @@ impl Node {
         ensure!(!self.is_running(), "node {} is already running", self.id());
         let local = self.local()?;
         let path = &local.files.config;
-        let file =
-            std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+        let file = stampede_chaos_util::text_file::read(path)?;
         std::fs::write(path, config::without_id(&file)?)
             .with_context(|| format!("writing {}", path.display()))?;
         local.start(self.state(), &[], &["--join", token])

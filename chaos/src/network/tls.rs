@@ -18,6 +18,7 @@ use rustls::client::Resumption;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{AlertDescription, ClientConfig, RootCertStore};
+use stampede_chaos_util::text_file;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -77,10 +78,11 @@ pub fn client_config(
         .with_root_certificates(roots);
     let mut config = match folder {
         Some(folder) => {
-            let chain =
-                CertificateDer::pem_file_iter(folder.join("tls.crt")).and_then(Iterator::collect);
-            let chain = chain.context("reading tls.crt")?;
-            let key = PrivateKeyDer::from_pem_file(folder.join("tls.key"));
+            let pem = text_file::read(&folder.join("tls.crt"))?;
+            let chain = CertificateDer::pem_slice_iter(pem.as_bytes());
+            let chain = chain.collect::<Result<Vec<_>, _>>().context("reading tls.crt")?;
+            let pem = text_file::read(&folder.join("tls.key"))?;
+            let key = PrivateKeyDer::from_pem_slice(pem.as_bytes());
             builder
                 .with_client_auth_cert(chain, key.context("reading tls.key")?)
                 .context("using tls.crt with tls.key")?

@@ -333,8 +333,7 @@ impl Scenario {
         let path = Path::new(path_or_name);
         let text = match BUILT_IN.iter().find(|(name, _)| *name == path_or_name) {
             _ if path.is_file() => {
-                let text = std::fs::read_to_string(path)
-                    .with_context(|| format!("reading {path_or_name}"))?;
+                let text = stampede_chaos_util::text_file::read(path)?;
                 curve::embed(text, path).with_context(|| format!("scenario {path_or_name}"))?
             }
             Some((_, text)) => (*text).to_owned(),

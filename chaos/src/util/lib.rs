@@ -13,4 +13,5 @@ pub mod share;
 pub mod slowdown;
 pub mod stats;
 pub mod task_group;
+pub mod text_file;
 pub mod words;

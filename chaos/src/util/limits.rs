@@ -9,3 +9,7 @@ pub const SLOWDOWN_MIN: f64 = 1.5;
 /// The slowdown from which a machine counts as busy. Other programs then take half of the CPU, and
 /// even a light load can overwhelm the nodes for any length of time.
 pub(crate) const BUSY_SLOWDOWN_MIN: f64 = 2.0;
+/// Bytes of a text file that is read whole. A scenario with the longest curve has about half.
+pub(crate) const TEXT_FILE_BYTES_MAX: u64 = 8 << 20;
+/// Characters that are printed of each line of an error, which may quote a huge line of a file.
+pub const ERROR_LINE_CHARS_MAX: usize = 4_000;

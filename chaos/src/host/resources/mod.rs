@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use nix::errno::Errno;
 use stampede_chaos_scenario::Share;
+use stampede_chaos_util::text_file::read;
 
 use crate::undo::cgroup::remove;
 use crate::undo::{Journal, Undo, name_of};
@@ -203,10 +204,6 @@ fn undo(at: &Path) -> Undo {
 
 fn write(at: &Path, text: &str) -> anyhow::Result<()> {
     fs::write(at, text).with_context(|| format!("writing {text} to {}", at.display()))
-}
-
-fn read(at: &Path) -> anyhow::Result<String> {
-    fs::read_to_string(at).with_context(|| format!("reading {}", at.display()))
 }
 
 /// Reads a counter from a file with one name and number per line.
