@@ -262,6 +262,12 @@ pub(crate) const SNAPSHOT_FILES_MAX: usize = 50_000;
 /// Records examined for one page, most of which a filter may skip. This takes a read thread some
 /// tens of milliseconds, or more if the filter looks up each record's order or refund.
 pub const LIST_RECORDS_EXAMINED_MAX: usize = 20_000;
+/// Time after which a page ends early. A page that waits behind several others still meets a
+/// deadline of two seconds.
+pub(crate) const LIST_PAGE_TIME_MAX: Duration = Duration::from_millis(200);
+/// Records that a page examines however long they take, so that every page advances and a short
+/// list is never split. At 10 ms for each read from disk, they take about a second.
+pub const LIST_RECORDS_EXAMINED_MIN: usize = 32;
 /// Order ids of one account that are read and sorted for one page. That takes about as long as
 /// examining [`LIST_RECORDS_EXAMINED_MAX`] records.
 pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;

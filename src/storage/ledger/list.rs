@@ -1,5 +1,6 @@
-//! Filtered pagination over a table in key order. A read blocks briefly: a page examines at most
-//! [`limits::LIST_RECORDS_EXAMINED_MAX`] records and returns the key at which to continue.
+//! Filtered pagination over a table in key order. A read blocks briefly: a page ends when its
+//! [`PageBudget`] is spent, and returns the key at which to continue. So a page may be short, or
+//! even empty, without being the last.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +12,8 @@ use stampede_domain::{
     AccountId, Correction, Gateway, LedgerTime, LedgerView, Order, OrderId, Payment, Place, Refund,
 };
 
-use super::RocksView;
 use super::indexes::AccountIndex;
+use super::{PageBudget, RocksView};
 use crate::codec::{
     corrupt, decode_clerk_record, decode_correction, decode_endpoint, decode_order, decode_payment,
     decode_quota, decode_refund,
@@ -92,8 +93,9 @@ impl RocksView {
         ids.sort_unstable();
         let mut records = Vec::new();
         let start = ids.partition_point(|id| *keys::order(*id) < *from);
-        for (examined, id) in ids[start..].iter().enumerate() {
-            if records.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
+        let mut budget = PageBudget::new();
+        for id in &ids[start..] {
+            if records.len() == size || !budget.spend() {
                 return Ok(Page { records, next: Some(keys::order(*id)) });
             }
             let order = self.indexed_order(account, *id)?;
@@ -147,8 +149,9 @@ impl RocksView {
         let mut by_key: BTreeMap<_, _> =
             payments.into_iter().map(|payment| (keys::payment(&payment.name), payment)).collect();
         let mut records = Vec::new();
+        let mut budget = PageBudget::new();
         for (key, payment) in by_key.split_off(from) {
-            if records.len() == size {
+            if records.len() == size || !budget.spend() {
                 return Ok(Page { records, next: Some(key) });
             }
             records.extend(pick(payment)?);
@@ -166,7 +169,7 @@ impl RocksView {
         is_wanted: impl Fn(&Correction) -> bool,
     ) -> Result<Page<Correction>, StorageError> {
         let all = (Table::Corrections.start().to_vec(), Table::Corrections.end().to_vec());
-        self.page(all, &[], size, |_, value| Ok(Some(decode_correction(value)?).filter(&is_wanted)))
+        self.only_page(all, size, |value| Ok(Some(decode_correction(value)?).filter(&is_wanted)))
     }
 
     /// Returns up to `size` clerk records that have corrected entries, starting at the key `from`.
@@ -209,13 +212,13 @@ impl RocksView {
     pub fn portal_quotas(&self, limit: usize) -> Result<Vec<Quota>, StorageError> {
         let portals =
             (keys::successor(&Key::quota(&QuotaHolder::Default)), Table::Quotas.end().to_vec());
-        Ok(self.page(portals, &[], limit, |_, value| decode_quota(value).map(Some))?.records)
+        Ok(self.only_page(portals, limit, |value| decode_quota(value).map(Some))?.records)
     }
 
     /// Returns the first `limit` refunds, due or paid, by the name of their payment.
     pub fn first_refunds(&self, limit: usize) -> Result<Vec<Refund>, StorageError> {
         let all = (Table::Refunds.start().to_vec(), Table::Refunds.end().to_vec());
-        Ok(self.page(all, &[], limit, |_, value| decode_refund(value).map(Some))?.records)
+        Ok(self.only_page(all, limit, |value| decode_refund(value).map(Some))?.records)
     }
 
     /// Returns up to `limit` accounts whose id starts with `prefix`. Each costs one seek.
@@ -326,8 +329,30 @@ impl RocksView {
         order.ok_or_else(|| corrupt("account index", "refers to no order of its account"))
     }
 
+    /// Reads the first page for a caller that reads no other. It does not end by time, so the answer
+    /// does not depend on the machine's load.
+    fn only_page<R>(
+        &self,
+        range: (Vec<u8>, Vec<u8>),
+        size: usize,
+        pick: impl Fn(&[u8]) -> Result<Option<R>, StorageError>,
+    ) -> Result<Page<R>, StorageError> {
+        self.page_within(PageBudget::untimed(), range, &[], size, |_, value| pick(value))
+    }
+
     fn page<R>(
         &self,
+        range: (Vec<u8>, Vec<u8>),
+        from: &[u8],
+        size: usize,
+        pick: impl Fn(&[u8], &[u8]) -> Result<Option<R>, StorageError>,
+    ) -> Result<Page<R>, StorageError> {
+        self.page_within(PageBudget::new(), range, from, size, pick)
+    }
+
+    fn page_within<R>(
+        &self,
+        mut budget: PageBudget,
         (start, end): (Vec<u8>, Vec<u8>),
         from: &[u8],
         size: usize,
@@ -336,13 +361,11 @@ impl RocksView {
         let mut cursor = self.records().scan(start.max(from.to_vec()), end);
         cursor.seek_to_first();
         let mut page = Page { records: Vec::new(), next: None };
-        let mut examined = 0;
         while let Some((key, value)) = cursor.item() {
-            if page.records.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
+            if page.records.len() == size || !budget.spend() {
                 page.next = Some(key.to_vec());
                 break;
             }
-            examined += 1;
             page.records.extend(pick(key, value)?);
             cursor.next();
         }
