@@ -124,6 +124,43 @@ impl RocksView {
         })
     }
 
+    /// Pages through the payments that name an account's orders: the newest order first, and each
+    /// order's oldest payment first. A page has all payments of its orders. `from` is empty or the
+    /// `next` of the previous page.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn payments_by_newest_order(
+        &self,
+        account: &AccountId,
+        from: &[u8],
+    ) -> Result<Page<Payment>, StorageError> {
+        self.account_index_page(account, from, |id| {
+            let order = self.indexed_order(account, id)?;
+            self.oldest_payments(id, Some(&order), usize::MAX)
+        })
+    }
+
+    /// Pages through an account's orders, newest first, and returns what `read` finds for each.
+    fn account_index_page<I: IntoIterator>(
+        &self,
+        account: &AccountId,
+        from: &[u8],
+        read: impl Fn(OrderId) -> Result<I, StorageError>,
+    ) -> Result<Page<I::Item>, StorageError> {
+        let from = if from.is_empty() { None } else { Some(keys::decode_place(from)?) };
+        let mut orders = AccountIndex::new(&self.records(), account).newest_orders(from)?;
+        let mut records = Vec::new();
+        let mut budget = PageBudget::new();
+        while let Some(placed) = orders.next_order()? {
+            if !budget.spend() {
+                return Ok(Page { records, next: Some(keys::place(placed.place).to_vec()) });
+            }
+            records.extend(read(placed.order)?);
+        }
+        Ok(Page { records, next: None })
+    }
+
     /// Like [`Self::payments_page`], for the payments that name one order. If the order has too
     /// many payments to examine for one page, this falls back to scanning all payments.
     ///
