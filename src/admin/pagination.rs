@@ -12,7 +12,7 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use stampede_consensus::Consistency;
 use stampede_proto::v1;
-use stampede_storage::{LedgerScan, Page, RocksView, StorageError};
+use stampede_storage::{LedgerScan, Page, RocksView, SortedKeys, StorageError};
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::Handler;
 use stampede_transport::ledger_node::ClusterNode;
@@ -21,11 +21,17 @@ use uuid::Uuid;
 
 use crate::limits;
 
-/// Snapshot and filter of one list.
+/// The state that all pages of one list share.
 #[derive(Clone)]
-struct OpenList {
+struct ListState {
     view: RocksView,
     read_position: v1::ReadMark,
+    sorted: Arc<Mutex<SortedKeys>>,
+}
+
+/// State and filter of one list.
+struct OpenList {
+    state: ListState,
     filter: String,
     used_at: Instant,
     /// Whether the last page has been read. The list is still retained, in case the client did not
@@ -83,20 +89,40 @@ impl Paginator {
         within: Duration,
         read: impl FnOnce(&RocksView, &[u8]) -> Result<Page<R>, StorageError> + Send + 'static,
     ) -> Result<(v1::ReadMark, Vec<R>, String), Failure> {
+        self.sorted_page(handler, token, filter, within, move |view, _, from| read(view, from))
+            .await
+    }
+
+    /// Like [`Self::page`], for a list that keeps sorted keys between its pages.
+    pub(crate) async fn sorted_page<R: Send + 'static>(
+        &self,
+        handler: &Handler<ClusterNode>,
+        token: &str,
+        filter: String,
+        within: Duration,
+        read: impl FnOnce(&RocksView, &mut SortedKeys, &[u8]) -> Result<Page<R>, StorageError>
+        + Send
+        + 'static,
+    ) -> Result<(v1::ReadMark, Vec<R>, String), Failure> {
         let node_id = handler.node().status().node_id;
+        let deadline = Instant::now() + within;
+        let read_page = |state: ListState, from: Vec<u8>| {
+            handler.look_up(deadline, move || read(&state.view, &mut state.sorted.lock(), &from))
+        };
+
         if token.is_empty() {
-            let first = move |view: &RocksView| Ok((view.clone(), read(view, &[])?));
-            let (read_position, (view, page)) =
-                handler.read(Consistency::Linearizable, within, first).await?;
-            let next = page
-                .next
-                .map(|from| self.retain(node_id, view, read_position, filter, from))
-                .transpose()?;
+            let (read_position, view) =
+                handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+            let state = ListState { view, read_position, sorted: Arc::default() };
+            let page = read_page(state.clone(), Vec::new()).await?;
+            let next =
+                page.next.map(|from| self.retain(node_id, state, filter, from)).transpose()?;
             return Ok((read_position, page.records, next.unwrap_or_default()));
         }
-        let (token, view, read_position) = self.resume(node_id, token, &filter)?;
-        let from = token.from.clone();
-        let page = handler.look_up(Instant::now() + within, move || read(&view, &from)).await?;
+
+        let (token, state) = self.resume(node_id, token, &filter)?;
+        let read_position = state.read_position;
+        let page = read_page(state, token.from.clone()).await?;
         let next = match page.next {
             Some(from) => PageToken { from, ..token }.text(),
             None => {
@@ -137,7 +163,7 @@ impl Paginator {
         node_id: u64,
         token: &str,
         filter: &str,
-    ) -> Result<(PageToken, RocksView, v1::ReadMark), Failure> {
+    ) -> Result<(PageToken, ListState), Failure> {
         let token = PageToken::parse(token)
             .ok_or_else(|| Failure::invalid("page_token", "must be empty or a next_page_token"))?;
         if token.node_id != node_id {
@@ -159,7 +185,7 @@ impl Paginator {
             ));
         }
         list.used_at = Instant::now();
-        Ok((token, list.view.clone(), list.read_position))
+        Ok((token, list.state.clone()))
     }
 
     /// Retains the first page's snapshot for later pages, and returns the second page's token.
@@ -169,8 +195,7 @@ impl Paginator {
     fn retain(
         &self,
         node_id: u64,
-        view: RocksView,
-        read_position: v1::ReadMark,
+        state: ListState,
         filter: String,
         from: Vec<u8>,
     ) -> Result<String, Failure> {
@@ -184,13 +209,7 @@ impl Paginator {
             }
             kept.lists.insert(
                 list,
-                OpenList {
-                    view,
-                    read_position,
-                    filter,
-                    used_at: Instant::now(),
-                    is_fully_read: false,
-                },
+                OpenList { state, filter, used_at: Instant::now(), is_fully_read: false },
             );
         }
         tokio::spawn(self.clone().expire_when_idle(list));
@@ -218,7 +237,7 @@ impl PinnedStates {
     fn buffer_bytes(&self) -> usize {
         let scans: Vec<Arc<LedgerScan>> = self.scans.iter().filter_map(Weak::upgrade).collect();
         let scanned = scans.iter().map(|scan| scan.view());
-        let listed = self.lists.values().map(|list| &list.view);
+        let listed = self.lists.values().map(|list| &list.state.view);
         RocksView::pinned_buffer_bytes(listed.chain(scanned))
     }
 
@@ -269,8 +288,11 @@ mod tests {
         let position = LogPosition { index, ..LogPosition::default() };
         ledger.apply(vec![CommittedEntry { position, body: EntryBody::Blank }]).await.unwrap();
         OpenList {
-            view: ledger.view(),
-            read_position: v1::ReadMark::default(),
+            state: ListState {
+                view: ledger.view(),
+                read_position: v1::ReadMark::default(),
+                sorted: Arc::default(),
+            },
             filter: String::new(),
             used_at: Instant::now() + Duration::from_secs(3_600),
             is_fully_read: false,

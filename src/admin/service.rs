@@ -5,8 +5,8 @@ use stampede_consensus::{Consistency, TransferError};
 use stampede_domain::{LedgerView, Outcome};
 use stampede_proto::admin;
 use stampede_proto::admin::admin_service_server::AdminService;
-use stampede_storage::RocksView;
 use stampede_storage::codec::corrupt;
+use stampede_storage::{RocksView, SortedKeys};
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::metrics::Call;
 use stampede_transport::security::{Export, Rights};
@@ -309,7 +309,7 @@ impl AdminService for Admin {
                 let filter = validate::payment_filter(request).map_err(Failure::from)?;
                 let token = &request.page_token;
                 let shown = format!("{filter:?} {:?}", self.handler.drill());
-                let read = move |view: &RocksView, from: &[u8]| {
+                let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
                     let context = wire::refund_context(&view.totals()?);
                     let pick = |payment| {
                         let selected = filter.select(view, payment)?;
@@ -317,13 +317,18 @@ impl AdminService for Admin {
                             .map(|it| wire::payment_with_refund(view, &it, &context))
                             .transpose()
                     };
-                    match filter.order {
-                        Some(order) => view.order_payments_page(order, from, size, pick),
-                        None => view.payments_page(from, size, filter.gateway.as_ref(), pick),
+                    match (filter.order, &filter.account) {
+                        (Some(order), _) => view.order_payments_page(order, from, size, pick),
+                        (None, Some(account)) => {
+                            view.account_payments_page(account, sorted, from, size, pick)
+                        }
+                        (None, None) => {
+                            view.payments_page(from, size, filter.gateway.as_ref(), pick)
+                        }
                     }
                 };
                 let (mark, payments, next_page_token) =
-                    self.lists.page(&self.handler, token, shown, within, read).await?;
+                    self.lists.sorted_page(&self.handler, token, shown, within, read).await?;
                 Ok(Response::new(admin::ListPaymentsResponse {
                     mark: Some(mark),
                     payments,

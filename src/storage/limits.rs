@@ -271,6 +271,9 @@ pub const LIST_RECORDS_EXAMINED_MIN: usize = 32;
 /// Order ids of one account that are read and sorted for one page. That takes about as long as
 /// examining [`LIST_RECORDS_EXAMINED_MAX`] records.
 pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;
+/// Keys that an open list keeps in order to sort an index. With usual payment ids they take about
+/// 20 MiB. A longer list walks its index once for each this many keys.
+pub(crate) const LIST_KEYS_SORTED_MAX: usize = 200_000;
 /// Orders that an account's index row holds before they move to separate keys. The row must stay
 /// small because each sale rewrites it. Most accounts never have this many orders.
 pub(crate) const ACCOUNT_ROW_ORDERS_MAX: usize = 16;

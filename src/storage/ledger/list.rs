@@ -13,7 +13,7 @@ use stampede_domain::{
 };
 
 use super::indexes::AccountIndex;
-use super::{PageBudget, RocksView};
+use super::{PageBudget, RocksView, SortedKeys};
 use crate::codec::{
     corrupt, decode_clerk_record, decode_correction, decode_endpoint, decode_order, decode_payment,
     decode_quota, decode_refund,
@@ -28,6 +28,12 @@ pub struct Page<R> {
     pub records: Vec<R>,
     /// The key at which the next page starts, or `None` on the last page.
     pub next: Option<Vec<u8>>,
+}
+
+impl<R> Page<R> {
+    fn map<T>(self, convert: impl FnMut(R) -> T) -> Page<T> {
+        Page { records: self.records.into_iter().map(convert).collect(), next: self.next }
+    }
 }
 
 impl RocksView {
@@ -124,6 +130,28 @@ impl RocksView {
         })
     }
 
+    /// Like [`Self::payments_page`], for the payments that name an account's orders.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn account_payments_page<R>(
+        &self,
+        account: &AccountId,
+        sorted: &mut SortedKeys,
+        from: &[u8],
+        size: usize,
+        pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
+    ) -> Result<Page<R>, StorageError> {
+        let walk = |position: &[u8]| {
+            let page = self.payments_by_newest_order(account, position)?;
+            Ok(page.map(|payment| keys::payment(&payment.name)))
+        };
+        sorted.page(from, size, walk, |key| {
+            let payment = self.records().read(key, decode_payment)?;
+            pick(payment.ok_or_else(|| corrupt("payments", "a listed payment is missing"))?)
+        })
+    }
+
     /// Pages through the payments that name an account's orders: the newest order first, and each
     /// order's oldest payment first. A page has all payments of its orders. `from` is empty or the
     /// `next` of the previous page.
@@ -148,7 +176,8 @@ impl RocksView {
         from: &[u8],
         read: impl Fn(OrderId) -> Result<I, StorageError>,
     ) -> Result<Page<I::Item>, StorageError> {
-        let from = if from.is_empty() { None } else { Some(keys::decode_place(from)?) };
+        // The first page has no place. A malformed position is not a fault of the store either.
+        let from = keys::decode_place(from).ok();
         let mut orders = AccountIndex::new(&self.records(), account).newest_orders(from)?;
         let mut records = Vec::new();
         let mut budget = PageBudget::new();

@@ -1,0 +1,79 @@
+//! The cost of the lists that an index serves, counted in reads.
+
+use std::path::Path;
+
+use stampede_domain::series::SeriesTerms;
+use stampede_domain::{AccountId, Command, Quantity, StampNumber};
+use stampede_storage::{LedgerStore, Page, RocksLedger, SortedKeys, StorageError, count_reads};
+
+use crate::support::{
+    entries, entry, open_ledger, order_id, payment_name, record_payment, series_code,
+};
+
+const ORDERS: u64 = 1_000;
+/// The orders of the account `small`. The account `large` has all others.
+const SMALL: [u64; 3] = [7, 80, 900];
+const UNPAID: [u64; 3] = [5, 60, 900];
+/// A second payment for order 7, whose refund is due.
+const DUPLICATE: u64 = 7_000;
+
+fn account(name: &str) -> AccountId {
+    AccountId::new(name).unwrap()
+}
+
+/// Places the orders in another order than that of their ids, each at a later time.
+async fn filled_ledger(dir: &Path) -> RocksLedger {
+    let first = StampNumber::new(0).unwrap();
+    let terms = SeriesTerms::new(series_code(0), first, ORDERS, 10_000, 3_000, [7; 8]).unwrap();
+    let mut all = entries(0, 2);
+    all.truncate(2);
+    all.push(entry(2, 1, vec![Command::OpenSeries(terms)]));
+    for nth in 0..ORDERS {
+        let order = nth * 77 % ORDERS;
+        let mut commands = vec![Command::PlaceOrder {
+            order: order_id(order),
+            account: account(if SMALL.contains(&order) { "small" } else { "large" }),
+            series: series_code(0),
+            quantity: Quantity::new(1).unwrap(),
+        }];
+        if !UNPAID.contains(&order) {
+            commands.push(record_payment(order, order, 10_000));
+        }
+        all.push(entry(3 + nth, 1 + nth, commands));
+    }
+    all.push(entry(3 + ORDERS, ORDERS, vec![record_payment(DUPLICATE, 7, 10_000)]));
+
+    let ledger = open_ledger(dir).unwrap();
+    ledger.apply(all).await.unwrap();
+    ledger
+}
+
+/// Returns the records of all pages, and the number of reads that they took.
+fn read_all<R>(
+    page: impl Fn(&mut SortedKeys, &[u8]) -> Result<Page<R>, StorageError>,
+) -> (Vec<R>, u64) {
+    count_reads(|| {
+        let mut sorted = SortedKeys::default();
+        let mut records = Vec::new();
+        let mut next = Some(Vec::new());
+        while let Some(from) = next {
+            let found = page(&mut sorted, &from).unwrap();
+            records.extend(found.records);
+            next = found.next;
+        }
+        records
+    })
+}
+
+#[tokio::test]
+async fn payments_of_an_account_cost_only_its_records() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = filled_ledger(dir.path()).await;
+    let view = ledger.view();
+    let small = account("small");
+    let (names, reads) = read_all(|sorted, from| {
+        view.account_payments_page(&small, sorted, from, 2, |payment| Ok(Some(payment.name)))
+    });
+    assert_eq!(names, [7, DUPLICATE, 80].map(payment_name));
+    assert!(reads < 30, "{reads}");
+}
