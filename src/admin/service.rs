@@ -2,7 +2,7 @@
 
 use futures_util::stream::{self, BoxStream};
 use stampede_consensus::{Consistency, TransferError};
-use stampede_domain::{LedgerView, Outcome};
+use stampede_domain::{LedgerView, Order, Outcome};
 use stampede_proto::admin;
 use stampede_proto::admin::admin_service_server::AdminService;
 use stampede_storage::codec::corrupt;
@@ -278,14 +278,17 @@ impl AdminService for Admin {
                 let filter = validate::order_filter(request).map_err(Failure::from)?;
                 let token = &request.page_token;
                 let shown = format!("{filter:?} {:?}", self.handler.drill());
-                let read = move |view: &RocksView, from: &[u8]| match &filter.account {
-                    Some(account) => {
-                        view.account_orders_page(account, from, size, |order| filter.matches(order))
+                let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
+                    let is_wanted = |order: &Order| filter.matches(order);
+                    match &filter.account {
+                        Some(account) => {
+                            view.account_orders_page(account, sorted, from, size, is_wanted)
+                        }
+                        None => view.orders_page(from, size, is_wanted),
                     }
-                    None => view.orders_page(from, size, |order| filter.matches(order)),
                 };
                 let (mark, orders, next_page_token) =
-                    self.lists.page(&self.handler, token, shown, within, read).await?;
+                    self.lists.sorted_page(&self.handler, token, shown, within, read).await?;
                 let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
                 Ok(Response::new(admin::ListOrdersResponse {
                     mark: Some(mark),

@@ -268,9 +268,6 @@ pub(crate) const LIST_PAGE_TIME_MAX: Duration = Duration::from_millis(200);
 /// Records that a page examines however long they take, so that every page advances and a short
 /// list is never split. At 10 ms for each read from disk, they take about a second.
 pub const LIST_RECORDS_EXAMINED_MIN: usize = 32;
-/// Order ids of one account that are read and sorted for one page. That takes about as long as
-/// examining [`LIST_RECORDS_EXAMINED_MAX`] records.
-pub(crate) const LIST_IDS_SORTED_MAX: usize = 10 * LIST_RECORDS_EXAMINED_MAX;
 /// Keys that an open list keeps in order to sort an index. With usual payment ids they take about
 /// 20 MiB. A longer list walks its index once for each this many keys.
 pub(crate) const LIST_KEYS_SORTED_MAX: usize = 200_000;

@@ -74,42 +74,25 @@ impl RocksView {
         })
     }
 
-    /// Like [`Self::orders_page`], for one account. If the account has more than 200,000 orders,
-    /// this falls back to scanning all orders.
+    /// Like [`Self::orders_page`], for one account.
     ///
     /// # Errors
     /// A record could not be read.
     pub fn account_orders_page(
         &self,
         account: &AccountId,
+        sorted: &mut SortedKeys,
         from: &[u8],
         size: usize,
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
-        let mut orders = AccountIndex::new(&self.records(), account).newest_orders(None)?;
-        let mut ids = Vec::new();
-        while let Some(placed) = orders.next_order()? {
-            if ids.len() == limits::LIST_IDS_SORTED_MAX {
-                return self.orders_page(from, size, |order| {
-                    order.account == *account && is_wanted(order)
-                });
-            }
-            ids.push(placed.order);
-        }
-        ids.sort_unstable();
-        let mut records = Vec::new();
-        let start = ids.partition_point(|id| *keys::order(*id) < *from);
-        let mut budget = PageBudget::new();
-        for id in &ids[start..] {
-            if records.len() == size || !budget.spend() {
-                return Ok(Page { records, next: Some(keys::order(*id)) });
-            }
-            let order = self.indexed_order(account, *id)?;
-            if is_wanted(&order) {
-                records.push(order);
-            }
-        }
-        Ok(Page { records, next: None })
+        let walk = |position: &[u8]| {
+            self.account_index_page(account, position, |id| Ok([keys::order(id)]))
+        };
+        sorted.page(from, size, walk, |key| {
+            let order = self.indexed_order(account, keys::decode_order(key)?)?;
+            Ok(Some(order).filter(&is_wanted))
+        })
     }
 
     /// Pages through the payments of one gateway or of all, ordered by gateway and id. `pick`

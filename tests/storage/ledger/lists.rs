@@ -77,3 +77,16 @@ async fn payments_of_an_account_cost_only_its_records() {
     assert_eq!(names, [7, DUPLICATE, 80].map(payment_name));
     assert!(reads < 30, "{reads}");
 }
+
+#[tokio::test]
+async fn pages_of_a_large_account_share_one_walk_of_its_index() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = filled_ledger(dir.path()).await;
+    let view = ledger.view();
+    let large = account("large");
+    let (orders, reads) =
+        read_all(|sorted, from| view.account_orders_page(&large, sorted, from, 10, |_| true));
+    let expected = (0..ORDERS).filter(|order| !SMALL.contains(order)).map(order_id);
+    assert!(orders.iter().map(|order| order.id).eq(expected));
+    assert!(reads < 2 * ORDERS, "{reads}");
+}
