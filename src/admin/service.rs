@@ -3,8 +3,8 @@
 use futures_util::stream::{self, BoxStream};
 use stampede_consensus::{Consistency, TransferError};
 use stampede_domain::{LedgerView, Order, Outcome};
-use stampede_proto::admin;
 use stampede_proto::admin::admin_service_server::AdminService;
+use stampede_proto::{admin, v1};
 use stampede_storage::codec::corrupt;
 use stampede_storage::{RocksView, SortedKeys};
 use stampede_transport::errors::{Failure, Reason};
@@ -283,6 +283,9 @@ impl AdminService for Admin {
                     match &filter.account {
                         Some(account) => {
                             view.account_orders_page(account, sorted, from, size, is_wanted)
+                        }
+                        None if filter.states == [v1::OrderState::AwaitingPayment] => {
+                            view.unpaid_orders_page(sorted, from, size, is_wanted)
                         }
                         None => view.orders_page(from, size, is_wanted),
                     }

@@ -57,8 +57,34 @@ impl RocksView {
     /// # Errors
     /// A record could not be read.
     pub fn unpaid_page(&self, from: &[u8], size: usize) -> Result<Page<Order>, StorageError> {
+        // Without unpaid orders, the scan would only step over tombstones.
+        if self.totals()?.orders_awaiting_payment == 0 {
+            return Ok(Page { records: Vec::new(), next: None });
+        }
         let all = (Table::Expiry.start().to_vec(), Table::Expiry.end().to_vec());
         self.page(all, from, size, |key, _| unpaid_order(&self.records(), key).map(Some))
+    }
+
+    /// Like [`Self::orders_page`], for the orders that await payment.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn unpaid_orders_page(
+        &self,
+        sorted: &mut SortedKeys,
+        from: &[u8],
+        size: usize,
+        is_wanted: impl Fn(&Order) -> bool,
+    ) -> Result<Page<Order>, StorageError> {
+        let walk = |position: &[u8]| {
+            let page = self.unpaid_page(position, usize::MAX)?;
+            Ok(page.map(|order| keys::order(order.id)))
+        };
+        sorted.page(from, size, walk, |key| {
+            let order = self.records().read(key, decode_order)?;
+            let order = order.ok_or_else(|| corrupt("orders", "a listed order is missing"))?;
+            Ok(Some(order).filter(&is_wanted))
+        })
     }
 
     /// Pages through the refunds that are settled although an attempt to pay them is still open.

@@ -90,3 +90,15 @@ async fn pages_of_a_large_account_share_one_walk_of_its_index() {
     assert!(orders.iter().map(|order| order.id).eq(expected));
     assert!(reads < 2 * ORDERS, "{reads}");
 }
+
+#[tokio::test]
+async fn unpaid_orders_are_listed_by_id_without_reading_the_paid_ones() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = filled_ledger(dir.path()).await;
+    let view = ledger.view();
+    let (orders, reads) =
+        read_all(|sorted, from| view.unpaid_orders_page(sorted, from, 2, |_| true));
+    let ids: Vec<_> = orders.iter().map(|order| order.id).collect();
+    assert_eq!(ids, UNPAID.map(order_id));
+    assert!(reads < 20, "{reads}");
+}
