@@ -107,7 +107,8 @@ impl Paginator {
         let node_id = handler.node().status().node_id;
         let deadline = Instant::now() + within;
         let read_page = |state: ListState, from: Vec<u8>| {
-            handler.look_up(deadline, move || read(&state.view, &mut state.sorted.lock(), &from))
+            handler
+                .look_up_page(deadline, move || read(&state.view, &mut state.sorted.lock(), &from))
         };
 
         if token.is_empty() {
