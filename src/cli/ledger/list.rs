@@ -1,6 +1,7 @@
 //! `order list` and `payment list`: filtered lists from one snapshot of the ledger.
 
 use std::cell::RefCell;
+use std::io::{self, IsTerminal as _};
 
 use clap::{Args, ValueEnum};
 use serde_json::json;
@@ -19,6 +20,7 @@ use super::{payment, recovery};
 use crate::Global;
 use crate::connection::{Attempt, Call, Servers};
 use crate::output::pages::{self, ListPage, Printed, page_size};
+use crate::output::progress::Progress;
 use crate::output::{Record, counted, note, short_name};
 use crate::values::PeriodArgs;
 
@@ -99,7 +101,7 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
         placed_from_ms: from,
         placed_until_ms: until,
     };
-    let mut list = List::new(global, "listing orders");
+    let mut list = List::new(global, "listing orders", "orders");
     let columns = [
         "order_id",
         "account_id",
@@ -119,7 +121,7 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
             .await?;
         list.read_position = page.mark;
         let records = page.orders.into_iter().map(describe_order).collect();
-        Ok(ListPage { records, next_page_token: page.next_page_token })
+        Ok(list.page_to_print(records, page.next_page_token))
     };
     let printed = pages::print(global.output, &columns, args.common.limit, page).await?;
     list.print_summary("order", printed.as_ref());
@@ -144,7 +146,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         account_id: args.account.unwrap_or_default(),
         order_id: args.order.map(|order| order.to_string()).unwrap_or_default(),
     };
-    let mut list = List::new(global, "listing payments");
+    let mut list = List::new(global, "listing payments", "payments");
     let mut is_any_due = false;
     let mut is_any_taken = false;
     let page = async |page_token| {
@@ -165,7 +167,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
             .into_iter()
             .map(|payment| payment::describe(global.output, payment))
             .collect();
-        Ok(ListPage { records, next_page_token: page.next_page_token })
+        Ok(list.page_to_print(records, page.next_page_token))
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
     list.print_summary("payment", printed.as_ref());
@@ -187,7 +189,7 @@ pub(super) async fn each_payment(
     filter: ListPaymentsRequest,
     mut take: impl FnMut(Payment),
 ) -> Result<u64, Failure> {
-    let mut list = List::new(global, "listing payments");
+    let mut list = List::new(global, "listing payments", "payments");
     let mut request = ListPaymentsRequest { page_size: page_size(None), ..filter };
     loop {
         let page = list
@@ -195,6 +197,7 @@ pub(super) async fn each_payment(
                 Client::new(to.channel()).list_payments(to.request(request.clone())).await
             })
             .await?;
+        list.progress.advance(page.payments.len() as u64);
         page.payments.into_iter().for_each(&mut take);
         if page.next_page_token.is_empty() {
             return Ok(page.mark.unwrap_or_default().read_index);
@@ -205,7 +208,7 @@ pub(super) async fn each_payment(
 
 /// Returns the corrected entries whose repeats the ledger refuses.
 pub(super) async fn corrected_entries(global: &Global) -> Result<Vec<CorrectedEntry>, Failure> {
-    let mut list = List::new(global, "listing corrected entries");
+    let mut list = List::new(global, "listing corrected entries", "entries");
     let mut request =
         ListCorrectedEntriesRequest { page_size: page_size(None), ..Default::default() };
     let mut entries = Vec::new();
@@ -216,6 +219,7 @@ pub(super) async fn corrected_entries(global: &Global) -> Result<Vec<CorrectedEn
                 client.list_corrected_entries(to.request(request.clone())).await
             })
             .await?;
+        list.progress.advance(page.entries.len() as u64);
         entries.extend(page.entries);
         if page.next_page_token.is_empty() {
             return Ok(entries);
@@ -229,11 +233,17 @@ struct List {
     servers: Servers,
     call: Call,
     read_position: Option<ReadMark>,
+    progress: Progress,
 }
 
 impl List {
-    fn new(global: &Global, doing: &'static str) -> Self {
-        Self { servers: global.admins(), call: Call::read(doing), read_position: None }
+    fn new(global: &Global, doing: &'static str, noun: &'static str) -> Self {
+        Self {
+            servers: global.admins(),
+            call: Call::read(doing),
+            read_position: None,
+            progress: Progress::for_unknown_total(doing, noun),
+        }
     }
 
     async fn fetch_page<T>(
@@ -250,7 +260,19 @@ impl List {
         Ok(page)
     }
 
+    /// Counts the records of a page. The progress ends before anything is printed to a terminal,
+    /// where it would overwrite the rows.
+    fn page_to_print(&self, records: Vec<Record>, next_page_token: String) -> ListPage {
+        self.progress.advance(records.len() as u64);
+        let prints_text = !records.is_empty() || next_page_token.is_empty();
+        if prints_text && io::stdout().is_terminal() {
+            self.progress.finish();
+        }
+        ListPage { records, next_page_token }
+    }
+
     fn print_summary(&self, what: &str, printed: Option<&Printed>) {
+        self.progress.finish();
         let (Some(printed), Some(position)) = (printed, self.read_position) else { return };
         let more = if printed.has_more { "; there are more" } else { "" };
         note!("{} as of log index {}{more}", counted(printed.records, what), position.read_index);
