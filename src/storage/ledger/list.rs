@@ -172,10 +172,27 @@ impl RocksView {
         account: &AccountId,
         from: &[u8],
     ) -> Result<Page<Payment>, StorageError> {
-        self.account_index_page(account, from, |id| {
-            let order = self.indexed_order(account, id)?;
-            self.oldest_payments(id, Some(&order), usize::MAX)
-        })
+        self.account_index_page(account, from, |id| self.indexed_order_payments(account, id))
+    }
+
+    /// Returns an account's refunds due, oldest first. Returns `None` if one page cannot examine all
+    /// of the account's orders.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn refunds_due_to(&self, account: &AccountId) -> Result<Option<Vec<Refund>>, StorageError> {
+        let page = self.account_index_page(account, &[], |id| {
+            let payments = self.indexed_order_payments(account, id)?;
+            payments.iter().map(|payment| self.refund(&payment.name)).collect::<Result<Vec<_>, _>>()
+        })?;
+        if page.next.is_some() {
+            return Ok(None);
+        }
+
+        let refunds = page.records.into_iter().flatten();
+        let mut due: Vec<Refund> = refunds.filter(|refund| refund.settled.is_none()).collect();
+        due.sort_by_key(|refund| refund.due);
+        Ok(Some(due))
     }
 
     /// Pages through an account's orders, newest first, and returns what `read` finds for each.
@@ -402,6 +419,16 @@ impl RocksView {
     ) -> Result<Order, StorageError> {
         let order = self.order(id)?.filter(|order| order.account == *account);
         order.ok_or_else(|| corrupt("account index", "refers to no order of its account"))
+    }
+
+    /// Reads all payments that name an order which an index lists under `account`.
+    fn indexed_order_payments(
+        &self,
+        account: &AccountId,
+        id: OrderId,
+    ) -> Result<Vec<Payment>, StorageError> {
+        let order = self.indexed_order(account, id)?;
+        self.oldest_payments(id, Some(&order), usize::MAX)
     }
 
     /// Reads the first page for a caller that reads no other. It does not end by time, so the answer

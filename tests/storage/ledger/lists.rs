@@ -66,7 +66,7 @@ fn read_all<R>(
 }
 
 #[tokio::test]
-async fn payments_of_an_account_cost_only_its_records() {
+async fn payments_and_refunds_of_an_account_cost_only_its_records() {
     let dir = tempfile::tempdir().unwrap();
     let ledger = filled_ledger(dir.path()).await;
     let view = ledger.view();
@@ -75,6 +75,11 @@ async fn payments_of_an_account_cost_only_its_records() {
         view.account_payments_page(&small, sorted, from, 2, |payment| Ok(Some(payment.name)))
     });
     assert_eq!(names, [7, DUPLICATE, 80].map(payment_name));
+    assert!(reads < 30, "{reads}");
+
+    let (due, reads) = count_reads(|| view.refunds_due_to(&small).unwrap().unwrap());
+    let names: Vec<_> = due.into_iter().map(|refund| refund.payment).collect();
+    assert_eq!(names, [payment_name(DUPLICATE)]);
     assert!(reads < 30, "{reads}");
 }
 
