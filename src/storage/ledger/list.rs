@@ -175,8 +175,8 @@ impl RocksView {
         self.account_index_page(account, from, |id| self.indexed_order_payments(account, id))
     }
 
-    /// Returns an account's refunds due, oldest first. Returns `None` if one page cannot examine all
-    /// of the account's orders.
+    /// Returns an account's refunds due, oldest first. Returns `None` if one page cannot examine
+    /// all of the account's orders.
     ///
     /// # Errors
     /// A record could not be read.
@@ -431,8 +431,8 @@ impl RocksView {
         self.oldest_payments(id, Some(&order), usize::MAX)
     }
 
-    /// Reads the first page for a caller that reads no other. It does not end by time, so the answer
-    /// does not depend on the machine's load.
+    /// Reads the first page for a caller that reads no other. It does not end by time, so the
+    /// answer does not depend on the machine's load.
     fn only_page<R>(
         &self,
         range: (Vec<u8>, Vec<u8>),

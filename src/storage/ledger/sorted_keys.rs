@@ -2,7 +2,7 @@
 //!
 //! The first pages of such a list walk the index and collect its keys, so they may be empty. Later
 //! pages read only their own records. Memory is bounded: a walk keeps the lowest
-//! [`limits::LIST_KEYS_SORTED_MAX`] keys, and a longer list walks the index again for the next ones.
+//! [`limits::LIST_KEYS_SORTED_MAX`] keys, and a longer list walks the index again for the rest.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
