@@ -106,9 +106,11 @@ impl Paginator {
     ) -> Result<(v1::ReadMark, Vec<R>, String), Failure> {
         let node_id = handler.node().status().node_id;
         let deadline = Instant::now() + within;
+        // One buyer's short list must not queue behind the same caller's export.
+        let subject = filter.clone();
         let read_page = |state: ListState, from: Vec<u8>| {
-            handler
-                .look_up_page(deadline, move || read(&state.view, &mut state.sorted.lock(), &from))
+            let look_up = move || read(&state.view, &mut state.sorted.lock(), &from);
+            handler.look_up_page_about(subject, deadline, look_up)
         };
 
         if token.is_empty() {
