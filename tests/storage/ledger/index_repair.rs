@@ -222,9 +222,17 @@ fn interrupt_build_of_third_release(node: &Stopped) {
     node.damage(Table::AccountDocuments as u8, false, LOSE);
 }
 
+/// Release 0.6.0 has another layout, and does not maintain the newer tables.
+fn index_as_sixth_release(node: &Stopped) {
+    node.damage(Table::AccountRows as u8, false, CHANGE);
+    node.database().put(b"\x00groups", [0, 0, 0, 0, 0, 0, 0, 4, 1]).unwrap();
+}
+
 #[tokio::test]
 async fn upgrade_after_a_rollback_builds_the_indexes_even_if_nothing_was_applied() {
-    for roll_back in [index_as_third_release, interrupt_build_of_third_release] {
+    for roll_back in
+        [index_as_third_release, interrupt_build_of_third_release, index_as_sixth_release]
+    {
         let node = Stopped::new().await;
         let intact = node.rows();
         roll_back(&node);

@@ -14,6 +14,7 @@ use stampede_domain::{
 use stampede_storage::keys::Table;
 use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, RocksView,
+    count_reads,
 };
 
 use crate::support::{
@@ -194,7 +195,8 @@ fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) 
         *unused.entry(order.series).or_default() +=
             u64::from(order.valid_stamps() - order.stamped());
     }
-    assert_eq!(view.balance_page(account, None).unwrap().unused, unused);
+    let (balance, reads) = count_reads(|| view.balance_page(account, None).unwrap());
+    assert_eq!((balance.unused, balance.next, reads), (unused, None, 1));
 }
 
 fn check_order(view: &RocksView, records: &MemoryLedger, id: OrderId) {
@@ -314,6 +316,23 @@ async fn spent_orders_leave_the_queue_in_any_order() {
     assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused, BTreeMap::new());
 }
 
+#[test]
+fn reads_of_a_large_account_cost_their_answer_in_a_ledger_of_an_earlier_release() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut both = Ledgers::start(dir.path(), 0);
+    let orders = (0..300).map(|nth| nth * 3);
+    let sales = orders.flat_map(|id| [place(id, 50), record_payment(id, id, 500_000)]);
+    // Only the two oldest orders have stampings.
+    let stampings = (0..90).map(|number| stamp_document(number / 50 * 3, number));
+    let old = entry(both.next_index(), 1, sales.chain(stampings).collect());
+    both.twin.apply_as_released(&open_database(dir.path()), &old);
+
+    let ledger = open_small(dir.path());
+    assert_eq!(both.records().all_stampings().count(), 90);
+    check_account(&ledger.view(), both.records(), &account(0));
+    assert_sound(&ledger);
+}
+
 /// Returns the stored rows of these tables, as `key=value`.
 fn rows(dir: &Path, tables: RangeInclusive<u8>) -> Vec<String> {
     let db = open_database(dir);
@@ -356,7 +375,7 @@ async fn layout_is_frozen() {
 
     assert_eq!(
         open_database(dir.path()).get(b"\x00groups").unwrap(),
-        Some(vec![0, 0, 0, 0, 0, 0, 0, 3, 1])
+        Some(vec![0, 0, 0, 0, 0, 0, 0, 3, 2])
     );
     let shop = hex::encode("shop/");
     let [three, six, nine] = [3, 6, 9].map(|id| format!("{id:032x}"));

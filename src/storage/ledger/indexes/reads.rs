@@ -138,8 +138,9 @@ impl RocksView {
         Ok((found, None))
     }
 
-    /// Counts an account's unused stamps in up to [`limits::LIST_RECORDS_EXAMINED_MAX`] orders.
-    /// `from` is the `next` of the previous page of this view.
+    /// Returns an account's unused stamps, with one look-up. Only an account whose row cannot count
+    /// all its series has more pages, of [`limits::LIST_RECORDS_EXAMINED_MAX`] orders each. `from`
+    /// is the `next` of the previous page of this view.
     ///
     /// # Errors
     /// A record could not be read.
@@ -149,6 +150,12 @@ impl RocksView {
         from: Option<Place>,
     ) -> Result<BalancePage, StorageError> {
         let index = AccountIndex::new(&self.records(), account);
+        if from.is_none()
+            && let Some(unused) = index.balance()?
+        {
+            return Ok(BalancePage { unused, next: None });
+        }
+
         let mut entries = index.unused_after(from)?;
         let mut page = BalancePage::default();
         for _ in 0..limits::LIST_RECORDS_EXAMINED_MAX {

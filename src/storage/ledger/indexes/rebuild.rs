@@ -12,6 +12,10 @@
 //! neither program trusts the other's marker. The key must be the same, because release 0.3.0
 //! deletes it before clearing tables 12 and 1b. A marker under another key would survive if that
 //! release were interrupted, and would declare half-built tables complete.
+//!
+//! Release 0.6.0 writes layout 1. It builds its own indexes after a rollback or from a newer node's
+//! snapshot, and leaves alone the tables that it does not know. Those tables go stale, and the next
+//! build replaces them.
 
 use rocksdb::DB;
 
@@ -38,7 +42,7 @@ pub(super) const RETIRED: [Table; 5] = [
 ];
 
 /// The version of the indexes' stored form.
-const LAYOUT: u8 = 1;
+const LAYOUT: u8 = 2;
 
 fn marker(applied_index: u64) -> [u8; 9] {
     let mut value = [LAYOUT; 9];

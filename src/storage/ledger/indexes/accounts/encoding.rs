@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! page    [previous] count {placed order id(16)}
-//! row     page [first last] {entry}
+//! row     page [first last count {code(3) stamps}] {entry}
 //! link    [previous] next entry
 //! entry   issued position order id(16) code(3) stamps
 //! ```
@@ -29,6 +29,11 @@ impl Row {
         put_optional_place(value, self.linked.map(|ends| ends.first));
         if let Some(ends) = self.linked {
             put_place(value, ends.last);
+            encode_varint(self.linked_stamps.len() as u64, value);
+            for (series, stamps) in &self.linked_stamps {
+                value.extend_from_slice(series.as_bytes());
+                encode_varint(*stamps, value);
+            }
         }
         for entry in &self.unused {
             put_entry(value, entry, &self.placed.orders);
@@ -40,6 +45,7 @@ impl Row {
         self.placed.previous = None;
         self.placed.orders.clear();
         self.linked = None;
+        self.linked_stamps.clear();
         self.unused.clear();
     }
 
@@ -49,6 +55,9 @@ impl Row {
             input.fill_page(&mut self.placed)?;
             if let Some(first) = input.optional_place()? {
                 self.linked = Some(Ends { first, last: input.place()? });
+                for _ in 0..input.number::<usize>()? {
+                    self.linked_stamps.insert(input.series()?, input.number()?);
+                }
             }
             while !input.0.is_empty() {
                 self.unused.push(input.entry(&self.placed.orders)?);
@@ -180,6 +189,11 @@ impl Input<'_> {
         }
     }
 
+    fn series(&mut self) -> Option<SeriesCode> {
+        let code = self.bytes::<3>()?;
+        SeriesCode::new(str::from_utf8(&code).ok()?).ok()
+    }
+
     fn fill_page(&mut self, page: &mut OrderPage) -> Option<()> {
         page.previous = self.optional_place()?;
         for _ in 0..self.number::<usize>()? {
@@ -196,8 +210,6 @@ impl Input<'_> {
             0 => OrderId::from_bytes(self.bytes()?),
             position => listed.get(position - 1)?.order,
         };
-        let code = self.bytes::<3>()?;
-        let series = SeriesCode::new(str::from_utf8(&code).ok()?).ok()?;
-        Some(Unused { issued, order, series, stamps: self.number()? })
+        Some(Unused { issued, order, series: self.series()?, stamps: self.number()? })
     }
 }

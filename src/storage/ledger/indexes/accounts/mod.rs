@@ -7,11 +7,13 @@
 //! - The list moves to pages, which never change. An account's first order gets a page at once. If
 //!   the row is lost, that page proves that the account has orders.
 //! - The queue moves to a doubly linked list with one key for each order, because a stamping or a
-//!   void may name any order. A range read would have to visit every level-0 file.
+//!   void may name any order. A range read would have to visit every level-0 file. The row
+//!   counts the stamps in the links (`counts`).
 //!
 //! Replicas may divide a queue differently between the row and the linked list, but reads return
 //! the same entries on all of them.
 
+mod counts;
 mod encoding;
 pub(super) mod plain;
 mod reads;
@@ -22,6 +24,7 @@ pub(super) mod writes;
 pub(in crate::ledger) use reads::AccountIndex;
 use stampede_domain::{Order, OrderId, Place, SeriesCode};
 
+use self::counts::Counts;
 use crate::StorageError;
 use crate::codec::corrupt;
 
@@ -70,6 +73,8 @@ struct Row {
     /// The ends of the linked part of the queue. Whenever this is set, `unused` has exactly one
     /// entry.
     linked: Option<Ends>,
+    /// The unused stamps in the linked part.
+    linked_stamps: Counts,
     /// The rest of the queue, oldest first.
     unused: Vec<Unused>,
 }

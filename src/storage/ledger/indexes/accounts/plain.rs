@@ -7,6 +7,7 @@
 
 use stampede_domain::{AccountId, Order, Place};
 
+use super::counts::{self, Counts};
 use super::{Link, OrderPage, Placed, Row, Unused};
 use crate::keys::{self, Key, Table};
 use crate::ledger::indexes::derive::for_each_row;
@@ -84,13 +85,14 @@ pub(in crate::ledger::indexes) fn form(
 }
 
 /// Splits one ledger's stored index into plain entries, and passes each to `visit`. A malformed row
-/// is passed on unchanged. Returns whether all entries are correctly sorted and reachable from
-/// their accounts' rows.
+/// is passed on unchanged. Returns whether all entries are correctly sorted, reachable from
+/// their accounts' rows, and counted there.
 pub(in crate::ledger::indexes) fn check(
     records: &Records<'_, impl ReadSource>,
     visit: impl FnMut(Vec<u8>, &[u8]),
 ) -> Result<bool, StorageError> {
-    let mut check = Check { visit, references: StateDigest::default(), is_sound: true };
+    let mut check =
+        Check { visit, references: StateDigest::default(), unseen: None, is_sound: true };
     for table in [Table::AccountRows, Table::OrderPages] {
         for_each_row(records, table, |key, value| {
             if check.take(table, key, value).is_err() {
@@ -100,6 +102,7 @@ pub(in crate::ledger::indexes) fn check(
             Ok(())
         })?;
     }
+    check.end_links();
     Ok(check.is_sound && check.references == StateDigest::default())
 }
 
@@ -109,6 +112,9 @@ struct Check<V> {
     /// its source and subtracted at its target. References cannot form a cycle, so a sum of zero
     /// proves that each account has one chain of pages and one chain of links.
     references: StateDigest,
+    /// The stamps that the last row counts, minus those of the links that have followed it. `None`
+    /// if that row has dropped its counts.
+    unseen: Option<Counts>,
     is_sound: bool,
 }
 
@@ -125,7 +131,13 @@ impl<V: FnMut(Vec<u8>, &[u8])> Check<V> {
         Ok(())
     }
 
+    fn end_links(&mut self) {
+        self.is_sound &= self.unseen.take().is_none_or(|unseen| unseen.is_empty());
+    }
+
     fn take_row(&mut self, account: &AccountId, row: &Row) {
+        self.end_links();
+        self.unseen = row.is_counted().then(|| row.linked_stamps.clone());
         self.is_sound &= row.placed.previous.is_some();
         self.is_sound &= row.unused.is_sorted_by_key(|entry| entry.issued);
         self.take_orders(account, &row.placed);
@@ -144,6 +156,9 @@ impl<V: FnMut(Vec<u8>, &[u8])> Check<V> {
         let previous = link.previous.map(keys::place);
         let previous = previous.as_slice().as_flattened();
         self.is_sound &= keys::unused_order(account, issued) == key;
+        if let Some(unseen) = &mut self.unseen {
+            self.is_sound &= counts::subtract(unseen, link.entry.series, link.entry.stamps).is_ok();
+        }
         self.references.add(&plain_key(account, UNUSED, link.next), &keys::place(issued));
         self.references.remove(&plain_key(account, UNUSED, issued), previous);
         Entry::Unused(link.entry).encode(account, &mut self.visit);

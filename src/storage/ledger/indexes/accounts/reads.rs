@@ -4,6 +4,7 @@ use std::iter::from_fn;
 
 use stampede_domain::{AccountId, Place};
 
+use super::counts::Counts;
 use super::{Link, NAME, OrderPage, Placed, Row, Unused, broken};
 use crate::StorageError;
 use crate::files::rocks;
@@ -23,6 +24,11 @@ impl<'a, S: ReadSource> AccountIndex<'a, S> {
 
     fn row(&self) -> Result<Row, StorageError> {
         Ok(self.records.read(Key::account_row(self.account), Row::decode)?.unwrap_or_default())
+    }
+
+    /// Returns the unused stamps from the row alone, or `None` if the row does not count them.
+    pub(in crate::ledger::indexes) fn balance(&self) -> Result<Option<Counts>, StorageError> {
+        self.row().map(Row::into_balance)
     }
 
     fn find_link(&self, issued: Place) -> Result<Option<Link>, StorageError> {

@@ -7,6 +7,7 @@ use rand_chacha::ChaCha8Rng;
 use stampede_domain::{AccountId, DrillId, OrderId, Place, SeriesCode};
 use tempfile::TempDir;
 
+use super::counts::Counts;
 use super::plain::{self, Entry};
 use super::writes::{AccountWriter, Event};
 use super::{AccountIndex, Placed, Unused};
@@ -15,7 +16,7 @@ use crate::ledger::buffer::{BufferView, WriteBuffer};
 use crate::ledger::generation::Generation;
 use crate::ledger::indexes::derive::for_each_row;
 use crate::ledger::source::{Layers, Records};
-use crate::{MemoryBudget, limits};
+use crate::{MemoryBudget, count_reads, limits};
 
 /// The index of one account, with its model.
 struct Fixture {
@@ -23,6 +24,8 @@ struct Fixture {
     drill: Option<DrillId>,
     account: AccountId,
     rng: ChaCha8Rng,
+    /// The orders take turns among this many series.
+    series_count: usize,
     placed: Vec<Placed>,
     unpaid: Vec<Placed>,
     queue: Vec<Unused>,
@@ -38,6 +41,7 @@ impl Fixture {
             drill: DrillId::new(seed % 2),
             account: AccountId::new("shop").unwrap(),
             rng: ChaCha8Rng::seed_from_u64(seed),
+            series_count: 3,
             placed: Vec::new(),
             unpaid: Vec::new(),
             queue: Vec::new(),
@@ -71,7 +75,8 @@ impl Fixture {
             if offset > 0 {
                 let at = self.rng.random_range(0..self.unpaid.len());
                 let placed = self.unpaid.remove(at);
-                let series = SeriesCode::new("A00").unwrap();
+                let number = self.queue.len() % self.series_count;
+                let series = SeriesCode::new(&format!("{number:03}")).unwrap();
                 let entry = Unused { issued: place, order: placed.order, series, stamps: offset };
                 self.queue.push(entry);
                 events.push(Event::Issued { placed, entry });
@@ -116,6 +121,18 @@ impl Fixture {
         is_sound.unwrap() && found == self.plain_entries()
     }
 
+    /// Returns whether the row alone gives the balance, which must then be right.
+    fn is_counted(&self) -> bool {
+        let mut expected = Counts::new();
+        for entry in &self.queue {
+            *expected.entry(entry.series).or_default() += u64::from(entry.stamps);
+        }
+        let index = AccountIndex::new(&self.records(), &self.account);
+        let (balance, reads) = count_reads(|| index.balance().unwrap());
+        assert_eq!(reads, 1);
+        balance.inspect(|balance| assert_eq!(*balance, expected)).is_some()
+    }
+
     fn assert_reads_from(&self, place: Option<Place>) {
         let index = AccountIndex::new(&self.records(), &self.account);
         let expected = self.queue.iter().copied().filter(|entry| Some(entry.issued) > place);
@@ -148,10 +165,28 @@ fn index_reads_like_its_model_while_it_grows_shrinks_and_is_rebuilt() {
             let log_index = fixture.rng.random_range(0..=step);
             fixture.assert_reads_from(Some(Place { log_index, offset: 1 }));
             fixture.assert_reads_from(None);
-            assert!(fixture.passes_check(), "seed {seed}, step {step}");
+            assert!(fixture.is_counted() && fixture.passes_check(), "seed {seed}, step {step}");
         }
         assert!(longest > limits::ACCOUNT_ROW_ORDERS_MAX);
     }
+}
+
+#[test]
+fn row_with_too_many_series_counts_again_once_its_links_are_gone() {
+    let mut fixture = Fixture::new(0);
+    fixture.series_count = 2 * limits::ACCOUNT_ROW_SERIES_MAX;
+    let sales = limits::ACCOUNT_ROW_SERIES_MAX as u64;
+    (0..sales).for_each(|log_index| fixture.sell(log_index));
+    assert!(!fixture.is_counted());
+    fixture.rebuild();
+
+    while fixture.queue.len() > 1 {
+        assert!(!fixture.is_counted() && fixture.passes_check());
+        fixture.assert_reads_from(None);
+        fixture.stamp();
+    }
+    (sales..sales + 10).for_each(|log_index| fixture.sell(log_index));
+    assert!(fixture.is_counted() && fixture.passes_check());
 }
 
 #[test]

@@ -83,14 +83,11 @@ impl AccountWriter {
             source.find(&key, |stored| row.fill(stored))?.transpose()?;
             let index = AccountIndex::new(&Records { source, drill: *drill }, account);
             let mut editor = Editor { index, buffer, row: &mut row };
-            let mut has_changed = false;
             for (_, event) in events {
-                has_changed |= editor.apply(*event)?;
+                editor.apply(*event)?;
             }
-            if has_changed {
-                row.encode_into(&mut value);
-                buffer.put(&key, &value);
-            }
+            row.encode_into(&mut value);
+            buffer.put(&key, &value);
         }
         Ok(())
     }
@@ -133,10 +130,12 @@ impl Row {
         if self.linked.is_none() && self.unused.len() <= limits::ACCOUNT_ROW_ORDERS_MAX {
             return Ok(());
         }
-        for (&entry, next) in self.unused.iter().zip(&self.unused[1..]) {
+        for at in 1..self.unused.len() {
+            let entry = self.unused[at - 1];
             let previous = self.linked.map(|ends| ends.last);
-            let link = Link { previous, next: next.issued, entry };
+            let link = Link { previous, next: self.unused[at].issued, entry };
             store(keys::unused_order(account, entry.issued), &link.encode())?;
+            self.count_link(&entry);
             let first = self.linked.map_or(entry.issued, |ends| ends.first);
             self.linked = Some(Ends { first, last: entry.issued });
         }
@@ -154,8 +153,7 @@ struct Editor<'a, S> {
 }
 
 impl<S: ReadSource> Editor<'_, S> {
-    /// Returns whether the row has changed.
-    fn apply(&mut self, event: Event) -> Result<bool, StorageError> {
+    fn apply(&mut self, event: Event) -> Result<(), StorageError> {
         let account = self.index.account;
         let drill = self.index.records.drill;
         let buffer = self.buffer;
@@ -164,22 +162,21 @@ impl<S: ReadSource> Editor<'_, S> {
             Ok(())
         };
         match event {
-            Event::Placed(placed) => self.row.push_placed(account, placed, store)?,
+            Event::Placed(placed) => self.row.push_placed(account, placed, store),
             Event::Issued { placed, entry } => {
                 let page = &self.row.placed;
                 let is_paged = Some(placed.place) <= page.previous;
                 require(is_paged || page.orders.contains(&placed), NAME)?;
-                self.row.push_unused(account, entry, store)?;
+                self.row.push_unused(account, entry, store)
             }
             Event::Reduced { stamps_before, entry } => {
                 let before = Unused { stamps: stamps_before, ..entry };
-                let Some(at) = self.row.unused.iter().position(|it| *it == before) else {
-                    return self.reduce_link(before, entry);
-                };
-                self.reduce_in_row(at, entry)?;
+                match self.row.unused.iter().position(|it| *it == before) {
+                    Some(at) => self.reduce_in_row(at, entry),
+                    None => self.reduce_link(before, entry),
+                }
             }
         }
-        Ok(true)
     }
 
     fn reduce_in_row(&mut self, at: usize, entry: Unused) -> Result<(), StorageError> {
@@ -192,21 +189,22 @@ impl<S: ReadSource> Editor<'_, S> {
         if let Some(ends) = self.row.linked {
             let link = self.index.link(ends.last)?;
             self.buffer.delete(&self.link_key(ends.last));
+            self.row.discount(link.entry.series, link.entry.stamps)?;
             self.row.unused.push(link.entry);
             self.row.linked = link.previous.map(|last| Ends { last, ..ends });
         }
         Ok(())
     }
 
-    /// Returns whether the row has changed.
-    fn reduce_link(&mut self, before: Unused, entry: Unused) -> Result<bool, StorageError> {
+    fn reduce_link(&mut self, before: Unused, entry: Unused) -> Result<(), StorageError> {
         let link = self.index.link(entry.issued)?;
         let is_within = |ends: &Ends| (ends.first..=ends.last).contains(&entry.issued);
         let ends = self.row.linked.filter(|ends| is_within(ends) && link.entry == before);
         let ends = ends.ok_or_else(|| broken("an entry differs from its order"))?;
+        self.row.discount(entry.series, before.stamps - entry.stamps)?;
         if entry.stamps > 0 {
             self.put_link(&Link { entry, ..link });
-            return Ok(false);
+            return Ok(());
         }
         self.buffer.delete(&self.link_key(entry.issued));
         if let Some(previous) = link.previous {
@@ -220,7 +218,7 @@ impl<S: ReadSource> Editor<'_, S> {
                 self.row.linked = Some(Ends { first: link.next, ..ends });
             }
         }
-        Ok(self.row.linked != Some(ends))
+        Ok(())
     }
 
     fn link_key(&self, issued: Place) -> Vec<u8> {
