@@ -13,8 +13,9 @@
 //!         01 index                      LogEntry
 //! ledger  00                            LedgerMeta
 //!         00 "books"                    log index(8) up to which 1c and 1d are complete
-//!         00 "groups"                   log index(8) up to which 12, 1b, 1e and 1f are complete,
-//!                                       and their layout(1), which release 0.3.0 omits
+//!         00 "groups"                   log index(8) up to which 12, 1b, 1e, 1f and the tables
+//!                                       after 20 are complete, and their layout(1), which release
+//!                                       0.3.0 omits
 //!         00 "trail"                    log index(8) up to which 20 is complete
 //!         00 "indexes"                  release 0.2.0 only: the same for tables 11 to 15
 //!         01                            TotalsRecord
@@ -46,12 +47,13 @@
 //!         1e account 2f place(12)       link: an older order with unused stamps, by its issue
 //!         1f account 2f !place(12)      page: older orders, by the place of the oldest
 //!         20 drill id(8) list(1) subject 00 place(12)    empty: index of the audit trail
+//!         21 account 2f !placed(12) !place(12)    order id(16) document(32): list of stampings
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
 //!
-//! A stamping with a reference has its own key, which replaces the document in tables 06 and 0b.
-//! Such a stamping also has extra entries in table 1b. One is under a key derived from the
+//! A stamping with a reference has its own key, which replaces the document in tables 06, 0b
+//! and 21. Such a stamping also has extra entries in table 1b. One is under a key derived from the
 //! reference, and one under a key derived from the order and the document. If a receipt put the
 //! stamping back, a third is under the stamping's own key. All its values in table 1b end with its
 //! own key. `domain::stamping::reference` derives these keys.
@@ -112,6 +114,7 @@ pub enum Table {
     AccountRows = 30,
     OrderPages = 31,
     TrailIndex = 32,
+    StampingLists = 33,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -129,7 +132,7 @@ pub(super) fn has_look_ups(tag: u8) -> bool {
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::TrailIndex;
+    pub(super) const LAST: Self = Self::StampingLists;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -263,6 +266,32 @@ pub(super) fn decode_account_stamping_value(
         }
         None => Ok((decode_order_value(value)?, None)),
     }
+}
+
+/// Returns a key in an account's list of stampings. `placed` is the place of the stamping's order.
+pub(super) fn listed_stamping(account: &AccountId, placed: Place, stamped: Place) -> Vec<u8> {
+    let [placed, stamped] = [placed, stamped].map(|at| place(inverted(at)));
+    tagged(Table::StampingLists, &[account.as_str().as_bytes(), b"/", &placed, &stamped])
+}
+
+/// Returns the places of the order and of the stamping in a key of [`listed_stamping`].
+pub(super) fn decode_listed_stamping(key: &[u8]) -> Result<(Place, Place), StorageError> {
+    let stamped = decode_place(key)?;
+    let placed = decode_place(&key[..key.len() - PLACE_BYTES])?;
+    Ok((inverted(placed), inverted(stamped)))
+}
+
+pub(super) fn listed_stamping_value(stamping: &Stamping) -> Vec<u8> {
+    [&stamping.order.as_bytes()[..], &stamping.key().as_bytes()[..]].concat()
+}
+
+/// Returns the order id and the stamping's own key.
+pub(super) fn decode_listed_stamping_value(
+    value: &[u8],
+) -> Result<(OrderId, DocumentDigest), StorageError> {
+    let (order, key) =
+        value.split_last_chunk().ok_or_else(|| corrupt("index", "a value is cut short"))?;
+    Ok((decode_order_value(order)?, DocumentDigest::from_bytes(*key)))
 }
 
 /// The length of the prefix that every key of a drill's ledger has.

@@ -22,7 +22,8 @@ use crate::support::{
     place_order, quantity_of, record_payment, series_code, stamp_document,
 };
 
-pub(super) const INDEXES: [u8; 10] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f];
+pub(super) const INDEXES: [u8; 11] =
+    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21];
 const REFUSED: Option<i32> = Some(5);
 
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -173,7 +174,7 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
         {
             node.damage(tag, is_of_drill, damage);
             // The pages belong to the index of the rows.
-            let tag = tag.min(Table::AccountRows as u8);
+            let tag = if tag == Table::OrderPages as u8 { Table::AccountRows as u8 } else { tag };
             let expected = format!(
                 "(table {tag:02x}{}) {finding}",
                 if is_of_drill { " of the drill ledgers" } else { "" }
@@ -225,6 +226,9 @@ fn interrupt_build_of_third_release(node: &Stopped) {
 /// Release 0.6.0 has another layout, and does not maintain the newer tables.
 fn index_as_sixth_release(node: &Stopped) {
     node.damage(Table::AccountRows as u8, false, CHANGE);
+    for tag in INDEXES.into_iter().filter(|tag| *tag > Table::TrailIndex as u8) {
+        node.damage(tag, false, ADD);
+    }
     node.database().put(b"\x00groups", [0, 0, 0, 0, 0, 0, 0, 4, 1]).unwrap();
 }
 

@@ -1,5 +1,6 @@
 //! The indexes by account and by order, against the records of an in-memory twin.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -9,12 +10,12 @@ use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
     AccountId, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Order,
     OrderId, Outcome, Quantity, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
-    StampNumber,
+    StampNumber, Stamping,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, RocksView,
-    count_reads,
+    StampQuery, count_reads,
 };
 
 use crate::support::{
@@ -181,7 +182,7 @@ fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) 
     }
     assert_eq!(listed, orders);
 
-    orders.sort_by_key(|order| std::cmp::Reverse(order.placed));
+    orders.sort_by_key(|order| Reverse(order.placed));
     let (mut listed, mut next) = view.newest_orders_page(account, None, 7, |_| true).unwrap();
     while next.is_some() {
         let page;
@@ -197,6 +198,32 @@ fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) 
     }
     let (balance, reads) = count_reads(|| view.balance_page(account, None).unwrap());
     assert_eq!((balance.unused, balance.next, reads), (unused, None, 1));
+
+    check_stamps(view, records, account);
+}
+
+/// Every page but the last is full, and costs three reads for each stamp.
+fn check_stamps(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
+    const SIZE: usize = 7;
+    let order_of = |stamping: &Stamping| records.peek_order(stamping.order).unwrap();
+    let mut expected: Vec<Stamping> = records.all_stampings().copied().collect();
+    expected.retain(|stamping| order_of(stamping).account == *account);
+    expected.sort_by_key(|stamping| Reverse((order_of(stamping).placed, stamping.place)));
+
+    let account = account.clone();
+    let mut query = StampQuery { account, document: None, reference: None, from: None, size: SIZE };
+    let mut listed = Vec::new();
+    loop {
+        let (page, reads) = count_reads(|| view.stamps_page(&query).unwrap());
+        assert!(reads <= 3 * (SIZE as u64 + 1), "{reads} reads");
+        listed.extend(page.stamps.iter().map(|stamp| stamp.stamping));
+        if page.next.is_none() {
+            break;
+        }
+        assert_eq!(page.stamps.len(), SIZE);
+        query.from = page.next;
+    }
+    assert_eq!(listed, expected);
 }
 
 fn check_order(view: &RocksView, records: &MemoryLedger, id: OrderId) {
@@ -396,4 +423,11 @@ async fn layout_is_frozen() {
         format!("1f{shop}fffffffffffffffcffffffff=00010300{three}"),
     ];
     assert_eq!(rows(dir.path(), Table::AccountRows as u8..=Table::OrderPages as u8), expected);
+
+    let before = |offset: u32| format!("fffffffffffffffc{:08x}", !offset);
+    let expected = [
+        format!("21{shop}{}{}={six}{document}", before(2), before(8)),
+        format!("21{shop}{}{}={three}{document}", before(0), before(7)),
+    ];
+    assert_eq!(rows(dir.path(), Table::StampingLists as u8..=u8::MAX), expected);
 }

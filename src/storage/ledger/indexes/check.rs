@@ -22,7 +22,7 @@ use crate::ledger::view;
 use crate::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
-pub(super) const INDEXES: [(Table, &str); 9] = [
+pub(super) const INDEXES: [(Table, &str); 10] = [
     (Table::Expiry, "unpaid orders"),
     (Table::Holders, "stamp holders"),
     (Table::RefundsDue, "refunds due"),
@@ -32,6 +32,7 @@ pub(super) const INDEXES: [(Table, &str); 9] = [
     (Table::UnappliedPayments, "payments by order"),
     (Table::AccountDocuments, "stampings by account"),
     (Table::AccountRows, "orders by account"),
+    (Table::StampingLists, "used stamps by account"),
 ];
 
 /// An index that differs from the records.

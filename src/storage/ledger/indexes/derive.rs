@@ -77,6 +77,8 @@ pub(super) fn for_each_entry(
         let order = order.as_ref().ok_or_else(stamping_without_order)?;
         holder_keys(order, &stamping)
             .try_for_each(|key| add(key, &keys::holder_value(order.id, 1)))?;
+        let listed = keys::listed_stamping(&order.account, order.placed, stamping.place);
+        add(listed, &keys::listed_stamping_value(&stamping))?;
         let value = keys::account_stamping_value(&stamping);
         let plain = |key| Key::account_stamping(&order.account, key, Some(stamping.place));
         stamping.account_keys().try_for_each(|key| add(plain(key).to_vec(), &value))?;

@@ -22,9 +22,7 @@ use hashbrown::HashMap;
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, has_unapplied_payments, next_unused, unapplied_payments};
 use stampede_domain::ledger::Edit;
-use stampede_domain::{
-    AccountId, Change, DrillId, Order, OrderId, Payment, PaymentOutcome, Stamping,
-};
+use stampede_domain::{Change, DrillId, Order, OrderId, Payment, PaymentOutcome, Stamping};
 pub use stamps::{StampCursor, StampQuery, UsedStamp};
 
 use self::accounts::writes::AccountWriter;
@@ -104,7 +102,7 @@ impl IndexWriter {
                 }
             };
             if is_new {
-                add_stamping(&records, &order.account, &stamping)?;
+                add_stamping(&records, order, &stamping)?;
             }
             for key in holder_keys(order, &stamping) {
                 buffer.put(&keys::in_ledger(drill, key), &keys::holder_value(order.id, 1));
@@ -152,15 +150,20 @@ fn unapplied_key(drill: Option<DrillId>, payment: &Payment) -> Option<Vec<u8>> {
 
 fn add_stamping(
     records: &Records<'_, WriteBehind>,
-    account: &AccountId,
+    order: &Order,
     stamping: &Stamping,
 ) -> Result<(), StorageError> {
+    let account = &order.account;
+    let buffer = records.source.buffer();
+    let listed = keys::listed_stamping(account, order.placed, stamping.place);
+    buffer.put(&keys::in_ledger(records.drill, listed), &keys::listed_stamping_value(stamping));
+
     let value = keys::account_stamping_value(stamping);
     for key in stamping.account_keys() {
         let head = Key::account_stamping(account, key, None);
         let has_earlier = records.read(head, |first| Ok(first != value))? == Some(true);
         let key = Key::account_stamping(account, key, has_earlier.then_some(stamping.place));
-        records.source.buffer().put(&key.in_ledger(records.drill), &value);
+        buffer.put(&key.in_ledger(records.drill), &value);
     }
     Ok(())
 }

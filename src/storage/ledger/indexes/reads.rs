@@ -9,6 +9,7 @@ use stampede_domain::{
 };
 
 use super::accounts::{self, AccountIndex};
+use super::stamps::no_stamping;
 use crate::codec::{corrupt, decode_payment, decode_stamping};
 use crate::files::rocks;
 use crate::keys::Key;
@@ -232,7 +233,5 @@ pub(in crate::ledger) fn account_stamping(
     )?;
     let Some((order, key)) = first else { return Ok(None) };
     let stamping = view::stamping(records, order, key.unwrap_or(document))?;
-    stamping
-        .map(Some)
-        .ok_or_else(|| corrupt("index of stampings by account", "refers to no stamping"))
+    stamping.map(Some).ok_or_else(no_stamping)
 }

@@ -1,22 +1,18 @@
 //! Pages of the stamps that an account has used.
 //!
-//! No index lists the stamps by time. An unfiltered list therefore walks the account's orders, and
-//! sorts the stampings of one order at a time. A filtered list reads the index of stampings by
-//! account.
-
-use std::cmp::Reverse;
+//! An unfiltered list reads the account's list of stampings, which is stored in the order of the
+//! pages. A filtered list reads the index of stampings by document and reference.
 
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{
     AccountId, DocumentDigest, LedgerView, Place, SeriesCode, StampNumber, Stamping,
 };
 
-use super::accounts::AccountIndex;
 use crate::codec::corrupt;
 use crate::files::rocks;
-use crate::keys::Key;
+use crate::keys::{Key, Table};
 use crate::ledger::view::RocksView;
-use crate::{StorageError, keys, limits};
+use crate::{StorageError, keys};
 
 /// One serial of a stamping.
 #[derive(Debug)]
@@ -54,9 +50,12 @@ pub struct StampQuery {
     pub size: usize,
 }
 
+pub(super) fn no_stamping() -> StorageError {
+    corrupt("index of stampings by account", "refers to no stamping")
+}
+
 impl RocksView {
-    /// Returns a page of an account's used stamps. After reading
-    /// [`limits::LIST_RECORDS_EXAMINED_MAX`] records, it finishes the current order and stops.
+    /// Returns a page of an account's used stamps. Only the last page is short.
     pub fn stamps_page(&self, query: &StampQuery) -> Result<StampPage, StorageError> {
         match query.reference.map(DocumentRef::index_key).or(query.document) {
             Some(key) => self.stamps_under(key, query),
@@ -67,42 +66,23 @@ impl RocksView {
     /// Lists the stamps by order, newest order first. Within an order, the newest stamping comes
     /// first.
     fn stamps_by_order(&self, query: &StampQuery) -> Result<StampPage, StorageError> {
-        let account = &query.account;
-        let from = query.from;
-        let index = AccountIndex::new(&self.records(), account);
-        let mut orders = index.newest_orders(from.map(|from| from.order))?;
-        // After a restore, an order with no used stamps cannot be skipped, because a recovery
-        // receipt may have added a stamping to it.
-        let is_restored = self.totals()?.recovery.has_begun();
-        let mut page = StampPage::default();
-        let mut examined = 0;
-        while let Some(placed) = orders.next_order()? {
-            let order = self.indexed_order(account, placed.order)?;
-            if examined >= limits::LIST_RECORDS_EXAMINED_MAX {
-                page.next = Some(StampCursor {
-                    order: order.placed,
-                    stamping: keys::LAST_PLACE,
-                    serial: 0,
-                });
-                return Ok(page);
-            }
-            let mut stampings = if order.stamped() > 0 || is_restored {
-                self.stampings_of_order(&order, usize::MAX)?
-            } else {
-                Vec::new()
-            };
-            examined += 1 + stampings.len();
-            stampings.retain(|it| {
-                from.is_none_or(|from| from.order != order.placed || it.place <= from.stamping)
-            });
-            stampings.sort_by_key(|stamping| Reverse(stamping.place));
-            for stamping in stampings {
-                self.add_serials(&mut page, query, order.placed, stamping)?;
-                if page.next.is_some() {
-                    return Ok(page);
-                }
-            }
+        let (mut start, end) = keys::account_range(Table::StampingLists, &query.account);
+        if let Some(from) = query.from {
+            start = keys::listed_stamping(&query.account, from.order, from.stamping);
         }
+        let mut cursor = self.records().range(start, end);
+        let mut page = StampPage::default();
+        cursor.seek_to_first();
+        while page.next.is_none()
+            && let Some((key, value)) = cursor.item()
+        {
+            let (placed, stamped) = keys::decode_listed_stamping(key)?;
+            let (order, own_key) = keys::decode_listed_stamping_value(value)?;
+            let stamping = self.stamping(order, own_key)?.filter(|it| it.place == stamped);
+            self.add_serials(&mut page, query, placed, stamping.ok_or_else(no_stamping)?)?;
+            cursor.next();
+        }
+        cursor.status().map_err(rocks("list the ledger"))?;
         Ok(page)
     }
 
@@ -130,9 +110,7 @@ impl RocksView {
             && let Some(value) = cursor.value()
         {
             let (order, own_key) = keys::decode_account_stamping_value(value)?;
-            let stamping = self.stamping(order, own_key.unwrap_or(key))?;
-            let stamping = stamping
-                .ok_or_else(|| corrupt("index of stampings by account", "refers to no stamping"))?;
+            let stamping = self.stamping(order, own_key.unwrap_or(key))?.ok_or_else(no_stamping)?;
             if query.document.is_none_or(|document| document == stamping.document)
                 && query.reference.is_none_or(|reference| stamping.reference == Some(reference))
             {
