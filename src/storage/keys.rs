@@ -48,6 +48,7 @@
 //!         1f account 2f !place(12)      page: older orders, by the place of the oldest
 //!         20 drill id(8) list(1) subject 00 place(12)    empty: index of the audit trail
 //!         21 account 2f !placed(12) !place(12)    order id(16) document(32): list of stampings
+//!         22 gateway 2f payment id      empty: index of open disputes and chargebacks
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
@@ -115,6 +116,7 @@ pub enum Table {
     OrderPages = 31,
     TrailIndex = 32,
     StampingLists = 33,
+    DisputedPayments = 34,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -132,7 +134,7 @@ pub(super) fn has_look_ups(tag: u8) -> bool {
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::StampingLists;
+    pub(super) const LAST: Self = Self::DisputedPayments;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -359,6 +361,10 @@ pub(crate) fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
 #[must_use]
 pub fn refund(payment: &PaymentName) -> Vec<u8> {
     Key::payment_in(Table::Refunds, payment).to_vec()
+}
+
+pub(super) fn disputed_payment(payment: &PaymentName) -> Vec<u8> {
+    Key::payment_in(Table::DisputedPayments, payment).to_vec()
 }
 
 #[must_use]

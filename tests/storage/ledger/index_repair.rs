@@ -8,7 +8,8 @@ use std::process::{self, Output};
 use serde_json::{Value, json};
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Rupiah, StampNumber,
+    Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, ReversalKind, ReversedAmount,
+    Rupiah, SettlementReference, StampNumber,
 };
 use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table, in_ledger};
 use stampede_storage::{DataDir, LedgerStore, RocksLedger, crash_point};
@@ -22,8 +23,8 @@ use crate::support::{
     place_order, quantity_of, record_payment, series_code, stamp_document,
 };
 
-pub(super) const INDEXES: [u8; 11] =
-    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21];
+pub(super) const INDEXES: [u8; 12] =
+    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22];
 const REFUSED: Option<i32> = Some(5);
 
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -67,6 +68,12 @@ fn trade() -> Vec<Command> {
     let order = order_id(1);
     let amount = Rupiah::from_idr(1);
     commands.push(Command::RecordDetailedPayment { payment, order, amount, details });
+    commands.push(Command::ReversePayment {
+        payment: payment_name(7),
+        reference: SettlementReference::new("cb-1").unwrap(),
+        kind: ReversalKind::Chargeback,
+        amount: ReversedAmount::Part(Rupiah::from_idr(10_000)),
+    });
     commands
 }
 

@@ -99,7 +99,11 @@ impl Ledgers {
             17 => Command::ReversePayment {
                 payment: payment_name(older * 2),
                 reference: SettlementReference::new("r").unwrap(),
-                kind: ReversalKind::Refund,
+                kind: if older < order / 2 {
+                    ReversalKind::Refund
+                } else {
+                    ReversalKind::Chargeback
+                },
                 amount: ReversedAmount::Part(Rupiah::from_idr(10_000)),
             },
             _ => {
@@ -165,6 +169,7 @@ impl Ledgers {
         let records = self.records();
         assert_eq!(account_indexes_match_records(records, &view).unwrap(), []);
         (0..3).for_each(|number| check_account(&view, records, &account(number)));
+        check_disputes(&view, records);
         (0..self.next_index() / 2 + 8)
             .for_each(|number| check_order(&view, records, order_id(number)));
     }
@@ -222,6 +227,25 @@ fn check_stamps(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
         }
         assert_eq!(page.stamps.len(), SIZE);
         query.from = page.next;
+    }
+    assert_eq!(listed, expected);
+}
+
+/// A page costs two reads for each of its payments.
+fn check_disputes(view: &RocksView, records: &MemoryLedger) {
+    let mut expected: Vec<_> = records.all_payments().cloned().collect();
+    expected.retain(|payment| {
+        let mut kinds = payment.reversals.iter().map(|reversal| reversal.kind);
+        payment.is_disputed() || kinds.any(|kind| kind == ReversalKind::Chargeback)
+    });
+
+    let mut listed = Vec::new();
+    let mut next = Some(Vec::new());
+    while let Some(from) = next {
+        let (page, reads) = count_reads(|| view.disputed_payments_page(&from, 2).unwrap());
+        assert_eq!(reads, 1 + 2 * page.records.len() as u64);
+        listed.extend(page.records);
+        next = page.next;
     }
     assert_eq!(listed, expected);
 }

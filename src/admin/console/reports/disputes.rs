@@ -1,9 +1,8 @@
-//! Incremental count of the open disputes and the chargebacks. The ledger keeps no index or total
-//! of them.
+//! Incremental count of the open disputes and the chargebacks.
 //!
-//! The count scans all payments once. It also follows the audit trail, and reads a payment again
-//! whenever a command may have changed it. Each read replaces what was known of that payment, so it
-//! does not matter whether the scan or the trail reaches a payment first.
+//! The count reads the index of disputed payments once. It also follows the audit trail, and reads
+//! a payment again whenever a command may have changed it. Each read replaces what was known of
+//! that payment, so it does not matter whether the scan or the trail reaches a payment first.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +15,7 @@ use super::trail::Executed;
 use crate::limits;
 
 pub(super) struct DisputeCount {
-    /// The key at which the scan of payments continues, or `None` once the scan has ended.
+    /// The key at which the scan of the index continues, or `None` once the scan has ended.
     scan: Option<Vec<u8>>,
     open: BTreeMap<PaymentName, Payment>,
     charged_back: BTreeMap<PaymentName, Rupiah>,
@@ -33,10 +32,10 @@ impl DisputeCount {
         Self { scan: Some(Vec::new()), open: BTreeMap::new(), charged_back: BTreeMap::new() }
     }
 
-    /// Reads up to `work` more payments, and returns whether all have been read.
+    /// Reads up to `work` more disputed payments, and returns whether all have been read.
     pub(super) fn scan(&mut self, view: &RocksView, work: usize) -> Result<bool, StorageError> {
         let Some(from) = &self.scan else { return Ok(true) };
-        let page = view.payments_page(from, work, None, |payment| Ok(Some(payment)))?;
+        let page = view.disputed_payments_page(from, work)?;
         for payment in page.records {
             self.replace(payment);
         }

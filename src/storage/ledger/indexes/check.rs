@@ -22,7 +22,7 @@ use crate::ledger::view;
 use crate::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
-pub(super) const INDEXES: [(Table, &str); 10] = [
+pub(super) const INDEXES: [(Table, &str); 11] = [
     (Table::Expiry, "unpaid orders"),
     (Table::Holders, "stamp holders"),
     (Table::RefundsDue, "refunds due"),
@@ -33,6 +33,7 @@ pub(super) const INDEXES: [(Table, &str); 10] = [
     (Table::AccountDocuments, "stampings by account"),
     (Table::AccountRows, "orders by account"),
     (Table::StampingLists, "used stamps by account"),
+    (Table::DisputedPayments, "disputed payments"),
 ];
 
 /// An index that differs from the records.

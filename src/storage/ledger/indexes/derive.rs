@@ -4,6 +4,7 @@
 use stampede_domain::{DrillId, Order};
 
 use super::accounts::plain;
+use super::disputes::disputed_key;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
 use crate::codec::{decode_order, decode_payment, decode_refund, decode_stamping};
@@ -61,6 +62,7 @@ pub(super) fn for_each_entry(
         payment.alias_names().try_for_each(|alias| {
             add(keys::alias(&alias), payment.name.payment_id.as_str().as_bytes())
         })?;
+        disputed_key(&payment).map_or(Ok(()), |disputed| add(disputed, &[]))?;
         unapplied_key(None, &payment).map_or(Ok(()), |unapplied| add(unapplied, key))
     })?;
     for_each_row(records, Table::Refunds, |key, value| {

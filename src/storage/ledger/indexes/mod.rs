@@ -10,6 +10,7 @@ mod accounts;
 pub(super) mod check;
 pub(super) mod cross_check;
 pub(super) mod derive;
+mod disputes;
 pub(super) mod expiries;
 mod groups;
 mod reads;
@@ -26,6 +27,7 @@ use stampede_domain::{Change, DrillId, Order, OrderId, Payment, PaymentOutcome, 
 pub use stamps::{StampCursor, StampQuery, UsedStamp};
 
 use self::accounts::writes::AccountWriter;
+use self::disputes::disputed_key;
 use super::buffer::WriteBuffer;
 use super::source::Records;
 use super::view;
@@ -53,10 +55,8 @@ impl IndexWriter {
     pub(super) fn edit(&mut self, buffer: &WriteBuffer, edit: &Edit) {
         let before = edit.before.as_ref().map(|change| change.in_ledger().1);
         let (drill, after) = edit.after.in_ledger();
-        if let Some(Change::Payment(payment)) = before
-            && let Some(key) = unapplied_key(drill, payment)
-        {
-            buffer.delete(&key);
+        if let Some(Change::Payment(payment)) = before {
+            remove_payment(buffer, drill, payment);
         }
         if let Some(Change::Stamping(stamping)) = before {
             self.replaced.push((drill, *stamping));
@@ -136,6 +136,18 @@ fn add_payment(buffer: &WriteBuffer, drill: Option<DrillId>, payment: &Payment) 
     if let Some(key) = unapplied_key(drill, payment) {
         buffer.put(&keys::in_ledger(drill, keys::unapplied_payment(payment.order, None)), &[]);
         buffer.put(&key, &keys::payment(&payment.name));
+    }
+    if let Some(key) = disputed_key(payment) {
+        buffer.put(&keys::in_ledger(drill, key), &[]);
+    }
+}
+
+fn remove_payment(buffer: &WriteBuffer, drill: Option<DrillId>, payment: &Payment) {
+    if let Some(key) = unapplied_key(drill, payment) {
+        buffer.delete(&key);
+    }
+    if let Some(key) = disputed_key(payment) {
+        buffer.delete(&keys::in_ledger(drill, key));
     }
 }
 
