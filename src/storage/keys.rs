@@ -49,6 +49,7 @@
 //!         20 drill id(8) list(1) subject 00 place(12)    empty: index of the audit trail
 //!         21 account 2f !placed(12) !place(12)    order id(16) document(32): list of stampings
 //!         22 gateway 2f payment id      empty: index of open disputes and chargebacks
+//!         23 reference 2f !place(12)    empty: index of commands, by reference in lower case
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
@@ -65,7 +66,7 @@ use stampede_domain::books::{Holder, Line, MovementKind};
 use stampede_domain::portal::PortalName;
 use stampede_domain::{
     AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
-    Place, SeriesCode, StampNumber, Stamping,
+    Place, SeriesCode, SettlementReference, StampNumber, Stamping,
 };
 
 pub(crate) use self::stack::Key;
@@ -117,6 +118,7 @@ pub enum Table {
     TrailIndex = 32,
     StampingLists = 33,
     DisputedPayments = 34,
+    References = 35,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -134,7 +136,7 @@ pub(super) fn has_look_ups(tag: u8) -> bool {
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::DisputedPayments;
+    pub(super) const LAST: Self = Self::References;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -426,6 +428,16 @@ pub(super) fn movement(at: Place) -> Vec<u8> {
 pub(super) fn trail_list(drill: Option<DrillId>, list: u8, subject: &[u8]) -> Vec<u8> {
     let drill = drill.map_or(0, DrillId::get);
     tagged(Table::TrailIndex, &[&drill.to_be_bytes(), &[list], subject, &[0]])
+}
+
+pub(super) fn reference(reference: &SettlementReference, at: Place) -> Vec<u8> {
+    let text = reference.as_str().to_ascii_lowercase();
+    tagged(Table::References, &[text.as_bytes(), b"/", &place(inverted(at))])
+}
+
+/// Returns the place in a key of the index of references.
+pub(super) fn decode_reference(key: &[u8]) -> Result<Place, StorageError> {
+    decode_place(key).map(inverted)
 }
 
 #[must_use]

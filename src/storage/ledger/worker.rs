@@ -299,6 +299,7 @@ impl Worker {
             )?;
             self.books.write(self.store.buffer(), &decided.movements);
             trail_index::write(self.store.buffer(), entry, &decided.replies);
+            indexes::references::write(self.store.buffer(), entry, &decided.replies);
             digests.push((entry.position.index, self.meta.digest));
             replies.push(decided.replies);
         }
@@ -371,6 +372,7 @@ impl Worker {
         }
         self.books.write(self.store.buffer(), &decided.movements);
         trail_index::write(self.store.buffer(), entry, &decided.replies);
+        indexes::references::write(self.store.buffer(), entry, &decided.replies);
         self.failed = written.and_then(|()| self.publish(self.published.load().watermarks())).err();
         if let Some(error) = &self.failed {
             return Some(Err(error.clone()));

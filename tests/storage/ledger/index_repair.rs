@@ -23,8 +23,8 @@ use crate::support::{
     place_order, quantity_of, record_payment, series_code, stamp_document,
 };
 
-pub(super) const INDEXES: [u8; 12] =
-    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22];
+pub(super) const INDEXES: [u8; 13] =
+    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22, 0x23];
 const REFUSED: Option<i32> = Some(5);
 
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -174,7 +174,7 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
     for (tag, is_of_drill) in INDEXES
         .into_iter()
         .flat_map(|tag| [(tag, false), (tag, true)])
-        .filter(|it| *it != (0x10, true))
+        .filter(|it| ![(0x10, true), (0x23, true)].contains(it))
     {
         for (damage, finding) in
             [(LOSE, "lacks entries"), (ADD, "has extra entries"), (CHANGE, "has wrong entries")]

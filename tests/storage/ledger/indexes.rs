@@ -9,7 +9,7 @@ use stampede_domain::invariants::account_indexes_match_records;
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
     AccountId, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Order,
-    OrderId, Outcome, Quantity, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
+    OrderId, Outcome, Place, Quantity, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
     StampNumber, Stamping,
 };
 use stampede_storage::keys::Table;
@@ -382,6 +382,41 @@ fn reads_of_a_large_account_cost_their_answer_in_a_ledger_of_an_earlier_release(
     assert_eq!(both.records().all_stampings().count(), 90);
     check_account(&ledger.view(), both.records(), &account(0));
     assert_sound(&ledger);
+}
+
+#[tokio::test]
+async fn search_by_reference_reads_only_its_commands_also_those_of_an_earlier_release() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut both = Ledgers::start(dir.path(), 0);
+    let reference = |text: &str| SettlementReference::new(text).unwrap();
+    // These payments name no order, so their refunds are due.
+    let payments = (0..200).map(|number| record_payment(number, number, 10_000));
+    let settle = |number, text: &str| Command::SettleRefund {
+        payment: payment_name(number),
+        amount: Rupiah::from_idr(10_000),
+        reference: reference(text),
+    };
+    let others = (10..200).map(|number| settle(number, "trf-10"));
+    let old = payments.chain([settle(0, "trf-1")]).chain(others).collect();
+    let old = entry(both.next_index(), 1, old);
+    both.twin.apply_as_released(&open_database(dir.path()), &old);
+
+    let ledger = open_small(dir.path());
+    let repeated = settle(0, "trf-1");
+    let refused = settle(999, "trf-1");
+    both.run(&ledger, vec![settle(1, "TRF-1"), repeated, refused, settle(2, "trf-1")]).await;
+    assert_sound(&ledger);
+
+    let view = ledger.view();
+    let page = |from| {
+        let search = || view.commands_with_reference(&reference("Trf-1"), from, 2).unwrap();
+        let ((found, next), reads) = count_reads(search);
+        assert!(reads <= 8, "{reads} reads");
+        (found.into_iter().map(|it| it.command).collect::<Vec<_>>(), next)
+    };
+    let (first, next) = page(Place { log_index: u64::MAX, offset: 0 });
+    assert_eq!(first, [settle(2, "trf-1"), settle(1, "TRF-1")]);
+    assert_eq!(page(next.unwrap()), (vec![settle(0, "trf-1")], None));
 }
 
 /// Returns the stored rows of these tables, as `key=value`.

@@ -1,4 +1,8 @@
 //! Search by the start of an id, by the reference of a transfer and by the digest of a document.
+//!
+//! Ids and references have indexes, which the search reads first. Digests and other spellings of an
+//! id need a walk through the audit trail. After a match of a reference, a later page starts
+//! that walk.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -10,7 +14,7 @@ use stampede_domain::{
     PaymentId, PaymentName, Place, SettlementReference,
 };
 use stampede_proto::admin::{FindRequest, FindResponse, Mention, MentionKind};
-use stampede_storage::{RocksView, StorageError, keys};
+use stampede_storage::{RocksView, StorageError, TrailCommand, keys};
 use stampede_transport::errors::Failure;
 use stampede_transport::security::Rights;
 use stampede_transport::wire::{self, validate};
@@ -21,6 +25,9 @@ use super::pacer::Pacer;
 use super::similar;
 use super::trail::{self, Executed};
 use crate::limits;
+
+/// Later than every command.
+const NEWEST: Place = trail::end_of(u64::MAX);
 
 /// The possible interpretations of one search text.
 #[derive(Debug, Default)]
@@ -49,15 +56,7 @@ impl Query {
     }
 
     fn needs_trail(&self) -> bool {
-        self.account.is_some()
-            || self.reference.is_some()
-            || self.digest.is_some()
-            || self.payment.is_some()
-    }
-
-    fn is_reference(&self, reference: &SettlementReference) -> bool {
-        let quoted = self.reference.as_ref();
-        quoted.is_some_and(|quoted| quoted.as_str().eq_ignore_ascii_case(reference.as_str()))
+        self.account.is_some() || self.digest.is_some() || self.payment.is_some()
     }
 
     /// If `command` placed an order for the account that the query names, returns that account.
@@ -82,6 +81,38 @@ impl Query {
     }
 }
 
+/// The place at which a later page starts.
+#[derive(Clone, Copy)]
+enum Resume {
+    /// In the index of references. The walk through the audit trail has not begun.
+    References(Place),
+    Trail(Place),
+}
+
+impl Resume {
+    /// Each token starts with a letter. Release 0.6.0 has tokens without one, and finds references
+    /// during its walk, so neither release may continue the other's search.
+    fn token(self) -> String {
+        match self {
+            Self::References(place) => format!("r{}.{}", place.log_index, place.offset),
+            Self::Trail(place) => format!("t{}.{}", place.log_index, place.offset),
+        }
+    }
+
+    /// The inverse of [`Self::token`]. Returns `None` for the first page.
+    fn parse(token: &str) -> Result<Option<Self>, Failure> {
+        if token.is_empty() {
+            return Ok(None);
+        }
+        let (letter, place) = token.split_at_checked(1).unwrap_or_default();
+        match (letter, validate::page_after(place)?) {
+            ("r", Some(place)) => Ok(Some(Self::References(place))),
+            ("t", Some(place)) => Ok(Some(Self::Trail(place))),
+            _ => Err(Failure::invalid("page_token", "must be empty or a next_page_token")),
+        }
+    }
+}
+
 pub(super) async fn page(
     pacer: &Pacer,
     request: &FindRequest,
@@ -89,7 +120,7 @@ pub(super) async fn page(
     deadline: Instant,
 ) -> Result<FindResponse, Failure> {
     let mut query = Query::parse(cleaned(&request.query)?);
-    let from = validate::page_after(&request.page_token)?;
+    let from = Resume::parse(&request.page_token)?;
     let digest_withheld = query.digest.take_if(|_| !shows_documents(rights)).is_some();
     let (mark, view) = pacer.view(deadline).await?;
     let found = pacer.read(deadline, move || search(&view, &query, from)).await?;
@@ -99,7 +130,7 @@ pub(super) async fn page(
 fn search(
     view: &RocksView,
     query: &Query,
-    from: Option<Place>,
+    from: Option<Resume>,
 ) -> Result<FindResponse, StorageError> {
     let mut found = FindResponse::default();
     let mut accounts = BTreeSet::new();
@@ -109,29 +140,68 @@ fn search(
             accounts = similar::in_index(view, quoted)?;
         }
     }
-    if query.needs_trail() {
-        let from = from.unwrap_or(trail::end_of(u64::MAX));
-        let next = trail::walk_back(view, from, LedgerTime(0), |executed| {
-            if found.mentions.len() + found.payments.len() >= limits::SEARCH_MATCHES_MAX {
-                return Ok(ControlFlow::Break(()));
-            }
-            if let Some((kind, order)) = mention(view, query, executed)? {
-                found.mentions.push(Mention {
-                    kind: kind.into(),
-                    order_id: order.to_string(),
-                    at_ms: wire::ms(executed.at.0),
-                });
-            }
-            found.payments.extend(query.quoted_payment(executed).map(wire::payment_name));
-            accounts.extend(query.quoted_account(executed.command).cloned());
-            Ok(ControlFlow::Continue(()))
-        })?;
-        (found.next_page_token, found.next_at_ms) = trail::to_wire(next);
+
+    let mut resume = from.unwrap_or(Resume::References(NEWEST));
+    if let Resume::References(from) = resume {
+        resume = add_references(view, query, from, &mut found)?;
     }
+    let next = match resume {
+        Resume::Trail(_) if !query.needs_trail() => None,
+        Resume::Trail(from) if found.mentions.is_empty() => {
+            let next = walk(view, query, from, &mut found, &mut accounts)?;
+            next.map(|(place, at)| (Resume::Trail(place), at))
+        }
+        Resume::Trail(_) | Resume::References(_) => Some((resume, view.totals()?.ledger_time)),
+    };
+    if let Some((resume, at)) = next {
+        found.next_page_token = resume.token();
+        found.next_at_ms = wire::ms(at.0);
+    }
+
     if let Some(quoted) = &query.account {
         add_similar(&mut found, accounts, quoted);
     }
     Ok(found)
+}
+
+/// Adds one page of the commands that have the query as their reference, and returns where the
+/// search continues.
+fn add_references(
+    view: &RocksView,
+    query: &Query,
+    from: Place,
+    found: &mut FindResponse,
+) -> Result<Resume, StorageError> {
+    let Some(reference) = &query.reference else { return Ok(Resume::Trail(NEWEST)) };
+    let (commands, next) =
+        view.commands_with_reference(reference, from, limits::SEARCH_MATCHES_MAX)?;
+    for TrailCommand { command, reply, at } in &commands {
+        let command = command.action();
+        let executed = Executed { command, outcome: &reply.outcome, place: reply.place, at: *at };
+        if let Some(order) = executed.affected_order(view)? {
+            found.mentions.push(mention(reference_kind(command), order, &executed));
+        }
+    }
+    Ok(next.map_or(Resume::Trail(NEWEST), Resume::References))
+}
+
+/// Searches one part of the audit trail for digests, and for other spellings of ids.
+fn walk(
+    view: &RocksView,
+    query: &Query,
+    from: Place,
+    found: &mut FindResponse,
+    accounts: &mut BTreeSet<AccountId>,
+) -> Result<trail::Next, StorageError> {
+    trail::walk_back(view, from, LedgerTime(0), |executed| {
+        if found.mentions.len() + found.payments.len() >= limits::SEARCH_MATCHES_MAX {
+            return Ok(ControlFlow::Break(()));
+        }
+        found.mentions.extend(digest_mention(view, query, executed)?);
+        found.payments.extend(query.quoted_payment(executed).map(wire::payment_name));
+        accounts.extend(query.quoted_account(executed.command).cloned());
+        Ok(ControlFlow::Continue(()))
+    })
 }
 
 /// Adds the similar accounts to the response. It leaves out ids that start with exactly the typed
@@ -177,37 +247,32 @@ fn by_prefix(view: &RocksView, query: &Query) -> Result<FindResponse, StorageErr
     })
 }
 
-fn mention(
+fn mention(kind: MentionKind, order: OrderId, executed: &Executed<'_>) -> Mention {
+    Mention { kind: kind.into(), order_id: order.to_string(), at_ms: wire::ms(executed.at.0) }
+}
+
+fn digest_mention(
     view: &RocksView,
     query: &Query,
     executed: &Executed<'_>,
-) -> Result<Option<(MentionKind, OrderId)>, StorageError> {
-    if let Some((kind, _)) = reference_of(executed.command).filter(|(_, it)| query.is_reference(it))
-    {
-        return Ok(executed.affected_order(view)?.map(|order| (kind, order)));
-    }
+) -> Result<Option<Mention>, StorageError> {
     let Some(digest) = query.digest else { return Ok(None) };
     if let Some(seal) = executed.command.as_seal().filter(|seal| seal.file == digest) {
-        return Ok(view
-            .holder(seal.series, seal.number)?
-            .map(|order| (MentionKind::SealedFile, order)));
+        let holder = view.holder(seal.series, seal.number)?;
+        return Ok(holder.map(|order| mention(MentionKind::SealedFile, order, executed)));
     }
     Ok(stamping_of(executed)
         .filter(|(_, document)| *document == digest)
-        .map(|(order, _)| (MentionKind::Document, order)))
+        .map(|(order, _)| mention(MentionKind::Document, order, executed)))
 }
 
-fn reference_of(command: &Command) -> Option<(MentionKind, &SettlementReference)> {
-    let description = command.describe();
-    let reference = description.reference?;
-
-    let kind = match description.effect {
+fn reference_kind(command: &Command) -> MentionKind {
+    match command.describe().effect {
         Effect::Reversal { .. } => MentionKind::Reversal,
         Effect::Settlement(_) => MentionKind::Settlement,
         Effect::Dispute => MentionKind::Dispute,
         _ => MentionKind::Transfer,
-    };
-    Some((kind, reference))
+    }
 }
 
 fn stamping_of(executed: &Executed<'_>) -> Option<(OrderId, DocumentDigest)> {

@@ -22,7 +22,7 @@ use crate::ledger::view;
 use crate::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
-pub(super) const INDEXES: [(Table, &str); 11] = [
+pub(super) const INDEXES: [(Table, &str); 12] = [
     (Table::Expiry, "unpaid orders"),
     (Table::Holders, "stamp holders"),
     (Table::RefundsDue, "refunds due"),
@@ -34,6 +34,7 @@ pub(super) const INDEXES: [(Table, &str); 11] = [
     (Table::AccountRows, "orders by account"),
     (Table::StampingLists, "used stamps by account"),
     (Table::DisputedPayments, "disputed payments"),
+    (Table::References, "commands by reference"),
 ];
 
 /// An index that differs from the records.

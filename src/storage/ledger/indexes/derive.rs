@@ -5,9 +5,12 @@ use stampede_domain::{DrillId, Order};
 
 use super::accounts::plain;
 use super::disputes::disputed_key;
+use super::references::reference_key;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
-use crate::codec::{decode_order, decode_payment, decode_refund, decode_stamping};
+use crate::codec::{
+    decode_audit_record, decode_order, decode_payment, decode_refund, decode_stamping,
+};
 use crate::files::rocks;
 use crate::keys::{self, Key, Table};
 use crate::ledger::source::{ReadSource, Records};
@@ -68,6 +71,15 @@ pub(super) fn for_each_entry(
     for_each_row(records, Table::Refunds, |key, value| {
         let refund = decode_refund(value)?;
         if refund.settled.is_none() { add(keys::refund_due(refund.due), key) } else { Ok(()) }
+    })?;
+    for_each_row(records, Table::Audit, |_, value| {
+        for audited in decode_audit_record(value)?.body.commands() {
+            records.source.throttle()?;
+            if let Some(key) = reference_key(&audited.command, &audited.reply) {
+                add(key, &[])?;
+            }
+        }
+        Ok(())
     })?;
     let mut order = None::<Order>;
     for_each_row(records, Table::Stampings, |_, value| {

@@ -1,8 +1,9 @@
-//! Secondary indexes by account and by order: their upkeep, their rebuild and their look-ups.
+//! Secondary indexes: their upkeep, their rebuild and their look-ups.
 //!
-//! The indexes derive from the records alone, and the state digest does not cover them. So they
-//! exist at every feature level, even for records that an earlier release wrote (`rebuild`). Sales
-//! and stampings read and update them with point look-ups only (`accounts`, `groups`).
+//! The indexes derive from the records and the audit trail, and the state digest does not cover
+//! them. So they exist at every feature level, even for records that an earlier release wrote
+//! (`rebuild`). Sales and stampings read and update them with point look-ups only (`accounts`,
+//! `groups`).
 //!
 //! `check` and `repair` cover these indexes, and also the indexes that `entry_writer` maintains.
 
@@ -15,6 +16,7 @@ pub(super) mod expiries;
 mod groups;
 mod reads;
 pub(super) mod rebuild;
+pub(super) mod references;
 pub(super) mod repair;
 mod stamps;
 
