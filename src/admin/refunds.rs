@@ -10,9 +10,9 @@ use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{RefundContext, RefundStatus};
-use stampede_domain::{Command, LedgerView, Outcome, Place, Refund};
+use stampede_domain::{Command, LedgerView, Outcome, PaymentName, Place, Refund, RefundReason};
 use stampede_proto::admin::refund_service_server::RefundService;
-use stampede_proto::admin::{ListRefundsDueResponse, RefundStepResponse};
+use stampede_proto::admin::{ClaimRefundResponse, ListRefundsDueResponse, RefundStepResponse};
 use stampede_proto::{admin, v1};
 use stampede_storage::{RocksView, StorageError};
 use stampede_transport::errors::{Failure, Reason};
@@ -120,6 +120,25 @@ impl Listed {
     }
 }
 
+/// Reads the refund of a payment, and the account of its buyer.
+fn read_claimed(view: &RocksView, name: &PaymentName) -> Result<ClaimRefundResponse, StorageError> {
+    let payment = payment_ids::find(view, name)?;
+    let Some(refund) = payment.map(|payment| view.refund(&payment.name)).transpose()?.flatten()
+    else {
+        return Ok(ClaimRefundResponse::default());
+    };
+
+    // Anyone may have placed an unknown order since, so its account need not be the payer's.
+    let has_order = refund.reason != RefundReason::OrderUnknown;
+    let order = if has_order { view.order(refund.order)? } else { None };
+    let context = wire::refund_context(&view.totals()?);
+    Ok(ClaimRefundResponse {
+        receipt: None,
+        refund: Some(wire::refund_in(view, &refund, &context)?),
+        account_id: order.map(|order| order.account.as_str().to_owned()).unwrap_or_default(),
+    })
+}
+
 type Validate<Q> = fn(&Q) -> Result<Command, BadField>;
 
 impl Admin {
@@ -169,19 +188,12 @@ impl Admin {
     async fn claim(
         &self,
         request: &Request<admin::ClaimRefundRequest>,
-    ) -> Result<admin::ClaimRefundResponse, Failure> {
+    ) -> Result<ClaimRefundResponse, Failure> {
         let deadline = Instant::now() + deadline::budget(request.metadata());
         let name =
             validate::payment_name(&request.get_ref().gateway, &request.get_ref().payment_id)?;
         let (receipt, ..) = self.execute_refund_command(request, validate_refunds::claim).await?;
-        let look_up = move |view: &RocksView| {
-            let refund = payment_ids::find(view, &name)?
-                .map(|payment| view.refund(&payment.name))
-                .transpose()?
-                .flatten();
-            let context = wire::refund_context(&view.totals()?);
-            refund.map(|refund| wire::refund_in(view, &refund, &context)).transpose()
-        };
+        let look_up = move |view: &RocksView| read_claimed(view, &name);
         let read = self.handler.read(
             Consistency::Linearizable,
             deadline.saturating_duration_since(Instant::now()),
@@ -192,8 +204,8 @@ impl Admin {
         let unknown = |failure: Failure| {
             Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt)
         };
-        let (_, refund) = read.await.map_err(unknown)?;
-        Ok(admin::ClaimRefundResponse { receipt: Some(receipt), refund })
+        let (_, claimed) = read.await.map_err(unknown)?;
+        Ok(ClaimRefundResponse { receipt: Some(receipt), ..claimed })
     }
 }
 
@@ -250,7 +262,7 @@ impl RefundService for Admin {
     async fn claim_refund(
         &self,
         request: Request<admin::ClaimRefundRequest>,
-    ) -> Result<Response<admin::ClaimRefundResponse>, Status> {
+    ) -> Result<Response<ClaimRefundResponse>, Status> {
         self.calls
             .claim_refund
             .count(async { Ok(Response::new(self.claim(&request).await?)) })

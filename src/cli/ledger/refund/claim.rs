@@ -4,17 +4,14 @@
 //! as claimed by this batch, and nothing is printed unless every claim has a known outcome. The
 //! exception is the batch `unreachable`, which parks a refund that cannot be paid.
 
-use std::collections::{BTreeSet, HashMap};
-
 use clap::Args;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::SettlementReference;
 use stampede_domain::refund::payout::UNREACHABLE_BATCH;
-use stampede_proto::admin::console_service_client::ConsoleServiceClient;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
-use stampede_proto::admin::{ClaimRefundRequest, ListRefundsRequest, SearchRequest};
+use stampede_proto::admin::{ClaimRefundRequest, ListRefundsRequest};
 use stampede_proto::v1::{Refund, RefundPayer, RefundReason, RefundState};
 use uuid::Uuid;
 
@@ -22,7 +19,7 @@ use super::list::{self, FilterArgs, each_refund};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::confirm;
-use crate::ledger::payment::status::{is_in_doubt, warn_of_other_payments};
+use crate::ledger::payment::status::{is_in_doubt, non_empty, warn_of_other_payments};
 use crate::ledger::payment::{self, PaymentArgs};
 use crate::ledger::read_index;
 use crate::ledger::{has_reason, recovery};
@@ -73,6 +70,14 @@ const TAKEN: [&str; 6] = [
     "PAYMENT_DISPUTED",
 ];
 
+/// A refund that the ledger shows as claimed by this batch.
+struct Claimed {
+    refund: Refund,
+    account_id: String,
+    /// Whether the batch may have claimed it before.
+    is_repeat: bool,
+}
+
 fn parse_batch(text: &str) -> Result<String, String> {
     SettlementReference::new(text).map(|batch| batch.to_string()).map_err(|limit| limit.to_string())
 }
@@ -103,47 +108,27 @@ fn describe(global: &Global, refund: &Refund) -> Record {
 }
 
 /// Prints the claimed refunds, each with its buyer's account.
-async fn print_batch(global: &Global, refunds: &[Refund]) {
-    // The claims have taken effect, so a failed look-up must not withhold the batch.
-    let accounts = find_accounts(global, refunds).await.unwrap_or_else(|failure| {
-        note!("warning: account_id is empty, so use `stampede order get`: {}", failure.message);
-        HashMap::new()
-    });
+fn print_batch(global: &Global, batch: &[Claimed]) {
+    let lacks_account = |claimed: &Claimed| {
+        claimed.account_id.is_empty() && claimed.refund.reason() != RefundReason::OrderUnknown
+    };
+    // The claims have taken effect, so a missing account must not withhold the batch.
+    if batch.iter().any(lacks_account) {
+        note!(
+            "warning: a node older than 0.7.0 left account_id empty, so use `stampede order get`"
+        );
+    }
 
-    let with_account = |refund: &Refund| {
-        let mut record = describe(global, refund);
-        record.push(("account_id", json!(accounts.get(&refund.order_id))));
+    let with_account = |claimed: &Claimed| {
+        let mut record = describe(global, &claimed.refund);
+        record.push(("account_id", non_empty(&claimed.account_id)));
         record
     };
     let columns = [&COLUMNS[..], &["account_id"]].concat();
-    output::print_records(global.output, &columns, refunds.iter().map(with_account).collect());
+    output::print_records(global.output, &columns, batch.iter().map(with_account).collect());
 }
 
-/// Returns the accounts of the refunds' orders, by order id. It uses the console's search, because
-/// `GetOrder` is on the client port, whose address a claim does not need.
-async fn find_accounts(
-    global: &Global,
-    refunds: &[Refund],
-) -> Result<HashMap<String, String>, Failure> {
-    let with_order = refunds.iter().filter(|refund| refund.reason() != RefundReason::OrderUnknown);
-    let order_ids: BTreeSet<_> = with_order.map(|refund| refund.order_id.clone()).collect();
-
-    let call = Call::read("reading the buyer's account");
-    let find = async |query: String| {
-        let message = SearchRequest { query };
-        let found = global.admins().send(&call, ConsoleServiceClient::search, &message).await?;
-        let order = found.history.and_then(|history| history.order);
-        Ok(order.map(|order| (order.order_id, order.account_id)))
-    };
-    let found = stream::iter(order_ids).map(find).buffered(ROWS_IN_FLIGHT);
-    found.try_filter_map(async |account| Ok(account)).try_collect().await
-}
-
-/// Returns the refund to pay, and whether the batch may have claimed it before.
-async fn send_claim(
-    global: &Global,
-    message: &ClaimRefundRequest,
-) -> Result<(Refund, bool), Failure> {
+async fn send_claim(global: &Global, message: &ClaimRefundRequest) -> Result<Claimed, Failure> {
     let again = format!("repeat the command with --batch {}", message.batch);
     let call = Call::write("claiming the refund", LIST_CLAIMS, again);
     let claimed = global.admins().send(&call, Client::claim_refund, message).await?;
@@ -159,7 +144,7 @@ async fn send_claim(
     };
     let refund = claimed.refund.filter(is_ours).ok_or_else(lost)?;
     let is_repeat = claimed.receipt.is_some_and(|receipt| receipt.replayed);
-    Ok((refund, is_repeat))
+    Ok(Claimed { refund, account_id: claimed.account_id, is_repeat })
 }
 
 async fn send_unclaim(global: &Global, message: &ClaimRefundRequest) -> Result<(), Failure> {
@@ -173,22 +158,23 @@ async fn claim_by_name(
     global: &Global,
     args: &ClaimArgs,
     message: &ClaimRefundRequest,
-) -> Result<(Refund, bool), Failure> {
-    let (refund, is_repeat) = send_claim(global, message).await?;
+) -> Result<Claimed, Failure> {
+    let claimed = send_claim(global, message).await?;
+    let refund = &claimed.refund;
     // Nobody pays a parked refund, so its doubt needs no answer.
-    if !is_in_doubt(&refund) || message.batch == UNREACHABLE_BATCH {
-        return Ok((refund, is_repeat));
+    if !is_in_doubt(refund) || message.batch == UNREACHABLE_BATCH {
+        return Ok(claimed);
     }
 
     note!("warning: this refund is in doubt ({}): {}", refund.obstacle, refund.explanation);
-    warn_of_other_payments(&refund);
+    warn_of_other_payments(refund);
     let question = "Type yes if you have checked that the buyer is still owed this money:";
     if args.yes || output::prompt(question).as_deref() == Some("yes") {
-        return Ok((refund, is_repeat));
+        return Ok(claimed);
     }
 
     // An earlier run's claim stays, because its transfer may have been made.
-    let is_from_earlier_run = is_repeat && args.batch.is_some();
+    let is_from_earlier_run = claimed.is_repeat && args.batch.is_some();
     if !is_from_earlier_run {
         let read_index = read_index(global).await?;
         send_unclaim(global, &ClaimRefundRequest { read_index, ..message.clone() }).await?;
@@ -205,7 +191,7 @@ async fn claim_many(
     global: &Global,
     args: &FilterArgs,
     batch: &str,
-) -> Result<Vec<(Refund, bool)>, Failure> {
+) -> Result<Vec<Claimed>, Failure> {
     let filter = args.resolve(global).await?;
     let read_index = read_index(global).await?;
     let mut wanted = Vec::new();
@@ -255,7 +241,7 @@ async fn claim_many(
                 );
                 Err(Failure { next, ..failure })
             }
-            Ok((refund, _)) if is_in_doubt(&refund) => {
+            Ok(Claimed { refund, .. }) if is_in_doubt(&refund) => {
                 note!(
                     "left out {}/{}: {}; once you have checked, claim it by name with --batch \
                      {batch}",
@@ -292,23 +278,22 @@ pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failur
         }
         None => claim_many(global, &args.filter, &batch).await?,
     };
-    let (refunds, repeats): (Vec<_>, Vec<_>) = claimed.into_iter().unzip();
-    print_batch(global, &refunds).await;
+    print_batch(global, &claimed);
+
+    let sum = total(claimed.iter().map(|claimed| &claimed.refund));
     if is_parking {
         note!(
-            "refund parked: {} stays owed. Do not pay it now: when you reach the buyer, run \
-             `stampede refund unclaim` for this payment, and claim it again",
-            total(&refunds)
+            "refund parked: {sum} stays owed. Do not pay it now: when you reach the buyer, run \
+             `stampede refund unclaim` for this payment, and claim it again"
         );
         return Ok(());
     }
 
     note!(
-        "refunds claimed: {}, total {}; pay them, and then run `stampede refund settle`",
-        refunds.len(),
-        total(&refunds)
+        "refunds claimed: {}, total {sum}; pay them, and then run `stampede refund settle`",
+        claimed.len()
     );
-    let repeats = repeats.into_iter().filter(|is_repeat| *is_repeat).count();
+    let repeats = claimed.iter().filter(|claimed| claimed.is_repeat).count();
     // Warn only if `--batch` was given. No earlier run can have used a generated name, so in that
     // case a replay comes from this command's own retry.
     if repeats > 0 && args.batch.is_some() {
