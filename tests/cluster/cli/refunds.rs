@@ -80,7 +80,7 @@ fn two_batches_never_get_the_same_refund() {
         "a repeat claims no others"
     );
     assert_says(&cluster, monday, 0, "may have claimed 2 refunds");
-    assert_says(&cluster, monday, 0, "--limit leaves out 1 refund");
+    assert_says(&cluster, monday, 0, "--limit leaves out further refunds");
     assert_says(&cluster, "refund claim bank/a", 5, "REFUND_CLAIMED");
     assert_says(&cluster, "refund claim bank/a --limit 1", 2, "cannot be used with");
     assert_eq!(column(&cluster, "refund list", "payment"), json!(["cash/d"]));

@@ -15,7 +15,7 @@ use stampede_proto::admin::{ClaimRefundRequest, ListRefundsRequest};
 use stampede_proto::v1::{Refund, RefundPayer, RefundReason, RefundState};
 use uuid::Uuid;
 
-use super::list::{self, FilterArgs, each_refund};
+use super::list::{self, Filter, FilterArgs, each_refund, unpaid_page};
 use crate::Global;
 use crate::connection::Call;
 use crate::ledger::confirm;
@@ -24,6 +24,8 @@ use crate::ledger::payment::{self, PaymentArgs};
 use crate::ledger::read_index;
 use crate::ledger::{has_reason, recovery};
 use crate::limits::ROWS_IN_FLIGHT;
+use crate::output::pages::page_size;
+use crate::output::progress::Progress;
 use crate::output::{self, Record, counted, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -187,74 +189,117 @@ async fn claim_by_name(
     ))
 }
 
-async fn claim_many(
+/// Lists the refunds that the batch should claim. Those that it has already claimed come first, so
+/// repeating the command with the same limit claims no additional refunds.
+async fn choose(
     global: &Global,
-    args: &FilterArgs,
+    args: &ClaimArgs,
+    filter: &Filter,
     batch: &str,
-) -> Result<Vec<Claimed>, Failure> {
-    let filter = args.resolve(global).await?;
-    let read_index = read_index(global).await?;
-    let mut wanted = Vec::new();
-    let paid_by_clerks = ListRefundsRequest {
+) -> Result<Vec<Refund>, Failure> {
+    let limit = args.filter.limit.map_or(usize::MAX, |limit| limit as usize);
+    let mut request = ListRefundsRequest {
+        page_size: page_size(args.filter.limit),
         payers: vec![RefundPayer::Clerk.into()],
         ..ListRefundsRequest::default()
     };
-    let take = |refund: Refund| {
-        // These obstacles mean that the leader could not check the refund at its gateway.
-        let is_unchecked = ["not_traceable", "look_up_failing"].contains(&refund.obstacle.as_str());
-        if filter.matches(&refund) && (is_unchecked || is_in_doubt(&refund)) {
-            let name = refund.payment.unwrap_or_default();
-            note!(
-                "left out {}/{}: {}; claim it by name once you have checked, with --batch {batch}",
-                name.gateway,
-                name.payment_id,
-                refund.explanation
-            );
-        } else if filter.matches(&refund)
-            && batch_of(&refund).is_none_or(|claimed| claimed == batch)
-        {
-            wanted.push((refund.claim.is_none(), request(&refund, batch, read_index)));
+    let mut own = Vec::new();
+    let mut unclaimed = Vec::new();
+    let progress = Progress::for_unknown_total("listing", "refunds");
+    loop {
+        let page = unpaid_page(global, &request).await?;
+        progress.advance(page.refunds.len() as u64);
+        for refund in page.refunds.into_iter().filter(|refund| filter.matches(refund)) {
+            // These obstacles mean that the leader could not check the refund at its gateway.
+            let is_unchecked =
+                ["not_traceable", "look_up_failing"].contains(&refund.obstacle.as_str());
+            if is_unchecked || is_in_doubt(&refund) {
+                note_doubt(&refund, batch);
+            } else if refund.claim.is_none() {
+                unclaimed.push(refund);
+            } else if batch_of(&refund) == Some(batch) {
+                own.push(refund);
+            }
         }
-    };
-    each_refund(global, paid_by_clerks, take).await?;
-    // Refunds that this batch has already claimed come first. Repeating the command with the same
-    // limit then claims no additional refunds.
-    wanted.sort_by_key(|(is_new, _)| *is_new);
-    let limit = args.limit.map_or(usize::MAX, |limit| limit as usize);
-    if wanted.len() > limit {
-        note!("--limit leaves out {}", counted(wanted.len() - limit, "refund"));
-        wanted.truncate(limit);
+
+        // One extra refund shows that the limit leaves some out.
+        let has_enough = own.len() + unclaimed.len() > limit;
+        // An earlier run's claims may lie anywhere in the list. A generated name had no such run.
+        let may_miss_own = args.batch.is_some() && own.len() < limit;
+        if page.next_page_token.is_empty() || (has_enough && !may_miss_own) {
+            break;
+        }
+        if has_enough {
+            request.states = vec![RefundState::InFlight.into()];
+        }
+        request.page_size = page_size(None);
+        request.page_token = page.next_page_token;
     }
-    if wanted.is_empty() {
+    progress.finish();
+
+    let mut chosen = own;
+    chosen.append(&mut unclaimed);
+    if chosen.len() > limit {
+        note!("--limit leaves out further refunds");
+        chosen.truncate(limit);
+    }
+    Ok(chosen)
+}
+
+fn note_doubt(refund: &Refund, batch: &str) {
+    let name = refund.payment.clone().unwrap_or_default();
+    note!(
+        "left out {}/{}: {}; claim it by name once you have checked, with --batch {batch}",
+        name.gateway,
+        name.payment_id,
+        refund.explanation
+    );
+}
+
+/// Claims one refund of a list. Returns `None` if the refund must be left out of the batch.
+async fn claim_listed(
+    global: &Global,
+    message: ClaimRefundRequest,
+) -> Result<Option<Claimed>, Failure> {
+    let batch = &message.batch;
+    match send_claim(global, &message).await {
+        Err(failure) if TAKEN.iter().any(|reason| has_reason(&failure, reason)) => {
+            note!("left out {}/{}: {}", message.gateway, message.payment_id, failure.message);
+            Ok(None)
+        }
+        Err(failure) => {
+            let next = format!(
+                "pay nothing yet: some may be claimed, which --batch {batch} prints again; {}",
+                failure.next
+            );
+            Err(Failure { next, ..failure })
+        }
+        Ok(claimed) if is_in_doubt(&claimed.refund) => {
+            note_doubt(&claimed.refund, batch);
+            Ok(None)
+        }
+        Ok(claimed) => Ok(Some(claimed)),
+    }
+}
+
+async fn claim_many(
+    global: &Global,
+    args: &ClaimArgs,
+    batch: &str,
+) -> Result<Vec<Claimed>, Failure> {
+    let filter = args.filter.resolve(global).await?;
+    let read_index = read_index(global).await?;
+    let chosen = choose(global, args, &filter, batch).await?;
+    if chosen.is_empty() {
         recovery::warn_if_refunds_are_held(global).await;
     }
-    let attempt =
-        async |(_, message): &(bool, ClaimRefundRequest)| match send_claim(global, message).await {
-            Err(failure) if TAKEN.iter().any(|reason| has_reason(&failure, reason)) => {
-                note!("left out {}/{}: {}", message.gateway, message.payment_id, failure.message);
-                Ok(None)
-            }
-            Err(failure) => {
-                let next = format!(
-                    "pay nothing yet: some may be claimed, which --batch {batch} prints again; {}",
-                    failure.next
-                );
-                Err(Failure { next, ..failure })
-            }
-            Ok(Claimed { refund, .. }) if is_in_doubt(&refund) => {
-                note!(
-                    "left out {}/{}: {}; once you have checked, claim it by name with --batch \
-                     {batch}",
-                    message.gateway,
-                    message.payment_id,
-                    refund.explanation
-                );
-                Ok(None)
-            }
-            Ok(claimed) => Ok(Some(claimed)),
-        };
-    let claimed: Vec<_> =
-        stream::iter(&wanted).map(attempt).buffered(ROWS_IN_FLIGHT).try_collect().await?;
+
+    let progress = Progress::for_items("claiming", "refunds", chosen.len() as u64);
+    let claims = stream::iter(&chosen)
+        .map(|refund| claim_listed(global, request(refund, batch, read_index)))
+        .buffered(ROWS_IN_FLIGHT)
+        .inspect(|_| progress.advance(1));
+    let claimed: Vec<_> = claims.try_collect().await?;
     Ok(claimed.into_iter().flatten().collect())
 }
 
@@ -276,7 +321,7 @@ pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failur
             let message = ClaimRefundRequest { gateway, payment_id, batch, read_index };
             vec![claim_by_name(global, &args, &message).await?]
         }
-        None => claim_many(global, &args.filter, &batch).await?,
+        None => claim_many(global, &args, &batch).await?,
     };
     print_batch(global, &claimed);
 
@@ -347,7 +392,11 @@ pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Fa
         let message = request(refund, batch_of(refund).unwrap_or_default(), read_index);
         send_unclaim(global, &message).await
     };
-    stream::iter(&claimed).map(end).buffered(ROWS_IN_FLIGHT).try_collect::<()>().await?;
+    let progress = Progress::for_items("ending", "claims", claimed.len() as u64);
+    let ends = stream::iter(&claimed).map(end).buffered(ROWS_IN_FLIGHT);
+    ends.inspect(|_| progress.advance(1)).try_collect::<()>().await?;
+    progress.finish();
+
     let records = claimed.iter().map(|refund| describe(global, refund)).collect();
     output::print_records(global.output, &COLUMNS, records);
     note!("claims ended: {}, total {}", claimed.len(), total(&claimed));

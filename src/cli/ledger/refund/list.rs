@@ -12,7 +12,7 @@ use stampede_proto::admin::recovery_service_client::RecoveryServiceClient;
 use stampede_proto::admin::refund_service_client::RefundServiceClient;
 use stampede_proto::admin::{
     ListHeldRefundsRequest, ListPaymentsRequest, ListRefundsDueRequest, ListRefundsDueResponse,
-    ListRefundsRequest, PaymentState,
+    ListRefundsRequest, ListRefundsResponse, PaymentState,
 };
 use stampede_proto::v1::{PaymentName, Refund, RefundState};
 
@@ -23,6 +23,7 @@ use crate::ledger::payment::reason;
 use crate::ledger::payment::status::{non_empty, payer_name, state_name};
 use crate::ledger::recovery::WHY_HELD;
 use crate::output::pages::{self, ListPage, page_size};
+use crate::output::progress::Progress;
 use crate::output::{Format, Record, counted, note, rupiah};
 use crate::values::PeriodArgs;
 
@@ -137,16 +138,26 @@ async fn due_to_account(
     Ok(names)
 }
 
+/// Returns one page of the unpaid refunds that match.
+pub(super) async fn unpaid_page(
+    global: &Global,
+    request: &ListRefundsRequest,
+) -> Result<ListRefundsResponse, Failure> {
+    let call = Call::read("listing the refunds");
+    global.admins().send(&call, RefundServiceClient::list_refunds, request).await
+}
+
 /// Calls `take` for every unpaid refund that matches, oldest first.
 pub(crate) async fn each_refund(
     global: &Global,
     filter: ListRefundsRequest,
     mut take: impl FnMut(Refund),
 ) -> Result<(), Failure> {
-    let call = Call::read("listing the refunds");
+    let progress = Progress::for_unknown_total("listing", "refunds");
     let mut request = ListRefundsRequest { page_size: page_size(None), ..filter };
     loop {
-        let page = global.admins().send(&call, RefundServiceClient::list_refunds, &request).await?;
+        let page = unpaid_page(global, &request).await?;
+        progress.advance(page.refunds.len() as u64);
         page.refunds.into_iter().for_each(&mut take);
         if page.next_page_token.is_empty() {
             return Ok(());

@@ -1,0 +1,50 @@
+//! Cost of the clerks' tools while many refunds are due.
+
+use serde_json::Value;
+
+use super::{one_node, pay, place, run, submit};
+use crate::harness::Cluster;
+
+const REFUNDS: u32 = 1_000;
+
+/// One node on which `bank/p-1` and the following payments are due back, each of Rp7.
+fn start() -> Cluster {
+    let cluster = one_node();
+    let underpay = |order| [place(order, 1), pay(&format!("bank/p-{order}"), order, 7)];
+    submit(&cluster, (1..=REFUNDS).flat_map(underpay));
+    cluster
+}
+
+/// Returns the result of `work`, and the number of records that the node read meanwhile.
+fn count_reads<T>(cluster: &Cluster, work: impl FnOnce() -> T) -> (T, u64) {
+    let reads = || cluster.metric(1, "stampede_ledger_records_read_total").unwrap();
+    let before = reads();
+    let result = work();
+    (result, reads() - before)
+}
+
+fn claim(cluster: &Cluster, flags: &str) -> Vec<Value> {
+    let line = format!("refund claim {flags}");
+    let rows = cluster.json(None, &line.split(' ').collect::<Vec<_>>());
+    let rows = rows.as_array().unwrap();
+    assert!(rows.iter().all(|row| row["account_id"].is_string()), "{rows:?}");
+    rows.iter().map(|row| row["payment"].clone()).collect()
+}
+
+#[test]
+fn claim_with_a_limit_does_not_read_the_backlog() {
+    let cluster = start();
+    let (claimed, reads) = count_reads(&cluster, || claim(&cluster, "--limit 2"));
+    assert_eq!(claimed, ["bank/p-1", "bank/p-2"]);
+    assert!(reads < u64::from(REFUNDS) / 2, "{reads}");
+}
+
+#[test]
+fn repeated_batch_finds_its_claim_at_the_end_of_the_backlog() {
+    let cluster = start();
+    let last = format!("bank/p-{REFUNDS}");
+    run(&cluster, &format!("refund claim {last} --batch monday"));
+
+    assert_eq!(claim(&cluster, "--batch monday --limit 1"), [last.as_str()]);
+    assert_eq!(claim(&cluster, "--batch monday --limit 2"), [last.as_str(), "bank/p-1"]);
+}
