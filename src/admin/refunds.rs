@@ -54,6 +54,14 @@ impl Listed {
         context: &RefundContext,
         refund: &Refund,
     ) -> Result<Option<v1::Refund>, StorageError> {
+        // A search for claims passes over the whole backlog, so spare it the look-ups of a status.
+        if let Self::Matching(filter, _) = self
+            && filter.is_only_in_flight()
+            && refund.payout.claim.is_none()
+            && refund.payout.open_attempt().is_none()
+        {
+            return Ok(None);
+        }
         // Only a planted bug leaves a refund without its payment.
         let Some(payment) = view.payment(&refund.payment)? else {
             return Ok(Some(wire::refund(refund)));
