@@ -14,7 +14,7 @@ use stampede_domain::{Command, LedgerView, Outcome, PaymentName, Place, Refund, 
 use stampede_proto::admin::refund_service_server::RefundService;
 use stampede_proto::admin::{ClaimRefundResponse, ListRefundsDueResponse, RefundStepResponse};
 use stampede_proto::{admin, v1};
-use stampede_storage::{RocksView, StorageError};
+use stampede_storage::{PageBudget, RocksView, StorageError};
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::unexpected_reply;
 use stampede_transport::security::Rights;
@@ -26,7 +26,6 @@ use tonic::{Request, Response, Status};
 
 use super::Admin;
 use super::recovery::holds_refunds;
-use crate::limits;
 
 /// Which unpaid refunds a list has.
 pub(super) enum Listed {
@@ -103,14 +102,14 @@ impl Listed {
         size: usize,
     ) -> Result<ListRefundsDueResponse, StorageError> {
         let mut page = ListRefundsDueResponse::default();
-        let mut examined = 0;
+        let mut budget = PageBudget::new();
         loop {
             // One extra record shows whether there is another page.
             let due = view.refunds_due(after, size + 1)?;
             for refund in &due {
                 let listed = self.entry(view, context, refund)?;
                 let starts_next_page = listed.is_some() && page.refunds.len() == size;
-                if starts_next_page || examined == limits::REFUNDS_EXAMINED_PER_PAGE_MAX {
+                if starts_next_page || !budget.spend() {
                     page.next_page_token = after.map(|last| last.to_string()).unwrap_or_default();
                     return Ok(page);
                 }
@@ -119,7 +118,6 @@ impl Listed {
                     None => page.refunds_skipped += 1,
                 }
                 after = Some(refund.due);
-                examined += 1;
             }
             if due.len() <= size {
                 return Ok(page);
