@@ -7,6 +7,13 @@ pub(crate) const REFUND_SURVEY_PAGE_SIZE: usize = 1_000;
 /// Pause after each full page. It bounds the survey at 4,000 refunds a second, so that a million
 /// take about five minutes and leave the disk to the sales.
 pub(crate) const REFUND_SURVEY_PAGE_PAUSE: Duration = Duration::from_millis(250);
+/// The shortest pause between two surveys: less than a usual scrape interval.
+pub(crate) const REFUND_SURVEY_PAUSE_MIN: Duration = Duration::from_secs(5);
+/// Pause between two surveys for each refund due. It is ten times what a survey takes for one.
+pub(crate) const REFUND_SURVEY_PAUSE_PER_REFUND: Duration = Duration::from_micros(2_500);
+/// The pause is cut short so that a survey's figures get no older than this. The alerts on them
+/// wait 15 minutes, so a refund that was paid meanwhile fires none.
+pub(crate) const REFUND_SURVEY_LAG_MAX: Duration = Duration::from_secs(12 * 60);
 
 /// Default of `refunds.request_timeout`. A wallet may take many seconds to answer its gateway.
 pub const REFUND_REQUEST_TIMEOUT_MS_DEFAULT: u64 = 20_000;

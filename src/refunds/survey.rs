@@ -6,6 +6,7 @@
 //! changes during a survey is counted as its page found it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use stampede_base::clock;
 use stampede_domain::payment::method::PaymentMethod;
@@ -13,9 +14,12 @@ use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::status::{Payer, RefundContext, RefundState, RefundStatus};
 use stampede_domain::{LedgerTime, LedgerView, Payment, Place, Refund};
 use stampede_storage::DueTotal;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
-use crate::limits::{REFUND_SURVEY_PAGE_PAUSE, REFUND_SURVEY_PAGE_SIZE};
+use crate::limits::{
+    REFUND_SURVEY_LAG_MAX, REFUND_SURVEY_PAGE_PAUSE, REFUND_SURVEY_PAGE_SIZE,
+    REFUND_SURVEY_PAUSE_MIN, REFUND_SURVEY_PAUSE_PER_REFUND,
+};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RefundSurvey {
@@ -130,6 +134,26 @@ impl RefundSurvey {
             keep_earliest(&mut self.window_ends, method, end);
         }
     }
+}
+
+/// Waits until the next survey is due. The last survey began at `began`, with `surveyed` refunds
+/// due. The wait ends early if `refunds_due` shows that the backlog has shrunk.
+pub async fn wait_for_next(began: Instant, surveyed: u64, refunds_due: impl Fn() -> u64) {
+    let ended = Instant::now();
+    loop {
+        sleep(REFUND_SURVEY_PAUSE_MIN).await;
+        if ended.elapsed() >= pause(ended - began, surveyed.min(refunds_due())) {
+            return;
+        }
+    }
+}
+
+/// Returns the pause after a survey of this length, for a backlog of `refunds`.
+fn pause(length: Duration, refunds: u64) -> Duration {
+    let refunds = u32::try_from(refunds).unwrap_or(u32::MAX);
+    // The first page's figures are shown until the next survey has ended.
+    let longest = REFUND_SURVEY_LAG_MAX.saturating_sub(2 * length);
+    (REFUND_SURVEY_PAUSE_PER_REFUND * refunds).min(longest)
 }
 
 fn keep_earliest<K: Ord>(times: &mut BTreeMap<K, LedgerTime>, key: K, time: LedgerTime) {
@@ -304,6 +328,19 @@ mod tests {
 
         books.step(day(4), "parked", RefundStep::Unclaim { batch: batch(UNREACHABLE_BATCH) });
         assert_eq!(books.survey(day(4)).waiting_since, [(Payer::Clerk, day(1))].into());
+    }
+
+    #[test]
+    fn pause_grows_with_the_backlog_until_the_figures_would_be_too_old() {
+        for (length_s, refunds, pause_s) in [
+            (0, 0, 0),
+            (9, 30_000, 75),
+            (60, 200_000, 500),
+            (300, 1_000_000, 120),
+            (600, 2_000_000, 0),
+        ] {
+            assert_eq!(pause(Duration::from_secs(length_s), refunds).as_secs(), pause_s);
+        }
     }
 
     #[tokio::test]
