@@ -18,6 +18,7 @@
 
 mod commit;
 mod examine;
+pub mod groups;
 mod leader;
 pub mod ledger_metrics;
 pub mod limits;

@@ -14,6 +14,12 @@ pub(crate) const REFUND_SURVEY_PAUSE_PER_REFUND: Duration = Duration::from_micro
 /// The pause is cut short so that a survey's figures get no older than this. The alerts on them
 /// wait 15 minutes, so a refund that was paid meanwhile fires none.
 pub(crate) const REFUND_SURVEY_LAG_MAX: Duration = Duration::from_secs(12 * 60);
+/// Maximum number of refunds in each of the console's lists of the oldest refunds: a screenful.
+pub const REFUNDS_LISTED_MAX: usize = 20;
+const HOUR_MS: u64 = 3_600_000;
+/// Lower bounds of the console's age groups of refunds, oldest first. The last must be 0.
+pub const REFUND_AGES_MS: [u64; 5] =
+    [30 * 24 * HOUR_MS, 7 * 24 * HOUR_MS, 24 * HOUR_MS, HOUR_MS, 0];
 
 /// Default of `refunds.request_timeout`. A wallet may take many seconds to answer its gateway.
 pub const REFUND_REQUEST_TIMEOUT_MS_DEFAULT: u64 = 20_000;

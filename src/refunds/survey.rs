@@ -1,9 +1,9 @@
 //! Survey of the refunds due: their sums by status, their ages, and their methods' refund windows.
 //!
 //! A status depends on the policy and the time, so it cannot be kept as a running total. A
-//! background task reads the refunds page by page instead, and `/metrics` shows its last result.
-//! Each page comes from a new view, so that no survey pins the ledger's files. A refund that
-//! changes during a survey is counted as its page found it.
+//! background task reads the refunds page by page instead. `/metrics` and the console show its last
+//! result. Each page comes from a new view, so that no survey pins the ledger's files. A refund
+//! that changes during a survey is counted as its page found it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,6 +16,7 @@ use stampede_domain::{LedgerTime, LedgerView, Payment, Place, Refund};
 use stampede_storage::DueTotal;
 use tokio::time::{Instant, sleep};
 
+use crate::groups::RefundGroups;
 use crate::limits::{
     REFUND_SURVEY_LAG_MAX, REFUND_SURVEY_PAGE_PAUSE, REFUND_SURVEY_PAGE_SIZE,
     REFUND_SURVEY_PAUSE_MIN, REFUND_SURVEY_PAUSE_PER_REFUND,
@@ -38,6 +39,7 @@ pub struct RefundSurvey {
     /// For each payment method, the earliest end of a refund window that an unpaid refund can still
     /// use.
     pub window_ends: BTreeMap<PaymentMethod, LedgerTime>,
+    pub groups: RefundGroups,
 }
 
 impl RefundSurvey {
@@ -99,6 +101,8 @@ impl RefundSurvey {
         payment: &Payment,
         status: RefundStatus,
     ) {
+        self.groups.add(refund, status, context.now);
+
         let count = |due: &mut DueTotal| {
             due.refunds += 1;
             due.amount_idr += u128::from(refund.amount.as_idr());
@@ -285,6 +289,7 @@ mod tests {
             waiting_since: [(Payer::Leader, day(2)), (Payer::Clerk, day(3))].into(),
             open_since: [(true, day(5)), (false, day(6))].into(),
             window_ends: [(PaymentMethod::Qris, day(2 + 7))].into(),
+            groups: books.survey(day(7)).groups,
         };
         assert_eq!(books.survey(day(7)), expected);
         // Once a window has closed, the survey shows the next window that a refund can still use.

@@ -1,9 +1,11 @@
 //! Cost of the clerks' tools while many refunds are due.
 
 use serde_json::Value;
+use stampede_admin::limits::CONSOLE_REFUNDS_READ_MAX;
 
+use super::money::{money, pair};
 use super::{one_node, pay, place, run, submit};
-use crate::harness::Cluster;
+use crate::harness::{Cluster, until};
 
 const REFUNDS: u32 = 1_000;
 
@@ -47,4 +49,28 @@ fn repeated_batch_finds_its_claim_at_the_end_of_the_backlog() {
 
     assert_eq!(claim(&cluster, "--batch monday --limit 1"), [last.as_str()]);
     assert_eq!(claim(&cluster, "--batch monday --limit 2"), [last.as_str(), "bank/p-1"]);
+}
+
+#[test]
+fn money_takes_its_groups_from_the_survey_and_reads_its_lists_now() {
+    let cluster = start();
+    let all = (u64::from(REFUNDS), 7 * i64::from(REFUNDS));
+    let ((), first_reads) = count_reads(&cluster, || drop(money(&cluster)));
+    until("the survey has ended", || pair(money(&cluster).due_by_age[4].due) == all);
+
+    // The refunds that are left to pay by hand lie beyond those that a summary reads.
+    let claimed = CONSOLE_REFUNDS_READ_MAX + 1;
+    claim(&cluster, &format!("--limit {claimed}"));
+    let next = format!("p-{}", claimed + 1);
+    until("the next survey has ended", || {
+        let oldest = money(&cluster).oldest_due.into_iter().next();
+        oldest.and_then(|refund| refund.payment).is_some_and(|name| name.payment_id == next)
+    });
+
+    let money = money(&cluster);
+    let grouped: u64 = money.due_by_status.iter().map(|group| pair(group.due).0).sum();
+    assert_eq!((grouped, money.due_not_aged), (all.0, None));
+    assert!(money.surveyed_at_ms > 0 && money.oldest_others[0].claim.is_some(), "{money:?}");
+    // A refund's status takes more than three reads.
+    assert!(first_reads < 3 * all.0, "{first_reads}");
 }

@@ -1,17 +1,16 @@
 //! `GetMoney`: refunds due by reason and by age, and stock.
 
-use stampede_admin::limits::{CONSOLE_REFUNDS_AGED_MAX, CONSOLE_REFUNDS_LISTED_MAX};
 use stampede_proto::admin::{DueSum, GetMoneyRequest, GetMoneyResponse};
 use stampede_proto::v1::RefundReason;
 
 use super::{console, correct, one_node, order_id, pay, place, run, submit};
 use crate::harness::Cluster;
 
-fn money(cluster: &Cluster) -> GetMoneyResponse {
+pub(super) fn money(cluster: &Cluster) -> GetMoneyResponse {
     console(cluster, 1, async |client| client.get_money(GetMoneyRequest {}).await).unwrap()
 }
 
-fn pair(sum: Option<DueSum>) -> (u64, i64) {
+pub(super) fn pair(sum: Option<DueSum>) -> (u64, i64) {
     sum.map(|sum| (sum.refunds, sum.amount_idr)).unwrap()
 }
 
@@ -79,28 +78,4 @@ fn refunds_due_are_summed_by_reason_and_age_without_the_settled_ones() {
         (series.issued, series.voided, series.reserved, money.stock[0].free),
         (3, 1, 2, 999_994)
     );
-}
-
-#[test]
-fn refunds_beyond_the_limit_are_a_separate_exact_sum() {
-    let cluster = one_node();
-    let refunds = CONSOLE_REFUNDS_AGED_MAX + 3;
-    submit(
-        &cluster,
-        (0..refunds).map(|nth| {
-            pay(&format!("bank/p-{nth}"), 9, if nth < CONSOLE_REFUNDS_AGED_MAX { 1 } else { 100 })
-        }),
-    );
-    let money = money(&cluster);
-    assert_eq!(by_reason(&money), [(RefundReason::OrderUnknown, (10_003, 10_300))]);
-    assert_eq!(
-        (pair(money.due_by_age[4].due), pair(money.due_not_aged)),
-        ((10_000, 10_000), (3, 300))
-    );
-    // Their order is unknown, so they are in doubt.
-    assert_eq!(
-        (money.oldest_due.len(), money.oldest_others.len()),
-        (0, CONSOLE_REFUNDS_LISTED_MAX)
-    );
-    assert_eq!(money.oldest_others[0].payment.as_ref().unwrap().payment_id, "p-0");
 }
