@@ -140,11 +140,13 @@ impl<L: Ledger> Recorder<L> {
     }
 
     /// Records the rows, and returns their outcomes by row index. If the cluster does not answer
-    /// for a row, it stops and also returns that row's index and the failure.
+    /// for a row, it stops and also returns that row's index and the failure. It calls `on_row`
+    /// after each row.
     pub async fn run(
         &self,
         payouts: &[Payout],
         is_at_gateway: impl Fn(usize) -> bool,
+        on_row: impl Fn(),
     ) -> (BTreeMap<usize, RowOutcome>, Option<(usize, Failure)>) {
         let mut outcomes = BTreeMap::new();
         let mut rounds = BTreeMap::<u32, Vec<usize>>::new();
@@ -161,6 +163,7 @@ impl<L: Ledger> Recorder<L> {
                     Ok(outcome) => outcomes.insert(index, outcome),
                     Err(failure) => return (outcomes, Some((index, failure))),
                 };
+                on_row();
             }
         }
         (outcomes, None)

@@ -12,6 +12,7 @@ use crate::Global;
 use crate::ledger::approve::ApproveArgs;
 use crate::ledger::has_reason;
 use crate::ledger::transfers::{self, PayoutFileArgs, RemoteLedger};
+use crate::output::progress::Progress;
 use crate::output::{self, Record, counted, note, rupiah};
 
 const COLUMNS: [&str; 7] =
@@ -61,7 +62,11 @@ pub(super) async fn run(
     let payouts = args.layout.read(file, false).map_err(unusable)?;
     let mode = if approval.approve { Mode::Approve } else { Mode::Record };
     let recorder = Recorder::new(RemoteLedger::new(global), mode, false);
-    let (outcomes, stopped) = recorder.run(&payouts, |_| args.at_gateway).await;
+    let progress = Progress::for_items("recording", "rows", payouts.len() as u64);
+    let (outcomes, stopped) =
+        recorder.run(&payouts, |_| args.at_gateway, || progress.advance(1)).await;
+    progress.finish();
+
     let rows = || outcomes.iter().map(|(index, outcome)| (&payouts[*index], outcome));
     output::print_records(global.output, &COLUMNS, rows().map(describe).collect());
 
