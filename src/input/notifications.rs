@@ -6,9 +6,10 @@ use bytes::Bytes;
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::http::uri::PathAndQuery;
 use serde_json::{Deserializer, Value};
+use stampede_domain::OrderId;
 use stampede_domain::limits::GATEWAY_CHARS_MAX;
 
-use crate::gateway::{SnapService, Source};
+use crate::gateway::{SnapService, Source, parse_extended_order, parse_own_order};
 use crate::limits::REPLAY_NOTIFICATION_BYTES_MAX;
 
 /// Headers that describe the original connection rather than the notification.
@@ -20,6 +21,20 @@ const CONNECTION_HEADERS: [HeaderName; 5] = [
     header::EXPECT,
 ];
 
+/// Where the formats of Midtrans and of Xendit's payments have the merchant's id.
+const MERCHANT_ID_POINTERS: [&str; 6] = [
+    "/order_id",
+    "/originalPartnerReferenceNo",
+    "/trxId",
+    "/data/reference_id",
+    "/qr_code/external_id",
+    "/external_id",
+];
+/// Prefixes of Xendit's events about a payment. In any other event, such as a refund, the
+/// merchant's id may be that of the event itself.
+const PAYMENT_EVENTS: [&str; 5] =
+    ["payment.", "payment_session.", "ewallet.capture", "ewallet.payment", "qr.payment"];
+
 /// Validated notification, ready to be sent to any node.
 #[derive(Debug, PartialEq)]
 pub struct Notification {
@@ -29,6 +44,26 @@ pub struct Notification {
     pub path: PathAndQuery,
     pub headers: HeaderMap,
     pub body: Bytes,
+}
+
+impl Notification {
+    /// Returns the order that the notification concerns, or `None` if its body does not clearly
+    /// name one. A dispute, for example, names only its payment.
+    pub fn order(&self) -> Option<OrderId> {
+        let body: Value = serde_json::from_slice(&self.body).ok()?;
+        if let Some(event) = body["event"].as_str()
+            && !PAYMENT_EVENTS.iter().any(|prefix| event.starts_with(prefix))
+        {
+            return None;
+        }
+
+        let mut orders = MERCHANT_ID_POINTERS
+            .iter()
+            .filter_map(|pointer| body.pointer(pointer)?.as_str())
+            .map(|id| parse_own_order(id).or_else(|| parse_extended_order(id)));
+        let first = orders.next()?;
+        first.filter(|_| orders.all(|other| other == first))
+    }
 }
 
 /// Reads one value after another. Brackets and commas between them are skipped, so lines, arrays
@@ -188,6 +223,25 @@ mod tests {
         ] {
             let (line, why) = parse(&format!("{}\n{second}", saved())).unwrap_err();
             assert!(line == 2 && why.contains(cause), "{line}: {why}");
+        }
+    }
+
+    #[test]
+    fn order_is_known_only_if_the_body_clearly_names_it() {
+        const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
+        for (body, is_known) in [
+            (json!({"order_id": format!("{ORDER}-2"), "transaction_status": "refund"}), true),
+            (json!({"external_id": ORDER}), true),
+            (
+                json!({"event": "payment.capture", "data": {"reference_id": format!("{ORDER}_a")}}),
+                true,
+            ),
+            (json!({"event": "refund.succeeded", "data": {"reference_id": ORDER}}), false),
+            (json!({"order_id": ORDER, "external_id": "shop-1"}), false),
+            (json!({"payment_id": "py-1"}), false),
+        ] {
+            let read = parse(&json!({"gateway": "xendit", "body": body}).to_string()).unwrap();
+            assert_eq!(read[0].order(), OrderId::parse(ORDER).ok().filter(|_| is_known), "{body}");
         }
     }
 

@@ -2,32 +2,41 @@
 //!
 //! The command is safe to interrupt and repeat: an already recorded notification returns `replayed`
 //! and changes nothing.
+//!
+//! The notifications of one order are sent one after another, and different orders concurrently. A
+//! notification that names no order may concern any of them, so it is sent alone.
 
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, HashMap};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Subcommand;
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::header::{self, HeaderValue};
-use hyper::{Method, Request, StatusCode};
-use hyper_util::rt::TokioIo;
+use futures_util::{StreamExt as _, stream};
+use http_body_util::{BodyExt, Limited};
+use reqwest::{Body, Client, StatusCode, redirect};
+use rustls::ClientConfig;
 use serde_json::{Value, json};
 use stampede_base::exit::{Code, Failure};
+use stampede_domain::OrderId;
 use stampede_gateways::limits::{MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
 use stampede_input as input;
 use stampede_input::notifications::{self, Notification};
-use stampede_transport::security::Dialer;
-use tokio::net::TcpStream;
+use stampede_transport::limits::TLS_HANDSHAKE_TIMEOUT;
+use stampede_transport::peers::Fault;
+use stampede_transport::security::{Dialer, install_provider};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::Global;
 use crate::connection::addresses::WEBHOOK;
 use crate::connection::announce_write;
-use crate::connection::credentials::{host_of, without_scheme};
+use crate::connection::credentials::without_scheme;
 use crate::limits::{
     CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, REPLAY_FILE_BYTES_MAX,
+    ROWS_IN_FLIGHT,
 };
+use crate::output::progress::Progress;
 use crate::output::{self, Record, counted, note};
 
 /// The output has a row for every line, so an error names only the first ones.
@@ -36,8 +45,9 @@ const FORM: &str = r#"nothing was sent; save each notification as {"gateway":"xe
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {
-    /// Send the notifications in a file in order, as the gateways would; duplicates change nothing
+    /// Send the notifications in a file, as the gateways would; duplicates change nothing
     ///
+    /// The notifications of one order are sent in the file's order, and different orders at once.
     /// Prints each line's outcome and the name of its payment in the ledger. Exits with 12 if any
     /// notification was rejected, or is left because its gateway or the cluster was unavailable.
     Replay {
@@ -60,34 +70,35 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
         .filter(|given| !given.is_empty())
         .unwrap_or_else(|| global.webhook.clone());
     let notifications = read(&file)?;
-    let dialer = global.credentials.dialer()?;
+    let nodes = Nodes::new(&webhook, global.credentials.dialer()?)?;
     announce_write(global.context_of(&webhook).as_deref(), "replaying the notifications");
+    let results = nodes.send_all(&notifications, global.timeout).await;
 
     let mut records = Vec::new();
     let mut left = Vec::new();
     let mut rejected = 0;
     let mut last_error = None;
-    let mut retry_for = global.timeout;
-    for notification in &notifications {
-        let sent = send(&webhook, dialer, notification, retry_for).await;
-        // If no node took this notification, the next one is sent without retries. Otherwise every
-        // line would wait for the whole timeout. Retries resume once a node takes a notification.
-        retry_for = if sent.is_ok() { global.timeout } else { Duration::ZERO };
-        match sent {
-            Ok(answer) => {
+    let mut unsent = None;
+    let mut silence = None;
+    for (index, notification) in notifications.iter().enumerate() {
+        match results.get(&index) {
+            Some(Ok(answer)) => {
                 rejected += usize::from(!answer.0.is_success());
-                records.push(describe(notification, &answer));
+                records.push(describe(notification, answer));
             }
-            Err(Stuck { answer, why }) => {
+            Some(Err(Stuck { answer: Some(answer), why })) => {
                 last_error = Some(why);
-                let Some(answer) = answer else { break };
                 left.push(notification.line.to_string());
-                records.push(describe(notification, &answer));
+                records.push(describe(notification, answer));
             }
+            Some(Err(Stuck { answer: None, why })) => {
+                silence = Some(why);
+                unsent = unsent.or(Some(notification));
+            }
+            None => unsent = unsent.or(Some(notification)),
         }
     }
     let sent = records.len();
-    let unsent = notifications.get(records.len());
     output::print_records(
         global.output,
         &["line", "gateway", "status", "outcome", "payment", "message"],
@@ -95,10 +106,10 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
     );
     note!("{} sent, {rejected} rejected", counted(sent, "notification"));
     let again = "run the command again: it is safe to repeat";
-    match (last_error, unsent) {
+    match (silence.or(last_error), unsent) {
         (Some(why), Some(first)) => {
             let message = format!(
-                "no node responded, so line {} and those after it are left: {why}",
+                "no node responded, so line {} and the later ones without a row are left: {why}",
                 first.line
             );
             Err(Failure::new(
@@ -168,63 +179,145 @@ struct Stuck {
     why: String,
 }
 
-/// Sends the notification to each node in turn, until one returns a status other than 503. Further
-/// rounds follow until `retry_for` has passed.
-async fn send(
-    addresses: &[String],
-    dialer: &Dialer,
-    notice: &Notification,
-    retry_for: Duration,
-) -> Result<Answer, Stuck> {
-    let deadline = Instant::now() + retry_for;
-    let mut stuck = Stuck::default();
-    let within = CLI_ATTEMPT_TIMEOUT + MIDTRANS_STATUS_TIMEOUT;
-    loop {
-        for address in addresses {
-            match timeout(within, post(address, dialer, notice)).await {
-                Ok(Ok(answer @ (StatusCode::SERVICE_UNAVAILABLE, _))) => {
-                    stuck = Stuck { why: format!("{address}: {}", answer.1), answer: Some(answer) };
-                }
-                Ok(Ok(answer)) => return Ok(answer),
-                _ if stuck.answer.is_some() => {}
-                Ok(Err(error)) => stuck.why = format!("{address}: {error}"),
-                Err(_) => stuck.why = format!("{address}: no response within {within:?}"),
-            }
+/// The indexes of the notifications that must be sent one after another.
+type Sequence = Vec<usize>;
+
+/// Divides the notifications, of which `orders` has the orders, into rounds. A round starts when
+/// the previous one has ended, and its sequences are independent of each other.
+fn rounds(orders: &[Option<OrderId>]) -> Vec<Vec<Sequence>> {
+    let mut rounds = Vec::new();
+    let mut indexes = 0..orders.len();
+    for round in orders.chunk_by(|a, b| a.is_some() == b.is_some()) {
+        let mut by_order = HashMap::<_, Sequence>::new();
+        for (order, index) in round.iter().zip(&mut indexes) {
+            by_order.entry(order).or_default().push(index);
         }
-        if Instant::now() + CLI_RETRY_DELAY >= deadline {
-            return Err(stuck);
-        }
-        sleep(CLI_RETRY_DELAY).await;
+        let mut sequences: Vec<_> = by_order.into_values().collect();
+        sequences.sort_unstable();
+        rounds.push(sequences);
     }
+    rounds
 }
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
 
-async fn post(address: &str, dialer: &Dialer, notice: &Notification) -> Result<Answer, AnyError> {
-    // A notification may carry the gateway's token, so an https:// address is never called in
-    // plaintext.
-    let address =
-        if matches!(dialer, Dialer::Plaintext) { address } else { without_scheme(address) };
-    let stream = timeout(CLI_CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
-    let stream = dialer.secure(stream, host_of(address), false).await?;
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    tokio::spawn(connection);
-    let mut request = Request::builder()
-        .method(Method::POST)
-        .uri(notice.path.as_str())
-        .body(Full::new(notice.body.clone()))?;
-    *request.headers_mut() = notice.headers.clone();
-    request.headers_mut().insert(header::HOST, HeaderValue::from_str(address)?);
-    let answer = sender.send_request(request).await?;
-    let status = answer.status();
-    let body = Limited::new(answer.into_body(), WEBHOOK_BODY_BYTES_MAX).collect().await?.to_bytes();
-    Ok((status, serde_json::from_slice(&body).unwrap_or_default()))
+/// The nodes' webhook ports, with a pool of connections to them.
+struct Nodes<'a> {
+    addresses: &'a [String],
+    client: Client,
+    has_tls: bool,
+}
+
+impl<'a> Nodes<'a> {
+    fn new(addresses: &'a [String], dialer: &Dialer) -> Result<Self, Failure> {
+        install_provider();
+        let builder = Client::builder().no_proxy().redirect(redirect::Policy::none());
+        let builder = match dialer {
+            Dialer::Client(config) => builder
+                .connect_timeout(CLI_CONNECT_TIMEOUT + TLS_HANDSHAKE_TIMEOUT)
+                .tls_backend_preconfigured(ClientConfig::clone(config)),
+            // Do not load the system's CAs, because a machine may have none.
+            Dialer::Plaintext => builder.connect_timeout(CLI_CONNECT_TIMEOUT).tls_certs_only([]),
+            Dialer::Node(_) => unreachable!("the command line does not dial as a node"),
+        };
+        let client = builder.build().map_err(|error| {
+            let message = format!("cannot create an HTTP client: {}", Fault::of_error(&error));
+            Failure::new(Code::Failed, message, "nothing was sent; check --tls-dir")
+        })?;
+        Ok(Self { addresses, client, has_tls: !matches!(dialer, Dialer::Plaintext) })
+    }
+
+    /// Returns the results by the notifications' indexes. Once no node has responded to a
+    /// notification, no further one is sent.
+    async fn send_all(
+        &self,
+        notifications: &[Notification],
+        retry_for: Duration,
+    ) -> BTreeMap<usize, Result<Answer, Stuck>> {
+        let progress = Progress::for_items("sending", "notifications", notifications.len() as u64);
+        let results = RefCell::new(BTreeMap::new());
+        let is_stuck = Cell::new(false);
+        let is_silent = Cell::new(false);
+        let send_sequence = async |sequence: Sequence| {
+            for index in sequence.into_iter().take_while(|_| !is_silent.get()) {
+                // After a notification that no node took, the next ones are sent without retries.
+                // Otherwise every line would wait for the whole timeout. Retries resume once a node
+                // takes a notification.
+                let retry_for = if is_stuck.get() { Duration::ZERO } else { retry_for };
+                let sent = self.send(&notifications[index], retry_for).await;
+                is_stuck.set(sent.is_err());
+                if matches!(sent, Err(Stuck { answer: None, .. })) {
+                    is_silent.set(true);
+                }
+                results.borrow_mut().insert(index, sent);
+                progress.advance(1);
+            }
+        };
+
+        let orders: Vec<_> = notifications.iter().map(Notification::order).collect();
+        for round in rounds(&orders) {
+            let sends = stream::iter(round).map(&send_sequence);
+            sends.buffer_unordered(ROWS_IN_FLIGHT).collect::<()>().await;
+        }
+        results.take()
+    }
+
+    /// Sends the notification to each node in turn, until one returns a status other than 503. It
+    /// starts again with the first node until `retry_for` has passed.
+    async fn send(&self, notice: &Notification, retry_for: Duration) -> Result<Answer, Stuck> {
+        let deadline = Instant::now() + retry_for;
+        let mut stuck = Stuck::default();
+        let within = CLI_ATTEMPT_TIMEOUT + MIDTRANS_STATUS_TIMEOUT;
+        loop {
+            for address in self.addresses {
+                match timeout(within, self.post(address, notice)).await {
+                    Ok(Ok(answer @ (StatusCode::SERVICE_UNAVAILABLE, _))) => {
+                        stuck =
+                            Stuck { why: format!("{address}: {}", answer.1), answer: Some(answer) };
+                    }
+                    Ok(Ok(answer)) => return Ok(answer),
+                    _ if stuck.answer.is_some() => {}
+                    Ok(Err(error)) => {
+                        stuck.why = format!("{address}: {}", Fault::of_error(&*error))
+                    }
+                    Err(_) => stuck.why = format!("{address}: no response within {within:?}"),
+                }
+            }
+            if Instant::now() + CLI_RETRY_DELAY >= deadline {
+                return Err(stuck);
+            }
+            sleep(CLI_RETRY_DELAY).await;
+        }
+    }
+
+    async fn post(&self, address: &str, notice: &Notification) -> Result<Answer, AnyError> {
+        // A notification may carry the gateway's token, so an https:// address is never called in
+        // plaintext: it keeps its scheme, which `host_port` refuses.
+        let origin = if self.has_tls {
+            format!("https://{}", input::host_port(without_scheme(address))?)
+        } else {
+            format!("http://{}", input::host_port(address)?)
+        };
+        let request = self.client.post(format!("{origin}{}", notice.path));
+        let answer =
+            request.headers(notice.headers.clone()).body(notice.body.clone()).send().await?;
+        let status = answer.status();
+        let body =
+            Limited::new(Body::from(answer), WEBHOOK_BODY_BYTES_MAX).collect().await?.to_bytes();
+        Ok((status, serde_json::from_slice(&body).unwrap_or_default()))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn orders_share_a_round_until_a_notification_names_none() {
+        let [a, b] = [1, 2].map(|byte| Some(OrderId::from_bytes([byte; 16])));
+        let expected = [vec![vec![0, 2], vec![1]], vec![vec![3, 4]], vec![vec![5], vec![6]]];
+        assert_eq!(rounds(&[b, a, b, None, None, a, b]), expected);
+    }
 
     #[test]
     fn file_past_the_limit_is_not_read() {

@@ -621,6 +621,28 @@ async fn saved_notifications_can_be_replayed() {
 }
 
 #[tokio::test]
+async fn replay_keeps_the_order_of_its_rows_and_of_each_orders_notifications() {
+    let mut node = start_with_series().await;
+    let orders: Vec<_> = (1..=40).map(stampede_test_support::sales::order_id).collect();
+    for order in &orders {
+        place(&mut node, order).await;
+    }
+    let invoices: Vec<_> = orders
+        .iter()
+        .flat_map(|order| ["a", "b"].map(|nth| (order, format!("{nth}-{order}"))))
+        .map(|(order, id)| json!({"id": id, "external_id": order, "status": "PAID", "amount": 20_000}))
+        .map(|invoice| invoice.to_string())
+        .collect();
+    let notices: Vec<_> = invoices.iter().map(|body| ("xendit", body.as_str())).collect();
+
+    let (code, rows) = replay(&node, &notices).await;
+    let outcomes: Vec<_> =
+        rows.as_array().unwrap().iter().map(|row| row["outcome"].clone()).collect();
+    assert_eq!(outcomes, ["recorded", "refund_due"].repeat(orders.len()), "{code}: {rows}");
+    node.stop().await;
+}
+
+#[tokio::test]
 async fn replay_rejects_invalid_request_without_showing_secrets() {
     for (gateway, headers, named) in [
         ("xendit", json!({ "x callback token": "hush" }), "headers has an invalid name"),
