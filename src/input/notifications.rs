@@ -67,17 +67,32 @@ impl Notification {
 }
 
 /// Reads one value after another. Brackets and commas between them are skipped, so lines, arrays
-/// and files that were joined all work.
+/// and files that were joined all work. Brackets must pair up, or a part of the file is missing.
 ///
 /// # Errors
 /// The line on which an invalid notification starts, and what is wrong with it.
 pub fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'static str)> {
     let mut notifications = Vec::new();
     let mut line = 1;
+    let mut open_arrays = 0_usize;
     loop {
         let rest =
             text.trim_start_matches(|c: char| c.is_whitespace() || "[],\u{feff}".contains(c));
-        line += text[..text.len() - rest.len()].matches('\n').count();
+        for skipped in text[..text.len() - rest.len()].chars() {
+            match skipped {
+                '\n' => line += 1,
+                '[' => open_arrays += 1,
+                ']' if open_arrays == 0 => {
+                    return Err((line, "it ends an array that has no start"));
+                }
+                ']' => open_arrays -= 1,
+                _ => {}
+            }
+        }
+        if rest.is_empty() && open_arrays > 0 {
+            return Err((line, "the file ends in the middle of an array"));
+        }
+
         let within_limit = &rest.as_bytes()[..rest.len().min(REPLAY_NOTIFICATION_BYTES_MAX)];
         let mut values = Deserializer::from_slice(within_limit).into_iter::<Value>();
         let Some(value) = values.next() else { return Ok(notifications) };
@@ -208,6 +223,10 @@ mod tests {
         };
         for (second, cause) in [
             (saved().to_string()[..40].to_owned(), "ends in the middle"),
+            ("[".to_owned(), "middle of an array"),
+            (format!("[{},", saved()), "middle of an array"),
+            (format!("[{},[{}]", saved(), saved()), "middle of an array"),
+            (format!("{}]", saved()), "has no start"),
             (format!("token={TOKEN}"), "not JSON"),
             (r#"{"a":"#.repeat(100_000), "nested too deeply"),
             (json!({"id": "inv-1", "status": "PAID"}).to_string(), "keys gateway and body"),
