@@ -130,24 +130,34 @@ pub struct Assurances {
 }
 
 /// Reads and checks a whole file, so that nothing is settled from a file that has a doubtful row.
+/// It calls `on_row` for each row.
 pub fn read(
     file: &Path,
     mappings: &[Mapping],
     Assurances { is_history, is_all_paid }: Assurances,
     notify: Notify,
+    on_row: impl Fn(),
 ) -> Result<Vec<Payout>, String> {
+    let too_long = || format!("it has more than {PAYOUTS_MAX} rows: split it");
+    if has_too_many_rows(file, mappings) {
+        return Err(too_long());
+    }
+
     let mut table = Table::open(file, LAYOUT, mappings, notify)?;
     let mut reader = Reader { is_all_paid, first_sign: None };
     let mut payouts = Vec::new();
+    let mut rows = 0;
     while table.next()? {
+        rows += 1;
+        if rows > PAYOUTS_MAX {
+            return Err(too_long());
+        }
         table.adopt(STATUS, status::is_status_heading)?;
         match reader.row(&table)? {
-            Ok(_) if payouts.len() == PAYOUTS_MAX => {
-                return Err(format!("it has more than {PAYOUTS_MAX} payouts: split it"));
-            }
             Ok(payout) => payouts.push(payout),
             Err(why) => table.skip(why),
         }
+        on_row();
     }
     if payouts.is_empty() {
         let lacks_payment = "it has no column for payment, and no row of a payout link: name it \
@@ -166,6 +176,15 @@ pub fn read(
         return Err(format!("{first} and {second} {UNCLEAR}"));
     }
     Ok(payouts)
+}
+
+/// Counts a large file's rows without checking them, which is much faster. It leaves a pipe, which
+/// cannot be read twice, and any error to the full reading.
+fn has_too_many_rows(file: &Path, mappings: &[Mapping]) -> bool {
+    let is_large = file.metadata().is_ok_and(|stat| stat.len() > PAYOUTS_MAX as u64);
+    is_large
+        && Table::open(file, LAYOUT, mappings, |_| {})
+            .is_ok_and(|mut table| (0..=PAYOUTS_MAX).all(|_| table.next() == Ok(true)))
 }
 
 fn first_unclear_pair(payouts: &[Payout], is_history: bool) -> Option<[usize; 2]> {

@@ -10,11 +10,19 @@ use crate::fixtures::{PaymentBuilder as _, paid};
 const ALL_PAID: Assurances = Assurances { is_history: false, is_all_paid: true };
 
 fn read_bytes(bytes: &[u8]) -> Result<Vec<Payout>, String> {
-    read(saved(bytes).path(), &[], ALL_PAID, |_| {})
+    read(saved(bytes).path(), &[], ALL_PAID, |_| {}, || {})
 }
 
 fn parse(text: &str) -> Result<Vec<Payout>, String> {
     read_bytes(text.as_bytes())
+}
+
+#[test]
+fn file_past_the_limit_is_refused_before_any_row_is_checked() {
+    let text = format!("payment,amount,reference\n{}", "a/1,1,r\n".repeat(PAYOUTS_MAX + 1));
+    let file = saved(text.as_bytes());
+    let why = read(file.path(), &[], ALL_PAID, |_| {}, || panic!("a row was checked")).unwrap_err();
+    assert!(why.contains("split it"), "{why}");
 }
 
 #[test]
@@ -189,13 +197,16 @@ fn failure_in_another_column_is_never_settled() {
     let file = saved(b"Berita,Nilai,reference,Keterangan\na/1,20000,r,GAGAL");
     let mappings = ["payment=Berita", "amount=Nilai", "status=Keterangan"]
         .map(|text| Mapping::parse(text).unwrap());
-    assert_eq!(read(file.path(), &mappings, ALL_PAID, |_| {}).unwrap()[0].status, Status::Failed);
+    assert_eq!(
+        read(file.path(), &mappings, ALL_PAID, |_| {}, || {}).unwrap()[0].status,
+        Status::Failed
+    );
 }
 
 #[test]
 fn row_without_a_status_counts_as_paid_only_if_the_clerk_says_so() {
     let file = saved(b"payment,amount,reference,Kode,Ket\na/1,20000,r,76,Rekening tujuan tutup");
-    let why = read(file.path(), &[], Assurances::default(), |_| {}).unwrap_err();
+    let why = read(file.path(), &[], Assurances::default(), |_| {}, || {}).unwrap_err();
     assert!(why.starts_with("row 2 does not say") && why.contains("--all-paid"), "{why}");
 
     assert_eq!(statuses("payment,amount,reference,status\na/1,9,r,"), Ok(vec![Status::Pending]));
@@ -259,8 +270,8 @@ fn credit_is_refused_whichever_columns_are_mapped() {
             let text = format!("payment,reference,Debet,Kredit,Ket\n{payment},r,,20000,Sukses");
             let mappings = [mapping, "status=Ket"].map(|text| Mapping::parse(text).unwrap());
             for mappings in [&mappings[..1], &mappings] {
-                let why =
-                    read(saved(text.as_bytes()).path(), mappings, ALL_PAID, |_| {}).unwrap_err();
+                let why = read(saved(text.as_bytes()).path(), mappings, ALL_PAID, |_| {}, || {})
+                    .unwrap_err();
                 assert!(why.contains("column 4 marks it as a credit"), "{mapping}: {why}");
             }
         }
@@ -410,7 +421,7 @@ fn failure_undoes_the_transfer_that_has_its_reference() {
 fn failures_are_recorded_before_the_transfer_that_replaces_them() {
     let rounds = |rows: &str, is_history| {
         let file = saved(format!("payment,amount,reference,status,date\n{rows}").as_bytes());
-        read(file.path(), &[], Assurances { is_history, ..ALL_PAID }, |_| {})
+        read(file.path(), &[], Assurances { is_history, ..ALL_PAID }, |_| {}, || {})
             .map(|payouts| payouts.iter().map(|it| it.round).collect::<Vec<_>>())
     };
     assert_eq!(
@@ -474,11 +485,12 @@ fn refund_at_the_gateway_is_known_by_its_id_or_amount() {
         "or a second one",
     );
     let two = saved(b"payment,amount,reference\nxendit/1,20000,rfd-77\nxendit/1,20000,rfd-78");
-    let two: Vec<_> = read(two.path(), &[], Assurances { is_history: true, ..ALL_PAID }, |_| {})
-        .unwrap()
-        .iter()
-        .map(|it| it.step(&notified, true))
-        .collect();
+    let two: Vec<_> =
+        read(two.path(), &[], Assurances { is_history: true, ..ALL_PAID }, |_| {}, || {})
+            .unwrap()
+            .iter()
+            .map(|it| it.step(&notified, true))
+            .collect();
     assert_eq!(two[0], Step::Recorded);
     assert_doubt(&two[1..], "or a second one");
     assert_doubt(&steps(&["own-8,success"], &notified.undone().due(20_000), true), "has reversed");
