@@ -7,7 +7,7 @@ use rocksdb::DB;
 use stampede_domain::LedgerTime;
 
 use super::RocksView;
-use super::source::{ReadSource, Records};
+use super::source::{Cursor, ReadSource, Records};
 use crate::audit_record::AuditRecord;
 use crate::codec::{corrupt, decode_audit_record};
 use crate::files::rocks;
@@ -61,6 +61,23 @@ impl RocksView {
         Ok(low)
     }
 
+    /// Returns the records at or after index `from`, oldest first.
+    pub(super) fn audit_records_from(
+        &self,
+        from: u64,
+    ) -> impl Iterator<Item = Result<AuditRecord, StorageError>> {
+        let mut cursor = Records::real(self.state()).scan(keys::audit(from), Table::Audit.end());
+        let end = self.index().map_or(0, |applied| applied + 1);
+        (from..end).map(move |index| {
+            if index == from {
+                cursor.seek_to_first();
+            } else {
+                cursor.next();
+            }
+            record_at(&cursor, index)
+        })
+    }
+
     /// Returns the records at or before index `from`, newest first.
     pub fn audit_records_back_from(
         &self,
@@ -70,12 +87,7 @@ impl RocksView {
         let end = self.index().map_or(0, |applied| applied.min(from) + 1);
         (0..end).rev().map(move |index| {
             cursor.seek_before(&keys::audit(index + 1));
-            cursor.status().map_err(rocks("read the audit record"))?;
-            let (_, value) = cursor
-                .item()
-                .filter(|(key, _)| *key == keys::audit(index))
-                .ok_or_else(|| missing(index))?;
-            decode_audit_record(value)
+            record_at(&cursor, index)
         })
     }
 
@@ -131,6 +143,14 @@ pub(super) fn audit_page(
     }
     cursor.status().map_err(rocks("read the audit record"))?;
     Ok(page)
+}
+
+/// Decodes the record at `cursor`, which must be that of `index`.
+fn record_at(cursor: &Cursor<'_>, index: u64) -> Result<AuditRecord, StorageError> {
+    cursor.status().map_err(rocks("read the audit record"))?;
+    let found = cursor.item().filter(|(key, _)| *key == keys::audit(index));
+    let (_, value) = found.ok_or_else(|| missing(index))?;
+    decode_audit_record(value)
 }
 
 fn missing(index: u64) -> StorageError {

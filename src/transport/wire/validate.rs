@@ -21,6 +21,7 @@ use stampede_input::gateway::is_reserved_order_id;
 use stampede_input::personal;
 use stampede_input::placeholder::is_placeholder;
 use stampede_proto::{admin, v1};
+use stampede_storage::ledger::StatementQuery;
 
 use crate::errors::Failure;
 use crate::limits;
@@ -478,6 +479,23 @@ pub fn payment_filter(request: &admin::ListPaymentsRequest) -> Result<PaymentFil
             request.recorded_until_ms,
             ["recorded_from_ms", "recorded_until_ms"],
         )?,
+    })
+}
+
+pub fn statement_query(scope: &admin::StatementScope) -> Result<StatementQuery, BadField> {
+    if scope.order_ids.len() > limits::PAGE_SIZE_MAX as usize {
+        return Err(BadField::new(
+            "statement.order_ids",
+            "must not have more ids than a full page",
+        ));
+    }
+    let orders: Result<Vec<_>, _> = scope.order_ids.iter().map(|id| OrderId::parse(id)).collect();
+    Ok(StatementQuery {
+        gateway: Gateway::new(&scope.gateway).field("statement.gateway")?,
+        period: LedgerTime(scope.from_ms)..LedgerTime(scope.until_ms),
+        has_transfers: scope.has_transfers,
+        orders: orders.field("statement.order_ids")?,
+        orders_left: usize::try_from(scope.orders_left).unwrap_or(usize::MAX),
     })
 }
 
