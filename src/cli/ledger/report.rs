@@ -61,6 +61,8 @@ pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure
         gateway,
         recorded_from_ms,
         recorded_until_ms,
+        // For the ledger's whole history, a scan of the payments is faster.
+        by_time: recorded_from_ms > 0,
         ..ListPaymentsRequest::default()
     };
     let mut rows = BTreeMap::<_, Sums>::new();
