@@ -291,7 +291,8 @@ impl Scope {
     }
 
     /// Reports the refunds that the order's other payments put in doubt, whatever their period.
-    /// `without_row` has the payments that the statement does not confirm.
+    /// `without_row` has the payments that the statement does not confirm. A node selects the
+    /// orders of such refunds by the same obstacles.
     fn refunds_in_doubt<'a>(
         &self,
         order: &Order<'a>,

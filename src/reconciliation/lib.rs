@@ -4,6 +4,9 @@
 //! that it becomes compares them order by order, and says which missing payments may be recorded.
 //! [`payouts`] reads and records a file of paid refunds, and [`sums`] adds up payments.
 //!
+//! The intake needs all payments of each order that can have a finding. It asks for those orders
+//! with [`Intake::scope`]. Any other payment changes nothing, so a list of all payments serves too.
+//!
 //! Nothing here calls a node or prints: the caller fetches the payments and sends the requests.
 
 mod compare;
@@ -16,6 +19,7 @@ mod problem;
 mod recorded;
 mod returns;
 mod rows;
+mod selection;
 mod spool;
 mod statement;
 pub mod sums;
@@ -30,7 +34,7 @@ use std::ops::Range;
 use stampede_domain::OrderId;
 use stampede_input::gateway::{Source, is_reserved_order_id};
 use stampede_input::table::Location;
-use stampede_proto::admin::{CorrectedEntry, manual_entry};
+use stampede_proto::admin::{CorrectedEntry, StatementScope, manual_entry};
 use stampede_proto::v1::{Payment, RecordPaymentRequest};
 
 pub use self::compare::FindingKind;
@@ -38,6 +42,7 @@ use self::compare::{Finding, Scope};
 use self::problem::Problem;
 use self::recorded::Recorded;
 use self::rows::Rows;
+use self::selection::Selection;
 use self::spool::{Item, Order, Sorted, Spool};
 pub use self::statement::Statement;
 use self::unplaced::Unplaced;
@@ -56,6 +61,7 @@ pub struct Intake {
     source: Source,
     period: Range<i64>,
     spool: Spool,
+    selection: Selection,
     unplaced: Unplaced,
     /// The corrected payments of this gateway, by order id and amount.
     corrected: BTreeMap<(String, i64), Vec<Recorded>>,
@@ -73,10 +79,14 @@ impl Intake {
     ) -> Result<Self, IntakeError> {
         let mut spool = Spool::new().map_err(IntakeError::TemporaryFile)?;
         let source = statement.source;
+        let mut selection = Selection::default();
         let mut unplaced = Unplaced::default();
         let mut not_compared = Sum::default();
         let mut reported = 0;
         while let Some(line) = statement.next().map_err(IntakeError::Statement)? {
+            if let Some(order) = line.order {
+                selection.add_pending(order);
+            }
             match line.order {
                 _ if source == Source::Xendit && line.entry.movement.is_transfer() => {
                     unplaced.add(line).map_err(IntakeError::Statement)?;
@@ -101,7 +111,8 @@ impl Intake {
         let start = if from > 0 { from } else { span.start };
         let end = if until > 0 { until } else { span.end };
         let period = start..end;
-        Ok(Self { source, period, spool, unplaced, corrected: BTreeMap::new(), not_compared })
+        let corrected = BTreeMap::new();
+        Ok(Self { source, period, spool, selection, unplaced, corrected, not_compared })
     }
 
     /// Reads a statement of an earlier period. Its rows are not compared: they only show which
@@ -119,9 +130,50 @@ impl Intake {
         Ok(())
     }
 
-    /// Adds a payment of the ledger. The caller must add all payments, whatever their gateway and
-    /// time, because a row may have been recorded by hand, or long after it was paid.
+    /// Returns the scope for the next page of payments, which names up to `orders_max` orders.
+    /// Returns `None` if the orders are too many, so that the caller must [`Self::add`] all
+    /// payments.
+    pub fn scope(&self, orders_max: usize) -> Option<StatementScope> {
+        if self.selection.is_too_large() {
+            return None;
+        }
+        let transfers = self.unplaced.span.as_ref();
+        let start = transfers.map_or(self.period.start, |span| span.start.min(self.period.start));
+        let end = transfers.map_or(self.period.end, |span| span.end.max(self.period.end));
+        Some(StatementScope {
+            gateway: self.source.name().to_owned(),
+            from_ms: u64::try_from(start).unwrap_or(0),
+            until_ms: u64::try_from(end).unwrap_or(0),
+            has_transfers: transfers.is_some(),
+            order_ids: self.selection.pending().take(orders_max).map(ToString::to_string).collect(),
+            orders_left: self.selection.pending().len() as u64,
+        })
+    }
+
+    /// Adds the page that answers the latest [`Self::scope`], and covers `orders_read` of its
+    /// orders.
+    pub fn add_page(&mut self, payments: &[Payment], orders_read: u64) -> io::Result<()> {
+        payments.iter().try_for_each(|payment| self.add(payment))?;
+        let orders = payments.iter().filter_map(|payment| OrderId::parse(&payment.order_id).ok());
+        self.selection.advance(orders_read, orders);
+        Ok(())
+    }
+
+    /// Whether a refund or a payout link in the statement belongs to no payment so far. Any payment
+    /// may know it, so after the last page the caller must then [`Self::add`] all payments.
+    pub fn has_unplaced_transfers(&self) -> bool {
+        self.unplaced.has_unclaimed()
+    }
+
+    /// Adds a payment of the ledger, unless an earlier page had its order. Neither its gateway nor
+    /// its time rules it out, because a row may have been recorded by hand, or long after it was
+    /// paid.
     pub fn add(&mut self, payment: &Payment) -> io::Result<()> {
+        let order = OrderId::parse(&payment.order_id).ok();
+        if order.is_some_and(|order| self.selection.is_fetched(order)) {
+            return Ok(());
+        }
+
         let mut recorded = Recorded::from_payment(payment);
         let is_notified = Source::ALL.iter().any(|source| source.name() == recorded.gateway)
             && !(payment.method.is_empty() && payment.aliases.is_empty());
@@ -131,7 +183,7 @@ impl Intake {
         }
 
         let transfers = self.unplaced.take(&recorded);
-        if OrderId::parse(&payment.order_id).is_ok_and(is_reserved_order_id) {
+        if order.is_some_and(is_reserved_order_id) {
             return Ok(());
         }
         let mut items = transfers.into_iter().map(Item::Statement).chain([Item::Ledger(recorded)]);

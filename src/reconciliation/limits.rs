@@ -4,6 +4,10 @@
 /// payments are found, at about 500 bytes each.
 pub(crate) const STATEMENT_TRANSFERS_MAX: usize = 1_000_000;
 
+/// Orders that a reconciliation fetches one by one. Their ids are held in memory, at about 30 bytes
+/// each. With more orders it lists all payments, which needs no such memory.
+pub(crate) const SELECTED_ORDERS_MAX: usize = 4_000_000;
+
 /// Rows of a payout file, which is checked as a whole before any row is settled.
 pub(crate) const PAYOUTS_MAX: usize = 1_000_000;
 /// The most that a row of a payout file may be taken for a bank's fee: the usual price of an online

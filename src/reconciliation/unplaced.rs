@@ -2,6 +2,7 @@
 //! here for a payment of the ledger that knows their id or key.
 
 use std::collections::HashMap;
+use std::ops::Range;
 
 use stampede_domain::refund::key::{link_of_key, refund_key};
 use stampede_domain::{Gateway, PaymentId, PaymentName};
@@ -10,7 +11,7 @@ use stampede_input::gateway::Source;
 use super::movement::Way;
 use super::recorded::Recorded;
 use super::statement::{Entry, Line, key_of};
-use crate::limits::STATEMENT_TRANSFERS_MAX;
+use crate::limits::{STATEMENT_TIME_TOLERANCE_MS, STATEMENT_TRANSFERS_MAX};
 
 #[derive(Default)]
 pub(super) struct Unplaced {
@@ -18,6 +19,8 @@ pub(super) struct Unplaced {
     rows: Vec<Option<(String, Entry)>>,
     /// Indexes of `rows`, by everything that may identify their payment.
     by_clue: HashMap<String, Vec<usize>>,
+    /// The time in which the ledger has probably recorded the rows, if there are any.
+    pub(super) span: Option<Range<i64>>,
 }
 
 /// Returns the clue that all refund keys of a payment share: a digest of the key without its
@@ -42,6 +45,10 @@ impl Unplaced {
         for clue in clues.into_iter().flatten() {
             self.by_clue.entry(clue).or_default().push(self.rows.len());
         }
+        let time = self.span.get_or_insert(entry.time.clone());
+        time.start = time.start.min(entry.time.start - STATEMENT_TIME_TOLERANCE_MS);
+        time.end = time.end.max(entry.time.end + STATEMENT_TIME_TOLERANCE_MS);
+
         let own_sort_key = || {
             format!(
                 "transfer {}",
@@ -73,6 +80,10 @@ impl Unplaced {
         indexes.sort_unstable();
         let rows = indexes.into_iter().filter_map(|index| self.rows[index].take());
         rows.map(|(_, entry)| Entry { owner: Some(payment.name()), ..entry }).collect()
+    }
+
+    pub(super) fn has_unclaimed(&self) -> bool {
+        self.rows.iter().any(Option::is_some)
     }
 
     /// Returns the rows that no payment claimed. Links are left out, because they name no order.

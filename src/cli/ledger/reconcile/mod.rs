@@ -2,6 +2,7 @@
 //! notification never arrived.
 
 mod apply;
+mod fetch;
 
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
@@ -12,14 +13,12 @@ use stampede_base::exit::{Code, Failure};
 use stampede_input::gateway::Source;
 use stampede_input::typed;
 use stampede_input::typed::dates::DateOrder;
-use stampede_proto::admin::ListPaymentsRequest;
 use stampede_reconciliation::{
     Comparison, FindingKind, Intake, IntakeError, Reconciliation, Statement, Sum, Totals,
 };
 use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::approve::ApproveArgs;
-use super::list::{corrected_entries, each_payment};
 use super::transfers::ColumnArgs;
 use crate::Global;
 use crate::output::pages::{self, ListPage};
@@ -95,15 +94,11 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
         ));
     }
     let mut intake = read_statement(args)?;
-    corrected_entries(global).await?.into_iter().for_each(|entry| intake.add_corrected(entry));
-    let mut added = Ok(());
-    let add = |payment| {
-        if added.is_ok() {
-            added = intake.add(&payment);
-        }
-    };
-    let log_index = each_payment(global, ListPaymentsRequest::default(), add).await?;
-    let reconciliation = added.and_then(|()| intake.finish()).map_err(no_room)?;
+    let log_index = fetch::payments(global, &mut intake).await?;
+    let progress = Progress::for_step("sorting the payments");
+    let reconciliation = intake.finish().map_err(no_room)?;
+    progress.finish();
+
     if let Some(refunds) = reconciliation.unplaced_refunds {
         let count = counted(refunds.count, "refund");
         let row = refunds.example;
@@ -171,10 +166,12 @@ fn read_statement(args: &ReconcileArgs) -> Result<Intake, Failure> {
     progress.finish();
     let mut intake = intake.map_err(|error| unreadable(&args.file, error))?;
 
+    let progress = Progress::for_step("reading the earlier statements");
     for file in &args.earlier {
         let statement = open_statement(args, file)?;
         intake.add_earlier(statement).map_err(|error| unreadable(file, error))?;
     }
+    progress.finish();
     Ok(intake)
 }
 
@@ -203,10 +200,12 @@ async fn compare(
     reconciliation: &Reconciliation,
     is_listed: bool,
 ) -> Result<Totals, Failure> {
+    let progress = Progress::for_unknown_total("comparing", "payments");
     let mut totals = Totals::default();
     let mut differences = reconciliation
         .comparisons()
         .map_err(no_room)?
+        .inspect(|_| progress.advance(1))
         .inspect(|comparison| comparison.iter().for_each(|comparison| totals.add(comparison)))
         .filter(|comparison| {
             !comparison.as_ref().is_ok_and(|comparison| comparison.kind == FindingKind::Matches)
@@ -217,6 +216,8 @@ async fn compare(
             let records =
                 differences.by_ref().take(page_size).map(|comparison| comparison.map(describe));
             let records: Vec<Record> = records.collect::<Result<_, _>>().map_err(no_room)?;
+            // A bar would garble the rows, which show the progress from here on.
+            progress.finish();
             Ok(ListPage {
                 next_page_token: if records.len() < page_size { "" } else { "more" }.to_owned(),
                 records,
@@ -228,6 +229,7 @@ async fn compare(
     // if the list was not requested, or if the reader closed the pipe.
     differences.try_for_each(|comparison| comparison.map(drop)).map_err(no_room)?;
     drop(differences);
+    progress.finish();
     Ok(totals)
 }
 
