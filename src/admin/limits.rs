@@ -66,6 +66,9 @@ pub(crate) const CONSOLE_COMMANDS_EXAMINED_MAX: usize = 10_000;
 /// Maximum number of refunds that one call sorts in memory, at three look-ups each. If there are
 /// more, the list is read from the audit trail instead.
 pub(crate) const CONSOLE_REFUNDS_SORTED_MAX: usize = 3_000;
+/// Maximum number of unpaid orders that one call sorts in memory, at one look-up each. If there are
+/// more, the list is read from the audit trail instead.
+pub(crate) const CONSOLE_UNPAID_SORTED_MAX: usize = 10_000;
 /// Maximum number of portals whose sales are counted separately. If callers have no roles, the
 /// portal's name comes from the account id, so clients can create any number of portals.
 pub const CONSOLE_SALES_PORTALS_MAX: usize = 200;

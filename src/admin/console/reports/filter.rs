@@ -112,6 +112,10 @@ impl Filter {
         self.states.is_empty() || self.states.contains(&state.into())
     }
 
+    pub(super) fn has_only_state(&self, state: impl Into<i32>) -> bool {
+        self.states == [state.into()]
+    }
+
     pub(super) fn has_payment_state(&self, payment: &Payment, state: PaymentState) -> bool {
         self.has_state(state)
             || (self.has_state(DISPUTED) && payment.is_disputed())

@@ -2,8 +2,12 @@
 //!
 //! Each record is listed at the position of the command that created it. This position never
 //! changes and is the same on every node, so it serves as the page token. A page is read from the
-//! audit trail, unless the account's index or a short table of refunds gives the same records with
-//! less work.
+//! audit trail, unless the account's index or a [`shortlist`] gives the same records with less
+//! work.
+
+mod shortlist;
+#[cfg(test)]
+mod tests;
 
 use std::cmp::Reverse;
 use std::ops::ControlFlow;
@@ -82,11 +86,23 @@ impl Reader<'_> {
         if let (List::Orders, Some(account)) = (list, &self.filter.account) {
             return self.orders_of(account, from);
         }
+        if list == List::Orders
+            && let Some(orders) = shortlist::orders(self.view, self.filter)?
+        {
+            let placed = orders.into_iter().map(|order| (order.placed, order)).collect();
+            return self.sorted_page(placed, from, |order| {
+                self.is_wanted(&order).then(|| self.order_record(&order)).transpose()
+            });
+        }
         if list == List::Refunds
             && let Some(refunds) = self.few_refunds()?
         {
             return self.sorted_refunds(&refunds, from);
         }
+        self.trail_page(list, from)
+    }
+
+    fn trail_page(&self, list: List, from: Place) -> Result<RecordPage, StorageError> {
         let mut records = Vec::new();
         let next = trail::walk_back(self.view, from, self.filter.period.start, |command| {
             let Some(record) = self.created_by(list, command)? else {
@@ -176,15 +192,31 @@ impl Reader<'_> {
         for refund in refunds {
             // Skip a refund whose payment is missing. `check invariants` reports that fault.
             let Some(payment) = self.view.payment(&refund.payment)? else { continue };
-            found.extend(
-                self.refund_record(refund.clone(), payment)?.filter(|(place, _)| *place <= from),
-            );
+            found.extend(self.refund_record(refund.clone(), payment)?);
         }
-        found.sort_by_key(|(place, _)| Reverse(*place));
-        let next = found
-            .get(self.size)
-            .map(|(place, record)| (*place, LedgerTime(record.at_ms.unsigned_abs())));
-        Ok((found.into_iter().take(self.size).map(|(_, record)| record).collect(), next))
+        self.sorted_page(found, from, |record| Ok(Some(record)))
+    }
+
+    /// Sorts a shortlist by position, and returns its page that starts at `from`. `record_of`
+    /// returns `None` for a candidate that does not match.
+    fn sorted_page<T>(
+        &self,
+        mut candidates: Vec<(Place, T)>,
+        from: Place,
+        record_of: impl Fn(T) -> Result<Option<ListedRecord>, StorageError>,
+    ) -> Result<RecordPage, StorageError> {
+        candidates.retain(|(place, _)| *place <= from);
+        candidates.sort_by_key(|(place, _)| Reverse(*place));
+
+        let mut records = Vec::new();
+        for (place, candidate) in candidates {
+            let Some(record) = record_of(candidate)? else { continue };
+            if records.len() == self.size {
+                return Ok((records, Some((place, LedgerTime(record.at_ms.unsigned_abs())))));
+            }
+            records.push(record);
+        }
+        Ok((records, None))
     }
 
     fn order_record(&self, order: &Order) -> Result<ListedRecord, StorageError> {
