@@ -63,9 +63,9 @@ pub(crate) const SEARCH_SEALS_MAX: usize = 1_000;
 /// Maximum number of commands or orders that one read examines for a list, a search or the sales
 /// report. Each costs a look-up, so such a read takes tens of milliseconds.
 pub(crate) const CONSOLE_COMMANDS_EXAMINED_MAX: usize = 10_000;
-/// Maximum number of refunds that one call sorts in memory, at three look-ups each. If there are
-/// more, the list is read from the audit trail instead.
-pub(crate) const CONSOLE_REFUNDS_SORTED_MAX: usize = 3_000;
+/// Maximum number of payments or refunds that one call sorts in memory, at about four look-ups
+/// each. If there are more, the list is read from the audit trail instead.
+pub(crate) const CONSOLE_PAYMENTS_SORTED_MAX: usize = 3_000;
 /// Maximum number of unpaid orders that one call sorts in memory, at one look-up each. If there are
 /// more, the list is read from the audit trail instead.
 pub(crate) const CONSOLE_UNPAID_SORTED_MAX: usize = 10_000;

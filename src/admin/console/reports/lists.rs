@@ -18,7 +18,6 @@ use stampede_domain::{
     RefundReason, Rupiah,
 };
 use stampede_proto::admin::{ListNewestRequest, ListNewestResponse, ListedRecord};
-use stampede_proto::v1::RefundState;
 use stampede_storage::{RocksView, StorageError};
 use stampede_transport::errors::Failure;
 use stampede_transport::wire::{self, validate};
@@ -83,23 +82,16 @@ impl Reader<'_> {
                 None => return Ok(RecordPage::default()),
             },
         };
-        if let (List::Orders, Some(account)) = (list, &self.filter.account) {
-            return self.orders_of(account, from);
-        }
-        if list == List::Orders
-            && let Some(orders) = shortlist::orders(self.view, self.filter)?
-        {
-            let placed = orders.into_iter().map(|order| (order.placed, order)).collect();
-            return self.sorted_page(placed, from, |order| {
-                self.is_wanted(&order).then(|| self.order_record(&order)).transpose()
-            });
-        }
-        if list == List::Refunds
-            && let Some(refunds) = self.few_refunds()?
-        {
-            return self.sorted_refunds(&refunds, from);
-        }
-        self.trail_page(list, from)
+        let indexed = match (list, &self.filter.account) {
+            (List::Orders, Some(account)) => Some(self.orders_of(account, from)),
+            (List::Orders, None) => shortlist::orders(self.view, self.filter)?
+                .map(|orders| self.sorted_orders(orders, from)),
+            (List::Payments, _) => shortlist::payments(self.view, list, self.filter)?
+                .map(|payments| self.sorted_payments(payments, from)),
+            (List::Refunds, _) => shortlist::payments(self.view, list, self.filter)?
+                .map(|payments| self.sorted_refunds(payments, from)),
+        };
+        indexed.unwrap_or_else(|| self.trail_page(list, from))
     }
 
     fn trail_page(&self, list: List, from: Place) -> Result<RecordPage, StorageError> {
@@ -145,9 +137,8 @@ impl Reader<'_> {
                     None => command.affected_payment(view)?,
                 };
                 let Some(payment) = payment else { return Ok(None) };
-                let Some(refund) = view.refund(&payment.name)? else { return Ok(None) };
                 Ok(self
-                    .refund_record(refund, payment)?
+                    .refund_record(payment)?
                     .filter(|(place, _)| *place == command.place)
                     .map(|(_, record)| record))
             }
@@ -175,24 +166,29 @@ impl Reader<'_> {
         Ok((records, next.filter(|(_, at)| *at >= self.filter.period.start)))
     }
 
-    /// Returns all refunds that might match the filter, or `None` if there are too many to sort in
-    /// one call.
-    fn few_refunds(&self) -> Result<Option<Vec<Refund>>, StorageError> {
-        let totals = self.view.totals()?;
-        let max = limits::CONSOLE_REFUNDS_SORTED_MAX;
-        if !self.filter.has_state(RefundState::Paid) && totals.refunds_due() <= max as u64 {
-            return self.view.refunds_due(None, max).map(Some);
-        }
-        // `totals.refunds` is a safe upper bound: it counts every refund, and some of them twice.
-        (totals.refunds <= max as u64).then(|| self.view.first_refunds(max)).transpose()
+    fn sorted_orders(&self, orders: Vec<Order>, from: Place) -> Result<RecordPage, StorageError> {
+        let wanted = orders.into_iter().filter(|order| self.is_wanted(order));
+        let placed = wanted.map(|order| (order.placed, order)).collect();
+        self.sorted_page(placed, from, |order| self.order_record(&order).map(Some))
     }
 
-    fn sorted_refunds(&self, refunds: &[Refund], from: Place) -> Result<RecordPage, StorageError> {
+    fn sorted_payments(
+        &self,
+        payments: Vec<Payment>,
+        from: Place,
+    ) -> Result<RecordPage, StorageError> {
+        let recorded = payments.into_iter().map(|payment| (payment.recorded, payment)).collect();
+        self.sorted_page(recorded, from, |payment| self.payment_record(payment))
+    }
+
+    fn sorted_refunds(
+        &self,
+        payments: Vec<Payment>,
+        from: Place,
+    ) -> Result<RecordPage, StorageError> {
         let mut found = Vec::new();
-        for refund in refunds {
-            // Skip a refund whose payment is missing. `check invariants` reports that fault.
-            let Some(payment) = self.view.payment(&refund.payment)? else { continue };
-            found.extend(self.refund_record(refund.clone(), payment)?);
+        for payment in payments {
+            found.extend(self.refund_record(payment)?);
         }
         self.sorted_page(found, from, |record| Ok(Some(record)))
     }
@@ -237,6 +233,7 @@ impl Reader<'_> {
         let state = wire::payment_state_of(&payment, refund.as_ref());
         if !self.filter.has_time(payment.recorded_at)
             || !self.filter.has_amount(payment.amount)
+            || !self.filter.has_gateway(Some(&payment.name.gateway))
             || !self.filter.has_payment_state(&payment, state)
         {
             return Ok(None);
@@ -247,12 +244,12 @@ impl Reader<'_> {
         is_wanted.then(record).transpose()
     }
 
-    /// Returns a refund that matches, with its position in the list.
+    /// If the payment has a refund that matches, returns it with its position in the list.
     fn refund_record(
         &self,
-        refund: Refund,
         payment: Payment,
     ) -> Result<Option<(Place, ListedRecord)>, StorageError> {
+        let Some(refund) = self.view.refund(&payment.name)? else { return Ok(None) };
         if !self.filter.has_amount(refund.amount) && !self.filter.has_amount(refund.total()) {
             return Ok(None);
         }

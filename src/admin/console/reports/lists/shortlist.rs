@@ -5,11 +5,11 @@
 //! index fits the filter, or if the index has too many records. The list is then read from the
 //! audit trail, where that many records fill a page sooner.
 
-use stampede_domain::{LedgerTime, LedgerView as _, Order};
-use stampede_proto::v1::OrderState;
-use stampede_storage::{RocksView, StorageError};
+use stampede_domain::{AccountId, LedgerTime, LedgerView as _, Order, Payment};
+use stampede_proto::v1::{OrderState, RefundState};
+use stampede_storage::{PageBudget, RocksView, StorageError};
 
-use super::Filter;
+use super::{Filter, List};
 use crate::limits;
 
 /// Returns the unpaid orders from the expiry index, if the filter wants no others.
@@ -27,4 +27,64 @@ pub(super) fn orders(
         return Ok(Some(Vec::new()));
     }
     view.expiring(LedgerTime(u64::MAX), max).map(Some)
+}
+
+/// Returns the payments that can match in a list of payments or of refunds.
+pub(super) fn payments(
+    view: &RocksView,
+    list: List,
+    filter: &Filter,
+) -> Result<Option<Vec<Payment>>, StorageError> {
+    if let Some(account) = &filter.account
+        && let Some(payments) = of_account(view, account)?
+    {
+        return Ok(Some(payments));
+    }
+    with_refunds(view, list, filter)
+}
+
+fn of_account(view: &RocksView, account: &AccountId) -> Result<Option<Vec<Payment>>, StorageError> {
+    let max = limits::CONSOLE_PAYMENTS_SORTED_MAX;
+    let (orders, more) = view.newest_orders_page(account, None, max, |_| true)?;
+    if more.is_some() {
+        return Ok(None);
+    }
+
+    let mut payments = Vec::new();
+    let mut budget = PageBudget::new();
+    for order in &orders {
+        let named = view.payments_naming(order.id, Some(order), max - payments.len())?;
+        if named.has_more || !budget.spend() {
+            return Ok(None);
+        }
+        payments.extend(named.payments.into_iter().map(|(payment, _)| payment));
+    }
+    Ok(Some(payments))
+}
+
+fn with_refunds(
+    view: &RocksView,
+    list: List,
+    filter: &Filter,
+) -> Result<Option<Vec<Payment>>, StorageError> {
+    let max = limits::CONSOLE_PAYMENTS_SORTED_MAX;
+    let totals = view.totals()?;
+    let is_refunds = list == List::Refunds;
+    let wants_only_due = is_refunds && !filter.has_state(RefundState::Paid);
+
+    let refunds = if wants_only_due && totals.refunds_due() <= max as u64 {
+        view.refunds_due(None, max)?
+    } else if is_refunds && totals.refunds <= max as u64 {
+        // `totals.refunds` is a safe upper bound: it counts every refund, and some of them twice.
+        view.first_refunds(max)?
+    } else {
+        return Ok(None);
+    };
+
+    let mut payments = Vec::new();
+    for refund in &refunds {
+        // Skip a refund whose payment is missing. `check invariants` reports that fault.
+        payments.extend(view.payment(&refund.payment)?);
+    }
+    Ok(Some(payments))
 }

@@ -106,3 +106,15 @@ async fn unpaid_orders_are_listed_without_reading_the_paid_ones() {
     let ledger = open_ledger(dir.path()).await;
     assert_indexed(&ledger.view(), List::Orders, &in_state("awaiting_payment"), 14);
 }
+
+#[tokio::test]
+async fn payments_and_refunds_of_an_account_are_listed_without_reading_other_accounts() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).await;
+    let small = ListNewestRequest { account_id: "shop.small".to_owned(), ..Default::default() };
+    assert_indexed(&ledger.view(), List::Payments, &small, 8);
+    assert_indexed(&ledger.view(), List::Refunds, &small, 4);
+
+    let elsewhere = ListNewestRequest { gateway: "rare".to_owned(), ..small };
+    assert_indexed(&ledger.view(), List::Payments, &elsewhere, 0);
+}
