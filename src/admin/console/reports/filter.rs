@@ -50,7 +50,7 @@ pub(super) struct Filter {
     pub(super) period: Range<LedgerTime>,
     /// The wanted states, as numbered by `List::states`. An empty list matches every state.
     states: Vec<i32>,
-    gateway: Option<Gateway>,
+    pub(super) gateway: Option<Gateway>,
     portal: Option<PortalName>,
     series: Option<SeriesCode>,
     amount_idr: Option<i64>,

@@ -5,7 +5,8 @@
 //! index fits the filter, or if the index has too many records. The list is then read from the
 //! audit trail, where that many records fill a page sooner.
 
-use stampede_domain::{AccountId, LedgerTime, LedgerView as _, Order, Payment};
+use stampede_domain::{AccountId, Gateway, LedgerTime, LedgerView as _, Order, Payment};
+use stampede_proto::admin::PaymentState;
 use stampede_proto::v1::{OrderState, RefundState};
 use stampede_storage::{PageBudget, RocksView, StorageError};
 
@@ -40,6 +41,11 @@ pub(super) fn payments(
     {
         return Ok(Some(payments));
     }
+    if let Some(gateway) = &filter.gateway
+        && let Some(payments) = of_gateway(view, gateway)?
+    {
+        return Ok(Some(payments));
+    }
     with_refunds(view, list, filter)
 }
 
@@ -62,6 +68,12 @@ fn of_account(view: &RocksView, account: &AccountId) -> Result<Option<Vec<Paymen
     Ok(Some(payments))
 }
 
+fn of_gateway(view: &RocksView, gateway: &Gateway) -> Result<Option<Vec<Payment>>, StorageError> {
+    let max = limits::CONSOLE_PAYMENTS_SORTED_MAX;
+    let page = view.payments_page(&[], max, Some(gateway), |payment| Ok(Some(payment)))?;
+    Ok(page.next.is_none().then_some(page.records))
+}
+
 fn with_refunds(
     view: &RocksView,
     list: List,
@@ -70,7 +82,11 @@ fn with_refunds(
     let max = limits::CONSOLE_PAYMENTS_SORTED_MAX;
     let totals = view.totals()?;
     let is_refunds = list == List::Refunds;
-    let wants_only_due = is_refunds && !filter.has_state(RefundState::Paid);
+    let wants_only_due = if is_refunds {
+        !filter.has_state(RefundState::Paid)
+    } else {
+        filter.has_only_state(PaymentState::RefundDue)
+    };
 
     let refunds = if wants_only_due && totals.refunds_due() <= max as u64 {
         view.refunds_due(None, max)?

@@ -118,3 +118,13 @@ async fn payments_and_refunds_of_an_account_are_listed_without_reading_other_acc
     let elsewhere = ListNewestRequest { gateway: "rare".to_owned(), ..small };
     assert_indexed(&ledger.view(), List::Payments, &elsewhere, 0);
 }
+
+#[tokio::test]
+async fn rare_gateway_and_refunds_due_are_listed_without_reading_other_payments() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).await;
+    let rare = ListNewestRequest { gateway: "rare".to_owned(), ..Default::default() };
+    assert_indexed(&ledger.view(), List::Payments, &rare, 4);
+    assert_indexed(&ledger.view(), List::Refunds, &rare, 0);
+    assert_indexed(&ledger.view(), List::Payments, &in_state("refund_due"), 210);
+}
