@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use stampede_domain::portal::PortalName;
 use stampede_domain::{LedgerView as _, Order, OrderId};
 use stampede_storage::codec::decode_audit_record;
-use stampede_storage::{RocksView, StorageError};
+use stampede_storage::{PageBudget, RocksView, StorageError};
 
 use super::days::Day;
 use super::disputes::DisputeCount;
@@ -70,8 +70,9 @@ impl Tally {
         }
     }
 
-    /// Reads up to about `work` orders, and as many payments and commands. Returns whether the sums
-    /// have caught up with `view`. The view must not be older than the view of an earlier step.
+    /// Reads up to about `work` orders, and as many payments and commands, or fewer on a slow
+    /// machine. Returns whether the sums have caught up with `view`. The view must not be older
+    /// than the view of an earlier step.
     pub(super) fn step(&mut self, view: &RocksView, work: usize) -> Result<bool, StorageError> {
         if let Some(from) = &self.scan {
             let page = view.orders_page(from, work, |_| true)?;
@@ -85,7 +86,9 @@ impl Tally {
         }
         let has_all_payments = self.disputes.scan(view, work)?;
         let mut examined = 0;
-        while self.scan.is_none() && examined < work {
+        let mut budget = PageBudget::new();
+        let mut has_time = true;
+        while self.scan.is_none() && examined < work && has_time {
             let page = view.audit_page(self.next_index)?;
             if page.is_empty() {
                 break;
@@ -95,6 +98,7 @@ impl Tally {
                 for command in trail::executed(&record) {
                     self.count_command(view, &command)?;
                     self.disputes.follow(view, &command)?;
+                    has_time = budget.spend();
                 }
                 examined += trail::cost(&record);
                 self.next_index += 1;

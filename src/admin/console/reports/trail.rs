@@ -10,7 +10,7 @@ use stampede_domain::{
     Place,
 };
 use stampede_storage::audit::AuditRecord;
-use stampede_storage::{RocksView, StorageError};
+use stampede_storage::{PageBudget, RocksView, StorageError};
 use stampede_transport::wire;
 
 use crate::limits;
@@ -128,8 +128,9 @@ pub(super) const fn end_of(log_index: u64) -> Place {
 }
 
 /// Visits commands newest first, from the place `from` back to the time `since`. It stops early if
-/// `visit` breaks, or after examining [`limits::CONSOLE_COMMANDS_EXAMINED_MAX`] commands, and then
-/// returns where to continue. The command at which `visit` broke starts the next page.
+/// `visit` breaks, after examining [`limits::CONSOLE_COMMANDS_EXAMINED_MAX`] commands, or when the
+/// page's time is over, and then returns where to continue. The command at which `visit` broke
+/// starts the next page.
 pub(super) fn walk_back(
     view: &RocksView,
     from: Place,
@@ -137,17 +138,18 @@ pub(super) fn walk_back(
     mut visit: impl FnMut(&Executed<'_>) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<Next, StorageError> {
     let mut examined = 0;
+    let mut budget = PageBudget::new();
     for record in view.audit_records_back_from(from.log_index) {
         let record = record?;
         if record.ledger_time < since {
             break;
         }
-        if examined >= limits::CONSOLE_COMMANDS_EXAMINED_MAX {
+        if examined >= limits::CONSOLE_COMMANDS_EXAMINED_MAX || !budget.spend() {
             return Ok(Some((end_of(record.position.index), record.ledger_time)));
         }
         examined += cost(&record);
         for command in executed(&record).rev().filter(|command| command.place <= from) {
-            if visit(&command)?.is_break() {
+            if !budget.spend() || visit(&command)?.is_break() {
                 return Ok(Some((command.place, command.at)));
             }
         }

@@ -29,8 +29,8 @@ const FILTERS = [
 ];
 const ROWS = 50;
 /**
- * The most calls made to fill one page, since a call may find nothing. They search half a million
- * commands, and then the reader decides whether to continue.
+ * The most calls made to fill one page, since a call may find nothing. They search up to half a
+ * million commands, and then the reader decides whether to continue.
  */
 const CALLS_MAX = 50;
 
