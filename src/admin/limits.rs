@@ -83,8 +83,8 @@ pub(crate) const SEARCH_PREFIX_SEEKS_MAX: usize = 200;
 /// Maximum number of seeks that a search spends on other spellings of an account. They take tens of
 /// milliseconds.
 pub(crate) const SEARCH_SPELLING_SEEKS_MAX: usize = 4_000;
-/// Maximum number of commands of the audit trail that are decoded to name the callers in one
-/// order's history. Under heavy load, each event of the order may require decoding a full batch.
+/// Maximum number of commands in the audit records that are read to name the callers in one order's
+/// history. Under heavy load, each event of the order may require reading a full batch.
 pub(crate) const SEARCH_CALLER_COMMANDS_MAX: usize = 50_000;
 /// Disputed payments that the console lists with their count: a screenful.
 pub(crate) const CONSOLE_DISPUTES_LISTED_MAX: usize = 20;

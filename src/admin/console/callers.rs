@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stampede_domain::Place;
-use stampede_storage::codec::decode_audit_record;
+use stampede_storage::codec::AuditOutline;
 use stampede_storage::{RocksView, StorageError};
 
 use crate::limits;
 
 /// Returns the role and name of the caller of the command at each place. The text is empty if no
-/// caller was recorded. After examining [`limits::SEARCH_CALLER_COMMANDS_MAX`] commands, it skips
-/// the remaining places.
+/// caller was recorded. Once the records that it has read hold
+/// [`limits::SEARCH_CALLER_COMMANDS_MAX`] commands, it skips the remaining places.
 pub(super) fn read(
     view: &RocksView,
     places: &[Place],
@@ -26,15 +26,13 @@ pub(super) fn read(
             continue;
         }
         let Some(bytes) = view.audit_record(place.log_index)? else { continue };
-        let record = decode_audit_record(&bytes)?;
-        examined += 1 + record.body.commands().len();
-        for audited in record.body.commands() {
-            // Skip replays: a replay reports the original command's place, but may come from
-            // another caller.
-            if !audited.reply.replayed && wanted.contains(&audited.reply.place) {
-                let caller = audited.command.caller().map(ToString::to_string);
-                callers.insert(audited.reply.place, caller.unwrap_or_default());
-            }
+        let record = AuditOutline::decode(bytes)?;
+        examined += 1 + record.command_count();
+
+        let entry = Place { offset: 0, ..*place }..=Place { offset: u32::MAX, ..*place };
+        for place in wanted.range(entry) {
+            let Some((command, _)) = record.command(place.offset)? else { continue };
+            callers.insert(*place, command.caller().map(ToString::to_string).unwrap_or_default());
         }
     }
     Ok(callers)
