@@ -43,6 +43,8 @@ struct Worker {
     outbox: Outbox<Arc<Event>>,
     /// The value of `outbox.delivered` when progress was last recorded in the ledger.
     recorded_deliveries: u64,
+    /// The end of the log when a page of the feed last stopped short of it.
+    catch_up_index: u64,
     last_cause: String,
     /// The monotonic time and the Unix time in milliseconds at which the worker started. `now` adds
     /// the elapsed time to the Unix time, so the outbox's clock never jumps.
@@ -58,6 +60,7 @@ pub(super) async fn run(node: Deliveries, portal: PortalName, version: u32) {
         target: Arc::new(endpoint.target.clone()),
         outbox: Outbox::new(&endpoint.progress),
         recorded_deliveries: 0,
+        catch_up_index: 0,
         last_cause: String::new(),
         started: (Instant::now(), clock::unix_ms()),
         node,
@@ -166,6 +169,9 @@ impl Worker {
         }
         let Some(page) = self.page(from, room, |_| true).await else { return false };
         self.outbox.add(page.events, page.next);
+        if page.has_more {
+            self.catch_up_index = self.node.handler.node().applied_index().unwrap_or(0);
+        }
         page.has_more
     }
 
@@ -269,14 +275,16 @@ impl Worker {
 
     /// Whether `progress` is worth a write to the ledger. A small move of the cursor without any
     /// delivery is not recorded. Recording it would add a log entry that moves the cursor again, so
-    /// the writes would never end.
+    /// the writes would never end. The exception is a backlog, as in a replay: its progress is
+    /// recorded, so that an admin sees it and a new leader does not start over.
     fn is_worth_recording(&self, progress: &DeliveryProgress) -> bool {
         let recorded = &self.endpoint.progress;
-        let has_delivered =
-            progress.cursor != recorded.cursor && self.outbox.delivered != self.recorded_deliveries;
+        let has_moved = progress.cursor != recorded.cursor;
+        let has_delivered = self.outbox.delivered != self.recorded_deliveries;
+        let was_behind = recorded.cursor.log_index <= self.catch_up_index;
         let is_far = progress.cursor.log_index.saturating_sub(recorded.cursor.log_index)
             >= limits::DELIVERY_CURSOR_ENTRIES_MAX;
-        has_delivered
+        (has_moved && (has_delivered || was_behind))
             || is_far
             || progress.failures != recorded.failures
             || progress.overflow != recorded.overflow

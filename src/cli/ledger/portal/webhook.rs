@@ -276,6 +276,7 @@ async fn submit(
         known.target.is_none() || matches!(change, Change::RotateSecretOverlapMs(_));
     let sets_state = matches!(change, Change::State(_));
     let sets_target = matches!(change, Change::Set(_));
+    let is_replay = matches!(change, Change::ReplaySinceMs(_));
     let request = ChangeEndpointRequest {
         portal: portal.clone(),
         version: known.version.saturating_add(1),
@@ -305,6 +306,8 @@ async fn submit(
     }
     if !sets_state && endpoint.state() != EndpointState::Active {
         note!("nothing is sent until: stampede portal webhook enable {portal}");
+    } else if is_replay {
+        note!("the leader sends the events; follow next_log_index: stampede portal webhook list");
     }
     Ok(())
 }
