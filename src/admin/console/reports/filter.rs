@@ -116,6 +116,12 @@ impl Filter {
         self.states == [state.into()]
     }
 
+    /// Whether only payments with a dispute or a chargeback can match.
+    pub(super) fn has_only_disputes(&self) -> bool {
+        let is_dispute = |state: &i32| [DISPUTED, CHARGED_BACK].contains(state);
+        !self.states.is_empty() && self.states.iter().all(is_dispute)
+    }
+
     pub(super) fn has_payment_state(&self, payment: &Payment, state: PaymentState) -> bool {
         self.has_state(state)
             || (self.has_state(DISPUTED) && payment.is_disputed())

@@ -8,7 +8,7 @@
 use stampede_domain::{AccountId, Gateway, LedgerTime, LedgerView as _, Order, Payment};
 use stampede_proto::admin::PaymentState;
 use stampede_proto::v1::{OrderState, RefundState};
-use stampede_storage::{PageBudget, RocksView, StorageError};
+use stampede_storage::{Page, PageBudget, RocksView, StorageError};
 
 use super::{Filter, List};
 use crate::limits;
@@ -40,6 +40,12 @@ pub(super) fn payments(
         && let Some(payments) = of_account(view, account)?
     {
         return Ok(Some(payments));
+    }
+    let max = limits::CONSOLE_PAYMENTS_SORTED_MAX;
+    if filter.has_only_disputes()
+        && let Page { records, next: None } = view.disputed_payments_page(&[], max)?
+    {
+        return Ok(Some(records));
     }
     if let Some(gateway) = &filter.gateway
         && let Some(payments) = of_gateway(view, gateway)?

@@ -128,3 +128,12 @@ async fn rare_gateway_and_refunds_due_are_listed_without_reading_other_payments(
     assert_indexed(&ledger.view(), List::Refunds, &rare, 0);
     assert_indexed(&ledger.view(), List::Payments, &in_state("refund_due"), 210);
 }
+
+#[tokio::test]
+async fn ledger_without_disputes_is_not_searched_for_them() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).await;
+    for state in ["disputed", "charged_back"] {
+        assert_indexed(&ledger.view(), List::Payments, &in_state(state), 0);
+    }
+}
