@@ -15,6 +15,7 @@
     unreachable_pub
 )]
 
+mod breadth;
 mod compare;
 mod deployed;
 mod growth;
@@ -55,6 +56,7 @@ enum Part {
     Batches,
     Failover,
     Deployed,
+    Breadth,
     Growth,
     GrowthRates,
     Scrape,
@@ -112,6 +114,7 @@ async fn measure(part: Part) -> Result<(), BenchError> {
         Part::Batches => compare::run("batches", "stampede", loads::BATCHES).await?,
         Part::Failover => compare::run("failover", "stampede etcd", loads::FAILOVER).await?,
         Part::Deployed => deployed::run().await?,
+        Part::Breadth => breadth::run().await?,
         Part::Growth => growth::run(growth::Scope::Operations).await?,
         Part::GrowthRates => growth::run(growth::Scope::Rates).await?,
         Part::Scrape => scrape::scrape(&Cluster::start().await).await,

@@ -7,6 +7,7 @@ use std::time::Duration;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
 use tonic::{Code, Status};
 
 use super::grpc::Connection;
@@ -64,6 +65,18 @@ impl Buyers {
         let (portal, clerk) = self.connections(0);
         self.retry("an order", async || portal.call(orders::PLACE_ORDER, order).await).await?;
         self.retry("a payment", async || clerk.call(orders::RECORD_PAYMENT, payment).await).await
+    }
+
+    /// Submits one batch, whose commands must all succeed.
+    pub async fn execute(&self, commands: Vec<Command>) -> Result<(), BenchError> {
+        let commands = commands.into_iter().map(|command| v1::Command { command: Some(command) });
+        let batch = v1::SubmitBatchRequest { batch_id: 0, commands: commands.collect() };
+        let portal = self.connections(0).0;
+        self.retry("a batch", async || {
+            let response = portal.call::<BatchResponse>(orders::SUBMIT_BATCH, &batch).await?;
+            response.check(batch.commands.len())
+        })
+        .await
     }
 
     /// `size` orders are placed in one call, then paid in one call.

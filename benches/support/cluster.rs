@@ -107,17 +107,21 @@ impl Cluster {
 
         let mut cluster = Self { launcher, dialers };
         cluster.form().await;
-        let leader = cluster.leader().await;
+        cluster.open_series("BEN", 86_400_000).await.expect("open series");
+        cluster
+    }
+
+    pub async fn open_series(&self, code: &str, payment_window_ms: i64) -> Result<(), BenchError> {
         let series = OpenSeriesRequest {
-            series_code: "BEN".into(),
+            series_code: code.into(),
             first_number: 0,
             capacity: 1_000_000_000,
             face_value_idr: 10_000,
-            payment_window_ms: 86_400_000,
+            payment_window_ms,
             floor: None,
         };
-        cluster.admin(leader).open_series(series).await.expect("open series");
-        cluster
+        let opened = self.admin(self.leader().await).open_series(series).await;
+        opened.map(drop).map_err(|status| BenchError::call("opening a series", &status))
     }
 
     /// Starts every node, and runs `init` on the first.
@@ -171,6 +175,10 @@ impl Cluster {
 
     pub fn metrics_address(&self, node: u64) -> String {
         self.launcher.metrics_address(node)
+    }
+
+    pub fn webhook_address(&self, node: u64) -> String {
+        self.launcher.webhook_address(node)
     }
 
     pub fn spawn(&mut self, node: u64, arguments: &[&str]) {

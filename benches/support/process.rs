@@ -119,6 +119,12 @@ pub fn cpu_time(pid: u32) -> Duration {
     Duration::from_millis(ticks * TICK_MS)
 }
 
+/// Returns the user and system time of the commands that the driver has run to their end.
+pub fn cpu_time_of_commands() -> Duration {
+    let ticks = stat(std::process::id()).map_or(0, |stat| stat.cutime + stat.cstime);
+    Duration::from_millis(ticks.unsigned_abs() * TICK_MS)
+}
+
 /// Like [`cpu_time`], for several processes and with their running children.
 pub fn cpu_time_with_children(pids: &[u32]) -> Duration {
     with_children(pids).into_iter().map(cpu_time).sum()

@@ -26,17 +26,19 @@ pub fn save(
     height: u32,
     draw: impl FnOnce(&Area) -> Drawn,
 ) -> Result<(), BenchError> {
-    let path = settings::output(name)?;
-    fs::write(
-        path.with_extension("json"),
-        serde_json::to_string_pretty(report).expect("a report is JSON") + "\n",
-    )?;
-    let path = path.with_extension("svg");
+    save_json(name, report)?;
+    let path = settings::output(name)?.with_extension("svg");
     let area = SVGBackend::new(&path, (PLOT_WIDTH, height)).into_drawing_area();
     area.fill(&WHITE)
         .and_then(|()| draw(&area))
         .and_then(|()| area.present())
         .map_err(|error| BenchError::failed("plotting", error))
+}
+
+/// Writes `NAME.json`.
+pub fn save_json(name: &str, report: &impl Serialize) -> Result<(), BenchError> {
+    let json = serde_json::to_string_pretty(report).expect("a report is JSON") + "\n";
+    Ok(fs::write(settings::output(name)?.with_extension("json"), json)?)
 }
 
 pub fn print_paths(name: &str) -> Result<(), BenchError> {

@@ -58,6 +58,11 @@ pub fn program() -> PathBuf {
     path("BENCH_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_stampede").into())
 }
 
+/// Returns the path of the drill tool.
+pub fn drill_tool() -> PathBuf {
+    path("BENCH_DRILL_TOOL").unwrap_or_else(|| program().with_file_name("stampede-chaos"))
+}
+
 /// Returns a command for the program under test.
 pub fn stampede() -> Command {
     let mut command = Command::new(program());
