@@ -30,7 +30,7 @@ use compare::loads;
 use support::cluster::{self, Cluster};
 use support::failed::BenchError;
 use support::machine::Machine;
-use support::{documents, restarts, scrape};
+use support::{documents, restarts};
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -44,7 +44,7 @@ struct Arguments {
     /// Measure, as under `cargo bench`
     #[arg(long)]
     bench: bool,
-    #[arg(default_values = ["compare", "deployed", "scrape", "rolling", "restart", "overload", "documents"])]
+    #[arg(default_values = ["compare", "deployed", "rolling", "restart", "overload", "documents"])]
     parts: Vec<Part>,
 }
 
@@ -59,7 +59,6 @@ enum Part {
     Breadth,
     Growth,
     GrowthRates,
-    Scrape,
     Rolling,
     Restart,
     Overload,
@@ -117,7 +116,6 @@ async fn measure(part: Part) -> Result<(), BenchError> {
         Part::Breadth => breadth::run().await?,
         Part::Growth => growth::run(growth::Scope::Operations).await?,
         Part::GrowthRates => growth::run(growth::Scope::Rates).await?,
-        Part::Scrape => scrape::scrape(&Cluster::start().await).await,
         Part::Rolling => restarts::rolling(&mut Cluster::start().await).await?,
         Part::Restart => restarts::with_a_million_orders(&mut Cluster::start().await).await?,
         Part::Overload => overload::run().await?,

@@ -74,7 +74,7 @@ pub async fn run(scope: Scope) -> Result<(), BenchError> {
         }
 
         if systems.contains(&System::Stampede) {
-            report = grow_stampede(report, scope, &stops, &marks, step).await?;
+            report = grow_stampede(report, scope, &stops, step).await?;
         }
         if has_postgres && let Err(error) = postgres::grow(&mut report, &stops, step).await {
             report.failures.push(format!("PostgreSQL: {error}"));
@@ -97,22 +97,17 @@ async fn grow_stampede(
     report: Report,
     scope: Scope,
     stops: &[u64],
-    marks: &[u64],
     step: u64,
 ) -> Result<Report, BenchError> {
     // The profile of the deployment samples. Three nodes compact on one disk, which can stall.
     let cluster = Cluster::start_with("[raft]\nprofile = \"zone\"\n").await;
     let unpaid = cluster.open_sales().await?;
     let mut growth = Growth { cluster, unpaid, report, step };
-    operations::open_small_account(&growth.cluster).await?;
     for &stop in stops {
         if !growth.attempt("filling", async |growth| growth.fill(stop).await).await? {
             break;
         }
         growth.report.marks.push(Milestone::after(&growth.report.samples, loads::FILL));
-        if scope == Scope::Operations {
-            growth.measure_mark(marks.contains(&stop)).await?;
-        }
     }
     if scope == Scope::Operations {
         growth.measure_operations().await?;
@@ -170,31 +165,8 @@ impl Growth {
         }
         self.cluster.caught_up().await;
         for node in self.cluster.nodes() {
-            BenchError::check_issued(
-                self.report.orders() + operations::SMALL_ACCOUNT_ORDERS,
-                self.cluster.orders_issued(node).await,
-            )?;
+            BenchError::check_issued(self.report.orders(), self.cluster.orders_issued(node).await)?;
         }
-        Ok(())
-    }
-
-    async fn measure_mark(&mut self, checks_invariants: bool) -> Result<(), BenchError> {
-        let index = self.report.marks.len() - 1;
-        let list = async |growth: &mut Self| {
-            growth.report.marks[index].list_seconds =
-                Some(operations::list_small_account(&growth.cluster).await?);
-            Ok(())
-        };
-        self.attempt("order list", list).await?;
-        let check = async |growth: &mut Self| {
-            growth.report.marks[index].check =
-                Some(operations::check_invariants(&growth.cluster).await?);
-            Ok(())
-        };
-        if checks_invariants {
-            self.attempt("check invariants", check).await?;
-        }
-        println!("{}\n", self.report.marks[index]);
         Ok(())
     }
 

@@ -10,18 +10,12 @@ use stampede_test_support::harness::CLUSTER_NAME;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tonic::Code;
 
-use super::report::{Check, Replace};
+use super::report::Replace;
 use crate::load::{Plan, Window};
 use crate::support::cluster::Cluster;
 use crate::support::failed::BenchError;
-use crate::support::results::median;
-use crate::support::{process, settings};
+use crate::support::settings;
 
-const SMALL_ACCOUNT: &str = "bench.small";
-pub const SMALL_ACCOUNT_ORDERS: u64 = 100;
-/// A list is repeated this often, or until this time is spent.
-const LISTS: usize = 9;
-const LISTS_TIME: Duration = Duration::from_secs(2);
 const SNAPSHOT_TIME_MAX: Duration = Duration::from_secs(900);
 /// Buyers during a replacement. They leave the machine some idle time, as production does.
 const MODERATE_CALLERS: usize = 4;
@@ -43,37 +37,6 @@ pub async fn disk_mib(folders: impl IntoIterator<Item: AsRef<OsStr>>) -> Result<
     let largest =
         sizes.lines().filter_map(|line| line.split_whitespace().next()?.parse().ok()).max();
     largest.ok_or_else(|| BenchError::failed("du", String::from_utf8_lossy(&output.stderr)))
-}
-
-pub async fn open_small_account(cluster: &Cluster) -> Result<(), BenchError> {
-    cluster
-        .buyers(1)
-        .await?
-        .with_account(SMALL_ACCOUNT)
-        .unary(MODERATE_CALLERS, Plan::Orders(SMALL_ACCOUNT_ORDERS))
-        .await
-        .map(drop)
-}
-
-/// Returns the median time in seconds, including the start of the program.
-pub async fn list_small_account(cluster: &Cluster) -> Result<f64, BenchError> {
-    let start = Instant::now();
-    let mut seconds = Vec::new();
-    while seconds.len() < LISTS && start.elapsed() < LISTS_TIME {
-        let list =
-            process::run(command(cluster, &["order", "list", "--account", SMALL_ACCOUNT])).await?;
-        BenchError::check_issued(
-            SMALL_ACCOUNT_ORDERS,
-            list.json()?.as_array().map_or(0, Vec::len) as u64,
-        )?;
-        seconds.push(list.took.as_secs_f64());
-    }
-    Ok(median(seconds).expect("one list at least"))
-}
-
-pub async fn check_invariants(cluster: &Cluster) -> Result<Check, BenchError> {
-    let check = process::run(command(cluster, &["check", "invariants"])).await?;
-    Ok(Check { seconds: check.took.as_secs_f64(), memory_peak_mib: check.resident_mib_max })
 }
 
 /// Times a snapshot on the leader.

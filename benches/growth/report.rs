@@ -70,14 +70,6 @@ pub struct Milestone {
     load: Load,
     per_second: f64,
     ratio_to_postgres: Option<f64>,
-    pub list_seconds: Option<f64>,
-    pub check: Option<Check>,
-}
-
-#[derive(Serialize)]
-pub struct Check {
-    pub seconds: f64,
-    pub memory_peak_mib: u64,
 }
 
 #[derive(Serialize)]
@@ -122,8 +114,6 @@ impl Milestone {
             load,
             per_second,
             ratio_to_postgres: None,
-            list_seconds: None,
-            check: None,
         }
     }
 }
@@ -133,12 +123,6 @@ impl fmt::Display for Milestone {
         write!(f, "at {} orders: {:.0} orders/s with {}", self.orders, self.per_second, self.load)?;
         if let Some(ratio) = self.ratio_to_postgres {
             write!(f, ", ratio to PostgreSQL {ratio:.2}")?;
-        }
-        if let Some(seconds) = self.list_seconds {
-            write!(f, "; order list {seconds:.3} s")?;
-        }
-        if let Some(Check { seconds, memory_peak_mib }) = self.check {
-            write!(f, "; check invariants {seconds:.1} s and {memory_peak_mib} MiB")?;
         }
         Ok(())
     }

@@ -24,24 +24,19 @@ pub struct Buyers {
     /// Connections for orders and for payments, which may be the same.
     portal: Vec<Connection>,
     clerk: Vec<Connection>,
-    account: &'static str,
     retries: Cell<u64>,
 }
 
 impl Buyers {
     pub fn new(portal: Vec<Connection>, clerk: Vec<Connection>) -> Self {
-        Self { portal, clerk, account: orders::ACCOUNT, retries: Cell::new(0) }
-    }
-
-    pub fn with_account(self, account: &'static str) -> Self {
-        Self { account, ..self }
+        Self { portal, clerk, retries: Cell::new(0) }
     }
 
     /// One order a call; the latency is that of placing and paying together.
     pub async fn unary(&self, callers: usize, plan: Plan) -> Result<Window, BenchError> {
         let load = closed_loop(callers, 1, plan, |caller| {
             let (portal, clerk) = self.connections(caller);
-            let mut order = orders::template(self.account);
+            let mut order = orders::template(orders::ACCOUNT);
             let mut payment = orders::payment("");
             async move || {
                 Ids::Ordered.assign(orders::reserve(1).start, &mut order, &mut payment);
@@ -118,7 +113,7 @@ impl Buyers {
         let load = closed_loop(callers, size, plan, |caller| {
             let (portal, clerk) = self.connections(caller);
             let send = &send;
-            let mut batches = Batches::new(caller, size, self.account);
+            let mut batches = Batches::new(caller, size, orders::ACCOUNT);
             async move || {
                 batches.renew(ids);
                 self.retry("a batch of orders", async || {
