@@ -234,8 +234,10 @@ CARGO_BENCH := $(CARGO_DRILL) bench --locked --workspace --profile release --tar
 BENCH_PARTS := $(or $(BENCH),compare)
 BENCH_PEERS := $(or $(BENCH_SYSTEMS),$(if $(filter compare realistic growth growth-rates,$(BENCH_PARTS)),postgres) $(if $(filter compare realistic failover,$(BENCH_PARTS)),etcd))
 BENCH_PYTHON := $(if $(filter documents,$(or $(BENCH),documents)),python)
+# `breadth` needs the drill tool, which Cargo builds along with the checker's benchmark.
 bench: setup ## Benchmark throughput against PostgreSQL, etcd and pyHanko, restarts and overload (BENCH="compare growth" selects parts)
 	@.ci/tools want $(findstring postgres,$(BENCH_PEERS)) $(findstring etcd,$(BENCH_PEERS)) $(BENCH_PYTHON)
+	$(if $(filter breadth,$(BENCH)),$(CARGO_BENCH) --bench checker --no-run)
 	$(CARGO_BENCH) --bench cluster -- $(BENCH)
 	$(if $(BENCH),,$(CARGO_BENCH) --bench checker)
 

@@ -17,6 +17,7 @@ pub mod members;
 pub mod new_cluster;
 mod pagination;
 mod payments;
+mod period_payments;
 pub mod port;
 mod quotas;
 pub mod recovery;
@@ -36,6 +37,7 @@ use pagination::Paginator;
 use stampede_domain::{Command, DrillId, Outcome};
 use stampede_proto::admin::GetStatusResponse;
 use stampede_proto::v1;
+use stampede_refunds::survey::RefundSurvey;
 use stampede_storage::proto::MemberNode;
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::{Handler, unexpected_reply};
@@ -66,6 +68,7 @@ pub struct Admin {
     archive: Option<Arc<archive::ArchiveFlushes>>,
     leases: Arc<leases::LeaseHints>,
     complete_status: Arc<dyn Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync>,
+    refund_survey: Arc<dyn Fn() -> Arc<RefundSurvey> + Send + Sync>,
 }
 
 impl Admin {
@@ -96,6 +99,7 @@ impl Admin {
             archive: None,
             leases: Arc::default(),
             complete_status,
+            refund_survey: Arc::new(Arc::<RefundSurvey>::default),
         }
     }
 
@@ -113,6 +117,15 @@ impl Admin {
         with: impl Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync + 'static,
     ) -> Self {
         Self { complete_status: Arc::new(with), ..self }
+    }
+
+    /// Sets a function that returns the node's last survey of the refunds due.
+    #[must_use]
+    pub fn with_refund_survey(
+        self,
+        last: impl Fn() -> Arc<RefundSurvey> + Send + Sync + 'static,
+    ) -> Self {
+        Self { refund_survey: Arc::new(last), ..self }
     }
 
     /// Returns a copy of this service that works on the ledger of `drill`.

@@ -36,13 +36,9 @@ pub(crate) const CONSOLE_PEER_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) const CONSOLE_RATE_WINDOW: Duration = Duration::from_secs(10);
 /// Time for which all callers share one summary of the money.
 pub(crate) const CONSOLE_MONEY_MAX_AGE: Duration = Duration::from_secs(2);
-/// Maximum number of refunds that are read to group them by age and status. Each costs two
-/// look-ups.
-pub const CONSOLE_REFUNDS_AGED_MAX: usize = 10_000;
-/// Maximum number of refunds in each of the console's lists of the oldest refunds: a screenful.
-pub const CONSOLE_REFUNDS_LISTED_MAX: usize = 20;
-/// Lower bounds of the age groups of refunds, in hours, oldest first.
-pub(crate) const CONSOLE_REFUND_AGES_HOURS: [u64; 5] = [30 * 24, 7 * 24, 24, 1, 0];
+/// Refunds due that a summary of the money reads, at a few look-ups each. The groups of a larger
+/// backlog come from the survey.
+pub const CONSOLE_REFUNDS_READ_MAX: usize = 200;
 /// Length of a search query. The longest useful one is the address in a QR image.
 pub const SEARCH_QUERY_BYTES_MAX: usize = 512;
 /// Maximum number of gateways that a search tries when the query has a payment id but names no
@@ -134,12 +130,6 @@ pub const QUOTAS_LISTED_MAX: usize = 1_000;
 /// Maximum number of refunds that one call examines to find the payments whose order was lost in a
 /// restore. Reading this many takes about a second.
 pub(crate) const RECOVERY_REFUNDS_EXAMINED_MAX: usize = 100_000;
-
-// Limits of automatic refunds and payout links.
-
-/// Maximum number of refunds examined for one page of a list, including those that the filter
-/// skips. Each costs two look-ups, so a page occupies a read thread for some tens of milliseconds.
-pub(crate) const REFUNDS_EXAMINED_PER_PAGE_MAX: usize = 5_000;
 
 // Reads, lists and streaming responses
 

@@ -234,7 +234,7 @@ impl RecoveryService for Admin {
         let request = request.get_ref();
         let listed = async {
             let admin::ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
-                .refunds_page(Listed::Held, (request.page_size, &request.page_token), within)
+                .refunds_page(Listed::Held, "", (request.page_size, &request.page_token), within)
                 .await?;
             Ok(Response::new(admin::ListHeldRefundsResponse { mark, refunds, next_page_token }))
         };

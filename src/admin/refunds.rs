@@ -10,7 +10,9 @@ use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{RefundContext, RefundStatus};
-use stampede_domain::{Command, LedgerView, Outcome, PaymentName, Place, Refund, RefundReason};
+use stampede_domain::{
+    AccountId, Command, LedgerView, Outcome, PaymentName, Place, Refund, RefundReason,
+};
 use stampede_proto::admin::refund_service_server::RefundService;
 use stampede_proto::admin::{ClaimRefundResponse, ListRefundsDueResponse, RefundStepResponse};
 use stampede_proto::{admin, v1};
@@ -72,6 +74,7 @@ impl Listed {
     fn page(
         &self,
         view: &RocksView,
+        account: Option<&AccountId>,
         after: Option<Place>,
         size: usize,
     ) -> Result<ListRefundsDueResponse, StorageError> {
@@ -91,23 +94,38 @@ impl Listed {
             (Self::Matching(_, Some(policy)), _) => context.payouts.policy = *policy,
             _ => {}
         }
-        self.select(view, &context, after, size)
+        self.select(view, &context, account, after, size)
     }
 
     fn select(
         &self,
         view: &RocksView,
         context: &RefundContext,
+        account: Option<&AccountId>,
         mut after: Option<Place>,
         size: usize,
     ) -> Result<ListRefundsDueResponse, StorageError> {
+        // The refunds of an account with too many orders for one page are found among all refunds.
+        let of_account = account.map(|account| view.refunds_due_to(account)).transpose()?.flatten();
         let mut page = ListRefundsDueResponse::default();
         let mut budget = PageBudget::new();
         loop {
             // One extra record shows whether there is another page.
-            let due = view.refunds_due(after, size + 1)?;
+            let due = match &of_account {
+                Some(all) => {
+                    let later = all.iter().filter(|refund| Some(refund.due) > after);
+                    later.take(size + 1).cloned().collect()
+                }
+                None => view.refunds_due(after, size + 1)?,
+            };
             for refund in &due {
-                let listed = self.entry(view, context, refund)?;
+                let is_in_scope = match account {
+                    Some(account) => {
+                        view.order(refund.order)?.is_some_and(|it| it.account == *account)
+                    }
+                    None => true,
+                };
+                let listed = if is_in_scope { self.entry(view, context, refund)? } else { None };
                 let starts_next_page = listed.is_some() && page.refunds.len() == size;
                 if starts_next_page || !budget.spend() {
                     page.next_page_token = after.map(|last| last.to_string()).unwrap_or_default();
@@ -115,7 +133,7 @@ impl Listed {
                 }
                 match listed {
                     Some(listed) => page.refunds.push(listed),
-                    None => page.refunds_skipped += 1,
+                    None => page.refunds_skipped += u64::from(is_in_scope),
                 }
                 after = Some(refund.due);
             }
@@ -151,16 +169,21 @@ impl Admin {
     pub(super) async fn refunds_page(
         &self,
         listed: Listed,
+        account_id: &str,
         (page_size, page_token): (u32, &str),
         within: Duration,
     ) -> Result<ListRefundsDueResponse, Failure> {
         let size = validate::page_size(page_size)?;
         let after = validate::page_after(page_token)?;
+        let account =
+            (!account_id.is_empty()).then(|| validate::account_id(account_id)).transpose()?;
         let deadline = Instant::now() + within;
         let (mark, view) =
             self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
-        let page =
-            self.handler.look_up_page(deadline, move || listed.page(&view, after, size)).await?;
+        let page = self
+            .handler
+            .look_up_page(deadline, move || listed.page(&view, account.as_ref(), after, size))
+            .await?;
         Ok(ListRefundsDueResponse { mark: Some(mark), ..page })
     }
 
@@ -256,6 +279,7 @@ impl RefundService for Admin {
             let ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
                 .refunds_page(
                     Listed::Matching(filter, policy),
+                    &request.account_id,
                     (request.page_size, &request.page_token),
                     within,
                 )

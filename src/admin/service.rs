@@ -259,6 +259,7 @@ impl AdminService for Admin {
         let request = request.get_ref();
         let page = self.refunds_page(
             Listed::PayableByHand,
+            &request.account_id,
             (request.page_size, &request.page_token),
             within,
         );
@@ -311,6 +312,14 @@ impl AdminService for Admin {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let request = request.get_ref();
+                if let Some(scope) = &request.statement {
+                    let page = self.payments_of_statement(request, scope, within).await?;
+                    return Ok(Response::new(page));
+                }
+                if request.by_time {
+                    return Ok(Response::new(self.payments_by_time(request, within).await?));
+                }
+
                 let size = validate::page_size(request.page_size).map_err(Failure::from)?;
                 let filter = validate::payment_filter(request).map_err(Failure::from)?;
                 let token = &request.page_token;
@@ -339,6 +348,7 @@ impl AdminService for Admin {
                     mark: Some(mark),
                     payments,
                     next_page_token,
+                    statement_orders_read: None,
                 }))
             })
             .await

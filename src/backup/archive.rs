@@ -424,6 +424,7 @@ pub async fn follow(
         records.iter().try_for_each(|record| verifier.feed(record).map(drop)).map_err(failed)?;
         observer.advance(records.len() as u64);
     }
+    observer.begin("checking the invariants", Amount::Unknown);
     let replayed = verifier.check().map_err(failed)?;
     replayed.violations.first().map_or(Ok(()), |violation| {
         Err(broken(format!("after the archived records, {violation}")))

@@ -20,7 +20,7 @@ use stampede_base::exit::{Code, Failure};
 use stampede_input as input;
 
 use super::{damaged, hash_of, is_hex};
-use crate::limits::{BACKUP_IDENTITY_BYTES_MAX, BACKUP_RECIPIENTS_MAX};
+use crate::limits::BACKUP_RECIPIENTS_MAX;
 
 /// Hexadecimal digits of a key set.
 const KEY_SET_DIGITS: usize = 12;
@@ -151,8 +151,7 @@ impl Identities {
     pub fn read(files: &[PathBuf]) -> Result<Self, Failure> {
         let mut identities = Self::default();
         for path in files {
-            let text = input::read_file_up_to(path, BACKUP_IDENTITY_BYTES_MAX)
-                .map_err(|error| error.to_string());
+            let text = input::read_file(path).map_err(|error| error.to_string());
             text.and_then(|text| identities.add(&text)).map_err(|problem| {
                 let next = "pass the file that `stampede backup keygen` or `age-keygen` wrote; \
                             remove a passphrase with `age -d`";

@@ -40,6 +40,8 @@ pub trait Observer {
     /// Reports that a step begins. The previous step has then ended.
     fn begin(&self, _step: &'static str, _total: Amount) {}
     fn advance(&self, _by: u64) {}
+    /// Reports that the step has ended, and that no other begins yet.
+    fn end(&self) {}
     /// Reports something that the operator should know, such as the reason for a wait.
     fn note(&self, _text: &str) {}
 }
@@ -50,6 +52,8 @@ impl Observer for () {}
 pub enum Amount {
     Bytes(u64),
     Entries(u64),
+    /// The step has nothing to count.
+    Unknown,
 }
 
 /// Builds the error for an object in a target that fails verification.

@@ -62,12 +62,6 @@ pub(crate) const BACKUP_TAKEOVER_DELAY_MAX: Duration = Duration::from_secs(30 * 
 pub(crate) const BACKUP_FOLDER_LAG_MAX: Duration = Duration::from_secs(5);
 /// Recipients of a backup. Each adds up to 2 KiB to every object.
 pub(crate) const BACKUP_RECIPIENTS_MAX: usize = 16;
-/// Size of an identity file: thousands of keys.
-pub(crate) const BACKUP_IDENTITY_BYTES_MAX: u64 = 1024 * 1024;
-/// Smallest transfer whose progress is shown. A smaller one takes a second at the default rate.
-pub const BACKUP_PROGRESS_BYTES_MIN: u64 = 32 * 1024 * 1024;
-/// Shortest replay whose progress is shown.
-pub const BACKUP_PROGRESS_ENTRIES_MIN: u64 = 10_000;
 
 // Limits of serial leases, and of the comparison of a cluster's history with its backup target.
 

@@ -46,6 +46,7 @@ pub async fn fetch(
     for file in &manifest.files {
         files::fetch(target, backup, file, dir, observer).await?;
     }
+    observer.begin("checking the files", Amount::Unknown);
     check_ledger(backup, dir)
 }
 
@@ -122,10 +123,11 @@ impl<'a> Fetched<'a> {
         is_full_replay: bool,
         is_recorded: bool,
     ) -> Result<Verified, Failure> {
-        let Self { target, backup, .. } = self;
+        let Self { target, backup, observer, .. } = self;
         let base = if is_full_replay { None } else { self.base().await? };
         let (started_from, result) = match base {
             Some(base) if base.manifest.state == backup.manifest.state => {
+                observer.begin("checking the invariants", Amount::Unknown);
                 (Some(base.id), self.into_verifier().and_then(|verifier| check(backup, verifier)))
             }
             Some(base) => match self.start_at(&base).await? {
@@ -209,6 +211,7 @@ impl<'a> Fetched<'a> {
         }
         // Delete the copy first, because checking the invariants needs disk space for sorting.
         drop(self);
+        observer.begin("checking the invariants", Amount::Unknown);
         check(backup, verifier)
     }
 }

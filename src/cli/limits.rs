@@ -64,7 +64,7 @@ pub(crate) const CERTIFICATE_WARNING_MAX: Duration = Duration::from_secs(30 * 24
 pub(crate) const CERTIFICATE_WARNING_MIN: Duration = Duration::from_secs(5 * 60);
 /// Size of a file of saved notifications, which is checked as a whole before any is sent.
 pub(crate) const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
-/// Rows of a payout file or a statement that are sent at once.
+/// Rows of a payout file or a statement, or saved notifications, that are sent at once.
 pub(crate) const ROWS_IN_FLIGHT: usize = 16;
 
 /// Bytes of a file of recovery receipts, which is read whole: about a million of them.

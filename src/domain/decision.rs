@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::command::Command;
 use super::drill::DrillId;
 use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
 use super::order::Order;
@@ -132,6 +133,22 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    /// If `command` recorded a payment with this outcome, returns the payment's name, its order and
+    /// what became of it. After a restore, a recovery command records payments too.
+    pub fn recorded_payment<'a>(
+        &'a self,
+        command: &'a Command,
+    ) -> Option<(&'a PaymentName, OrderId, &'a PaymentOutcome)> {
+        if let Self::PaymentRecorded(outcome) = self {
+            let (name, order, ..) = command.as_payment()?;
+            return Some((name, order, outcome));
+        }
+        let Self::Recovery(outcome) = self else { return None };
+        let RecoveryOutcome::Sold(sale) = &**outcome else { return None };
+        let (name, _, _, outcome) = sale.recorded.as_ref()?;
+        Some((name, sale.order, outcome))
+    }
+
     /// Returns the series of the stamps that were issued or put on a document, and the number after
     /// the last of them. A restore that discards this outcome must skip to that number.
     pub fn issued_end(&self) -> Option<(SeriesCode, u64)> {

@@ -2,11 +2,6 @@
 
 use std::time::Duration;
 
-// Limits of the background work behind the metrics.
-
-/// Pause between two surveys of the refunds due: less than a usual scrape interval.
-pub(crate) const REFUND_SURVEY_PAUSE: Duration = Duration::from_secs(5);
-
 // Ports
 
 /// Connections that the kernel accepts while the node is busy. A load balancer takes a machine that

@@ -178,11 +178,15 @@ impl<'a> Rebuild<'a> {
     /// the directory usable.
     pub(super) async fn finish(self, mut inquiry: Inquiry<'_>) -> Result<Restored, Failure> {
         let (mut loss, chain) = self.decide(&mut inquiry).await?;
+        // The confirmation asks a question, over which no progress may be drawn.
+        inquiry.observer.end();
         if !loss.terms.is_rehearsal
             && let Some(confirm) = &inquiry.options.confirmation
         {
             loss.terms.holds_traffic = confirm(&loss)?;
         }
+
+        inquiry.observer.begin("writing the data directory", Amount::Unknown);
         let cluster_id = Uuid::now_v7().to_string();
         let term = loss.kept.position().term + 1;
         let restored_at_index = self.record_restore(term, &loss, &inquiry.evidence).await?;
@@ -209,6 +213,7 @@ impl<'a> Rebuild<'a> {
     }
 
     async fn decide(&self, inquiry: &mut Inquiry<'_>) -> Result<(Loss, Chain), Failure> {
+        inquiry.observer.begin("examining the evidence", Amount::Unknown);
         let kept = self.kept()?;
         inquiry.evidence.members.extend(OldMember::all(&inquiry.cluster_id, kept.meta.members()));
         inquiry.evidence.keep_newest_leases(kept.totals.recovery.leases.clone());

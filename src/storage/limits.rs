@@ -274,9 +274,18 @@ pub(crate) const LIST_KEYS_SORTED_MAX: usize = 200_000;
 /// Orders that an account's index row holds before they move to separate keys. The row must stay
 /// small because each sale rewrites it. Most accounts never have this many orders.
 pub(crate) const ACCOUNT_ROW_ORDERS_MAX: usize = 16;
+/// Series whose unused stamps an account's index row counts. Each takes up to 8 bytes, so the
+/// counts are never much larger than the row's orders. Few ledgers have this many series.
+pub(crate) const ACCOUNT_ROW_SERIES_MAX: usize = 64;
 /// How many of an account's newest orders are read to confirm that it has no unused stamps, before
 /// a stamping is refused.
 pub(crate) const EMPTY_BALANCE_ORDERS_CHECKED: usize = 8;
+/// Payments of one order that a page for a statement holds. Such a page has whole orders, and may
+/// repeat an order once for each of its payments.
+pub(crate) const STATEMENT_ORDER_PAYMENTS_MAX: usize = 100;
+/// Payments that a list of all payments serves for the cost of one order of a statement. It is an
+/// estimate: that order takes two commands of the audit trail and three look-ups.
+pub(crate) const SCANNED_PAYMENTS_PER_LOOK_UP: u64 = 4;
 /// Bytes of audit records in one read. The record of a full batch is under 300 KiB.
 pub(crate) const AUDIT_PAGE_BYTES: usize = 256 * 1024;
 

@@ -80,7 +80,8 @@ async fn send(node: &mut TestNode, call: Call) -> Result<(), Status> {
         Call::Settle(request) => node.admin.settle_refund(request).await.map(drop),
         Call::Policy(request) => node.admin.set_policy(request).await.map(drop),
         Call::Refunds(page_size, token) => {
-            let request = ListRefundsDueRequest { page_size, page_token: token.into() };
+            let request =
+                ListRefundsDueRequest { page_size, page_token: token.into(), ..Default::default() };
             node.admin.list_refunds_due(request).await.map(drop)
         }
     }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use stampede_admin::limits;
 use stampede_proto::admin::{
-    ListOrdersRequest, ListOrdersResponse, ListPaymentsRequest, ListPaymentsResponse, PaymentState,
-    SettleRefundRequest,
+    ListOrdersRequest, ListOrdersResponse, ListPaymentsRequest, ListPaymentsResponse,
+    ListRefundsDueRequest, PaymentState, SettleRefundRequest,
 };
 use stampede_proto::v1::{CancelOrderRequest, OrderState};
 use stampede_test_support::sales::{order_request, payment_request};
@@ -165,6 +165,32 @@ async fn payments_filter_by_state_and_gateway() {
     assert_eq!(count(payments(&mut node, of(PaymentState::RefundDue)).await.unwrap()), 0);
     let refunded = payments(&mut node, of(PaymentState::Refunded)).await.unwrap();
     assert!(refunded.payments[0].refund.as_ref().unwrap().settled.is_some());
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn refunds_due_filter_by_the_account_of_their_order() {
+    let mut node = ten_orders().await;
+    for number in [7, 6] {
+        pay(&mut node, number, "xendit", 9_000).await;
+    }
+    for (account, wanted) in [("even", vec![4, 6]), ("odd", vec![7]), ("nobody", vec![])] {
+        let mut request = ListRefundsDueRequest {
+            page_size: 1,
+            page_token: String::new(),
+            account_id: account.to_owned(),
+        };
+        let mut listed = Vec::new();
+        loop {
+            let page = node.admin.list_refunds_due(request.clone()).await.unwrap().into_inner();
+            listed.extend(page.refunds.into_iter().map(|refund| refund.order_id));
+            if page.next_page_token.is_empty() {
+                break;
+            }
+            request.page_token = page.next_page_token;
+        }
+        assert_eq!(listed, wanted.into_iter().map(order_id).collect::<Vec<_>>(), "{account}");
+    }
     node.stop().await;
 }
 

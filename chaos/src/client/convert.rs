@@ -140,8 +140,7 @@ pub(crate) fn list_payments(list: PaymentList) -> admin::ListPaymentsRequest {
         gateway: list.gateway.unwrap_or_default().into(),
         recorded_from_ms: list.recorded.from_ms,
         recorded_until_ms: list.recorded.until_ms,
-        order_id: String::new(),
-        account_id: String::new(),
+        ..admin::ListPaymentsRequest::default()
     }
 }
 

@@ -53,7 +53,11 @@ pub(crate) async fn call_admin(
             policy_read(client.get_policy(get).await?.into_inner())
         }
         Request::ListRefundsDue { page_size, page_token, .. } => {
-            let list = admin::ListRefundsDueRequest { page_size, page_token: page_token.into() };
+            let list = admin::ListRefundsDueRequest {
+                page_size,
+                page_token: page_token.into(),
+                ..Default::default()
+            };
             refunds_listed(client.list_refunds_due(deadline.on(list)).await?.into_inner())
         }
         Request::ListOrders(list) => {

@@ -48,7 +48,8 @@ pub(super) async fn get(
     let handler = &admin.handler;
     let (mark, view) =
         handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
-    let history = handler.look_up_page(until.into(), move || read(&view, id, false)).await?;
+    let look_up = move || read(&view, id, false);
+    let history = handler.look_up_page_about(id.to_string(), until.into(), look_up).await?;
 
     let mut response = admin::GetOrderHistoryResponse { mark: Some(mark), ..Default::default() };
     if let Some(history) = history {

@@ -81,9 +81,8 @@ impl ConsoleService for Console {
         &self,
         _request: Request<admin::GetMoneyRequest>,
     ) -> Result<Response<admin::GetMoneyResponse>, Status> {
-        let respond = async {
-            Ok(Response::new(self.money.get(money::read(self.admin.handler.clone())).await?))
-        };
+        let respond =
+            async { Ok(Response::new(self.money.get(money::read(self.admin.clone())).await?)) };
         self.admin.calls.get_money.count(respond).await
     }
 

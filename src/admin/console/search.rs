@@ -122,9 +122,9 @@ pub(super) async fn run(
     let shows_documents = shows_documents(rights);
     let (mark, view) =
         handler.read(Consistency::Linearizable, left(), |view| Ok(view.clone())).await?;
-    let found = handler
-        .look_up_page(until.into(), move || find(&view, &query, holder, shows_documents))
-        .await?;
+    // A search is quick, so it does not queue behind the pages of reports and exports.
+    let look_up = move || find(&view, &query, holder, shows_documents);
+    let found = handler.look_up_page_about("search".to_owned(), until.into(), look_up).await?;
 
     let mut response = SearchResponse {
         mark: Some(mark),

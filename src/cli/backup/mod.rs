@@ -17,7 +17,6 @@ use std::time::Duration;
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
 use stampede_backup::encryption::{self, Identities};
-use stampede_backup::limits::{BACKUP_PROGRESS_BYTES_MIN, BACKUP_PROGRESS_ENTRIES_MIN};
 use stampede_backup::location::Location;
 use stampede_backup::prune::{self, Mode, Retention};
 use stampede_backup::target::Target;
@@ -239,37 +238,27 @@ fn confirm(consequence: &str) -> Result<(), Failure> {
 #[derive(Default)]
 struct Steps(RefCell<Option<Progress>>);
 
-impl Steps {
-    fn finish(&self) {
-        self.0.take().iter().for_each(Progress::finish);
-    }
-}
-
 impl Observer for Steps {
     fn begin(&self, step: &'static str, total: Amount) {
-        self.finish();
-        self.0.replace(match total {
-            Amount::Bytes(bytes) => {
-                (bytes >= BACKUP_PROGRESS_BYTES_MIN).then(|| Progress::for_bytes(step, bytes))
-            }
-            Amount::Entries(entries) => (entries >= BACKUP_PROGRESS_ENTRIES_MIN)
-                .then(|| Progress::for_entries(step, entries)),
-        });
+        self.end();
+        self.0.replace(Some(match total {
+            Amount::Bytes(bytes) => Progress::for_bytes(step, bytes),
+            Amount::Entries(entries) => Progress::for_entries(step, entries),
+            Amount::Unknown => Progress::for_step(step),
+        }));
     }
 
     fn advance(&self, by: u64) {
         self.0.borrow().iter().for_each(|progress| progress.advance(by));
     }
 
-    fn note(&self, text: &str) {
-        self.finish();
-        note!("{text}");
+    fn end(&self) {
+        drop(self.0.take());
     }
-}
 
-impl Drop for Steps {
-    fn drop(&mut self) {
-        self.finish();
+    fn note(&self, text: &str) {
+        self.end();
+        note!("{text}");
     }
 }
 

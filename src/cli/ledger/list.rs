@@ -145,6 +145,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
         recorded_until_ms: until,
         account_id: args.account.unwrap_or_default(),
         order_id: args.order.map(|order| order.to_string()).unwrap_or_default(),
+        ..ListPaymentsRequest::default()
     };
     let mut list = List::new(global, "listing payments", "payments");
     let mut is_any_due = false;
@@ -229,15 +230,15 @@ pub(super) async fn corrected_entries(global: &Global) -> Result<Vec<CorrectedEn
 }
 
 /// Paged list, pinned to the node that served the first page and holds the snapshot.
-struct List {
+pub(super) struct List {
     servers: Servers,
     call: Call,
     read_position: Option<ReadMark>,
-    progress: Progress,
+    pub(super) progress: Progress,
 }
 
 impl List {
-    fn new(global: &Global, doing: &'static str, noun: &'static str) -> Self {
+    pub(super) fn new(global: &Global, doing: &'static str, noun: &'static str) -> Self {
         Self {
             servers: global.admins(),
             call: Call::read(doing),
@@ -246,7 +247,7 @@ impl List {
         }
     }
 
-    async fn fetch_page<T>(
+    pub(super) async fn fetch_page<T>(
         &mut self,
         send: impl AsyncFn(&Attempt) -> Result<Response<T>, Status>,
     ) -> Result<T, Failure> {

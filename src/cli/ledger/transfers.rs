@@ -22,6 +22,7 @@ use super::approve::{self, Entry};
 use crate::connection::Call;
 use crate::output::Record;
 use crate::output::note;
+use crate::output::progress::Progress;
 use crate::{Global, limits};
 
 #[derive(Debug, Args)]
@@ -47,7 +48,9 @@ impl PayoutFileArgs {
     /// `is_history` says that the file lists every transfer that was made.
     pub(super) fn read(&self, file: &Path, is_history: bool) -> Result<Vec<Payout>, String> {
         let assurances = Assurances { is_history, is_all_paid: self.all_paid };
-        payouts::read(file, &self.layout.columns, assurances, |remark| note!("note: {remark}"))
+        let progress = Progress::for_unknown_total("reading the payouts", "rows");
+        let notify = |remark: &str| note!("note: {remark}");
+        payouts::read(file, &self.layout.columns, assurances, notify, || progress.advance(1))
     }
 }
 

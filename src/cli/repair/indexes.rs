@@ -8,6 +8,7 @@ use stampede_base::exit::{Code, Failure};
 use stampede_storage::StorageError;
 use stampede_storage::offline::IndexRepair;
 
+use crate::output::progress::Progress;
 use crate::output::{self, Format};
 
 const REBUILT: &str = "\
@@ -25,7 +26,10 @@ pub(crate) struct IndexesArgs {
 }
 
 pub(super) fn run(format: Format, args: &IndexesArgs) -> Result<(), Failure> {
+    let progress = Progress::for_step("checking the indexes");
     let repair = IndexRepair::examine(&args.data_dir).map_err(failure)?;
+    progress.finish();
+
     let cluster = &repair.identity.cluster_name;
     if let Some(given) = args.confirm.as_ref().filter(|given| *given != cluster) {
         let message = format!(
@@ -44,7 +48,9 @@ pub(super) fn run(format: Format, args: &IndexesArgs) -> Result<(), Failure> {
             format!("Nothing was changed. To repair the indexes, add --confirm {cluster:?}."),
         ),
         (true, Some(_)) => {
+            let progress = Progress::for_step("rebuilding the indexes");
             repair.rebuild().map_err(failure)?;
+            progress.finish();
             ("rebuilt", REBUILT.to_owned())
         }
     };

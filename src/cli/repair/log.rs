@@ -8,6 +8,7 @@ use stampede_base::exit::{Code, Failure};
 use stampede_storage::StorageError;
 use stampede_storage::log::LogRepair;
 
+use crate::output::progress::Progress;
 use crate::output::{self, Format, Record};
 
 pub(super) const RISK: &str = "\
@@ -29,7 +30,10 @@ pub(crate) struct LogArgs {
 }
 
 pub(super) fn run(format: Format, args: &LogArgs) -> Result<(), Failure> {
+    let progress = Progress::for_step("checking the log");
     let repair = LogRepair::examine(&args.data_dir).map_err(failure)?;
+    progress.finish();
+
     let cluster = &repair.identity.cluster_name;
     if let Some(given) = args.confirm.as_ref().filter(|given| *given != cluster) {
         let message = format!(

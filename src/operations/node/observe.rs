@@ -11,7 +11,7 @@ use stampede_domain::LedgerView as _;
 use stampede_domain::portal::{PortalName, Quota, QuotaHolder};
 use stampede_gateways::WebhookMetrics;
 use stampede_proto::admin::{AdminAddress, GetStatusResponse, Member};
-use stampede_refunds::survey::RefundSurvey;
+use stampede_refunds::survey::{RefundSurvey, wait_for_next};
 use stampede_storage::{DataDir, LedgerStore as _, StorageError};
 use stampede_transport::{CallMetrics, ClusterNode};
 use tokio::runtime::Handle;
@@ -19,7 +19,6 @@ use tokio::runtime::Handle;
 use super::RunningNode;
 use crate::config::{Config, MemberAddresses};
 use crate::health::{self, backups, fitness, level};
-use crate::limits::REFUND_SURVEY_PAUSE;
 use crate::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
 use crate::peer_watch::SharedFindings;
 use crate::serial_key;
@@ -130,7 +129,11 @@ pub(super) fn start_refund_survey(
     let node = running.node.clone();
     let on_storage_error = running.on_storage_error();
     let surveying = async move {
+        // The survey itself reports a storage error.
+        let refunds_due = || node.ledger().view().totals().map_or(0, |totals| totals.refunds_due());
         loop {
+            let began = tokio::time::Instant::now();
+            let surveyed = refunds_due();
             let last_index = node.ledger().view().index().unwrap_or(0);
             match RefundSurvey::take(|| node.ledger().view(), last_index).await {
                 Some(Ok(survey)) => stats.refunds.store(Arc::new(survey)),
@@ -138,7 +141,7 @@ pub(super) fn start_refund_survey(
                 // The survey panicked, and the panic hook has logged that.
                 None => {}
             }
-            tokio::time::sleep(REFUND_SURVEY_PAUSE).await;
+            wait_for_next(began, surveyed, refunds_due).await;
         }
     };
     tokio::spawn(async {

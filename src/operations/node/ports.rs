@@ -274,8 +274,10 @@ fn start_admin(
 ) -> Result<Admin, Failure> {
     let identity = running.identity.clone();
     let members = super::members(config);
+    let figures = metrics.figures.clone();
     let admin = Admin::new(edge, identity, members, calls, running.started, close.subscribe())
         .with_peers(running.peers.clone())
+        .with_refund_survey(move || figures.refunds.load_full())
         .encrypting_backups(!config.backup.recipients.is_empty())
         .completing_status(observe::complete_status(config, metrics.findings.clone(), running));
 

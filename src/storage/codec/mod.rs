@@ -16,6 +16,7 @@
 
 mod access;
 mod audit;
+mod audit_outline;
 mod books;
 mod checksum;
 mod clerk_record;
@@ -42,6 +43,7 @@ use std::fmt::Display;
 
 pub(crate) use audit::{AuditBodyRef, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
+pub use audit_outline::AuditOutline;
 pub(crate) use books::{decode_movement, decode_running_sum, encode_movement, encode_running_sum};
 pub(crate) use checksum::decode_log_record;
 pub use checksum::{entry_checksum, matches_checksum, payload_checksum};

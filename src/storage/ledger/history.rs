@@ -9,7 +9,7 @@ use stampede_domain::LedgerTime;
 use super::RocksView;
 use super::source::{Cursor, ReadSource, Records};
 use crate::audit_record::AuditRecord;
-use crate::codec::{corrupt, decode_audit_record};
+use crate::codec::{AuditOutline, corrupt, decode_audit_record};
 use crate::files::rocks;
 use crate::keys::{self, Table};
 use crate::{StorageError, limits};
@@ -35,7 +35,7 @@ impl RocksView {
     pub fn ledger_time_at(&self, index: u64) -> Result<LedgerTime, StorageError> {
         let record = Records::real(self.state())
             .range(keys::audit(index), keys::successor(&keys::audit(index)));
-        let found = record.read_last(|_, value| decode_audit_record(value))?;
+        let found = record.read_last(|_, value| AuditOutline::decode(value.to_vec()))?;
         let Some(decoded) = found else { return Err(missing(index)) };
         Ok(decoded?.ledger_time)
     }

@@ -36,6 +36,7 @@ mod key_filter;
 mod list;
 mod page_budget;
 mod per_table;
+mod period;
 mod planted;
 mod prefetch;
 mod read_count;
@@ -71,6 +72,7 @@ pub use indexes::{BalancePage, OrderPayments, StampCursor, StampQuery, UsedStamp
 pub use list::Page;
 pub use page_budget::PageBudget;
 use parking_lot::Mutex;
+pub use period::{StatementPage, StatementQuery};
 pub use read_count::count_reads;
 pub use refunds_due::{DueTotal, RefundsDue};
 pub use scan::LedgerScan;

@@ -17,7 +17,7 @@ use super::flush::flush;
 use super::generation::Generation;
 use super::source::{ReadSource as _, Records};
 use super::view::RocksView;
-use crate::codec::{corrupt, decode_audit_record};
+use crate::codec::{AuditOutline, corrupt, decode_audit_record};
 use crate::files::rocks;
 use crate::{CommittedEntry, EntryBody, LedgerMeta, StorageError, keys};
 
@@ -152,12 +152,8 @@ impl RocksView {
     pub(super) fn trail_command(&self, place: Place) -> Result<TrailCommand, StorageError> {
         let missing = || corrupt("index", format_args!("the audit trail lacks entry {place}"));
         let bytes = self.audit_record(place.log_index)?.ok_or_else(missing)?;
-        let record = decode_audit_record(&bytes)?;
-        let audited = record.body.commands().get(place.offset as usize).ok_or_else(missing)?;
-        Ok(TrailCommand {
-            command: audited.command.clone(),
-            reply: audited.reply.clone(),
-            at: record.ledger_time,
-        })
+        let record = AuditOutline::decode(bytes)?;
+        let (command, reply) = record.command(place.offset)?.ok_or_else(missing)?;
+        Ok(TrailCommand { command, reply, at: record.ledger_time })
     }
 }

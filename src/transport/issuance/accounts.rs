@@ -36,8 +36,9 @@ impl<N: LedgerNode> Issuance<N> {
         rights.check_account(&account)?;
         let (mark, view) = self.indexed_view(request.consistency, within).await?;
         let is_wanted = move |order: &Order| matches_any(&states, wire::order_state(&order.state));
+        let subject = account.as_str().to_owned();
         let read = move || view.newest_orders_page(&account, from, size, is_wanted);
-        let (orders, next) = self.handler.look_up_page(deadline, read).await?;
+        let (orders, next) = self.handler.look_up_page_about(subject, deadline, read).await?;
         Ok(v1::ListAccountOrdersResponse {
             mark: Some(mark),
             orders: orders.iter().map(|order| wire::order(order, Vec::new())).collect(),

@@ -34,8 +34,9 @@ impl<N: LedgerNode> Issuance<N> {
         rights.check_account(&query.account)?;
         let (mark, view) = self.indexed_view(request.consistency, within).await?;
         let asked = query.clone();
-        let page =
-            self.handler.look_up_page(deadline.into(), move || view.stamps_page(&asked)).await?;
+        let subject = query.account.as_str().to_owned();
+        let read = move || view.stamps_page(&asked);
+        let page = self.handler.look_up_page_about(subject, deadline.into(), read).await?;
         // A clerk sees no digests or references, here as in the console.
         let shows_documents = rights.caller().is_none_or(|caller| caller.role != Role::Clerk);
         let mut stamps = Vec::with_capacity(page.stamps.len());

@@ -36,6 +36,10 @@ impl RefundFilter {
         matches_any(&self.states, wire::refund_state(status.state))
             && matches_any(&self.payers, wire::refund_payer(status.payer))
     }
+
+    pub fn is_only_in_flight(&self) -> bool {
+        self.states == [v1::RefundState::InFlight]
+    }
 }
 
 /// Half-open range of ledger time, `from..until`.

@@ -9,13 +9,13 @@ use stampede_domain::invariants::account_indexes_match_records;
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
     AccountId, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Order,
-    OrderId, Outcome, Place, Quantity, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
-    StampNumber, Stamping,
+    OrderId, Outcome, Payment, Place, Quantity, ReversalKind, ReversedAmount, Rupiah,
+    SettlementReference, StampNumber, Stamping,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::{
     ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, RocksView,
-    StampQuery, count_reads,
+    SortedKeys, StampQuery, count_reads,
 };
 
 use crate::support::{
@@ -179,13 +179,26 @@ fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) 
     let mut orders: Vec<Order> =
         records.all_orders().filter(|order| order.account == *account).cloned().collect();
     let mut listed = Vec::new();
+    let mut sorted = SortedKeys::default();
     let mut next = Some(Vec::new());
     while let Some(from) = next {
-        let page = view.account_orders_page(account, &from, 7, |_| true).unwrap();
+        let page = view.account_orders_page(account, &mut sorted, &from, 7, |_| true).unwrap();
         listed.extend(page.records);
         next = page.next;
     }
     assert_eq!(listed, orders);
+
+    let is_own = |payment: &&Payment| orders.iter().any(|order| order.id == payment.order);
+    let mut listed = Vec::new();
+    let mut sorted = SortedKeys::default();
+    let mut next = Some(Vec::new());
+    while let Some(from) = next {
+        let page =
+            view.account_payments_page(account, &mut sorted, &from, 7, |it| Ok(Some(it))).unwrap();
+        listed.extend(page.records);
+        next = page.next;
+    }
+    assert!(listed.iter().eq(records.all_payments().filter(is_own)));
 
     orders.sort_by_key(|order| Reverse(order.placed));
     let (mut listed, mut next) = view.newest_orders_page(account, None, 7, |_| true).unwrap();

@@ -28,6 +28,7 @@ use stampede_storage::{
 use super::books::assert_backfill_agrees;
 use super::contents;
 use super::documents::{random_seal, random_stamp};
+use super::period::assert_period_agrees;
 use crate::support::{
     Dice, Twin, assert_sound, entry, open_ledger, payment_name, place_order, position, quantity_of,
     random_command, record_payment, series_code, stamp_document,
@@ -309,6 +310,7 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
                 "seed {seed}"
             );
         }
+        assert_period_agrees(&ledger, &(LedgerTime(0)..LedgerTime(u64::MAX)));
         assert_eq!(
             (ledger.meta(), contents(&ledger)),
             (twin.meta.clone(), twin.ledger.clone()),

@@ -208,7 +208,11 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
     }
     let page = async |node: &mut TestNode, page_token: String| {
         node.admin
-            .list_refunds_due(ListRefundsDueRequest { page_size: 2, page_token })
+            .list_refunds_due(ListRefundsDueRequest {
+                page_size: 2,
+                page_token,
+                ..Default::default()
+            })
             .await
             .unwrap()
             .into_inner()

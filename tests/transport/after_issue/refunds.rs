@@ -224,7 +224,11 @@ async fn list_to_pay_from_has_only_what_nobody_else_pays() {
     let (mut node, mut service) = start_with_every_kind().await;
     let mut page = async |page_token| {
         node.admin
-            .list_refunds_due(ListRefundsDueRequest { page_size: 1, page_token })
+            .list_refunds_due(ListRefundsDueRequest {
+                page_size: 1,
+                page_token,
+                ..Default::default()
+            })
             .await
             .unwrap()
             .into_inner()
@@ -283,7 +287,11 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
     let first =
         node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner();
     assert!(first.refunds.is_empty() && first.refunds_skipped < SKIPPED, "{first:?}");
-    let rest = ListRefundsDueRequest { page_size: 0, page_token: first.next_page_token };
+    let rest = ListRefundsDueRequest {
+        page_size: 0,
+        page_token: first.next_page_token,
+        ..Default::default()
+    };
     let rest = node.admin.list_refunds_due(rest).await.unwrap().into_inner();
     assert_eq!(
         (ids(&rest.refunds), first.refunds_skipped + rest.refunds_skipped),

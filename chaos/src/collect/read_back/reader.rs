@@ -139,8 +139,11 @@ impl Reader {
     }
 
     async fn refunds_due(&self, page_token: String) -> Result<RowPage, Status> {
-        let request =
-            admin::ListRefundsDueRequest { page_size: READ_BACK_PAGE_RECORDS, page_token };
+        let request = admin::ListRefundsDueRequest {
+            page_size: READ_BACK_PAGE_RECORDS,
+            page_token,
+            ..Default::default()
+        };
         let mut service = AdminServiceClient::new(self.admin.clone());
         let page = service.list_refunds_due(request).await?.into_inner();
         let count = page.refunds.len() as u64 + page.refunds_skipped + page.refunds_held;

@@ -61,18 +61,7 @@ impl Executed<'_> {
     /// The payment that this command recorded, the payment's order, and whether the payment caused
     /// stamps to be issued.
     pub(super) fn recorded(&self) -> Option<(&PaymentName, OrderId, bool)> {
-        let (name, order, outcome) = match self.outcome {
-            Outcome::PaymentRecorded(outcome) => {
-                let (name, order, ..) = self.command.as_payment()?;
-                (name, order, outcome)
-            }
-            Outcome::Recovery(outcome) => {
-                let RecoveryOutcome::Sold(sale) = &**outcome else { return None };
-                let (name, _, _, outcome) = sale.recorded.as_ref()?;
-                (name, sale.order, outcome)
-            }
-            _ => return None,
-        };
+        let (name, order, outcome) = self.outcome.recorded_payment(self.command)?;
         Some((name, order, matches!(outcome, PaymentOutcome::Applied(_))))
     }
 

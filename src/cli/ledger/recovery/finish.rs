@@ -19,6 +19,7 @@ use crate::Global;
 use crate::connection::Call;
 use crate::ledger::approve::ApproveArgs;
 use crate::ledger::transfers::{self, PayoutFileArgs, RemoteLedger};
+use crate::output::progress::Progress;
 use crate::output::{self, Format, Record, counted, note, rupiah};
 
 #[derive(Debug, Args)]
@@ -126,7 +127,10 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
     if args.keep_open && recovery.state.is_some_and(|state| state.traffic_held) {
         recorder = recorder.during_hold();
     }
-    let (outcomes, stopped) = recorder.run(&payouts, |index| sources[index].is_at_gateway).await;
+    let progress = Progress::for_items("recording", "rows", payouts.len() as u64);
+    let (outcomes, stopped) =
+        recorder.run(&payouts, |index| sources[index].is_at_gateway, || progress.advance(1)).await;
+    progress.finish();
     let left = outcomes.values().filter_map(obstacle).count();
     let completion = match stopped {
         Some((_, failure)) => Err(Failure {

@@ -201,6 +201,7 @@ async fn choose(
     let mut request = ListRefundsRequest {
         page_size: page_size(args.filter.limit),
         payers: vec![RefundPayer::Clerk.into()],
+        account_id: args.filter.account.clone().unwrap_or_default(),
         ..ListRefundsRequest::default()
     };
     let mut own = Vec::new();

@@ -34,7 +34,7 @@ pub(super) struct FilterArgs {
     gateway: Option<String>,
     /// Only refunds for orders of this account
     #[arg(long)]
-    account: Option<String>,
+    pub(super) account: Option<String>,
     #[command(flatten)]
     period: PeriodArgs,
     /// Maximum number of refunds; unlimited by default
@@ -90,7 +90,8 @@ const COLUMNS: [&str; 10] = [
     "batch",
 ];
 
-/// The filters that the command applies itself, because the nodes do not support them.
+/// The filters that the command applies itself. A node filters only by account, and the command
+/// cannot rely on that: older nodes and the list of held refunds ignore the account.
 pub(super) struct Filter {
     gateway: Option<String>,
     account_payments: Option<HashSet<PaymentName>>,
@@ -179,6 +180,7 @@ impl ListArgs {
     ) -> Result<ListRefundsDueResponse, Failure> {
         let call = Call::read("listing the refunds due");
         let servers = global.admins();
+        let account_id = self.filter.account.clone().unwrap_or_default();
         let (refunds, next_page_token) = if self.held {
             let message = ListHeldRefundsRequest { page_size, page_token };
             let page =
@@ -194,12 +196,13 @@ impl ListArgs {
                 page_size,
                 page_token,
                 states,
+                account_id,
                 ..ListRefundsRequest::default()
             };
             let page = servers.send(&call, RefundServiceClient::list_refunds, &message).await?;
             (page.refunds, page.next_page_token)
         } else {
-            let message = ListRefundsDueRequest { page_size, page_token };
+            let message = ListRefundsDueRequest { page_size, page_token, account_id };
             return servers.send(&call, AdminServiceClient::list_refunds_due, &message).await;
         };
         Ok(ListRefundsDueResponse { refunds, next_page_token, ..Default::default() })

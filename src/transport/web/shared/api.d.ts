@@ -85,6 +85,7 @@ export interface Money {
   due_by_reason: { reason: string; due: DueSum }[];
   due_by_age: { age_min_ms: number; due: DueSum }[];
   due_not_aged?: DueSum;
+  surveyed_at_ms: number;
   due_by_status: (RefundStatus & { due: DueSum })[];
   oldest_due: Refund[];
   oldest_others: Refund[];

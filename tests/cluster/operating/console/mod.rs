@@ -1,5 +1,6 @@
 //! The web console: its service through gRPC, and its pages in a browser.
 
+mod backlog;
 mod browser;
 mod history;
 mod members;

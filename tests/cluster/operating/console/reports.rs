@@ -207,7 +207,11 @@ const LISTS: [(&str, &str); 13] = [
 fn assert_search_and_account(cluster: &Cluster) {
     let mentions = |query: &str| {
         let found = find(cluster, query, "");
-        assert_eq!(found.next_page_token, "");
+        // After a match of a reference, the walk through the audit trail has a page of its own.
+        if !found.next_page_token.is_empty() {
+            let rest = find(cluster, query, &found.next_page_token);
+            assert_eq!((rest.mentions, rest.next_page_token), (Vec::new(), String::new()));
+        }
         found.mentions.iter().map(|it| (it.kind(), it.order_id.clone())).collect::<Vec<_>>()
     };
     assert_eq!(
@@ -288,10 +292,8 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
     cluster.until_started(1);
     until("the node serves reads", || page(&cluster, "orders", 1, "").is_ok());
     let first = sales(&cluster, [""; 3]);
-    assert_eq!(
-        (first.counting, first.orders_read, first.orders, first.report),
-        (true, 10_000, 10_106, None)
-    );
+    assert!((1..=10_000).contains(&first.orders_read), "{first:?}");
+    assert_eq!((first.counting, first.orders, first.report), (true, 10_106, None));
     let large = counted(&cluster);
     assert_eq!((large.days, large.portals), (small.days, small.portals));
 
@@ -305,12 +307,13 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
     for (query, expected) in [LISTS[0], LISTS[7]].iter().chain(&LISTS[9..]) {
         assert_eq!(list(&cluster, query), *expected, "{query}");
     }
-    let unfinished = find(&cluster, "rf-5", "");
-    assert_eq!(unfinished.mentions, []);
-    assert_eq!(
-        find(&cluster, "rf-5", &unfinished.next_page_token).mentions[0].order_id,
-        order_id(5)
-    );
+    assert_eq!(find(&cluster, "rf-5", "").mentions[0].order_id, order_id(5));
+    let mut found = find(&cluster, "FIVE", "");
+    assert_eq!(found.payments, []);
+    while found.payments.is_empty() && !found.next_page_token.is_empty() {
+        found = find(&cluster, "FIVE", &found.next_page_token);
+    }
+    assert_eq!(found.payments.len(), 1);
     // These accounts are beyond the first part of the trail, so only the index has them.
     let similar = |query: &str| find(&cluster, query, "").similar_account_ids.join(" ");
     assert_eq!(

@@ -88,6 +88,7 @@ export const LEDGER = {
   "{count} used as replacements": "{count} dipakai sebagai pengganti",
   "{count} valid stamps issued": "{count} meterai sah diterbitkan",
   "{count} void": "{count} dicabut",
+  "Counted on {time}.": "Dihitung pada {time}.",
   "Counting: {rows} so far…": "Menghitung: {rows} sejauh ini…",
   Day: "Tanggal",
   "Dispute won": "Sanggahan dimenangkan",
@@ -97,6 +98,8 @@ export const LEDGER = {
   Document: "Dokumen",
   "Document SHA-256": "SHA-256 dokumen",
   "Document stamped": "Meterai dibubuhkan",
+  "Documents and other spellings were searched back to {time}.":
+    "Dokumen dan ejaan lain telah ditelusuri mundur hingga {time}.",
   "Does the buyer have a receipt?": "Pembeli punya bukti bayar?",
   "Dry run": "Uji coba",
   "Enter an account, 8 or more characters of an order id, a payment id, a serial code, a reference, an amount or a document's SHA-256.":
@@ -168,6 +171,7 @@ export const LEDGER = {
   "No sales in this period.": "Tidak ada penjualan dalam periode ini.",
   "No series is open.": "Belum ada seri yang dibuka.",
   "No stamp has been used.": "Belum ada meterai yang terpakai.",
+  "None among the oldest refunds.": "Tidak ada di antara pengembalian terlama.",
   "None among the refunds that are grouped above.":
     "Tidak ada di antara pengembalian yang dikelompokkan di atas.",
   "None left to use": "Tidak ada sisa",
@@ -248,8 +252,6 @@ export const LEDGER = {
   "Reference of a reversal": "Referensi penarikan dana",
   "Reference of a transfer": "Referensi transfer",
   "References and documents": "Referensi dan dokumen",
-  "References, documents and other spellings were searched back to {time}.":
-    "Referensi, dokumen, dan ejaan lain telah ditelusuri mundur hingga {time}.",
   "Refund at the gateway": "Pengembalian dana di gateway",
   "Refund at the gateway taken for the payout":
     "Pengembalian dana di gateway dianggap sama dengan pembayaran yang sudah dicatat",

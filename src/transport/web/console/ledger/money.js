@@ -91,8 +91,9 @@ function allUnpaid() {
 }
 
 /** @param {Money} money */
-function toPayByHand({ oldest_due, due_not_aged: rest, now_ms }) {
-  const none = rest ? t("None among the refunds that are grouped above.") : t("No refund waits for a clerk.");
+function toPayByHand({ oldest_due, due_not_aged: rest, surveyed_at_ms, now_ms }) {
+  let none = rest ? t("None among the refunds that are grouped above.") : t("No refund waits for a clerk.");
+  if (surveyed_at_ms) none = t("None among the oldest refunds.");
   const list = oldest_due.length > 0 ? [refundList(oldest_due, now_ms, true), allUnpaid()] : [empty(none)];
   return panel(t("Refunds to pay by hand"), t("The 20 oldest. Claim each before you pay it."), ...list);
 }

@@ -174,7 +174,7 @@ function matchesOf({ data, isContinuing }, query, isFirstPage, byAmount) {
       notice(
         hasMatches(data) ? "info" : "warn",
         t("This search is incomplete."),
-        t("References, documents and other spellings were searched back to {time}.", { time }),
+        t("Documents and other spellings were searched back to {time}.", { time }),
         " ",
         el("a", { href }, t("Search further back")),
       ),
