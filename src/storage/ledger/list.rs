@@ -113,7 +113,7 @@ impl RocksView {
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
         let walk = |position: &[u8]| {
-            self.account_index_page(account, position, |id| Ok([keys::order(id)]))
+            self.account_index_page(account, position, usize::MAX, |id| Ok([keys::order(id)]))
         };
         sorted.page(from, size, walk, |key| {
             let order = self.indexed_order(account, keys::decode_order(key)?)?;
@@ -152,7 +152,7 @@ impl RocksView {
         pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
     ) -> Result<Page<R>, StorageError> {
         let walk = |position: &[u8]| {
-            let page = self.payments_by_newest_order(account, position)?;
+            let page = self.payments_by_newest_order(account, position, usize::MAX)?;
             Ok(page.map(|payment| keys::payment(&payment.name)))
         };
         sorted.page(from, size, walk, |key| {
@@ -162,8 +162,8 @@ impl RocksView {
     }
 
     /// Pages through the payments that name an account's orders: the newest order first, and each
-    /// order's oldest payment first. A page has all payments of its orders. `from` is empty or the
-    /// `next` of the previous page.
+    /// order's oldest payment first. A page has all payments of its orders, so it may exceed
+    /// `size`. `from` is empty or the `next` of the previous page.
     ///
     /// # Errors
     /// A record could not be read.
@@ -171,8 +171,9 @@ impl RocksView {
         &self,
         account: &AccountId,
         from: &[u8],
+        size: usize,
     ) -> Result<Page<Payment>, StorageError> {
-        self.account_index_page(account, from, |id| self.indexed_order_payments(account, id))
+        self.account_index_page(account, from, size, |id| self.indexed_order_payments(account, id))
     }
 
     /// Returns an account's refunds due, oldest first. Returns `None` if one page cannot examine
@@ -181,7 +182,7 @@ impl RocksView {
     /// # Errors
     /// A record could not be read.
     pub fn refunds_due_to(&self, account: &AccountId) -> Result<Option<Vec<Refund>>, StorageError> {
-        let page = self.account_index_page(account, &[], |id| {
+        let page = self.account_index_page(account, &[], usize::MAX, |id| {
             let payments = self.indexed_order_payments(account, id)?;
             payments.iter().map(|payment| self.refund(&payment.name)).collect::<Result<Vec<_>, _>>()
         })?;
@@ -200,6 +201,7 @@ impl RocksView {
         &self,
         account: &AccountId,
         from: &[u8],
+        size: usize,
         read: impl Fn(OrderId) -> Result<I, StorageError>,
     ) -> Result<Page<I::Item>, StorageError> {
         // The first page has no place. A malformed position is not a fault of the store either.
@@ -208,7 +210,7 @@ impl RocksView {
         let mut records = Vec::new();
         let mut budget = PageBudget::new();
         while let Some(placed) = orders.next_order()? {
-            if !budget.spend() {
+            if records.len() >= size || !budget.spend() {
                 return Ok(Page { records, next: Some(keys::place(placed.place).to_vec()) });
             }
             records.extend(read(placed.order)?);

@@ -63,10 +63,13 @@ impl<N: LedgerNode> Issuance<N> {
         loop {
             let view = view.clone();
             let account = account.clone();
-            let page = self
-                .handler
-                .look_up_page(deadline, move || view.balance_page(&account, from))
-                .await?;
+            let subject = account.to_string();
+            let read = move || view.balance_page(&account, from);
+            let page = if from.is_none() {
+                self.handler.look_up(deadline, read).await?
+            } else {
+                self.handler.look_up_page_about(subject, deadline, read).await?
+            };
             page.unused
                 .into_iter()
                 .for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);

@@ -139,9 +139,9 @@ impl RocksView {
         Ok((found, None))
     }
 
-    /// Returns an account's unused stamps, with one look-up. Only an account whose row cannot count
-    /// all its series has more pages, of [`limits::LIST_RECORDS_EXAMINED_MAX`] orders each. `from`
-    /// is the `next` of the previous page of this view.
+    /// Returns an account's unused stamps. The first page takes one look-up. Only an account whose
+    /// row cannot count all its series has more pages, of [`limits::LIST_RECORDS_EXAMINED_MAX`]
+    /// orders each. `from` is the `next` of the previous page of this view.
     ///
     /// # Errors
     /// A record could not be read.
@@ -151,10 +151,11 @@ impl RocksView {
         from: Option<Place>,
     ) -> Result<BalancePage, StorageError> {
         let index = AccountIndex::new(&self.records(), account);
-        if from.is_none()
-            && let Some(unused) = index.balance()?
-        {
-            return Ok(BalancePage { unused, next: None });
+        if from.is_none() {
+            return Ok(match index.balance()? {
+                Some(unused) => BalancePage { unused, next: None },
+                None => BalancePage { unused: BTreeMap::new(), next: Some(keys::FIRST_PLACE) },
+            });
         }
 
         let mut entries = index.unused_after(from)?;

@@ -5,10 +5,10 @@
 //! index fits the filter, or if the index has too many records. The list is then read from the
 //! audit trail, where that many records fill a page sooner.
 
-use stampede_domain::{AccountId, Gateway, LedgerTime, LedgerView as _, Order, Payment};
+use stampede_domain::{LedgerTime, LedgerView as _, Order, Payment};
 use stampede_proto::admin::PaymentState;
 use stampede_proto::v1::{OrderState, RefundState};
-use stampede_storage::{Page, PageBudget, RocksView, StorageError};
+use stampede_storage::{Page, RocksView, StorageError};
 
 use super::{Filter, List};
 use crate::limits;
@@ -36,48 +36,24 @@ pub(super) fn payments(
     list: List,
     filter: &Filter,
 ) -> Result<Option<Vec<Payment>>, StorageError> {
-    if let Some(account) = &filter.account
-        && let Some(payments) = of_account(view, account)?
-    {
-        return Ok(Some(payments));
-    }
     let max = limits::CONSOLE_PAYMENTS_SORTED_MAX;
+    if let Some(account) = &filter.account
+        && let Page { records, next: None } = view.payments_by_newest_order(account, &[], max)?
+    {
+        return Ok(Some(records));
+    }
     if filter.has_only_disputes()
         && let Page { records, next: None } = view.disputed_payments_page(&[], max)?
     {
         return Ok(Some(records));
     }
     if let Some(gateway) = &filter.gateway
-        && let Some(payments) = of_gateway(view, gateway)?
+        && let Page { records, next: None } =
+            view.payments_page(&[], max, Some(gateway), |payment| Ok(Some(payment)))?
     {
-        return Ok(Some(payments));
+        return Ok(Some(records));
     }
     with_refunds(view, list, filter)
-}
-
-fn of_account(view: &RocksView, account: &AccountId) -> Result<Option<Vec<Payment>>, StorageError> {
-    let max = limits::CONSOLE_PAYMENTS_SORTED_MAX;
-    let (orders, more) = view.newest_orders_page(account, None, max, |_| true)?;
-    if more.is_some() {
-        return Ok(None);
-    }
-
-    let mut payments = Vec::new();
-    let mut budget = PageBudget::new();
-    for order in &orders {
-        let named = view.payments_naming(order.id, Some(order), max - payments.len())?;
-        if named.has_more || !budget.spend() {
-            return Ok(None);
-        }
-        payments.extend(named.payments.into_iter().map(|(payment, _)| payment));
-    }
-    Ok(Some(payments))
-}
-
-fn of_gateway(view: &RocksView, gateway: &Gateway) -> Result<Option<Vec<Payment>>, StorageError> {
-    let max = limits::CONSOLE_PAYMENTS_SORTED_MAX;
-    let page = view.payments_page(&[], max, Some(gateway), |payment| Ok(Some(payment)))?;
-    Ok(page.next.is_none().then_some(page.records))
 }
 
 fn with_refunds(
