@@ -1,6 +1,7 @@
 //! The cost of the lists that an index serves, counted in reads.
 
 use std::path::Path;
+use std::time::Duration;
 
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{AccountId, Command, Quantity, StampNumber};
@@ -94,6 +95,23 @@ async fn pages_of_a_large_account_share_one_walk_of_its_index() {
     let expected = (0..ORDERS).filter(|order| !SMALL.contains(order)).map(order_id);
     assert!(orders.iter().map(|order| order.id).eq(expected));
     assert!(reads < 2 * ORDERS, "{reads}");
+}
+
+#[tokio::test]
+async fn slow_page_of_newest_orders_ends_early_only_if_it_is_filtered() {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = filled_ledger(dir.path()).await;
+    let view = ledger.view();
+    let slow_page = |is_wanted: bool| {
+        let page = view.newest_orders_page(&account("large"), None, 40, |_| {
+            std::thread::sleep(Duration::from_millis(10));
+            is_wanted
+        });
+        let (orders, next) = page.unwrap();
+        (orders.len(), next.is_some())
+    };
+    assert_eq!(slow_page(false), (0, true));
+    assert_eq!(slow_page(true), (40, true));
 }
 
 #[tokio::test]

@@ -231,9 +231,15 @@ async fn account_with_more_orders_than_one_read_examines_is_counted_and_listed_w
         states: vec![OrderState::AwaitingPayment.into()],
         ..orders_of("reseller")
     };
-    let first;
-    (first, request.page_token) = page(&mut node, &request).await;
-    assert_eq!((first, page(&mut node, &request).await), (vec![], (vec![id(0)], String::new())));
+    let mut listed;
+    (listed, request.page_token) = page(&mut node, &request).await;
+    assert!(listed.is_empty());
+    while !request.page_token.is_empty() {
+        let found;
+        (found, request.page_token) = page(&mut node, &request).await;
+        listed.extend(found);
+    }
+    assert_eq!(listed, [id(0)]);
     node.stop().await;
 }
 

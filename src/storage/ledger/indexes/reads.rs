@@ -13,9 +13,10 @@ use super::stamps::no_stamping;
 use crate::codec::{corrupt, decode_payment, decode_stamping};
 use crate::files::rocks;
 use crate::keys::Key;
+use crate::ledger::PageBudget;
 use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view::{self, RocksView};
-use crate::{StorageError, keys, limits, planted};
+use crate::{StorageError, keys, planted};
 
 /// The payments that name one order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -114,6 +115,9 @@ impl RocksView {
     /// Returns up to `size` matching orders of an account, newest first, starting with the one that
     /// was placed at or before `from`. Also returns the next page's `from`, if there is one.
     ///
+    /// Only a page that has skipped an order ends with its [`PageBudget`], because the API promises
+    /// full pages of an unfiltered list.
+    ///
     /// # Errors
     /// A record could not be read.
     pub fn newest_orders_page(
@@ -125,23 +129,26 @@ impl RocksView {
     ) -> Result<(Vec<Order>, Option<Place>), StorageError> {
         let mut orders = AccountIndex::new(&self.records(), account).newest_orders(from)?;
         let mut found = Vec::new();
-        let mut examined = 0;
+        let mut budget = PageBudget::new();
+        let mut has_skipped = false;
         while let Some(placed) = orders.next_order()? {
-            if found.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
+            let is_spent = !budget.spend();
+            if found.len() == size || (is_spent && has_skipped) {
                 return Ok((found, Some(placed.place)));
             }
-            examined += 1;
             let order = self.indexed_order(account, placed.order)?;
             if is_wanted(&order) {
                 found.push(order);
+            } else {
+                has_skipped = true;
             }
         }
         Ok((found, None))
     }
 
     /// Returns an account's unused stamps. The first page takes one look-up. Only an account whose
-    /// row cannot count all its series has more pages, of [`limits::LIST_RECORDS_EXAMINED_MAX`]
-    /// orders each. `from` is the `next` of the previous page of this view.
+    /// row cannot count all its series has more pages, of one [`PageBudget`] each. `from` is the
+    /// `next` of the previous page of this view.
     ///
     /// # Errors
     /// A record could not be read.
@@ -160,7 +167,8 @@ impl RocksView {
 
         let mut entries = index.unused_after(from)?;
         let mut page = BalancePage::default();
-        for _ in 0..limits::LIST_RECORDS_EXAMINED_MAX {
+        let mut budget = PageBudget::new();
+        while budget.spend() {
             let Some(entry) = entries.next().transpose()? else {
                 return Ok(BalancePage { next: None, ..page });
             };
