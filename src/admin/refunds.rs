@@ -180,10 +180,10 @@ impl Admin {
         let deadline = Instant::now() + within;
         let (mark, view) =
             self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
-        let page = self
-            .handler
-            .look_up_page(deadline, move || listed.page(&view, account.as_ref(), after, size))
-            .await?;
+        // A long list must not delay the same caller's console or backup.
+        let subject = format!("refunds of {account_id}");
+        let read = move || listed.page(&view, account.as_ref(), after, size);
+        let page = self.handler.look_up_page_about(subject, deadline, read).await?;
         Ok(ListRefundsDueResponse { mark: Some(mark), ..page })
     }
 

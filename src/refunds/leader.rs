@@ -27,6 +27,9 @@ use crate::records::Records;
 use crate::schedule::{Pace, RefundFingerprint, Schedule};
 use crate::{Refunder, Settings, limits};
 
+/// The subject of the refunder's page reads, which must not queue behind the node's other pages.
+const READ_SUBJECT: &str = "automatic refunds";
+
 /// The conditions under which the leader works. If one changes, every refund is read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Conditions {
@@ -204,7 +207,8 @@ impl<N: LedgerNode> Refunder<N> {
             Ok((found, next))
         };
         let deadline = Instant::now() + CALL_DEADLINE_DEFAULT;
-        let Ok((found, next)) = self.handler.look_up_page(deadline, read).await else { return };
+        let looked_up = self.handler.look_up_page_about(READ_SUBJECT.to_owned(), deadline, read);
+        let Ok((found, next)) = looked_up.await else { return };
 
         let now = Instant::now();
         if found.into_iter().all(|(name, fingerprint)| work.schedule.offer(&name, fingerprint, now))
@@ -232,7 +236,8 @@ impl<N: LedgerNode> Refunder<N> {
         };
         let mut cursor = Cursor { is_at_end: false, ..from };
         let deadline = Instant::now() + CALL_DEADLINE_DEFAULT;
-        let Ok(page) = self.handler.look_up_page(deadline, read).await else { return cursor };
+        let looked_up = self.handler.look_up_page_about(READ_SUBJECT.to_owned(), deadline, read);
+        let Ok(page) = looked_up.await else { return cursor };
         let now = Instant::now();
         for (due, name, fingerprint) in &page {
             if fingerprint.is_some_and(|fingerprint| !schedule.offer(name, fingerprint, now)) {
