@@ -6,12 +6,17 @@
 
 use bytes::Bytes;
 use prost::Message;
+use prost::encoding::decode_key;
 use stampede_domain::{Command, LedgerTime, Reply};
 
 use super::{command_from_proto, corrupt, message, reply_from_proto};
 use crate::StorageError;
 
 const WHAT: &str = "audit record";
+
+/// The fields of `Command` in `storage.proto` that hold an order, a payment, a stamping or a seal.
+/// These make up most of the audit trail, and none names the reference of a transfer.
+const FREQUENT_COMMANDS: [u32; 6] = [2, 3, 7, 17, 20, 21];
 
 /// An audit record whose commands and replies are still encoded.
 #[derive(Debug)]
@@ -77,14 +82,34 @@ impl AuditOutline {
         let reply = reply_from_proto(&message(WHAT, reply)?)?;
         Ok(Some((command, reply)))
     }
+
+    /// Decodes all commands but the [`FREQUENT_COMMANDS`], each with its reply.
+    pub(crate) fn rare_commands(
+        &self,
+    ) -> impl Iterator<Item = Result<(Command, Reply), StorageError>> {
+        (0_u32..)
+            .zip(&self.commands)
+            .filter(|(_, command)| !is_frequent(command))
+            .filter_map(|(offset, _)| self.command(offset).transpose())
+    }
+}
+
+/// A command's kind is its first field, also if it has a caller or a drill. Bytes that start in any
+/// other way count as rare, so they are decoded in full.
+fn is_frequent(mut command: &[u8]) -> bool {
+    decode_key(&mut command).is_ok_and(|(field, _)| FREQUENT_COMMANDS.contains(&field))
 }
 
 #[cfg(test)]
 mod tests {
-    use stampede_domain::{OrderId, Outcome, Place};
+    use stampede_domain::stamping::{DocumentCommand, DocumentRef, SealedFile, StampSource};
+    use stampede_domain::{
+        AccountId, DocumentDigest, OrderId, Outcome, PaymentDetails, Place, Quantity, Rupiah,
+        SeriesCode, StampNumber,
+    };
 
     use super::*;
-    use crate::codec::{command_to_proto, decode_audit_record, reply_to_proto};
+    use crate::codec::{command_to_proto, decode_audit_record, payment_name, reply_to_proto};
     use crate::proto;
 
     #[test]
@@ -109,5 +134,49 @@ mod tests {
         assert!(outline.command(0).is_err());
         assert_eq!(outline.command(1), Ok(Some((command, reply))));
         assert_eq!(outline.command(2), Ok(None));
+    }
+
+    /// Returns every form of the commands in [`FREQUENT_COMMANDS`].
+    fn frequent_commands() -> Vec<Command> {
+        let order = OrderId::from_bytes([7; 16]);
+        let account = AccountId::new("ani").unwrap();
+        let series = SeriesCode::new("AAA").unwrap();
+        let quantity = Quantity::new(1).unwrap();
+        let payment = payment_name(WHAT, "xendit", "p-1").unwrap();
+        let amount = Rupiah::from_idr(10_000);
+        let details = PaymentDetails { fee: Rupiah::from_idr(1), ..PaymentDetails::default() };
+        let document = DocumentDigest::from_bytes([1; 32]);
+        let number = StampNumber::new(0).unwrap();
+        let stamp = |source| {
+            let reference = DocumentRef::new("invoice-1").unwrap();
+            Command::from(DocumentCommand::Stamp { source, document, reference })
+        };
+        vec![
+            Command::PlaceOrder { order, account: account.clone(), series, quantity },
+            Command::RecordPayment { payment: payment.clone(), order, amount },
+            Command::record_payment(payment, order, amount, details),
+            Command::StampDocument { order, document },
+            Command::StampFromAccount { account: account.clone(), document },
+            stamp(StampSource::Order(order)),
+            stamp(StampSource::Account(account)),
+            DocumentCommand::RecordSeal(SealedFile { series, number, document, file: document })
+                .into(),
+        ]
+    }
+
+    #[test]
+    fn skipped_commands_have_no_reference_and_are_recognized_in_wrappers() {
+        let mut fields = Vec::new();
+        for command in frequent_commands() {
+            assert!(command.describe().reference.is_none(), "{command:?}");
+            let plain = command_to_proto(&command);
+            fields.push(decode_key(&mut plain.encode_to_vec().as_slice()).unwrap().0);
+
+            let caller = Some(proto::Caller::default());
+            let wrapped = proto::Command { caller, drill_id: 1, ..plain };
+            assert!(is_frequent(&wrapped.encode_to_vec()), "{command:?}");
+        }
+        fields.dedup();
+        assert_eq!(fields, FREQUENT_COMMANDS);
     }
 }

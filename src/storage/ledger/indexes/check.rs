@@ -108,7 +108,8 @@ pub(in crate::ledger) fn faults(source: &impl ReadSource) -> Result<Vec<IndexFau
     let mut tallies = BTreeMap::<Index, Tally>::new();
     for drill in all_drills(source)?.into_iter().map(Some).chain([None]) {
         let records = Records { source, drill };
-        for_each_entry(&records, |key, value| {
+        let every_index = |_: Index| true;
+        for_each_entry(&records, every_index, |key, value| {
             let tally = tallies.entry(Index::from_key(key)).or_default();
             tally.difference.add(key, value);
             tally.expected_entries += 1;

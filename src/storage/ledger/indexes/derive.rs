@@ -8,9 +8,7 @@ use super::disputes::disputed_key;
 use super::references::reference_key;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
-use crate::codec::{
-    decode_audit_record, decode_order, decode_payment, decode_refund, decode_stamping,
-};
+use crate::codec::{AuditOutline, decode_order, decode_payment, decode_refund, decode_stamping};
 use crate::files::rocks;
 use crate::keys::{self, Key, Table};
 use crate::ledger::source::{ReadSource, Records};
@@ -46,9 +44,10 @@ impl Index {
 
 /// Derives the index entries from one ledger's records, and passes each full key and value to
 /// `visit`. Entries are not combined into groups or account rows here (see `groups` and
-/// `accounts::plain`).
+/// `accounts::plain`). `is_wanted` only saves work: `visit` may still get entries of other indexes.
 pub(super) fn for_each_entry(
     records: &Records<'_, impl ReadSource>,
+    is_wanted: impl Fn(Index) -> bool,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {
     if let Some(drill) = records.drill
@@ -72,15 +71,9 @@ pub(super) fn for_each_entry(
         let refund = decode_refund(value)?;
         if refund.settled.is_none() { add(keys::refund_due(refund.due), key) } else { Ok(()) }
     })?;
-    for_each_row(records, Table::Audit, |_, value| {
-        for audited in decode_audit_record(value)?.body.commands() {
-            records.source.throttle()?;
-            if let Some(key) = reference_key(&audited.command, &audited.reply) {
-                add(key, &[])?;
-            }
-        }
-        Ok(())
-    })?;
+    if is_wanted(Index::with_table(records.drill, Table::References)) {
+        add_reference_entries(records, &mut add)?;
+    }
     let mut order = None::<Order>;
     for_each_row(records, Table::Stampings, |_, value| {
         let stamping = decode_stamping(value)?;
@@ -99,6 +92,23 @@ pub(super) fn for_each_entry(
         stamping.serials().try_for_each(|(series, number)| {
             add(keys::document(series, number), stamping.key().as_bytes())
         })
+    })
+}
+
+fn add_reference_entries(
+    records: &Records<'_, impl ReadSource>,
+    add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,
+) -> Result<(), StorageError> {
+    for_each_row(records, Table::Audit, |_, value| {
+        let record = AuditOutline::decode(value.to_vec())?;
+        for decoded in record.rare_commands() {
+            records.source.throttle()?;
+            let (command, reply) = decoded?;
+            if let Some(key) = reference_key(&command, &reply) {
+                add(key, &[])?;
+            }
+        }
+        Ok(())
     })
 }
 

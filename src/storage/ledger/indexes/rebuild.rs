@@ -135,7 +135,7 @@ fn write_entries(
 ) -> Result<(), StorageError> {
     let prefix_bytes = if records.drill.is_some() { keys::DRILL_PREFIX_BYTES } else { 0 };
     let fill = |insert: Insert<'_>| {
-        for_each_entry(records, |key, value| {
+        for_each_entry(records, is_wanted, |key, value| {
             let index = Index::from_key(key);
             if !is_wanted(index) {
                 Ok(())
