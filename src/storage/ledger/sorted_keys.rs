@@ -73,7 +73,13 @@ impl SortedKeys {
             }
             records.extend(pick(key)?);
         }
-        Ok(Page { records, next: self.end.clone() })
+
+        let next = self.end.clone();
+        if next.is_none() {
+            // Free the keys. A client that asks for the last page again pays for another walk.
+            *self = Self::starting_at(from, self.keys_max);
+        }
+        Ok(Page { records, next })
     }
 
     fn covers(&self, key: &[u8]) -> bool {
@@ -121,6 +127,8 @@ mod tests {
         for (keys_max, walks) in [(9, 1), (8, 2), (3, 3), (1, 9)] {
             let mut sorted = SortedKeys::starting_at(&[], keys_max);
             assert_eq!(list(&mut sorted, 0), ((1..=9).collect(), walks * INDEX.len()));
+            assert!(sorted.keys.is_empty(), "the last page frees the keys");
+            assert_eq!(list(&mut sorted, 9).0, [9], "the last page is repeated");
             assert_eq!(list(&mut sorted, 4).0, [4, 5, 6, 7, 8, 9], "an earlier page is repeated");
         }
     }
