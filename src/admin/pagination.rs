@@ -56,6 +56,9 @@ pub(crate) struct Paginator {
 struct PageToken {
     node_id: u64,
     list: Uuid,
+    /// The number of pages read so far. A sorted list keeps its position while it walks its index,
+    /// and a client may take a repeated token for a loop.
+    pages_read: u32,
     from: Vec<u8>,
 }
 
@@ -65,16 +68,23 @@ impl PageToken {
         let mut parts = text.splitn(3, '.');
         let node_id = parts.next()?;
         let list = parts.next()?;
-        let from = parts.next()?;
+        let position = hex::decode(parts.next()?).ok()?;
+        let (pages_read, from) = position.split_first_chunk::<4>()?;
         Some(Self {
             node_id: node_id.parse().ok()?,
             list: list.parse().ok()?,
-            from: hex::decode(from).ok()?,
+            pages_read: u32::from_be_bytes(*pages_read),
+            from: from.to_vec(),
         })
     }
 
+    /// Release 0.6.0 accepts only three parts, and must parse a token to name the list's node.
     fn text(&self) -> String {
-        format!("{}.{}.{}", self.node_id, self.list, hex::encode(&self.from))
+        format!("{}.{}.{:08x}{}", self.node_id, self.list, self.pages_read, hex::encode(&self.from))
+    }
+
+    fn followed_by(&self, from: Vec<u8>) -> Self {
+        Self { pages_read: self.pages_read.wrapping_add(1), from, ..*self }
     }
 }
 
@@ -127,7 +137,7 @@ impl Paginator {
         let read_position = state.read_position;
         let page = read_page(state, token.from.clone()).await?;
         let next = match page.next {
-            Some(from) => PageToken { from, ..token }.text(),
+            Some(from) => token.followed_by(from).text(),
             None => {
                 if let Some(list) = self.kept().lists.get_mut(&token.list) {
                     list.is_fully_read = true;
@@ -216,7 +226,7 @@ impl Paginator {
             );
         }
         tokio::spawn(self.clone().expire_when_idle(list));
-        Ok(PageToken { node_id, list, from }.text())
+        Ok(PageToken { node_id, list, pages_read: 1, from }.text())
     }
 
     async fn expire_when_idle(self, list: Uuid) {
@@ -336,8 +346,14 @@ mod tests {
 
     #[test]
     fn token_round_trips_and_rejects_other_text() {
-        let token = PageToken { node_id: 3, list: Uuid::from_u128(7), from: vec![3, 0, 255] };
+        let token = PageToken {
+            node_id: 3,
+            list: Uuid::from_u128(7),
+            pages_read: 1,
+            from: vec![3, 0, 255],
+        };
         assert_eq!(PageToken::parse(&token.text()), Some(token.clone()));
+        assert_ne!(token.followed_by(token.from.clone()).text(), token.text());
         for text in
             ["", "3", "3.x.00", &token.text()[1..], &format!("{}0", token.text()), "é.é.é", "7.12"]
         {
