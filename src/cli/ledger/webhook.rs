@@ -3,17 +3,19 @@
 //! The command is safe to interrupt and repeat: an already recorded notification returns `replayed`
 //! and changes nothing.
 //!
-//! The notifications of one order are sent one after another, and different orders concurrently. A
-//! notification that names no order may concern any of them, so it is sent alone.
+//! Notifications start in the file's order, because expired orders compete for the free stock.
+//! Several are in flight at once, but never two of one order. A notification that names no order
+//! may concern any of them, so it is sent alone.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Subcommand;
-use futures_util::{StreamExt as _, stream};
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use http_body_util::{BodyExt, Limited};
 use reqwest::{Body, Client, StatusCode, redirect};
 use rustls::ClientConfig;
@@ -47,7 +49,7 @@ const FORM: &str = r#"nothing was sent; save each notification as {"gateway":"xe
 pub(crate) enum WebhookCommand {
     /// Send the notifications in a file, as the gateways would; duplicates change nothing
     ///
-    /// The notifications of one order are sent in the file's order, and different orders at once.
+    /// Notifications start in the file's order, and those of different orders may overlap.
     /// Prints each line's outcome and the name of its payment in the ledger. Exits with 12 if any
     /// notification was rejected, or is left because its gateway or the cluster was unavailable.
     Replay {
@@ -179,24 +181,29 @@ struct Stuck {
     why: String,
 }
 
-/// The indexes of the notifications that must be sent one after another.
-type Sequence = Vec<usize>;
-
-/// Divides the notifications, of which `orders` has the orders, into rounds. A round starts when
-/// the previous one has ended, and its sequences are independent of each other.
-fn rounds(orders: &[Option<OrderId>]) -> Vec<Vec<Sequence>> {
-    let mut rounds = Vec::new();
-    let mut indexes = 0..orders.len();
-    for round in orders.chunk_by(|a, b| a.is_some() == b.is_some()) {
-        let mut by_order = HashMap::<_, Sequence>::new();
-        for (order, index) in round.iter().zip(&mut indexes) {
-            by_order.entry(order).or_default().push(index);
+/// Calls `send` for each index of `orders`, in sequence. `orders` has each notification's order.
+async fn send_in_file_order(orders: &[Option<OrderId>], send: impl AsyncFn(usize)) {
+    let send = &send;
+    let mut sends = FuturesUnordered::new();
+    let mut in_flight = Vec::new();
+    for (index, &order) in orders.iter().enumerate() {
+        while in_flight.len() == ROWS_IN_FLIGHT
+            || in_flight.iter().any(|&other| may_share_order(order, other))
+        {
+            let answered = sends.next().await;
+            in_flight.retain(|&other| Some(other) != answered);
         }
-        let mut sequences: Vec<_> = by_order.into_values().collect();
-        sequences.sort_unstable();
-        rounds.push(sequences);
+        in_flight.push(order);
+        sends.push(async move {
+            send(index).await;
+            order
+        });
     }
-    rounds
+    while sends.next().await.is_some() {}
+}
+
+fn may_share_order(a: Option<OrderId>, b: Option<OrderId>) -> bool {
+    a.is_none() || b.is_none() || a == b
 }
 
 type AnyError = Box<dyn std::error::Error + Send + Sync>;
@@ -238,27 +245,26 @@ impl<'a> Nodes<'a> {
         let results = RefCell::new(BTreeMap::new());
         let is_stuck = Cell::new(false);
         let is_silent = Cell::new(false);
-        let send_sequence = async |sequence: Sequence| {
-            for index in sequence.into_iter().take_while(|_| !is_silent.get()) {
-                // After a notification that no node took, the next ones are sent without retries.
-                // Otherwise every line would wait for the whole timeout. Retries resume once a node
-                // takes a notification.
-                let retry_for = if is_stuck.get() { Duration::ZERO } else { retry_for };
-                let sent = self.send(&notifications[index], retry_for).await;
-                is_stuck.set(sent.is_err());
-                if matches!(sent, Err(Stuck { answer: None, .. })) {
-                    is_silent.set(true);
-                }
-                results.borrow_mut().insert(index, sent);
-                progress.advance(1);
+        let send = async |index: usize| {
+            if is_silent.get() {
+                return;
             }
+
+            // After a notification that no node took, the next ones are sent without retries.
+            // Otherwise every line would wait for the whole timeout. Retries resume once a node
+            // takes a notification.
+            let retry_for = if is_stuck.get() { Duration::ZERO } else { retry_for };
+            let sent = self.send(&notifications[index], retry_for).await;
+            is_stuck.set(sent.is_err());
+            if matches!(sent, Err(Stuck { answer: None, .. })) {
+                is_silent.set(true);
+            }
+            results.borrow_mut().insert(index, sent);
+            progress.advance(1);
         };
 
         let orders: Vec<_> = notifications.iter().map(Notification::order).collect();
-        for round in rounds(&orders) {
-            let sends = stream::iter(round).map(&send_sequence);
-            sends.buffer_unordered(ROWS_IN_FLIGHT).collect::<()>().await;
-        }
+        send_in_file_order(&orders, send).await;
         results.take()
     }
 
@@ -312,11 +318,30 @@ impl<'a> Nodes<'a> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn orders_share_a_round_until_a_notification_names_none() {
-        let [a, b] = [1, 2].map(|byte| Some(OrderId::from_bytes([byte; 16])));
-        let expected = [vec![vec![0, 2], vec![1]], vec![vec![3, 4]], vec![vec![5], vec![6]]];
-        assert_eq!(rounds(&[b, a, b, None, None, a, b]), expected);
+    #[tokio::test]
+    async fn lines_start_in_file_order_and_wait_for_their_own_order() {
+        let order = |byte| Some(OrderId::from_bytes([byte; 16]));
+        let mut orders = vec![order(1), order(2), order(1), order(3), None, None, order(2)];
+        orders.extend((10..50).map(order));
+
+        let started = RefCell::new(Vec::new());
+        let in_flight = RefCell::new(Vec::<usize>::new());
+        let most_in_flight = Cell::new(0);
+        let send = async |index: usize| {
+            for &other in &*in_flight.borrow() {
+                let (a, b) = (orders[index], orders[other]);
+                assert!(a.is_some() && b.is_some() && a != b, "{index} overlaps {other}");
+            }
+            started.borrow_mut().push(index);
+            in_flight.borrow_mut().push(index);
+            most_in_flight.set(most_in_flight.get().max(in_flight.borrow().len()));
+            sleep(Duration::from_millis(5)).await;
+            in_flight.borrow_mut().retain(|&other| other != index);
+        };
+        send_in_file_order(&orders, send).await;
+
+        assert_eq!(started.take(), (0..orders.len()).collect::<Vec<_>>());
+        assert_eq!((most_in_flight.get(), in_flight.take().len()), (ROWS_IN_FLIGHT, 0));
     }
 
     #[test]
