@@ -159,10 +159,10 @@ impl Intake {
         Ok(())
     }
 
-    /// Whether a refund or a payout link in the statement belongs to no payment so far. Any payment
-    /// may know it, so after the last page the caller must then [`Self::add`] all payments.
+    /// Whether a refund or a payout link in the statement may belong to a payment that no page had.
+    /// If so after the last page, the caller must [`Self::add`] all payments.
     pub fn has_unplaced_transfers(&self) -> bool {
-        self.unplaced.has_unclaimed()
+        !self.unplaced.are_owners_certain()
     }
 
     /// Adds a payment of the ledger, unless an earlier page had its order. Neither its gateway nor
@@ -182,12 +182,11 @@ impl Intake {
             recorded.duplicates = self.corrected.get(&key).cloned().unwrap_or_default();
         }
 
-        let transfers = self.unplaced.take(&recorded);
+        self.unplaced.offer(&recorded, order);
         if order.is_some_and(is_reserved_order_id) {
             return Ok(());
         }
-        let mut items = transfers.into_iter().map(Item::Statement).chain([Item::Ledger(recorded)]);
-        items.try_for_each(|item| self.spool.add(&payment.order_id, &item))
+        self.spool.add(&payment.order_id, &Item::Ledger(recorded))
     }
 
     /// Adds an entry that a clerk has corrected. All of them must be added before the payments.
@@ -207,7 +206,7 @@ impl Intake {
 
     pub fn finish(mut self) -> io::Result<Reconciliation> {
         self.unplaced
-            .rest()
+            .into_entries()
             .try_for_each(|(order, entry)| self.spool.add(&order, &Item::Statement(entry)))?;
         let sorted = self.spool.sort()?;
         let unplaced_refunds =

@@ -29,7 +29,7 @@ fn short(text: &str) -> String {
 }
 
 /// A row without a time is at [`PAID_AT_MS`]. The period is that day.
-fn comparisons(header: &str, rows: &[&str], ledger: &[Payment]) -> Vec<Comparison> {
+fn read(header: &str, rows: &[&str]) -> Intake {
     let dated = |row: &&str| {
         format!(
             "\n{}{}",
@@ -42,9 +42,14 @@ fn comparisons(header: &str, rows: &[&str], ledger: &[Payment]) -> Vec<Compariso
     let statement =
         Statement::open(file.path(), source, (Zone::parse("WIB").unwrap(), None), &[], |_| {})
             .unwrap();
-    let mut intake =
-        Intake::read(statement, [PAID_AT_MS - DAY_MS / 3, PAID_AT_MS + DAY_MS / 2], |_| {})
-            .unwrap();
+    Intake::read(statement, [PAID_AT_MS - DAY_MS / 3, PAID_AT_MS + DAY_MS / 2], |_| {}).unwrap()
+}
+
+fn comparisons(header: &str, rows: &[&str], ledger: &[Payment]) -> Vec<Comparison> {
+    compare(read(header, rows), ledger)
+}
+
+fn compare(mut intake: Intake, ledger: &[Payment]) -> Vec<Comparison> {
     ledger.iter().for_each(|payment| intake.add(payment).unwrap());
     let reconciliation = intake.finish().unwrap();
     reconciliation.comparisons().unwrap().map(Result::unwrap).collect()
@@ -387,6 +392,36 @@ fn xendit_refund_finds_its_payment_by_its_id_or_key() {
     ];
     check(TRANSACTIONS, &missing, &[refunded()], &["record P2"]);
     check(TRANSACTIONS, &missing, &[old()], &["UnplacedRefund"]);
+}
+
+/// An old payment of another order, on which a clerk has recorded the refund `R1`.
+fn mistaken() -> Payment {
+    let order_id = "0192f8c0-0000-7000-8000-000000000002".to_owned();
+    Payment { order_id, ..paid("xendit/a").at(5).refunded(&long("rfd-R1"), 20_000) }
+}
+
+#[test]
+fn xendit_refund_belongs_to_the_payment_that_it_names_in_any_sequence() {
+    let name = PaymentName {
+        gateway: Gateway::new("xendit").unwrap(),
+        payment_id: PaymentId::new(&long("ewc_P1")).unwrap(),
+    };
+    let by_key = format!("{},REFUND,20000,SUCCESS,R1,", refund_key(&name, 1));
+    let named = || wallet().at(5);
+    for (row, needs_scan) in [
+        (by_key.as_str(), false),
+        ("@,REFUND,20000,SUCCESS,R1,P1", false),
+        ("own-7,REFUND,20000,SUCCESS,R1,P1", true),
+    ] {
+        check(TRANSACTIONS, &[row], &[named(), mistaken()], &["ReversalNotRecorded"]);
+        check(TRANSACTIONS, &[row], &[mistaken(), named()], &["ReversalNotRecorded"]);
+
+        let mut intake = read(TRANSACTIONS, &[row]);
+        intake.add_page(&[mistaken()], 0).unwrap();
+        assert!(intake.has_unplaced_transfers(), "{row}");
+        intake.add_page(&[named()], 0).unwrap();
+        assert_eq!(intake.has_unplaced_transfers(), needs_scan, "{row}");
+    }
 }
 
 #[test]
