@@ -165,6 +165,15 @@ impl Intake {
         !self.unplaced.are_owners_certain()
     }
 
+    /// Forgets the payments of all pages. Call it before adding all payments from another snapshot.
+    pub fn discard_pages(&mut self) -> io::Result<()> {
+        self.unplaced.forget_owners();
+        for order in std::mem::take(&mut self.selection).into_fetched() {
+            self.spool.add(&order.to_string(), &Item::DiscardLedger)?;
+        }
+        Ok(())
+    }
+
     /// Adds a payment of the ledger, unless an earlier page had its order. Neither its gateway nor
     /// its time rules it out, because a row may have been recorded by hand, or long after it was
     /// paid.

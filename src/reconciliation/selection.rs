@@ -33,6 +33,10 @@ impl Selection {
         self.fetched.contains(&order)
     }
 
+    pub(super) fn into_fetched(self) -> BTreeSet<OrderId> {
+        self.fetched
+    }
+
     /// Notes a page that covers the first `pending_read` pending orders, and has the payments of
     /// `orders`.
     pub(super) fn advance(&mut self, pending_read: u64, orders: impl Iterator<Item = OrderId>) {

@@ -19,6 +19,8 @@ pub(crate) enum Item {
     /// A payment in the statement of an earlier period.
     Earlier(Entry),
     Ledger(Recorded),
+    /// Cancels the payments that were added to the order so far.
+    DiscardLedger,
 }
 
 /// The rows and the payments of one order, each in the sequence in which they were added.
@@ -83,6 +85,7 @@ fn decode(key: &[u8], items: &[u8]) -> io::Result<Order> {
             Item::Statement(entry) => order.entries.push(entry),
             Item::Earlier(entry) => order.earlier.push(entry),
             Item::Ledger(recorded) => order.ledger.push(recorded),
+            Item::DiscardLedger => order.ledger.clear(),
         }
     }
     Ok(order)

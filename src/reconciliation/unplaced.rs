@@ -112,6 +112,12 @@ impl Unplaced {
         self.rows.iter().all(|row| row.owner.as_ref().is_some_and(is_certain))
     }
 
+    pub(super) fn forget_owners(&mut self) {
+        for row in &mut self.rows {
+            row.owner = None;
+        }
+    }
+
     /// Returns each row with its sort key: by owner, and then those that have none.
     pub(super) fn into_entries(mut self) -> impl Iterator<Item = (String, Entry)> {
         self.rows.sort_by_cached_key(|row| {

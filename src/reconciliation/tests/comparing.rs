@@ -425,6 +425,18 @@ fn xendit_refund_belongs_to_the_payment_that_it_names_in_any_sequence() {
 }
 
 #[test]
+fn discarded_pages_leave_no_payment_and_no_owner() {
+    let rows = ["@,PAYMENT,20000,SUCCESS,P1,", "own-7,REFUND,20000,SUCCESS,R1,"];
+    let mut intake = read(TRANSACTIONS, &rows);
+    intake.add_page(&[paid("xendit/corrected"), mistaken()], 1).unwrap();
+    intake.discard_pages().unwrap();
+
+    let later = [wallet().refunded(&long("rfd-R1"), 5_000)];
+    let found: Vec<_> = compare(intake, &later).iter().map(result).collect();
+    assert_eq!(found, ["matches", "ReversalTooSmall"]);
+}
+
+#[test]
 fn payout_link_is_compared_with_the_payment_of_any_gateway() {
     let row = |status| format!("stampede-refund-1-midtrans_@,DISBURSEMENT,20000,{status},R1,");
     let by_link = || ours().paid_by_link(1, &long("disb-R1"));

@@ -10,13 +10,12 @@ use super::no_room;
 use crate::Global;
 use crate::ledger::list::{List, corrected_entries, each_payment};
 
-/// Adds the payments to `intake`. Returns the log index at which the first of them were read.
+/// Adds the payments to `intake`. Returns the log index at which they were read.
 pub(super) async fn payments(global: &Global, intake: &mut Intake) -> Result<u64, Failure> {
     corrected_entries(global).await?.into_iter().for_each(|entry| intake.add_corrected(entry));
 
     let mut list = List::new(global, "listing the statement's payments", "payments");
     let mut page_token = String::new();
-    let mut first_index = None;
     while let Some(scope) = intake.scope(PAGE_SIZE_MAX as usize) {
         let request = ListPaymentsRequest {
             page_size: PAGE_SIZE_MAX,
@@ -33,21 +32,20 @@ pub(super) async fn payments(global: &Global, intake: &mut Intake) -> Result<u64
         intake.add_page(&page.payments, orders_read).map_err(no_room)?;
         list.progress.advance(page.payments.len() as u64);
 
-        let log_index = page.mark.unwrap_or_default().read_index;
-        first_index = Some(log_index);
         if page.next_page_token.is_empty() {
             if intake.has_unplaced_transfers() {
                 break;
             }
             list.progress.finish();
-            return Ok(log_index);
+            return Ok(page.mark.unwrap_or_default().read_index);
         }
         page_token = page.next_page_token;
     }
     list.progress.finish();
 
-    let scan_index = all_payments(global, intake).await?;
-    Ok(first_index.unwrap_or(scan_index))
+    // The scan reads a later snapshot, which must serve for every order.
+    intake.discard_pages().map_err(no_room)?;
+    all_payments(global, intake).await
 }
 
 async fn all_payments(global: &Global, intake: &mut Intake) -> Result<u64, Failure> {
