@@ -59,11 +59,11 @@ fn summarize(view: &RocksView, survey: &RefundSurvey) -> Result<GetMoneyResponse
     }
 
     let groups = surveyed.unwrap_or(&own_groups);
-    // A survey may cover refunds that have been paid since.
-    let rest = DueTotal {
-        refunds: all.refunds.saturating_sub(groups.all.refunds),
-        amount_idr: all.amount_idr.saturating_sub(groups.all.amount_idr),
-    };
+    // A survey is older than the totals, so their difference is the sum of no set of refunds.
+    let rest = (!is_surveyed).then(|| DueTotal {
+        refunds: all.refunds.saturating_sub(own_groups.all.refunds),
+        amount_idr: all.amount_idr.saturating_sub(own_groups.all.amount_idr),
+    });
     let reason_to_wire = |(reason, due): (RefundReason, DueTotal)| DueByReason {
         reason: wire::refund_reason(reason).into(),
         due: to_wire(due),
@@ -79,7 +79,7 @@ fn summarize(view: &RocksView, survey: &RefundSurvey) -> Result<GetMoneyResponse
         paid_not_issued: totals.paid_not_issued(),
         due_by_reason: by_reason().map(reason_to_wire).collect(),
         due_by_age: by_age(groups),
-        due_not_aged: to_wire(rest).filter(|rest| rest.refunds > 0),
+        due_not_aged: rest.filter(|rest| rest.refunds > 0).and_then(to_wire),
         due_by_status: by_status(groups),
         oldest_due: by_hand,
         oldest_others: others,

@@ -74,3 +74,16 @@ fn money_takes_its_groups_from_the_survey_and_reads_its_lists_now() {
     // A refund's status takes more than three reads.
     assert!(first_reads < 3 * all.0, "{first_reads}");
 }
+
+#[test]
+fn money_derives_no_sum_from_an_older_survey() {
+    let cluster = start();
+    until("a survey has ended", || money(&cluster).surveyed_at_ms > 0);
+
+    submit(&cluster, [place(REFUNDS + 1, 1), pay("bank/late", REFUNDS + 1, 7)]);
+    until("the totals have the new refund", || {
+        let money = money(&cluster);
+        assert_eq!(money.due_not_aged, None);
+        money.totals.unwrap().refunds_due > u64::from(REFUNDS)
+    });
+}

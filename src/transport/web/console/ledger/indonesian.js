@@ -88,7 +88,8 @@ export const LEDGER = {
   "{count} used as replacements": "{count} dipakai sebagai pengganti",
   "{count} valid stamps issued": "{count} meterai sah diterbitkan",
   "{count} void": "{count} dicabut",
-  "Counted on {time}.": "Dihitung pada {time}.",
+  "Counted on {time}. Later changes are not included.":
+    "Dihitung pada {time}. Perubahan sesudahnya belum termasuk.",
   "Counting: {rows} so far…": "Menghitung: {rows} sejauh ini…",
   Day: "Tanggal",
   "Dispute won": "Sanggahan dimenangkan",
@@ -167,13 +168,9 @@ export const LEDGER = {
   "No payment matches.": "Tidak ada pembayaran yang cocok.",
   "No refund is due.": "Tidak ada dana yang harus dikembalikan.",
   "No refund matches.": "Tidak ada pengembalian yang cocok.",
-  "No refund waits for a clerk.": "Tidak ada pengembalian yang menunggu petugas.",
   "No sales in this period.": "Tidak ada penjualan dalam periode ini.",
   "No series is open.": "Belum ada seri yang dibuka.",
   "No stamp has been used.": "Belum ada meterai yang terpakai.",
-  "None among the oldest refunds.": "Tidak ada di antara pengembalian terlama.",
-  "None among the refunds that are grouped above.":
-    "Tidak ada di antara pengembalian yang dikelompokkan di atas.",
   "None left to use": "Tidak ada sisa",
   "None of its stamps is valid any more.": "Semua meterainya tidak berlaku lagi.",
   "Not grouped": "Tidak dikelompokkan",
@@ -355,6 +352,8 @@ export const LEDGER = {
   "This code is forged.": "Kode ini palsu.",
   "This is a test stamp.": "Ini meterai uji.",
   "This month": "Bulan ini",
+  "This page may not show every refund that waits for a clerk. Check all unpaid refunds.":
+    "Halaman ini mungkin tidak menampilkan semua pengembalian yang menunggu petugas. Periksa semua pengembalian yang belum dibayar.",
   "This page: {rows}, {amount}": "Halaman ini: {rows}, {amount}",
   "This period": "Periode ini",
   "This period has ended.": "Periode ini sudah berakhir.",

@@ -73,14 +73,15 @@ function byReason({ due_by_reason }) {
 /** @param {Money} money */
 function byAge(money) {
   const { due_by_age, due_not_aged: rest, totals } = money;
+  // A survey's groups need not add up to the present total.
+  const allIdr = due_by_age.reduce((sum, { due }) => sum + due.amount_idr, rest?.amount_idr ?? 0);
   const rows = due_by_age.map(({ age_min_ms, due }, index) => {
     const [from, to] = [duration(age_min_ms), duration(due_by_age[index - 1]?.age_min_ms ?? 0)];
     let age = age_min_ms ? t("{from} to {to}", { from, to }) : t("Under {to}", { to });
     if (index === 0) age = t("{from} or more", { from });
-    return [[age, meter(due.amount_idr, totals.refund_due_idr)], ...dueCells(due, Boolean(rest))];
+    return [[age, meter(due.amount_idr, allIdr)], ...dueCells(due, Boolean(rest))];
   });
-  if (rest)
-    rows.push([[t("Not grouped"), meter(rest.amount_idr, totals.refund_due_idr)], ...dueCells(rest, false)]);
+  if (rest) rows.push([[t("Not grouped"), meter(rest.amount_idr, allIdr)], ...dueCells(rest, false)]);
   const shown = table([t("Age"), ...DUE_TITLES], totals.refunds_due ? rows : [], NONE_DUE);
   return panel(t("Refunds due by age"), groupedNote(money), shown);
 }
@@ -91,11 +92,12 @@ function allUnpaid() {
 }
 
 /** @param {Money} money */
-function toPayByHand({ oldest_due, due_not_aged: rest, surveyed_at_ms, now_ms }) {
-  let none = rest ? t("None among the refunds that are grouped above.") : t("No refund waits for a clerk.");
-  if (surveyed_at_ms) none = t("None among the oldest refunds.");
-  const list = oldest_due.length > 0 ? [refundList(oldest_due, now_ms, true), allUnpaid()] : [empty(none)];
-  return panel(t("Refunds to pay by hand"), t("The 20 oldest. Claim each before you pay it."), ...list);
+function toPayByHand({ oldest_due, totals, now_ms }) {
+  const none = totals.refunds_due
+    ? t("This page may not show every refund that waits for a clerk. Check all unpaid refunds.")
+    : NONE_DUE;
+  const list = oldest_due.length > 0 ? refundList(oldest_due, now_ms, true) : empty(none);
+  return panel(t("Refunds to pay by hand"), t("The 20 oldest. Claim each before you pay it."), list, allUnpaid());
 }
 
 /** @param {Money} money */

@@ -252,7 +252,9 @@ export function dueCells({ refunds, amount_idr }, isPartial) {
 
 /** @param {Money} money */
 export function groupedNote({ due_not_aged: rest, surveyed_at_ms, totals }) {
-  if (surveyed_at_ms) return t("Counted on {time}.", { time: dateTime(surveyed_at_ms) });
+  if (surveyed_at_ms) {
+    return t("Counted on {time}. Later changes are not included.", { time: dateTime(surveyed_at_ms) });
+  }
   return rest
     ? t("Only the first {count} are grouped.", { count: count(totals.refunds_due - rest.refunds) })
     : "";
