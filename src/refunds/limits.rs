@@ -11,9 +11,9 @@ pub(crate) const REFUND_SURVEY_PAGE_PAUSE: Duration = Duration::from_millis(250)
 pub(crate) const REFUND_SURVEY_PAUSE_MIN: Duration = Duration::from_secs(5);
 /// Pause between two surveys for each refund due. It is ten times what a survey takes for one.
 pub(crate) const REFUND_SURVEY_PAUSE_PER_REFUND: Duration = Duration::from_micros(2_500);
-/// The pause is cut short so that a survey's figures get no older than this. The alerts on them
-/// wait 15 minutes, so a refund that was paid meanwhile fires none.
-pub(crate) const REFUND_SURVEY_LAG_MAX: Duration = Duration::from_secs(12 * 60);
+/// The longest pause between two surveys. `StampedeRefundsBlocked` bridges a gap of five minutes,
+/// which leaves three for the survey itself. The other alerts on its figures wait longer.
+pub(crate) const REFUND_SURVEY_PAUSE_MAX: Duration = Duration::from_secs(2 * 60);
 /// Maximum number of refunds in each of the console's lists of the oldest refunds: a screenful.
 pub const REFUNDS_LISTED_MAX: usize = 20;
 const HOUR_MS: u64 = 3_600_000;

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::groups::RefundGroups;
 use crate::limits::{
-    REFUND_SURVEY_LAG_MAX, REFUND_SURVEY_PAGE_PAUSE, REFUND_SURVEY_PAGE_SIZE,
+    REFUND_SURVEY_PAGE_PAUSE, REFUND_SURVEY_PAGE_SIZE, REFUND_SURVEY_PAUSE_MAX,
     REFUND_SURVEY_PAUSE_MIN, REFUND_SURVEY_PAUSE_PER_REFUND,
 };
 
@@ -140,24 +140,22 @@ impl RefundSurvey {
     }
 }
 
-/// Waits until the next survey is due. The last survey began at `began`, with `surveyed` refunds
-/// due. The wait ends early if `refunds_due` shows that the backlog has shrunk.
-pub async fn wait_for_next(began: Instant, surveyed: u64, refunds_due: impl Fn() -> u64) {
+/// Waits until the next survey is due. The last survey began with `surveyed` refunds due. The wait
+/// ends early if `refunds_due` shows that the backlog has shrunk.
+pub async fn wait_for_next(surveyed: u64, refunds_due: impl Fn() -> u64) {
     let ended = Instant::now();
     loop {
         sleep(REFUND_SURVEY_PAUSE_MIN).await;
-        if ended.elapsed() >= pause(ended - began, surveyed.min(refunds_due())) {
+        if ended.elapsed() >= pause(surveyed.min(refunds_due())) {
             return;
         }
     }
 }
 
-/// Returns the pause after a survey of this length, for a backlog of `refunds`.
-fn pause(length: Duration, refunds: u64) -> Duration {
+/// Returns the pause between two surveys of a backlog of `refunds`.
+fn pause(refunds: u64) -> Duration {
     let refunds = u32::try_from(refunds).unwrap_or(u32::MAX);
-    // The first page's figures are shown until the next survey has ended.
-    let longest = REFUND_SURVEY_LAG_MAX.saturating_sub(2 * length);
-    (REFUND_SURVEY_PAUSE_PER_REFUND * refunds).min(longest)
+    (REFUND_SURVEY_PAUSE_PER_REFUND * refunds).min(REFUND_SURVEY_PAUSE_MAX)
 }
 
 fn keep_earliest<K: Ord>(times: &mut BTreeMap<K, LedgerTime>, key: K, time: LedgerTime) {
@@ -336,15 +334,9 @@ mod tests {
     }
 
     #[test]
-    fn pause_grows_with_the_backlog_until_the_figures_would_be_too_old() {
-        for (length_s, refunds, pause_s) in [
-            (0, 0, 0),
-            (9, 30_000, 75),
-            (60, 200_000, 500),
-            (300, 1_000_000, 120),
-            (600, 2_000_000, 0),
-        ] {
-            assert_eq!(pause(Duration::from_secs(length_s), refunds).as_secs(), pause_s);
+    fn pause_grows_with_the_backlog_up_to_two_minutes() {
+        for (refunds, pause_s) in [(0, 0), (30_000, 75), (200_000, 120), (u64::MAX, 120)] {
+            assert_eq!(pause(refunds).as_secs(), pause_s);
         }
     }
 

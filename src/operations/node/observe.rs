@@ -132,7 +132,6 @@ pub(super) fn start_refund_survey(
         // The survey itself reports a storage error.
         let refunds_due = || node.ledger().view().totals().map_or(0, |totals| totals.refunds_due());
         loop {
-            let began = tokio::time::Instant::now();
             let surveyed = refunds_due();
             let last_index = node.ledger().view().index().unwrap_or(0);
             match RefundSurvey::take(|| node.ledger().view(), last_index).await {
@@ -141,7 +140,7 @@ pub(super) fn start_refund_survey(
                 // The survey panicked, and the panic hook has logged that.
                 None => {}
             }
-            wait_for_next(began, surveyed, refunds_due).await;
+            wait_for_next(surveyed, refunds_due).await;
         }
     };
     tokio::spawn(async {
