@@ -1,7 +1,6 @@
 //! `order list` and `payment list`: filtered lists from one snapshot of the ledger.
 
 use std::cell::RefCell;
-use std::io::{self, IsTerminal as _};
 
 use clap::{Args, ValueEnum};
 use serde_json::json;
@@ -261,15 +260,11 @@ impl List {
         Ok(page)
     }
 
-    /// Counts the records of a page. The progress ends before anything is printed to a terminal,
-    /// where it would overwrite the rows.
     fn page_to_print(&self, records: Vec<Record>, next_page_token: String) -> ListPage {
         self.progress.advance(records.len() as u64);
-        let prints_text = !records.is_empty() || next_page_token.is_empty();
-        if prints_text && io::stdout().is_terminal() {
-            self.progress.finish();
-        }
-        ListPage { records, next_page_token }
+        let page = ListPage { records, next_page_token };
+        page.clear_progress(&self.progress);
+        page
     }
 
     fn print_summary(&self, what: &str, printed: Option<&Printed>) {

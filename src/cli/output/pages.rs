@@ -1,13 +1,16 @@
 //! Streaming output of paged lists. A list may be as long as the ledger, so each page is printed as
 //! it arrives, and neither the client nor the node holds the whole list in memory.
 
+use std::fs::File;
 use std::io;
+use std::os::fd::AsFd;
 
 use comfy_table::{ColumnConstraint, Width};
 use stampede_base::exit::Failure;
 use stampede_operations::telemetry::escape_lines;
 use stampede_transport::limits::PAGE_SIZE_MAX;
 
+use crate::output::progress::Progress;
 use crate::output::{self, Format, Record};
 
 /// One page of a list.
@@ -15,6 +18,22 @@ pub(crate) struct ListPage {
     pub(crate) records: Vec<Record>,
     /// Empty on the last page.
     pub(crate) next_page_token: String,
+}
+
+impl ListPage {
+    /// Finishes `progress` if this page prints anything that it could draw over. Only a regular
+    /// file is safe, because a pipe may lead to the terminal, as through a pager.
+    pub(crate) fn clear_progress(&self, progress: &Progress) {
+        let prints_text = !self.records.is_empty() || self.next_page_token.is_empty();
+        if prints_text && !is_regular_file(&io::stdout()) {
+            progress.finish();
+        }
+    }
+}
+
+fn is_regular_file(stream: &impl AsFd) -> bool {
+    let metadata = stream.as_fd().try_clone_to_owned().and_then(|fd| File::from(fd).metadata());
+    metadata.is_ok_and(|metadata| metadata.is_file())
 }
 
 /// Summary of a list that was printed to its end or its limit.
@@ -196,6 +215,13 @@ mod tests {
             text(Format::Table, &[&[], &[]]).starts_with(" order_id"),
             "a header without a row"
         );
+    }
+
+    #[test]
+    fn pipe_is_not_a_regular_file() {
+        let (_reader, writer) = io::pipe().unwrap();
+        assert!(!is_regular_file(&writer));
+        assert!(is_regular_file(&tempfile::tempfile().unwrap()));
     }
 
     #[test]
