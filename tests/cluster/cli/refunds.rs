@@ -85,6 +85,7 @@ fn two_batches_never_get_the_same_refund() {
     assert_says(&cluster, "refund claim bank/a --limit 1", 2, "cannot be used with");
     assert_eq!(column(&cluster, "refund list", "payment"), json!(["cash/d"]));
     assert_says(&cluster, "refund list", 0, "left out: 3 refunds");
+    assert_says(&cluster, "refund list --gateway cash", 0, "they need not match the filter");
     assert_eq!(
         column(&cluster, "refund list --all", "state"),
         json!(["in_flight", "in_flight", "in_flight", "due"])

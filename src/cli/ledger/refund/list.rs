@@ -218,10 +218,12 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
     let mut sum = 0_i64;
     let mut withheld = 0;
     let mut skipped = 0;
+    let progress = Progress::for_unknown_total("searching", "refunds");
     let page = async |page_token| {
         let mut page = args
             .fetch_page(global, page_size(limit.filter(|_| filter.matches_all())), page_token)
             .await?;
+        progress.advance(page.refunds.len() as u64 + page.refunds_skipped);
         page.refunds.retain(|refund| filter.matches(refund));
         // Leave out the extra record that is fetched only to detect that there are more.
         sum = page
@@ -234,11 +236,14 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
         skipped += page.refunds_skipped;
         let records =
             page.refunds.iter().map(|refund| describe(global.output, refund, columns)).collect();
-        Ok(ListPage { records, next_page_token: page.next_page_token })
+        let page = ListPage { records, next_page_token: page.next_page_token };
+        page.clear_progress(&progress);
+        Ok(page)
     };
-    let Some(printed) = pages::print(global.output, columns, limit, page).await? else {
-        return Ok(());
-    };
+    let printed = pages::print(global.output, columns, limit, page).await?;
+    progress.finish();
+
+    let Some(printed) = printed else { return Ok(()) };
     let more = if printed.has_more { "; these are the oldest, and there are more" } else { "" };
     let kind = match (args.held, args.has_every_payer()) {
         (true, _) => "held",
@@ -257,10 +262,15 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
         note!("warning: do not pay from this list. Pay only what `stampede refund claim` prints");
     } else if skipped > 0 {
         let bound = if printed.has_more { "at least " } else { "" };
-        let scope = if filter.matches_all() { "" } else { " before the filter" };
+        // A node counts them without the gateway and the period, and an older one also without the
+        // account.
+        let listed = if filter.matches_all() {
+            "--all lists them"
+        } else {
+            "they need not match the filter, and --all lists those that do"
+        };
         note!(
-            "left out{scope}: {bound}{}, claimed, disputed, in doubt or paid automatically; --all \
-             lists them",
+            "left out: {bound}{}, claimed, disputed, in doubt or paid automatically; {listed}",
             counted(skipped, "refund")
         );
     }
