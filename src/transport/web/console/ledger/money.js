@@ -97,7 +97,8 @@ function toPayByHand({ oldest_due, totals, now_ms }) {
     ? t("This page may not show every refund that waits for a clerk. Check all unpaid refunds.")
     : NONE_DUE;
   const list = oldest_due.length > 0 ? refundList(oldest_due, now_ms, true) : empty(none);
-  return panel(t("Refunds to pay by hand"), t("The 20 oldest. Claim each before you pay it."), list, allUnpaid());
+  const advice = t("The 20 oldest. Claim each before you pay it.");
+  return panel(t("Refunds to pay by hand"), advice, list, allUnpaid());
 }
 
 /** @param {Money} money */
