@@ -3,16 +3,13 @@
 use std::path::Path;
 
 use rocksdb::{DB, Options};
-use stampede_domain::{FeatureLevel, LedgerTime, Outcome};
+use stampede_domain::{FeatureLevel, Outcome};
 use stampede_storage::audit::{AuditBody, Chain, Replay, ReplayError};
 use stampede_storage::codec::{decode_audit_record, encode_audit_record};
-use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger,
-    StorageError, keys,
-};
+use stampede_storage::{LedgerStore, RocksLedger, StorageError, keys};
 
 use crate::snapshot::receive;
-use crate::support::{Twin, assert_sound, entries, open_ledger, position};
+use crate::support::{Twin, assert_sound, entries, new_ledger, open_ledger, raise_level};
 
 fn history(ledger: &RocksLedger) -> Result<Vec<Vec<u8>>, StorageError> {
     let view = ledger.view();
@@ -170,15 +167,9 @@ async fn replay_reports_forged_outcome_with_position() {
     }
 }
 
-pub(crate) fn raise_level(index: u64, level: FeatureLevel) -> CommittedEntry {
-    let batch = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level });
-    CommittedEntry { position: position(index), body: EntryBody::Commands(batch) }
-}
-
 #[tokio::test]
 async fn replay_follows_the_level_and_stops_at_one_that_it_lacks() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (_dir, ledger) = new_ledger();
     let beyond = FeatureLevel(FeatureLevel::LATEST.0 + 1);
     let mut all = entries(5, 30);
     all[10] = raise_level(10, FeatureLevel::ONE);

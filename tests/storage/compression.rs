@@ -10,8 +10,9 @@ use stampede_storage::data_dir::format_of;
 use stampede_storage::keys::Table;
 use stampede_storage::{LedgerStore, RocksLedger, RocksSnapshot, limits};
 
-use crate::audit::raise_level;
-use crate::support::{Dice, assert_sound, entries, entry, open_ledger, random_command};
+use crate::support::{
+    Dice, assert_sound, entries, entry, next_index, open_ledger, raise_level, random_command,
+};
 
 /// A table's property `rocksdb.compression` has this name if its writer had a compressor.
 const COMPRESSOR: &[u8] = b"BuiltinV2;";
@@ -37,10 +38,6 @@ fn table_files(dir: &Path, snapshot: &RocksSnapshot) -> Vec<TableFile> {
         }
     };
     db.live_files().unwrap().into_iter().map(describe).collect()
-}
-
-fn next_index(ledger: &RocksLedger) -> u64 {
-    ledger.meta().applied.unwrap().index + 1
 }
 
 async fn open_at(dir: &Path, level: FeatureLevel) -> RocksLedger {

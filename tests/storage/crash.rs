@@ -9,12 +9,14 @@ use stampede_storage::crash_point::{POINTS, VARIABLE};
 use stampede_storage::proto::{MemberNode, Membership, VoterSet};
 use stampede_storage::{
     CommittedEntry, DataDir, EntryBody, LedgerMeta, LedgerStore, LogState, LogStore, LogWrite,
-    MemoryBudget, RocksLedger, RocksLog,
+    RocksLedger,
 };
 
-use crate::snapshot::receive;
+use crate::snapshot::{names, receive};
 use crate::start::assert_starts_behind_a_snapshot;
-use crate::support::{Twin, append, assert_sound, entries, open_ledger, position, write};
+use crate::support::{
+    Twin, append, assert_sound, entries, open_ledger, open_stores, position, write,
+};
 
 const DIR_VARIABLE: &str = "STAMPEDE_CRASH_TEST_DIR";
 /// Entries that the ledgers hold: before the crash, and when the work is done.
@@ -25,11 +27,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn source_dir(dir: &Path) -> PathBuf {
     dir.join("source")
-}
-
-/// Opens the stores as a restarting node does.
-fn open_stores(dir: &Path) -> (RocksLog, RocksLedger) {
-    DataDir::open(dir, 1).unwrap().open_stores(MemoryBudget::default()).unwrap()
 }
 
 /// Aborts at the crash point that the environment names.
@@ -159,7 +156,7 @@ async fn every_crash_point_recovers() {
             }
             "snapshot.build.after_rename" => ledger_holds(dir, BEFORE, &[BEFORE]).await,
             "snapshot.remove.after_rename" => {
-                assert!(names(dir, "snapshots").contains(&"removing-0".to_owned()));
+                assert!(names(&dir.join("snapshots")).contains(&"removing-0".to_owned()));
                 ledger_holds(dir, BEFORE + 1, &[BEFORE + 1]).await;
             }
             "snapshot.receive.before_finish" => ledger_holds(dir, BEFORE, &[]).await,
@@ -179,24 +176,16 @@ async fn every_crash_point_recovers() {
     }
 }
 
-fn names(dir: &Path, of: &str) -> Vec<String> {
-    let entries = std::fs::read_dir(dir.join(of)).unwrap();
-    let mut names: Vec<_> =
-        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
-    names.sort();
-    names
-}
-
 /// Nothing was acknowledged, so the next start finishes creating an empty node.
 async fn first_start_goes_on(dir: &Path, left: &[&str]) {
-    assert_eq!(names(dir, ""), left);
+    assert_eq!(names(dir), left);
     let (log, ledger) = open_stores(dir);
     assert_eq!(
         (log.state().await.unwrap(), ledger.meta()),
         (LogState::default(), LedgerMeta::default())
     );
     assert_eq!(
-        (names(dir, "ledger"), names(dir, "snapshots")),
+        (names(&dir.join("ledger")), names(&dir.join("snapshots"))),
         (vec!["1".to_owned(), "CURRENT".to_owned()], Vec::new())
     );
     write(&log, append(0..5)).unwrap();
@@ -244,10 +233,10 @@ async fn ledger_holds(dir: &Path, count: usize, snapshots: &[usize]) {
     let current = ledger.current_snapshot().map(|(meta, _)| meta);
     assert_eq!(current, snapshots.last().map(|count| Twin::of(&all[..*count]).meta));
     let expected: Vec<_> = snapshots.iter().map(|count| format!("{}-1", count - 1)).collect();
-    let mut kept = names(dir, "snapshots");
+    let mut kept = names(&dir.join("snapshots"));
     // The tables of an interrupted transfer stay for the next attempt.
     kept.retain(|name| name != "incoming-tables");
-    assert_eq!((names(dir, "ledger").len(), kept), (2, expected));
+    assert_eq!((names(&dir.join("ledger")).len(), kept), (2, expected));
 
     ledger.build_snapshot().await.unwrap();
     ledger.apply(all[count..].to_vec()).await.unwrap();

@@ -8,7 +8,7 @@ use stampede_domain::FeatureLevel;
 use stampede_storage::data_dir::{DataDir, NodeIdentity, format_of};
 use stampede_storage::{LedgerStore, LogStore, LogWrite, MemoryBudget, StorageError, Vote};
 
-use crate::support::{append, assert_sound, entries, files_with, position, write};
+use crate::support::{append, assert_sound, entries, files_with, open_stores, position, write};
 
 fn refusal(result: Result<impl Sized, StorageError>) -> String {
     result.err().expect("must be refused").to_string()
@@ -87,8 +87,7 @@ async fn format_rises_only_with_a_pledge_and_never_falls() {
     ledger.pledge_level(FeatureLevel::BASE).await.unwrap();
     data.set_cluster("c-1", "rush").unwrap();
     drop((log, ledger, data));
-    let (_, ledger) =
-        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
+    let (_, ledger) = open_stores(dir.path());
     assert_eq!((format(), ledger.pledged_level()), (5, FeatureLevel::ONE));
 }
 
@@ -126,8 +125,7 @@ async fn ledger_behind_purged_log_is_rejected() {
 
 /// A node that has voted, applied and made a snapshot, and was stopped.
 async fn stopped_node(path: &Path) {
-    let (log, ledger) =
-        DataDir::open(path, 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
+    let (log, ledger) = open_stores(path);
     write(&log, append(0..10)).unwrap();
     write(&log, LogWrite::SaveVote(Vote { term: 3, node_id: 2, committed: false })).unwrap();
     ledger.apply(entries(1, 8)).await.unwrap();
@@ -251,8 +249,7 @@ async fn missing_snapshots_are_rebuilt() {
     let dir = tempfile::tempdir().unwrap();
     stopped_node(dir.path()).await;
     fs::remove_dir_all(dir.path().join("snapshots")).unwrap();
-    let (log, ledger) =
-        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
+    let (log, ledger) = open_stores(dir.path());
     assert_eq!(
         (log.state().await.unwrap().last, ledger.current_snapshot().is_none()),
         (Some(position(9)), true)

@@ -8,7 +8,7 @@ use stampede_storage::keys::{self, Table};
 use stampede_storage::{LedgerStore, RocksLedger};
 
 use crate::snapshot::receive;
-use crate::support::{Twin, assert_sound, entries, open_database, open_ledger};
+use crate::support::{Twin, assert_sound, entries, new_ledger, open_database, open_ledger};
 
 /// Field 1000 with the value 1.
 const UNKNOWN_FIELD: [u8; 3] = [0xc0, 0x3e, 0x01];
@@ -36,13 +36,12 @@ async fn install_copy(from: &RocksLedger, to: &RocksLedger) {
 #[tokio::test]
 async fn digest_stays_true_when_records_with_unknown_fields_change() {
     let dir = tempfile::tempdir().unwrap();
-    let other_dir = tempfile::tempdir().unwrap();
     let all = entries(5, 200);
     let (before, after) = all.split_at(60);
     open_ledger(dir.path()).unwrap().apply(before.to_vec()).await.unwrap();
     add_unknown_fields(dir.path());
     let reopened = open_ledger(dir.path()).unwrap();
-    let installed = open_ledger(other_dir.path()).unwrap();
+    let (_other_dir, installed) = new_ledger();
     assert_sound(&reopened);
     install_copy(&reopened, &installed).await;
     // A record's second change is in a later write on one ledger, and in the same on the other.

@@ -3,13 +3,11 @@
 use std::ops::ControlFlow;
 
 use stampede_domain::{Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger};
-use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger,
-};
+use stampede_storage::{CommittedEntry, LedgerStore, RocksLedger};
 
 use crate::support::{
-    Dice, Twin, assert_sound, entries, entry, open_ledger, open_series, place_order, position,
-    random_command,
+    Dice, Twin, assert_sound, entries, entry, new_ledger, open_ledger, open_series, place_order,
+    raise_level, random_command,
 };
 
 /// The ids at both ends of the key range, and two neighbours.
@@ -34,25 +32,17 @@ fn contents(ledger: &RocksLedger) -> MemoryLedger {
 
 /// Entries 0 to 4, which open the same series in every ledger.
 fn opening() -> Vec<CommittedEntry> {
-    let raise = CommandBatch::of_cluster(
-        LedgerTime(1),
-        ClusterCommand::RaiseLevel { level: FeatureLevel::ONE },
-    );
     let open = drills()
         .into_iter()
         .flat_map(|drill| [0, 1].map(|series| open_series(series).in_drill(Some(drill))));
     let mut all = entries(0, 3);
-    all.extend([
-        CommittedEntry { position: position(3), body: EntryBody::Commands(raise) },
-        entry(4, 1, open.collect()),
-    ]);
+    all.extend([raise_level(3, FeatureLevel::ONE), entry(4, 1, open.collect())]);
     all
 }
 
 #[tokio::test]
 async fn disk_and_memory_agree_on_every_ledger_across_restarts() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut ledger = open_ledger(dir.path()).unwrap();
+    let (dir, mut ledger) = new_ledger();
     let mut twin = Twin::default();
     let mut dice = Dice::new(3);
     let mut group = opening();
@@ -96,8 +86,7 @@ async fn disk_and_memory_agree_on_every_ledger_across_restarts() {
 
 #[tokio::test]
 async fn only_drills_with_overdue_orders_are_named_for_expiry() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (_dir, ledger) = new_ledger();
     let [first, _, last] = drills();
     let place = |drill, order| place_order(order).in_drill(Some(drill));
     let mut all = opening();

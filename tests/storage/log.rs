@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use stampede_storage::{LogPosition, LogStore, LogWrite, RocksLog, StorageError, Vote, keys};
 
-use crate::support::{append, encode_entry, files_with, flip, position, record, write};
+use crate::support::{
+    append, assert_corrupt, encode_entry, files_with, flip, position, record, write,
+};
 
 fn open(dir: &Path) -> RocksLog {
     RocksLog::open(dir).unwrap()
@@ -27,11 +29,6 @@ fn write_ahead_log(dir: &Path) -> PathBuf {
 fn cut(path: &Path, bytes: u64) {
     let file = fs::OpenOptions::new().write(true).open(path).unwrap();
     file.set_len(file.metadata().unwrap().len() - bytes).unwrap();
-}
-
-fn assert_damaged(result: Result<impl Sized, StorageError>) {
-    let error = result.err().expect("must be refused");
-    assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
 }
 
 /// Many records in one table of many blocks, nothing in the write-ahead log.
@@ -219,7 +216,7 @@ async fn corruption_before_tail_fails_open() {
     (0..5).for_each(|index| write(&log, append(index..index + 1)).unwrap());
     drop(log);
     flip(&write_ahead_log(dir.path()), 1, 2);
-    assert_damaged(RocksLog::open(dir.path()));
+    assert_corrupt(RocksLog::open(dir.path()));
 }
 
 #[tokio::test]
@@ -228,7 +225,7 @@ async fn corrupt_table_fails_on_read() {
     flip(&in_a_table(dir.path()), 1, 3);
     let log = open(dir.path());
     assert_eq!(log.state().await.unwrap().last, Some(position(1_999)));
-    assert_damaged(log.read(0..2_000).await);
+    assert_corrupt(log.read(0..2_000).await);
 }
 
 /// A failed seek finds nothing, and the next seek clears its error: the log would seem to begin
@@ -244,7 +241,7 @@ async fn corrupt_first_record_fails_open() {
     write(&log, LogWrite::Purge { through: position(9) }).unwrap();
     drop(log);
     flip(&table, 0, 1);
-    assert_damaged(RocksLog::open(dir.path()));
+    assert_corrupt(RocksLog::open(dir.path()));
 }
 
 /// Writes enough to close two write-ahead logs, and returns the first; no record is in a table yet.
@@ -277,10 +274,10 @@ fn closed_write_ahead_log(dir: &Path) -> PathBuf {
 fn short_or_missing_closed_wal_fails_open() {
     let dir = tempfile::tempdir().unwrap();
     cut(&closed_write_ahead_log(dir.path()), 3);
-    assert_damaged(RocksLog::open(dir.path()));
+    assert_corrupt(RocksLog::open(dir.path()));
     let dir = tempfile::tempdir().unwrap();
     fs::remove_file(closed_write_ahead_log(dir.path())).unwrap();
-    assert_damaged(RocksLog::open(dir.path()));
+    assert_corrupt(RocksLog::open(dir.path()));
     let dir = tempfile::tempdir().unwrap();
     closed_write_ahead_log(dir.path());
     open(dir.path());

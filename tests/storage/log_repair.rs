@@ -72,13 +72,7 @@ impl Stopped {
 
     /// Returns the exit code, the JSON output and the messages.
     fn repair(&self, flags: &[&str]) -> (Option<i32>, Value, String) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
-        let output = command
-            .args(["repair", "log", "-o", "json", "--data-dir"])
-            .arg(self.dir.path())
-            .args(flags)
-            .output()
-            .unwrap();
+        let output = repair_command("log", self.dir.path(), flags).output().unwrap();
         let shown = serde_json::from_slice(&output.stdout).unwrap_or_default();
         (output.status.code(), shown, String::from_utf8_lossy(&output.stderr).into_owned())
     }
@@ -99,18 +93,31 @@ impl Stopped {
         assert!(error.to_string().contains(&command), "{error}");
     }
 
-    fn assert_repair_refused(&self, flags: &[&str], cause: &str) {
-        let before = contents(self.dir.path());
-        let (code, _, messages) = self.repair(flags);
-        assert!(code == REFUSED && messages.contains(cause), "{code:?}: {messages}");
-        assert!(contents(self.dir.path()) == before, "nothing is changed");
+    fn assert_repair_refused(&self, cluster: &str, cause: &str) {
+        assert_repair_refused("log", self.dir.path(), cluster, cause);
     }
 
     fn assert_beyond_repair(&self) {
         let error = self.open().unwrap_err().to_string();
         assert!(error.contains("is not the last one") && !error.contains("repair log"), "{error}");
-        self.assert_repair_refused(&["--confirm", "rush"], "is not the last one");
+        self.assert_repair_refused("rush", "is not the last one");
     }
+}
+
+/// Builds the command `stampede repair <part>`, with JSON output.
+pub(crate) fn repair_command(part: &str, dir: &Path, flags: &[&str]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
+    command.args(["repair", part, "-o", "json", "--data-dir"]).arg(dir).args(flags);
+    command
+}
+
+pub(crate) fn assert_repair_refused(part: &str, dir: &Path, cluster: &str, cause: &str) {
+    let before = contents(dir);
+    let output = repair_command(part, dir, &["--confirm", cluster]).output().unwrap();
+    let code = output.status.code();
+    let messages = String::from_utf8_lossy(&output.stderr);
+    assert!(code == REFUSED && messages.contains(cause), "{code:?}: {messages}");
+    assert!(contents(dir) == before, "nothing is changed");
 }
 
 pub(crate) fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
@@ -273,7 +280,7 @@ fn damaged_table_is_refused() {
     node.zero(20..40);
     node.assert_needs_repair();
     flip(&files_with(&log_dir, "sst")[0], 1, 3);
-    node.assert_repair_refused(&["--confirm", "rush"], "checksum mismatch");
+    node.assert_repair_refused("rush", "checksum mismatch");
 }
 
 #[test]
@@ -292,12 +299,12 @@ fn nothing_changes_without_confirmation_or_while_the_node_runs() {
     );
     assert!(contents(node.dir.path()) == before, "a dry run changes nothing");
 
-    node.assert_repair_refused(&["--confirm", "other"], "belongs to cluster \"rush\"");
+    node.assert_repair_refused("other", "belongs to cluster \"rush\"");
     let running = DataDir::open(node.dir.path(), 1).unwrap();
-    node.assert_repair_refused(&["--confirm", "rush"], "in use by another process");
+    node.assert_repair_refused("rush", "in use by another process");
     drop(running);
     fs::remove_file(node.dir.path().join("NODE")).unwrap();
-    node.assert_repair_refused(&["--confirm", "rush"], "is not a data directory");
+    node.assert_repair_refused("rush", "is not a data directory");
 }
 
 #[test]

@@ -14,14 +14,20 @@ use tempfile::TempDir;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
-use crate::audit::raise_level;
-use crate::support::{Twin, assert_sound, entries, files_with, open_ledger, order_id};
+use crate::support::{
+    Twin, assert_corrupt, assert_sound, entries, files_with, new_ledger, next_index, open_database,
+    open_ledger, order_id, raise_level,
+};
 
 pub(crate) async fn ledger_with(count: u64) -> (TempDir, RocksLedger) {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (dir, ledger) = new_ledger();
     ledger.apply(entries(5, count)).await.unwrap();
     (dir, ledger)
+}
+
+/// Continues the history of `ledger_with` until it has `count` entries.
+pub(crate) async fn apply_until(ledger: &RocksLedger, count: u64) {
+    ledger.apply(entries(5, count).split_off(next_index(ledger) as usize)).await.unwrap();
 }
 
 /// As a peer would send it; `alter` sees each chunk.
@@ -55,6 +61,14 @@ pub(crate) fn all_chunks(
 /// Waits until the ledger in `dir` keeps nothing of a transfer but the cache of complete tables.
 async fn until_transfer_is_removed(dir: &Path) {
     wait_until(|| names(&dir.join("snapshots")) == ["incoming-tables"]).await;
+}
+
+/// Replaces a file with a changed copy. Not in place: the ledger itself has a link to the file.
+fn rewrite(file: &Path, change: fn(&mut Vec<u8>)) {
+    let mut bytes = fs::read(file).unwrap();
+    change(&mut bytes);
+    fs::remove_file(file).unwrap();
+    fs::write(file, bytes).unwrap();
 }
 
 pub(crate) fn names(dir: &Path) -> Vec<String> {
@@ -97,7 +111,7 @@ async fn installed_snapshot_replaces_ledger_and_applies_continue() {
 async fn snapshot_captures_state_at_call() {
     let (_dir, ledger) = ledger_with(50).await;
     let building = ledger.build_snapshot();
-    ledger.apply(entries(5, 60)[50..].to_vec()).await.unwrap();
+    apply_until(&ledger, 60).await;
     let (meta, _) = building.await.unwrap();
     assert_eq!(meta, Twin::of(&entries(5, 50)).meta);
 }
@@ -126,8 +140,7 @@ async fn bit_flip_in_transit_is_rejected_and_cleaned_up() {
             }
             chunk
         };
-        let error = transfer(&snapshot, &target, flip).await.err().expect("must be refused");
-        assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
+        assert_corrupt(transfer(&snapshot, &target, flip).await);
         until_transfer_is_removed(target_dir.path()).await;
     }
 }
@@ -139,13 +152,11 @@ async fn bit_flip_on_disk_is_rejected_and_old_ledger_remains() {
     let (_, snapshot) = source.build_snapshot().await.unwrap();
     let dir = source_dir.path().join("snapshots").join(snapshot.name());
     let table = snapshot.manifest().files.iter().find(|file| file.name.ends_with(".sst")).unwrap();
-    let mut bytes = fs::read(dir.join(&table.name)).unwrap();
-    let middle = bytes.len() / 2;
-    bytes[middle] ^= 1;
-    // Not in place: the ledger itself has a link to the same file.
-    fs::remove_file(dir.join(&table.name)).unwrap();
-    fs::write(dir.join(&table.name), bytes).unwrap();
-    assert!(matches!(target.install_snapshot(snapshot).await, Err(StorageError::Corrupt { .. })));
+    rewrite(&dir.join(&table.name), |bytes| {
+        let middle = bytes.len() / 2;
+        bytes[middle] ^= 1;
+    });
+    assert_corrupt(target.install_snapshot(snapshot).await);
     assert_eq!(target.meta(), Twin::of(&entries(5, 20)).meta);
     assert_eq!(names(&target_dir.path().join("ledger")), ["1", "CURRENT"]);
     target.apply(entries(5, 30)[20..].to_vec()).await.unwrap();
@@ -153,17 +164,12 @@ async fn bit_flip_on_disk_is_rejected_and_old_ledger_remains() {
 
 #[tokio::test]
 async fn sender_detects_corrupt_files() {
-    let gone: fn(&Path) = |file| fs::remove_file(file).unwrap();
-    // In place of the file: the ledger has a link to it.
-    let rewritten = |file: &Path, change: fn(&mut Vec<u8>)| {
-        let mut bytes = fs::read(file).unwrap();
-        change(&mut bytes);
-        fs::remove_file(file).unwrap();
-        fs::write(file, bytes).unwrap();
-    };
-    let cut = |file: &Path| rewritten(file, |bytes| bytes.truncate(bytes.len() / 2));
-    let flipped = |file: &Path| rewritten(file, |bytes| bytes[0] ^= 1);
-    for damage in [&gone as &dyn Fn(&Path), &cut, &flipped] {
+    let damages: [fn(&Path); 3] = [
+        |file| fs::remove_file(file).unwrap(),
+        |file| rewrite(file, |bytes| bytes.truncate(bytes.len() / 2)),
+        |file| rewrite(file, |bytes| bytes[0] ^= 1),
+    ];
+    for damage in damages {
         let (dir, source) = ledger_with(100).await;
         let (_, snapshot) = source.build_snapshot().await.unwrap();
         let snapshot_dir = dir.path().join("snapshots").join(snapshot.name());
@@ -181,9 +187,7 @@ async fn sender_detects_corrupt_files() {
 async fn verification_detects_a_lost_record() {
     let (dir, source) = ledger_with(100).await;
     drop(source);
-    let mut options = rocksdb::Options::default();
-    options.set_compression_type(rocksdb::DBCompressionType::None);
-    let db = rocksdb::DB::open(&options, dir.path().join("ledger/1")).unwrap();
+    let db = open_database(dir.path());
     let (first_order, _) = db.prefix_iterator(keys::Table::Orders.start()).next().unwrap().unwrap();
     db.delete(first_order).unwrap();
     drop(db);
@@ -211,7 +215,7 @@ async fn snapshot_with_wrong_digest_is_rejected() {
         receiver.write(chunk.unwrap()).await.unwrap();
     }
     let received = receiver.finish().await.unwrap();
-    assert!(matches!(target.install_snapshot(received).await, Err(StorageError::Corrupt { .. })));
+    assert_corrupt(target.install_snapshot(received).await);
     assert_eq!(target.meta(), Twin::of(&entries(5, 20)).meta);
 }
 
@@ -245,10 +249,7 @@ async fn newest_snapshot_and_those_in_use_are_kept() {
     let (_, oldest) = ledger.build_snapshot().await.unwrap();
     let mut metas: Vec<LedgerMeta> = Vec::new();
     for count in 11..14 {
-        ledger
-            .apply(entries(5, count)[usize::try_from(count).unwrap() - 1..].to_vec())
-            .await
-            .unwrap();
+        apply_until(&ledger, count).await;
         metas.push(ledger.build_snapshot().await.unwrap().0);
     }
     wait_until(|| names(&dir.path().join("snapshots")) == ["12-1", "9-1"]).await;
@@ -286,10 +287,7 @@ async fn install_keeps_old_generation_for_readers() {
     let (target_dir, target) = ledger_with(20).await;
     let before = target.view();
     for count in [100, 110] {
-        source
-            .apply(entries(5, count).split_off(source.meta().applied.unwrap().index as usize + 1))
-            .await
-            .unwrap();
+        apply_until(&source, count).await;
         let (_, snapshot) = source.build_snapshot().await.unwrap();
         let received = receive(&snapshot, &target).await;
         target.install_snapshot(received).await.unwrap();
@@ -355,7 +353,7 @@ async fn overtaken_build_leaves_a_snapshot_in_use_alone() {
     let (dir, ledger) = ledger_with(10).await;
     let (_, in_use) = ledger.build_snapshot().await.unwrap();
     let slow = ledger.build_snapshot();
-    ledger.apply(entries(5, 11).split_off(10)).await.unwrap();
+    apply_until(&ledger, 11).await;
     let (newest, _) = ledger.build_snapshot().await.unwrap();
     assert_eq!(slow.await.unwrap().1.verify(), Ok(()));
     wait_until(|| names(&dir.path().join("snapshots")) == ["10-1", "9-1"]).await;

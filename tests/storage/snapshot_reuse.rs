@@ -1,21 +1,18 @@
 //! Reuse of unchanged tables: incremental builds, the scrub, and resumed transfers.
 
-use std::fs;
-use std::path::Path;
 use std::time::Instant;
 
 use stampede_storage::{
-    LedgerStore, MemoryBudget, RocksLedger, RocksSnapshot, SnapshotReceiver, StorageError, limits,
+    LedgerStore, MemoryBudget, RocksLedger, RocksSnapshot, SnapshotReceiver, limits,
 };
 use tokio_stream::StreamExt;
 
-use crate::snapshot::{ledger_with, names, wait_until};
-use crate::support::{assert_sound, entries, open_ledger};
+use crate::snapshot::{apply_until, ledger_with, names, wait_until};
+use crate::support::{assert_corrupt, assert_sound, flip, next_index, open_ledger};
 
 /// Applies ten more entries, and builds a snapshot.
 async fn next_snapshot(ledger: &RocksLedger) -> RocksSnapshot {
-    let applied = ledger.meta().applied.unwrap().index + 1;
-    ledger.apply(entries(5, applied + 10).split_off(applied as usize)).await.unwrap();
+    apply_until(ledger, next_index(ledger) + 10).await;
     ledger.build_snapshot().await.unwrap().1
 }
 
@@ -47,12 +44,8 @@ async fn send(snapshot: &RocksSnapshot, files: &[String], receiver: &mut Snapsho
 
 /// Sends the tables, and breaks off before the other files.
 async fn interrupt(snapshot: &RocksSnapshot, target: &RocksLedger) {
-    send(
-        snapshot,
-        &tables(snapshot),
-        &mut target.resume_snapshot(snapshot.manifest().clone()).await.unwrap(),
-    )
-    .await;
+    let mut receiver = target.resume_snapshot(snapshot.manifest().clone()).await.unwrap();
+    send(snapshot, &tables(snapshot), &mut receiver).await;
 }
 
 async fn install(snapshot: &RocksSnapshot, target: &RocksLedger) {
@@ -65,27 +58,21 @@ async fn install(snapshot: &RocksSnapshot, target: &RocksLedger) {
     assert_sound(target);
 }
 
-/// In place, so that every hard link sees it.
-fn flip_a_bit(file: &Path) {
-    let mut bytes = fs::read(file).unwrap();
-    bytes[0] ^= 1;
-    fs::write(file, bytes).unwrap();
-}
-
 #[tokio::test]
 async fn build_does_not_read_an_unchanged_table_and_the_scrub_does() {
     let (dir, ledger) = ledger_with(50).await;
     let first = next_snapshot(&ledger).await;
     drop(ledger);
     let ledger = open_ledger(dir.path()).unwrap();
-    ledger.apply(entries(5, 70).split_off(60)).await.unwrap();
+    apply_until(&ledger, 70).await;
     let mut scrubber = ledger.scrubber();
     let mut scrub = |now| (0..1_000).try_for_each(|_| scrubber.step(1, now));
     let begun = Instant::now() + limits::SCRUB_START_DELAY;
     assert_eq!(scrub(begun), Ok(()));
 
     let table = first.manifest().files.iter().rfind(|file| file.name.ends_with(".sst")).unwrap();
-    flip_a_bit(&dir.path().join("snapshots").join(first.name()).join(&table.name));
+    // In place, so that every hard link sees it.
+    flip(&dir.path().join("snapshots").join(first.name()).join(&table.name), 0, 1);
     let (_, second) = ledger.build_snapshot().await.unwrap();
     assert!(second.manifest().files.contains(table), "it keeps the hash of the intact table");
     assert_eq!(scrub(begun), Ok(()), "the next pass is not due");
@@ -148,7 +135,7 @@ async fn restarted_receiver_reuses_all_but_a_damaged_table() {
     wait_until(|| names(&dir.path().join("snapshots")) == ["incoming-tables"]).await;
     drop(target);
     let cache = dir.path().join("snapshots/incoming-tables");
-    flip_a_bit(&cache.join(&names(&cache)[0]));
+    flip(&cache.join(&names(&cache)[0]), 0, 1);
     let target = open_ledger(dir.path()).unwrap();
     assert_eq!(missing_tables(&snapshot, &target).await.len(), 1);
     install(&snapshot, &target).await;
@@ -177,10 +164,7 @@ async fn wrong_digest_is_found_before_the_install_and_nothing_is_reused() {
     manifest.meta.as_mut().unwrap().digest = vec![7; 32].into();
     let mut receiver = target.resume_snapshot(manifest).await.unwrap();
     send(&snapshot, &missing(&receiver), &mut receiver).await;
-    assert!(matches!(
-        target.verify_received(receiver.finish().await.unwrap()).await,
-        Err(StorageError::Corrupt { .. })
-    ));
+    assert_corrupt(target.verify_received(receiver.finish().await.unwrap()).await);
     assert_eq!(missing_tables(&snapshot, &target).await, tables(&snapshot));
 }
 

@@ -10,7 +10,7 @@ use stampede_storage::{DataDir, LedgerStore, LogPosition, LogWrite, MemoryBudget
 use stampede_transport::peers::DialOverrides;
 use stampede_transport::{ClusterIdentity, ClusterNode, GrpcPeers};
 
-use crate::support::{append, entries, position, write};
+use crate::support::{append, entries, open_stores, position, write};
 
 /// Longer than a start takes.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -65,8 +65,7 @@ pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosi
 #[tokio::test]
 async fn log_behind_ledger_restarts_after_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, ledger) =
-        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
+    let (log, ledger) = open_stores(dir.path());
     write(&log, append(0..10)).unwrap();
     ledger.apply(entries(1, 6)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
@@ -78,8 +77,7 @@ async fn log_behind_ledger_restarts_after_new_snapshot() {
 #[tokio::test]
 async fn log_purged_past_newest_snapshot_gets_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, ledger) =
-        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
+    let (log, ledger) = open_stores(dir.path());
     ledger.apply(entries(1, 6)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
     ledger.apply(entries(1, 20)[6..].to_vec()).await.unwrap();

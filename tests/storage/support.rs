@@ -8,15 +8,17 @@ use bytes::Bytes;
 use prost::Message as _;
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger,
-    OrderId, Overlay, PaymentId, PaymentName, PolicyTerms, Quantity, RefundReason, Reply, Rupiah,
-    SeriesCode, SettlementReference, StampNumber,
+    AccountId, Change, Command, CorrectionReason, DocumentDigest, FeatureLevel, Gateway,
+    LedgerTime, LedgerView, MemoryLedger, OrderId, Overlay, PaymentId, PaymentName, Place,
+    PolicyTerms, Quantity, RefundReason, Reply, Rupiah, SeriesCode, SettlementReference,
+    StampNumber,
 };
 use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, DueTotal, EntryBody, LedgerMeta, LedgerStore,
-    LogPosition, LogRecord, LogStore, LogWrite, Membership, MemoryBudget, RocksLedger, RocksLog,
-    StateDigest, StorageError, apply_entry, codec, keys,
+    ClusterCommand, CommandBatch, CommittedEntry, DataDir, DueTotal, EntryBody, LedgerMeta,
+    LedgerStore, LogPosition, LogRecord, LogStore, LogWrite, Membership, MemoryBudget, Page,
+    RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec, keys,
 };
+use tempfile::TempDir;
 
 /// Encodes a log entry without a checksum.
 pub(crate) fn encode_entry(position: &LogPosition, body: &EntryBody) -> Bytes {
@@ -61,11 +63,22 @@ pub(crate) fn quantity_of(order: u64) -> u32 {
     u32::try_from(1 + order % 7).unwrap()
 }
 
+pub(crate) fn price_of(order: u64) -> u64 {
+    u64::from(quantity_of(order)) * 10_000
+}
+
+pub(crate) fn reference(text: &str) -> SettlementReference {
+    SettlementReference::new(text).unwrap()
+}
+
 pub(crate) fn open_series(number: u64) -> Command {
-    let first_number = StampNumber::new(1_000 * number).unwrap();
-    Command::OpenSeries(
-        SeriesTerms::new(series_code(number), first_number, 150, 10_000, 3_000, [7; 8]).unwrap(),
-    )
+    open_series_with(number, 1_000 * number, 150)
+}
+
+pub(crate) fn open_series_with(number: u64, first_number: u64, capacity: u64) -> Command {
+    let first = StampNumber::new(first_number).unwrap();
+    let terms = SeriesTerms::new(series_code(number), first, capacity, 10_000, 3_000, [7; 8]);
+    Command::OpenSeries(terms.unwrap())
 }
 
 pub(crate) fn place_order(order: u64) -> Command {
@@ -94,12 +107,15 @@ pub(crate) fn stamp_document(order: u64, number: u64) -> Command {
 }
 
 pub(crate) fn settle_refund(payment: u64, amount_idr: u64) -> Command {
-    let reference = SettlementReference::new("transfer-1").unwrap();
     Command::SettleRefund {
         payment: payment_name(payment),
         amount: Rupiah::from_idr(amount_idr),
-        reference,
+        reference: reference("transfer-1"),
     }
+}
+
+pub(crate) fn correct_entry(payment: PaymentName, entry: Place) -> Command {
+    Command::CorrectEntry { payment, entry, reason: CorrectionReason::new("mistyped").unwrap() }
 }
 
 pub(crate) fn set_policy(version: u32) -> Command {
@@ -108,6 +124,11 @@ pub(crate) fn set_policy(version: u32) -> Command {
 
 pub(crate) fn entry(index: u64, proposed_at_ms: u64, commands: Vec<Command>) -> CommittedEntry {
     let batch = CommandBatch::new(LedgerTime(proposed_at_ms), commands);
+    CommittedEntry { position: position(index), body: EntryBody::Commands(batch) }
+}
+
+pub(crate) fn raise_level(index: u64, level: FeatureLevel) -> CommittedEntry {
+    let batch = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level });
     CommittedEntry { position: position(index), body: EntryBody::Commands(batch) }
 }
 
@@ -149,7 +170,7 @@ fn of_cluster(index: u64, proposed_at_ms: u64) -> CommittedEntry {
 
 pub(crate) fn random_command(dice: &mut Dice) -> Command {
     let order = dice.below(120);
-    let right = u64::from(quantity_of(order)) * 10_000;
+    let right = price_of(order);
     match dice.below(15) {
         0..4 => place_order(order),
         4..8 => record_payment(
@@ -234,15 +255,50 @@ impl Twin {
     }
 }
 
-/// Opens the RocksDB of a closed ledger.
+/// Opens the RocksDB of a closed ledger's current generation.
 pub(crate) fn open_database(dir: &Path) -> rocksdb::DB {
+    let generation = fs::read_to_string(dir.join("ledger/CURRENT")).unwrap();
     let mut options = rocksdb::Options::default();
     options.set_compression_type(rocksdb::DBCompressionType::None);
-    rocksdb::DB::open(&options, dir.join("ledger/1")).unwrap()
+    rocksdb::DB::open(&options, dir.join("ledger").join(generation.trim())).unwrap()
 }
 
 pub(crate) fn open_ledger(dir: &Path) -> Result<RocksLedger, StorageError> {
     RocksLedger::open(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget::default())
+}
+
+/// Opens an empty ledger in a temporary directory.
+pub(crate) fn new_ledger() -> (TempDir, RocksLedger) {
+    let dir = tempfile::tempdir().unwrap();
+    let ledger = open_ledger(dir.path()).unwrap();
+    (dir, ledger)
+}
+
+/// Opens the stores as a restarting node does.
+pub(crate) fn open_stores(dir: &Path) -> (RocksLog, RocksLedger) {
+    DataDir::open(dir, 1).unwrap().open_stores(MemoryBudget::default()).unwrap()
+}
+
+pub(crate) fn next_index(ledger: &RocksLedger) -> u64 {
+    ledger.meta().applied.unwrap().index + 1
+}
+
+/// Returns the records of all pages of a list.
+pub(crate) fn all_pages<R>(mut page: impl FnMut(&[u8]) -> Result<Page<R>, StorageError>) -> Vec<R> {
+    let mut records = Vec::new();
+    let mut next = Some(Vec::new());
+    while let Some(from) = next {
+        let found = page(&from).unwrap();
+        records.extend(found.records);
+        next = found.next;
+    }
+    records
+}
+
+#[track_caller]
+pub(crate) fn assert_corrupt(result: Result<impl Sized, StorageError>) {
+    let error = result.err().expect("must be refused");
+    assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
 }
 
 /// Checks the totals of refunds due against the refund records.

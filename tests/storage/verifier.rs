@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::fs;
 use std::path::Path;
 
-use stampede_domain::invariants::violations;
+use stampede_domain::invariants::{Violation, violations};
 use stampede_domain::{
     Change, DrillId, FeatureLevel, Gateway, LedgerTime, MemoryLedger, OrderState, Overlay, Rupiah,
     StampNumber,
@@ -16,9 +16,10 @@ use stampede_storage::limits::VERIFY_PAGE_BYTES;
 use stampede_storage::offline::{Replayed, Verifier, VerifyError, violations_on_disk};
 use stampede_storage::{AuditHash, CommittedEntry, StorageError, apply_entry, keys};
 
-use crate::audit::{in_the_database, raise_level};
+use crate::audit::in_the_database;
 use crate::support::{
-    Dice, Twin, entries, entry, open_ledger, order_id, payment_name, random_command, series_code,
+    Dice, Twin, entries, entry, new_ledger, open_ledger, order_id, payment_name, raise_level,
+    random_command, series_code,
 };
 
 fn records(entries: &[CommittedEntry]) -> Vec<Vec<u8>> {
@@ -163,6 +164,19 @@ fn foreign_busy_or_damaged_folder_is_refused() {
     assert!(matches!(run(&state, &all), Err(VerifyError::Local(StorageError::Corrupt { .. }))));
 }
 
+/// Writes the records into the database of an empty ledger, and checks the invariants on disk.
+pub(crate) fn violations_once_stored(records: &[Change]) -> Vec<Violation> {
+    let (dir, ledger) = new_ledger();
+    drop(ledger);
+    in_the_database(dir.path(), |database| {
+        for record in records.iter().map(EncodedRecord::of) {
+            database.put(record.key, record.value).unwrap();
+        }
+        database.flush().unwrap();
+    });
+    violations_on_disk(&open_ledger(dir.path()).unwrap().scan(), dir.path()).unwrap()
+}
+
 /// Removes or changes about a third of the records.
 fn damage(dice: &mut Dice, mut record: Change) -> Option<Change> {
     let number = StampNumber::new(dice.below(4)).unwrap();
@@ -193,22 +207,12 @@ fn damage(dice: &mut Dice, mut record: Change) -> Option<Change> {
 fn damaged_ledger_has_the_same_violations_on_disk_as_in_memory() {
     let mut kinds = HashSet::new();
     for seed in 0..8 {
-        let dir = tempfile::tempdir().unwrap();
         let mut dice = Dice::new(seed);
         let intact = Twin::of(&entries(seed, 200)).ledger.into_changes().into_iter();
         let in_ledger = |record| DrillId::new(seed % 2).into_iter().fold(record, Change::in_drill);
         let damaged: Vec<_> =
             intact.filter_map(|record| damage(&mut dice, record)).map(in_ledger).collect();
-        drop(open_ledger(dir.path()).unwrap());
-        in_the_database(dir.path(), |database| {
-            damaged
-                .iter()
-                .map(EncodedRecord::of)
-                .for_each(|record| database.put(record.key, record.value).unwrap());
-            database.flush().unwrap();
-        });
-        let mut on_disk =
-            violations_on_disk(&open_ledger(dir.path()).unwrap().scan(), dir.path()).unwrap();
+        let mut on_disk = violations_once_stored(&damaged);
         let mut in_memory = violations(&MemoryLedger::from_iter(damaged));
         on_disk.sort_by_cached_key(ToString::to_string);
         in_memory.sort_by_cached_key(ToString::to_string);

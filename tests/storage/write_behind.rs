@@ -14,7 +14,7 @@ use stampede_storage::{
 
 use crate::ledger::{assert_same_answers, contents};
 use crate::support::{
-    Dice, Twin, assert_sound, entries, entry, files_with, open_ledger, random_command,
+    Dice, Twin, assert_sound, entries, entry, files_with, new_ledger, open_ledger, random_command,
 };
 
 /// Its write buffer fills after a few entries.
@@ -71,8 +71,7 @@ async fn wait_until_idle(ledger: &RocksLedger) {
 
 #[tokio::test]
 async fn single_commands_agree_with_the_model_over_flushed_records() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (_dir, ledger) = new_ledger();
     let mut twin = Twin::default();
     for part in single_commands(24).chunks(150) {
         ledger.flush().await.unwrap();
@@ -116,8 +115,7 @@ async fn memory_only_view_gives_the_right_record_or_fails() {
 
 #[tokio::test]
 async fn buffer_that_views_share_counts_once() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (_dir, ledger) = new_ledger();
     let all = single_commands(3);
     ledger.apply(all[..3].to_vec()).await.unwrap();
     ledger.apply(all[3..50].to_vec()).await.unwrap();
@@ -136,8 +134,7 @@ async fn buffer_that_views_share_counts_once() {
 
 #[tokio::test]
 async fn snapshot_has_nothing_of_the_applies_after_it() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (_dir, ledger) = new_ledger();
     let all = single_commands(3);
     ledger.apply(all[..300].to_vec()).await.unwrap();
     let building = ledger.build_snapshot();

@@ -27,10 +27,10 @@ use stampede_storage::digest::EncodedRecord;
 use stampede_storage::{CommandBatch, LedgerStore as _, codec};
 
 use super::audit_record;
-use crate::audit::{in_the_database, raise_level};
+use crate::audit::in_the_database;
 use crate::support::{
-    document, entry, open_ledger, open_series, order_id, payment_name, place_order, record_payment,
-    series_code, stamp_document,
+    document, entry, new_ledger, open_series, order_id, payment_name, place_order, raise_level,
+    record_payment, series_code, stamp_document,
 };
 
 fn commands() -> Vec<Command> {
@@ -203,8 +203,7 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
 /// `stampref`, and then bytes 8 to 31 of BLAKE3 in its key derivation mode.
 #[tokio::test]
 async fn keys_of_references_and_seals_are_frozen() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (dir, ledger) = new_ledger();
     let commands = document_commands();
     ledger.apply(vec![raise_level(0, FeatureLevel(2)), entry(1, 1, commands)]).await.unwrap();
     drop(ledger);

@@ -9,18 +9,17 @@ use stampede_domain::books::{
 use stampede_domain::refund::command::{PaidOut, RefundStep};
 use stampede_domain::refund::policy::start_of_day;
 use stampede_domain::{
-    Command, CorrectionReason, FeatureLevel, LedgerTime, MemoryLedger, Place, ReversalKind,
-    ReversedAmount, Rupiah, SettlementReference, apply, clamp_time,
+    Command, FeatureLevel, LedgerTime, MemoryLedger, Place, ReversalKind, ReversedAmount, Rupiah,
+    apply, clamp_time,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::ledger::MovementQuery;
-use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksView,
-};
+use stampede_storage::{CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksView};
 
 use crate::support::{
-    Twin, entries, entry, open_database, open_ledger, open_series, order_id, payment_name,
-    place_order, position, record_payment, series_code, settle_refund, stamp_document,
+    Twin, correct_entry, entries, entry, new_ledger, open_database, open_ledger, open_series,
+    order_id, payment_name, place_order, raise_level, record_payment, reference, series_code,
+    settle_refund, stamp_document,
 };
 
 /// 2024-09-02.
@@ -110,9 +109,21 @@ fn assert_lines_sum_their_movements(view: &RocksView, days: Range<u64>) {
     assert_eq!(books.all_series.lines, listed.all_series.lines);
 }
 
+fn chargeback(payment: u64) -> Command {
+    Command::ReversePayment {
+        payment: payment_name(payment),
+        reference: reference("dispute"),
+        kind: ReversalKind::Chargeback,
+        amount: ReversedAmount::Whole,
+    }
+}
+
+fn fail_transfer(payment: u64, transfer: &str) -> Command {
+    RefundStep::FailTransfer { reference: reference(transfer) }.into_command(payment_name(payment))
+}
+
 /// The commands of each day, with the balance and the refunds due at its end.
 fn week() -> Vec<(Vec<Command>, [i64; 2])> {
-    let reference = |text: &str| SettlementReference::new(text).unwrap();
     let sales = vec![
         record_payment(9, 9, 5_000),
         open_series(0),
@@ -123,37 +134,22 @@ fn week() -> Vec<(Vec<Command>, [i64; 2])> {
         stamp_document(2, 1),
     ];
     let void = Command::VoidOrder { order: order_id(0) };
-    let chargeback = Command::ReversePayment {
-        payment: payment_name(2),
-        reference: reference("dispute"),
-        kind: ReversalKind::Chargeback,
-        amount: ReversedAmount::Whole,
-    };
-    let bounce = RefundStep::FailTransfer { reference: reference("transfer-1") };
-    let won = RefundStep::FailTransfer { reference: reference("dispute") };
-    let correction = Command::CorrectEntry {
-        payment: payment_name(9),
-        entry: Place { log_index: 1, offset: 0 },
-        reason: CorrectionReason::new("mistyped").unwrap(),
-    };
+    let correction = correct_entry(payment_name(9), Place { log_index: 1, offset: 0 });
     vec![
         (sales, [45_000, 5_000]),
         (vec![void, settle_refund(0, 7_500)], [37_500, 5_000]),
         (Vec::new(), [37_500, 5_000]),
-        (vec![chargeback], [7_500, 5_000]),
-        (vec![bounce.into_command(payment_name(0))], [15_000, 12_500]),
-        (vec![won.into_command(payment_name(2))], [45_000, 32_500]),
+        (vec![chargeback(2)], [7_500, 5_000]),
+        (vec![fail_transfer(0, "transfer-1")], [15_000, 12_500]),
+        (vec![fail_transfer(2, "dispute")], [45_000, 32_500]),
         (vec![correction], [40_000, 27_500]),
     ]
 }
 
 #[tokio::test]
 async fn ended_day_never_changes_and_closes_with_the_next_opening_balance() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
-    let raise = ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST };
-    let body = EntryBody::Commands(CommandBatch::of_cluster(LedgerTime(1), raise));
-    ledger.apply(vec![CommittedEntry { position: position(0), body }]).await.unwrap();
+    let (dir, ledger) = new_ledger();
+    ledger.apply(vec![raise_level(0, FeatureLevel::LATEST)]).await.unwrap();
 
     let mut signed = Vec::<Books>::new();
     for (day, (commands, closing)) in (FIRST_DAY..).zip(week()) {
@@ -237,40 +233,24 @@ async fn sales_add_no_rows_and_a_lost_row_is_noticed() {
 
 #[tokio::test]
 async fn each_movement_names_the_account_that_its_money_entered_or_left() {
-    let reference = |text: &str| SettlementReference::new(text).unwrap();
     let link = |payment, text: &str, amount_idr| {
         let paid = PaidOut::Link(1, Rupiah::from_idr(amount_idr));
         let step = RefundStep::RecordPayout { number: 1, paid, reference: reference(text) };
         step.into_command(payment_name(payment))
     };
-    let fail = |payment, text: &str| {
-        RefundStep::FailTransfer { reference: reference(text) }.into_command(payment_name(payment))
-    };
-    let correct = |payment, log_index| Command::CorrectEntry {
-        payment: payment_name(payment),
-        entry: Place { log_index, offset: 1 },
-        reason: CorrectionReason::new("mistyped").unwrap(),
-    };
-    let chargeback = Command::ReversePayment {
-        payment: payment_name(6),
-        reference: reference("dispute"),
-        kind: ReversalKind::Chargeback,
-        amount: ReversedAmount::Whole,
-    };
+    let correct =
+        |payment, log_index| correct_entry(payment_name(payment), Place { log_index, offset: 1 });
     let cases = [
-        (settle_refund(1, 20_000), fail(1, "transfer-1"), "bank", "transfer-1"),
+        (settle_refund(1, 20_000), fail_transfer(1, "transfer-1"), "bank", "transfer-1"),
         (settle_refund(2, 20_000), correct(2, 2), "bank", "transfer-1"),
-        (link(3, "link", 20_000), fail(3, "link"), "xendit", "link"),
+        (link(3, "link", 20_000), fail_transfer(3, "link"), "xendit", "link"),
         (link(4, "link", 20_000), correct(4, 4), "xendit", "link"),
         (link(5, "part", 10_000), link(5, "too-much", 20_000), "xendit", "too-much"),
-        (chargeback, fail(6, "dispute"), "midtrans", "dispute"),
+        (chargeback(6), fail_transfer(6, "dispute"), "midtrans", "dispute"),
     ];
 
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
-    let raise = ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST };
-    let body = EntryBody::Commands(CommandBatch::of_cluster(LedgerTime(1), raise));
-    ledger.apply(vec![CommittedEntry { position: position(0), body }]).await.unwrap();
+    let (_dir, ledger) = new_ledger();
+    ledger.apply(vec![raise_level(0, FeatureLevel::LATEST)]).await.unwrap();
 
     for (number, (first, second, account, text)) in (1..).zip(cases) {
         let day = FIRST_DAY + number;

@@ -12,16 +12,15 @@ use stampede_domain::{
     AccountId, Change, Command, DrillId, FeatureLevel, LedgerView, MemoryLedger, StampNumber,
     Stamping,
 };
-use stampede_storage::digest::EncodedRecord;
 use stampede_storage::offline::violations_on_disk;
 use stampede_storage::{CommittedEntry, LedgerStore};
 
-use super::contents;
-use crate::audit::{in_the_database, raise_level};
+use super::{contents, real_records};
 use crate::support::{
-    Dice, Twin, assert_sound, document, entry, open_ledger, open_series, order_id, place_order,
-    quantity_of, record_payment, series_code, stamp_document,
+    Dice, Twin, assert_sound, document, entry, new_ledger, open_ledger, open_series, order_id,
+    place_order, price_of, raise_level, record_payment, series_code, stamp_document,
 };
+use crate::verifier::violations_once_stored;
 
 const ORDERS: u64 = 20;
 
@@ -74,10 +73,7 @@ fn history(seed: u64) -> Vec<CommittedEntry> {
     let mut dice = Dice::new(seed);
     for index in 2..80 {
         let command = |_| match (dice.below(ORDERS), dice.below(10)) {
-            (order, 0) => vec![
-                place_order(order),
-                record_payment(order, order, u64::from(quantity_of(order)) * 10_000),
-            ],
+            (order, 0) => vec![place_order(order), record_payment(order, order, price_of(order))],
             (order, 1) => vec![stamp_document(order, dice.below(3))],
             (order, 2..5) => vec![random_stamp(&mut dice, order); 1 + usize::from(order % 2 == 0)],
             _ => vec![random_seal(&mut dice, &twin.ledger)],
@@ -91,8 +87,7 @@ fn history(seed: u64) -> Vec<CommittedEntry> {
 #[tokio::test]
 async fn references_and_seals_leave_records_indexes_and_digest_in_step() {
     for seed in 0..3 {
-        let dir = tempfile::tempdir().unwrap();
-        let mut ledger = open_ledger(dir.path()).unwrap();
+        let (dir, mut ledger) = new_ledger();
         let mut twin = Twin::default();
         for (nth, group) in history(seed).chunks(5).enumerate() {
             assert_eq!(
@@ -111,13 +106,7 @@ async fn references_and_seals_leave_records_indexes_and_digest_in_step() {
                 "seed {seed}"
             );
         }
-        let real = twin
-            .ledger
-            .clone()
-            .into_changes()
-            .into_iter()
-            .filter(|change| change.in_ledger().0.is_none());
-        assert_eq!(contents(&ledger), real.collect::<MemoryLedger>(), "seed {seed}");
+        assert_eq!(contents(&ledger), real_records(&twin).collect::<MemoryLedger>(), "seed {seed}");
         assert_sound(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
         let view = ledger.view();
@@ -143,13 +132,8 @@ async fn references_and_seals_leave_records_indexes_and_digest_in_step() {
 
 #[test]
 fn damaged_references_and_seals_have_the_same_violations_on_disk_as_in_memory() {
-    let dir = tempfile::tempdir().unwrap();
     let mut dice = Dice::new(0);
-    let real = Twin::of(&history(0))
-        .ledger
-        .into_changes()
-        .into_iter()
-        .filter(|change| change.in_ledger().0.is_none());
+    let intact = Twin::of(&history(0));
     let damage = |mut record| {
         match (&mut record, dice.below(6)) {
             (Change::Stamping(_), 0) => return None,
@@ -162,16 +146,8 @@ fn damaged_references_and_seals_have_the_same_violations_on_disk_as_in_memory() 
         }
         Some(record)
     };
-    let damaged: Vec<_> = real.filter_map(damage).collect();
-    drop(open_ledger(dir.path()).unwrap());
-    in_the_database(dir.path(), |database| {
-        damaged
-            .iter()
-            .map(EncodedRecord::of)
-            .for_each(|record| database.put(record.key, record.value).unwrap());
-        database.flush().unwrap();
-    });
-    let on_disk = violations_on_disk(&open_ledger(dir.path()).unwrap().scan(), dir.path()).unwrap();
+    let damaged: Vec<_> = real_records(&intact).filter_map(damage).collect();
+    let on_disk = violations_once_stored(&damaged);
     // A stamping that took the key of another leaves a stale entry in the in-memory index.
     let records = MemoryLedger::from_iter(damaged).into_changes();
     assert_eq!(on_disk, violations(&MemoryLedger::from_iter(records)));

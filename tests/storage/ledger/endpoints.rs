@@ -5,9 +5,8 @@ use stampede_domain::{FeatureLevel, LedgerView as _};
 use stampede_storage::LedgerStore as _;
 
 use super::contents;
-use crate::audit::raise_level;
 use crate::golden::endpoints::{commands, level_three_commands};
-use crate::support::{Twin, assert_sound, entry, open_ledger};
+use crate::support::{Twin, assert_sound, entry, open_ledger, raise_level};
 
 #[tokio::test]
 async fn endpoint_is_stored_whole() {

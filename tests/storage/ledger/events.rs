@@ -19,14 +19,13 @@ use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::RefundState;
 use stampede_domain::{
     AccountId, Command, DrillId, FeatureLevel, LedgerTime, LedgerView as _, Outcome,
-    PaymentDetails, Rupiah, SerialRange, SettlementReference,
+    PaymentDetails, Rupiah, SerialRange,
 };
 use stampede_proto::v1::Event;
 use stampede_storage::{LedgerStore as _, RocksLedger, RocksView};
 use stampede_transport::events::Reader;
 
-use crate::audit::raise_level;
-use crate::support::{entry, open_ledger};
+use crate::support::{entry, new_ledger, raise_level, reference};
 
 const RELEASED: &str = "ledger.refunds_released - 0 - 0";
 
@@ -48,8 +47,7 @@ fn describe(event: &Event) -> String {
 
 impl Story {
     async fn new() -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        let ledger = open_ledger(dir.path()).unwrap();
+        let (dir, ledger) = new_ledger();
         ledger.apply(vec![raise_level(0, FeatureLevel::LATEST)]).await.unwrap();
         let mut story = Self { ledger, index: 0, now: 1, seen: Vec::new(), _dir: dir };
         story.all(vec![open("A24", 0, 100)], &[]).await;
@@ -104,10 +102,6 @@ impl Story {
 
 const fn idr(amount: u64) -> Rupiah {
     Rupiah::from_idr(amount)
-}
-
-fn reference(text: &str) -> SettlementReference {
-    SettlementReference::new(text).unwrap()
 }
 
 fn bounce(payment: &str, transfer: &str) -> Command {

@@ -3,29 +3,25 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::process::{self, Output};
 
 use serde_json::{Value, json};
-use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, ReversalKind, ReversedAmount,
-    Rupiah, SettlementReference, StampNumber,
+    Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, ReversalKind, ReversedAmount, Rupiah,
 };
 use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table, in_ledger};
 use stampede_storage::{DataDir, LedgerStore, RocksLedger, crash_point};
 use tempfile::TempDir;
 
-use crate::audit::raise_level;
-use crate::log_repair::contents;
+use crate::log_repair::{assert_repair_refused, contents, repair_command};
 use crate::snapshot::names;
 use crate::support::{
-    Twin, assert_sound, entries, entry, index_faults, open_ledger, order_id, payment_name,
-    place_order, quantity_of, record_payment, series_code, stamp_document,
+    Twin, assert_sound, entries, entry, index_faults, open_database, open_ledger, open_series_with,
+    order_id, payment_name, place_order, price_of, raise_level, record_payment, reference,
+    stamp_document,
 };
 
 pub(super) const INDEXES: [u8; 13] =
     [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22, 0x23];
-const REFUSED: Option<i32> = Some(5);
 
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 pub(super) type Damage = fn(&rocksdb::DB, &[u8], &[u8]);
@@ -39,24 +35,11 @@ pub(super) const CHANGE: Damage = |db, key, value| {
 
 /// Gives every index an entry.
 fn trade() -> Vec<Command> {
-    let open = |number| {
-        SeriesTerms::new(
-            series_code(number),
-            StampNumber::new(0).unwrap(),
-            99,
-            10_000,
-            3_000,
-            [7; 8],
-        )
-        .unwrap()
-    };
-    let mut commands =
-        vec![Command::OpenSeries(open(0)), Command::OpenSeries(open(1)), place_order(2)];
+    let mut commands = vec![open_series_with(0, 0, 99), open_series_with(1, 0, 99), place_order(2)];
     for order in [0, 7, 14, 1] {
-        let price = u64::from(quantity_of(order)) * 10_000;
         commands.extend([
             place_order(order),
-            record_payment(order, order, price),
+            record_payment(order, order, price_of(order)),
             stamp_document(order, order),
         ]);
     }
@@ -70,7 +53,7 @@ fn trade() -> Vec<Command> {
     commands.push(Command::RecordDetailedPayment { payment, order, amount, details });
     commands.push(Command::ReversePayment {
         payment: payment_name(7),
-        reference: SettlementReference::new("cb-1").unwrap(),
+        reference: reference("cb-1"),
         kind: ReversalKind::Chargeback,
         amount: ReversedAmount::Part(Rupiah::from_idr(10_000)),
     });
@@ -111,10 +94,7 @@ impl Stopped {
     }
 
     pub(super) fn database(&self) -> rocksdb::DB {
-        let generation = fs::read_to_string(self.path().join("ledger/CURRENT")).unwrap();
-        let mut options = rocksdb::Options::default();
-        options.set_compression_type(rocksdb::DBCompressionType::None);
-        rocksdb::DB::open(&options, self.path().join("ledger").join(generation.trim())).unwrap()
+        open_database(self.path())
     }
 
     pub(super) fn rows(&self) -> Rows {
@@ -135,17 +115,8 @@ impl Stopped {
         damage(&self.database(), &key, &value);
     }
 
-    fn command(&self, flags: &[&str]) -> process::Command {
-        let mut command = process::Command::new(env!("CARGO_BIN_EXE_stampede"));
-        command
-            .args(["repair", "indexes", "-o", "json", "--data-dir"])
-            .arg(self.path())
-            .args(flags);
-        command
-    }
-
     fn repair(&self, flags: &[&str]) -> Value {
-        let output = self.command(flags).output().unwrap();
+        let output = repair_command("indexes", self.path(), flags).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         serde_json::from_slice(&output.stdout).unwrap()
     }
@@ -157,15 +128,10 @@ impl Stopped {
     }
 
     fn assert_refused(&self, name: &str, cause: &str) {
-        let before = contents(self.path());
-        let Output { status, stderr, .. } = self.command(&["--confirm", name]).output().unwrap();
-        let messages = String::from_utf8_lossy(&stderr);
-        assert!(status.code() == REFUSED && messages.contains(cause), "{status}: {messages}");
-        assert!(contents(self.path()) == before, "nothing is changed");
+        assert_repair_refused("indexes", self.path(), name, cause);
     }
 }
 
-/// Receives a snapshot as a node does, from a sender that does not check the records.
 #[tokio::test]
 async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
     let node = Stopped::new().await;
@@ -307,8 +273,7 @@ async fn interrupted_repair_leaves_the_old_indexes_or_the_new_and_can_be_repeate
         let before = index_faults(&ledger.scan());
         drop(ledger);
 
-        let output = node
-            .command(&["--confirm", "rush"])
+        let output = repair_command("indexes", node.path(), &["--confirm", "rush"])
             .env(crash_point::VARIABLE, point)
             .output()
             .unwrap();

@@ -6,21 +6,20 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use stampede_domain::invariants::account_indexes_match_records;
-use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Order,
-    OrderId, Outcome, Payment, Place, Quantity, ReversalKind, ReversedAmount, Rupiah,
-    SettlementReference, StampNumber, Stamping,
+    AccountId, Command, DrillId, FeatureLevel, MemoryLedger, Order, OrderId, Outcome, Payment,
+    Place, Quantity, ReversalKind, ReversedAmount, Rupiah, Stamping,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, RocksView,
-    SortedKeys, StampQuery, count_reads,
+    CommittedEntry, LedgerStore, RocksLedger, RocksView, SortedKeys, StampQuery, count_reads,
 };
+use tempfile::TempDir;
 
 use crate::support::{
-    Dice, Twin, assert_sound, document, entries, entry, open_database, order_id, payment_name,
-    position, record_payment, series_code, stamp_document,
+    Dice, Twin, all_pages, assert_sound, correct_entry, document, entries, entry, open_database,
+    open_series_with, order_id, payment_name, raise_level, record_payment, reference, series_code,
+    stamp_document,
 };
 use crate::write_behind::open_small;
 
@@ -32,10 +31,7 @@ fn account(number: u64) -> AccountId {
 }
 
 fn open_series(number: u64) -> Command {
-    let first = StampNumber::new(0).unwrap();
-    Command::OpenSeries(
-        SeriesTerms::new(series_code(number), first, 99_999, 10_000, 3_000, [7; 8]).unwrap(),
-    )
+    open_series_with(number, 0, 99_999)
 }
 
 fn place(order: u64, stamps: u64) -> Command {
@@ -56,16 +52,17 @@ struct Ledgers {
 }
 
 impl Ledgers {
-    fn start(dir: &Path, seed: u64) -> Self {
+    fn start(seed: u64) -> (TempDir, Self) {
+        let dir = tempfile::tempdir().unwrap();
         let mut this = Self { twin: Twin::default(), dice: Dice::new(seed), drill: None };
-        drop(open_small(dir));
-        let db = open_database(dir);
+        drop(open_small(dir.path()));
+        let db = open_database(dir.path());
         for entry in
             entries(0, 2).into_iter().chain([entry(2, 1, vec![open_series(0), open_series(1)])])
         {
             this.twin.apply_as_released(&db, &entry);
         }
-        this
+        (dir, this)
     }
 
     fn next_index(&self) -> u64 {
@@ -98,7 +95,7 @@ impl Ledgers {
             },
             17 => Command::ReversePayment {
                 payment: payment_name(older * 2),
-                reference: SettlementReference::new("r").unwrap(),
+                reference: reference("r"),
                 kind: if older < order / 2 {
                     ReversalKind::Refund
                 } else {
@@ -112,11 +109,7 @@ impl Ledgers {
                 else {
                     return place(order, stamps);
                 };
-                Command::CorrectEntry {
-                    payment,
-                    entry,
-                    reason: CorrectionReason::new("mistyped").unwrap(),
-                }
+                correct_entry(payment, entry)
             }
         };
         command.in_drill(self.drill)
@@ -138,18 +131,7 @@ impl Ledgers {
     }
 
     async fn raise_level(&mut self, ledger: &RocksLedger) {
-        let raise = CommandBatch::of_cluster(
-            LedgerTime(1),
-            ClusterCommand::RaiseLevel { level: FeatureLevel::ONE },
-        );
-        self.apply(
-            ledger,
-            CommittedEntry {
-                position: position(self.next_index()),
-                body: EntryBody::Commands(raise),
-            },
-        )
-        .await;
+        self.apply(ledger, raise_level(self.next_index(), FeatureLevel::ONE)).await;
     }
 
     async fn trade(&mut self, ledger: &RocksLedger, entries: u64) {
@@ -178,26 +160,16 @@ impl Ledgers {
 fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
     let mut orders: Vec<Order> =
         records.all_orders().filter(|order| order.account == *account).cloned().collect();
-    let mut listed = Vec::new();
     let mut sorted = SortedKeys::default();
-    let mut next = Some(Vec::new());
-    while let Some(from) = next {
-        let page = view.account_orders_page(account, &mut sorted, &from, 7, |_| true).unwrap();
-        listed.extend(page.records);
-        next = page.next;
-    }
+    let listed =
+        all_pages(|from| view.account_orders_page(account, &mut sorted, from, 7, |_| true));
     assert_eq!(listed, orders);
 
     let is_own = |payment: &&Payment| orders.iter().any(|order| order.id == payment.order);
-    let mut listed = Vec::new();
     let mut sorted = SortedKeys::default();
-    let mut next = Some(Vec::new());
-    while let Some(from) = next {
-        let page =
-            view.account_payments_page(account, &mut sorted, &from, 7, |it| Ok(Some(it))).unwrap();
-        listed.extend(page.records);
-        next = page.next;
-    }
+    let listed = all_pages(|from| {
+        view.account_payments_page(account, &mut sorted, from, 7, |it| Ok(Some(it)))
+    });
     assert!(listed.iter().eq(records.all_payments().filter(is_own)));
 
     orders.sort_by_key(|order| Reverse(order.placed));
@@ -252,14 +224,11 @@ fn check_disputes(view: &RocksView, records: &MemoryLedger) {
         payment.is_disputed() || kinds.any(|kind| kind == ReversalKind::Chargeback)
     });
 
-    let mut listed = Vec::new();
-    let mut next = Some(Vec::new());
-    while let Some(from) = next {
-        let (page, reads) = count_reads(|| view.disputed_payments_page(&from, 2).unwrap());
+    let listed = all_pages(|from| {
+        let (page, reads) = count_reads(|| view.disputed_payments_page(from, 2).unwrap());
         assert_eq!(reads, 1 + 2 * page.records.len() as u64);
-        listed.extend(page.records);
-        next = page.next;
-    }
+        Ok(page)
+    });
     assert_eq!(listed, expected);
 }
 
@@ -294,8 +263,7 @@ fn check_order(view: &RocksView, records: &MemoryLedger, id: OrderId) {
 #[tokio::test]
 async fn indexes_follow_the_records_through_upgrades_rollbacks_and_restarts() {
     for seed in 0..3 {
-        let dir = tempfile::tempdir().unwrap();
-        let mut both = Ledgers::start(dir.path(), seed);
+        let (dir, mut both) = Ledgers::start(seed);
         for _ in 0..2 {
             let db = open_database(dir.path());
             for _ in 0..50 {
@@ -321,8 +289,7 @@ async fn indexes_follow_the_records_through_upgrades_rollbacks_and_restarts() {
 
 #[tokio::test]
 async fn each_drill_has_indexes_of_its_own_also_after_a_rebuild() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut both = Ledgers::start(dir.path(), 7);
+    let (dir, mut both) = Ledgers::start(7);
     let drills = [None, DrillId::new(1), DrillId::new(2)];
     let ledger = open_small(dir.path());
     both.raise_level(&ledger).await;
@@ -344,8 +311,7 @@ async fn each_drill_has_indexes_of_its_own_also_after_a_rebuild() {
 #[tokio::test]
 async fn spent_orders_leave_the_queue_in_any_order() {
     const SPENT: u64 = 200;
-    let dir = tempfile::tempdir().unwrap();
-    let mut both = Ledgers::start(dir.path(), 0);
+    let (dir, mut both) = Ledgers::start(0);
     let ledger = open_small(dir.path());
     let order = |nth: u64| nth * 3;
     both.raise_level(&ledger).await;
@@ -382,8 +348,7 @@ async fn spent_orders_leave_the_queue_in_any_order() {
 
 #[test]
 fn reads_of_a_large_account_cost_their_answer_in_a_ledger_of_an_earlier_release() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut both = Ledgers::start(dir.path(), 0);
+    let (dir, mut both) = Ledgers::start(0);
     let orders = (0..300).map(|nth| nth * 3);
     let sales = orders.flat_map(|id| [place(id, 50), record_payment(id, id, 500_000)]);
     // Only the two oldest orders have stampings.
@@ -399,9 +364,7 @@ fn reads_of_a_large_account_cost_their_answer_in_a_ledger_of_an_earlier_release(
 
 #[tokio::test]
 async fn search_by_reference_reads_only_its_commands_also_those_of_an_earlier_release() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut both = Ledgers::start(dir.path(), 0);
-    let reference = |text: &str| SettlementReference::new(text).unwrap();
+    let (dir, mut both) = Ledgers::start(0);
     // These payments name no order, so their refunds are due.
     let payments = (0..200).map(|number| record_payment(number, number, 10_000));
     let settle = |number, text: &str| Command::SettleRefund {
@@ -445,8 +408,7 @@ fn rows(dir: &Path, tables: RangeInclusive<u8>) -> Vec<String> {
 /// Release 0.2.0 trusts its indexes if its marker has the applied index, and otherwise builds them.
 #[tokio::test]
 async fn start_removes_the_indexes_of_the_second_release_with_their_marker() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut both = Ledgers::start(dir.path(), 0);
+    let (dir, mut both) = Ledgers::start(0);
     both.trade(&open_small(dir.path()), 30).await;
     // A build may split a long queue elsewhere than the upkeep did.
     open_database(dir.path()).delete(b"\x00groups").unwrap();
@@ -465,8 +427,7 @@ async fn start_removes_the_indexes_of_the_second_release_with_their_marker() {
 /// A ledger that is marked as indexed is not indexed again, so a new layout needs a new marker.
 #[tokio::test]
 async fn layout_is_frozen() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut both = Ledgers::start(dir.path(), 0);
+    let (dir, mut both) = Ledgers::start(0);
     let paid = [(3, 1), (6, 2), (9, 3)]
         .map(|(id, stamps)| [place(id, stamps), record_payment(id, id, stamps * 10_000)]);
     let rest = [record_payment(1, 6, 1), stamp_document(3, 0xdd), stamp_document(6, 0xdd)];

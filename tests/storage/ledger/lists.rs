@@ -1,14 +1,14 @@
 //! The cost of the lists that an index serves, counted in reads.
 
-use std::path::Path;
 use std::time::Duration;
 
-use stampede_domain::series::SeriesTerms;
-use stampede_domain::{AccountId, Command, Quantity, StampNumber};
+use stampede_domain::{AccountId, Command, Quantity};
 use stampede_storage::{LedgerStore, Page, RocksLedger, SortedKeys, StorageError, count_reads};
+use tempfile::TempDir;
 
 use crate::support::{
-    entries, entry, open_ledger, order_id, payment_name, record_payment, series_code,
+    all_pages, entries, entry, new_ledger, open_series_with, order_id, payment_name,
+    record_payment, series_code,
 };
 
 const ORDERS: u64 = 1_000;
@@ -23,12 +23,9 @@ fn account(name: &str) -> AccountId {
 }
 
 /// Places the orders in another order than that of their ids, each at a later time.
-async fn filled_ledger(dir: &Path) -> RocksLedger {
-    let first = StampNumber::new(0).unwrap();
-    let terms = SeriesTerms::new(series_code(0), first, ORDERS, 10_000, 3_000, [7; 8]).unwrap();
+async fn filled_ledger() -> (TempDir, RocksLedger) {
     let mut all = entries(0, 2);
-    all.truncate(2);
-    all.push(entry(2, 1, vec![Command::OpenSeries(terms)]));
+    all.push(entry(2, 1, vec![open_series_with(0, 0, ORDERS)]));
     for nth in 0..ORDERS {
         let order = nth * 77 % ORDERS;
         let mut commands = vec![Command::PlaceOrder {
@@ -44,32 +41,22 @@ async fn filled_ledger(dir: &Path) -> RocksLedger {
     }
     all.push(entry(3 + ORDERS, ORDERS, vec![record_payment(DUPLICATE, 7, 10_000)]));
 
-    let ledger = open_ledger(dir).unwrap();
+    let (dir, ledger) = new_ledger();
     ledger.apply(all).await.unwrap();
-    ledger
+    (dir, ledger)
 }
 
 /// Returns the records of all pages, and the number of reads that they took.
 fn read_all<R>(
     page: impl Fn(&mut SortedKeys, &[u8]) -> Result<Page<R>, StorageError>,
 ) -> (Vec<R>, u64) {
-    count_reads(|| {
-        let mut sorted = SortedKeys::default();
-        let mut records = Vec::new();
-        let mut next = Some(Vec::new());
-        while let Some(from) = next {
-            let found = page(&mut sorted, &from).unwrap();
-            records.extend(found.records);
-            next = found.next;
-        }
-        records
-    })
+    let mut sorted = SortedKeys::default();
+    count_reads(|| all_pages(|from| page(&mut sorted, from)))
 }
 
 #[tokio::test]
 async fn payments_and_refunds_of_an_account_cost_only_its_records() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = filled_ledger(dir.path()).await;
+    let (_dir, ledger) = filled_ledger().await;
     let view = ledger.view();
     let small = account("small");
     let (names, reads) = read_all(|sorted, from| {
@@ -86,8 +73,7 @@ async fn payments_and_refunds_of_an_account_cost_only_its_records() {
 
 #[tokio::test]
 async fn pages_of_a_large_account_share_one_walk_of_its_index() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = filled_ledger(dir.path()).await;
+    let (_dir, ledger) = filled_ledger().await;
     let view = ledger.view();
     let large = account("large");
     let (orders, reads) =
@@ -99,8 +85,7 @@ async fn pages_of_a_large_account_share_one_walk_of_its_index() {
 
 #[tokio::test]
 async fn slow_page_of_newest_orders_ends_early_only_if_it_is_filtered() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = filled_ledger(dir.path()).await;
+    let (_dir, ledger) = filled_ledger().await;
     let view = ledger.view();
     let slow_page = |is_wanted: bool| {
         let page = view.newest_orders_page(&account("large"), None, 40, |_| {
@@ -116,8 +101,7 @@ async fn slow_page_of_newest_orders_ends_early_only_if_it_is_filtered() {
 
 #[tokio::test]
 async fn unpaid_orders_are_listed_by_id_without_reading_the_paid_ones() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = filled_ledger(dir.path()).await;
+    let (_dir, ledger) = filled_ledger().await;
     let view = ledger.view();
     let (orders, reads) =
         read_all(|sorted, from| view.unpaid_orders_page(sorted, from, 2, |_| true));

@@ -17,18 +17,20 @@ mod refunds;
 use std::ops::ControlFlow;
 
 use stampede_domain::{
-    Change, Command, CorrectionReason, FeatureLevel, LedgerTime, LedgerView, MemoryLedger,
-    PaymentDetails, Place, ReversalKind, ReversedAmount, Rupiah, SettlementReference, StampNumber,
+    Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, PaymentDetails, Place,
+    Reply, ReversalKind, ReversedAmount, Rupiah, StampNumber,
 };
+use stampede_storage::offline::violations_on_disk;
 use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord,
-    LogStore, LogWrite, MemoryBudget, RocksLedger, StorageError, codec, limits,
+    CommittedEntry, LedgerStore, LogRecord, LogStore, LogWrite, RocksLedger, StorageError, codec,
+    limits,
 };
+use tempfile::TempDir;
 
 use crate::support::{
-    Dice, Twin, assert_refunds_due_counted, assert_sound, document, encode_entry, entries, entry,
-    files_with, flip, open_ledger, order_id, payment_name, place_order, position, quantity_of,
-    series_code, settle_refund, write,
+    Dice, Twin, assert_corrupt, assert_refunds_due_counted, assert_sound, correct_entry, document,
+    encode_entry, entries, entry, files_with, flip, new_ledger, open_ledger, open_stores, order_id,
+    payment_name, place_order, price_of, raise_level, reference, series_code, settle_refund, write,
 };
 
 pub(crate) fn contents(ledger: &RocksLedger) -> MemoryLedger {
@@ -40,6 +42,30 @@ pub(crate) fn contents(ledger: &RocksLedger) -> MemoryLedger {
     })
     .unwrap();
     all.into_iter().collect()
+}
+
+/// The twin's records outside the drill ledgers.
+fn real_records(twin: &Twin) -> impl Iterator<Item = Change> {
+    let all = twin.ledger.clone().into_changes();
+    all.into_iter().filter(|change| change.in_ledger().0.is_none())
+}
+
+/// Applies a seed's log on disk, and checks its replies, records and invariants against a twin.
+async fn store_and_check(log: &[CommittedEntry], seed: u64) -> (TempDir, RocksLedger) {
+    let (dir, ledger) = new_ledger();
+    let mut twin = Twin::default();
+    for group in log.chunks(7) {
+        assert_eq!(ledger.apply(group.to_vec()).await.unwrap(), twin.apply(group), "seed {seed}");
+    }
+    assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta, twin.ledger), "seed {seed}");
+    assert_sound(&ledger);
+    assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
+    (dir, ledger)
+}
+
+fn assert_round_trip(command: &Command, reply: &Reply) {
+    assert_eq!(codec::command_from_proto(&codec::command_to_proto(command)).as_ref(), Ok(command));
+    assert_eq!(codec::reply_from_proto(&codec::reply_to_proto(reply)).as_ref(), Ok(reply));
 }
 
 pub(crate) fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, twin: &Twin) {
@@ -113,19 +139,16 @@ fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Co
             Command::record_payment(
                 payment,
                 order_id(order),
-                Rupiah::from_idr(u64::from(quantity_of(order)) * 10_000),
+                Rupiah::from_idr(price_of(order)),
                 details,
             )
         }
-        4 if number < 2 => {
-            let reference = SettlementReference::new(&earlier.to_string()).unwrap();
-            Command::ReversePayment {
-                payment,
-                reference,
-                kind: ReversalKind::Refund,
-                amount: ReversedAmount::Part(amount),
-            }
-        }
+        4 if number < 2 => Command::ReversePayment {
+            payment,
+            reference: reference(&earlier.to_string()),
+            kind: ReversalKind::Refund,
+            amount: ReversedAmount::Part(amount),
+        },
         4 | 5 => settle_refund(number, refund.map_or(1, |refund| refund.amount.as_idr())),
         _ => {
             let settled = refund
@@ -134,27 +157,18 @@ fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Co
             let entry = settled
                 .or(ledger.peek_payment(&payment).map(|payment| payment.recorded))
                 .unwrap_or(earlier);
-            Command::CorrectEntry {
-                payment,
-                entry,
-                reason: CorrectionReason::new("mistyped").unwrap(),
-            }
+            correct_entry(payment, entry)
         }
     }
 }
 
 #[tokio::test]
 async fn corrections_leave_records_indexes_and_digest_in_step() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut ledger = open_ledger(dir.path()).unwrap();
+    let (dir, mut ledger) = new_ledger();
     let mut twin = Twin::default();
     let mut dice = Dice::new(1);
     let mut group = entries(0, 3);
-    let raise = CommandBatch::of_cluster(
-        LedgerTime(1),
-        ClusterCommand::RaiseLevel { level: FeatureLevel::ONE },
-    );
-    group.push(CommittedEntry { position: position(3), body: EntryBody::Commands(raise) });
+    group.push(raise_level(3, FeatureLevel::ONE));
     let mut expected = twin.apply(&group);
     for log_index in 4..300 {
         let earlier = |offset: u32| Place { log_index, offset: offset.saturating_sub(1) };
@@ -201,8 +215,7 @@ async fn corrections_leave_records_indexes_and_digest_in_step() {
 #[tokio::test]
 async fn disk_and_memory_ledgers_agree() {
     for seed in 0..4 {
-        let dir = tempfile::tempdir().unwrap();
-        let ledger = open_ledger(dir.path()).unwrap();
+        let (dir, ledger) = new_ledger();
         let mut twin = Twin::default();
         let mut dice = Dice::new(seed);
         let mut left = entries(seed, 150);
@@ -237,8 +250,7 @@ async fn disk_and_memory_ledgers_agree() {
 #[tokio::test]
 async fn applied_entries_survive_restart() {
     for seed in 10..14 {
-        let dir = tempfile::tempdir().unwrap();
-        let mut ledger = open_ledger(dir.path()).unwrap();
+        let (dir, mut ledger) = new_ledger();
         let mut twin = Twin::default();
         // Ids repeat, so after a restart some are found in the files and some in the cache.
         for (number, entry) in entries(seed, 150).into_iter().enumerate() {
@@ -259,10 +271,8 @@ async fn applied_entries_survive_restart() {
 
 #[tokio::test]
 async fn digest_is_independent_of_batching() {
-    let one = tempfile::tempdir().unwrap();
-    let many = tempfile::tempdir().unwrap();
-    let at_once = open_ledger(one.path()).unwrap();
-    let one_by_one = open_ledger(many.path()).unwrap();
+    let (_one, at_once) = new_ledger();
+    let (_many, one_by_one) = new_ledger();
     at_once.apply(entries(9, 60)).await.unwrap();
     for entry in entries(9, 60) {
         one_by_one.apply(vec![entry]).await.unwrap();
@@ -273,8 +283,7 @@ async fn digest_is_independent_of_batching() {
 
 #[tokio::test]
 async fn view_is_isolated_from_later_applies() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (_dir, ledger) = new_ledger();
     let all = entries(3, 120);
     ledger.apply(all[..40].to_vec()).await.unwrap();
     let view = ledger.view();
@@ -286,8 +295,7 @@ async fn view_is_isolated_from_later_applies() {
 
 #[tokio::test]
 async fn non_contiguous_entry_stops_the_ledger() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (_dir, ledger) = new_ledger();
     ledger.apply(entries(1, 5)).await.unwrap();
     let error = ledger.apply(vec![entry(7, 0, vec![place_order(1)])]).await.unwrap_err();
     assert_eq!(error, StorageError::Unusable("the ledger expected entry 5, got 7".to_owned()));
@@ -297,8 +305,7 @@ async fn non_contiguous_entry_stops_the_ledger() {
 
 #[tokio::test]
 async fn recent_digests_are_bounded() {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = open_ledger(dir.path()).unwrap();
+    let (_dir, ledger) = new_ledger();
     let count = limits::RECENT_DIGESTS_MAX as u64 + 10;
     ledger.apply((0..count).map(|index| entry(index, index, Vec::new())).collect()).await.unwrap();
     let digests = ledger.recent_digests();
@@ -310,8 +317,7 @@ async fn applies_lost_in_power_cut_are_replayed_from_log() {
     let dir = tempfile::tempdir().unwrap();
     let after_cut = tempfile::tempdir().unwrap();
     let all = entries(7, 57);
-    let (log, ledger) =
-        DataDir::open(dir.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
+    let (log, ledger) = open_stores(dir.path());
     let record = |(index, entry): (u64, &CommittedEntry)| LogRecord {
         index,
         bytes: encode_entry(&entry.position, &entry.body),
@@ -322,8 +328,7 @@ async fn applies_lost_in_power_cut_are_replayed_from_log() {
     ledger.apply(all[50..].to_vec()).await.unwrap();
     stampede_test_support::files::copy(dir.path().join("."), after_cut.path());
 
-    let (log, ledger) =
-        DataDir::open(after_cut.path(), 1).unwrap().open_stores(MemoryBudget::default()).unwrap();
+    let (log, ledger) = open_stores(after_cut.path());
     assert_eq!(ledger.meta(), Twin::of(&all[..50]).meta);
     assert_sound(&ledger);
     for record in log.read(50..57).await.unwrap() {
@@ -340,11 +345,9 @@ async fn corrupt_table_is_reported_as_corruption() {
     let tables = files_with(&dir.path().join("ledger/1"), "sst");
     // The first file has the metadata, which is read on open. The orders are read on demand.
     flip(&tables[1], 1, 3);
-    let damage = open_ledger(dir.path()).unwrap().scan().digest().unwrap_err();
-    assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
+    assert_corrupt(open_ledger(dir.path()).unwrap().scan().digest());
     flip(&tables[0], 0, 1);
-    let damage = open_ledger(dir.path()).err().unwrap();
-    assert!(matches!(damage, StorageError::Corrupt { .. }), "{damage}");
+    assert_corrupt(open_ledger(dir.path()));
 }
 
 /// RocksDB compacts in the background, and the next apply reports what it finds.

@@ -1,28 +1,24 @@
 //! The payments of a period and of a statement, compared with a scan of all payments.
 
 use std::ops::Range;
-use std::path::Path;
 
-use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    Command, CorrectionReason, DrillId, FeatureLevel, Gateway, LedgerTime, LedgerView as _,
-    Payment, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference, StampNumber,
+    Command, DrillId, FeatureLevel, Gateway, LedgerTime, LedgerView as _, Payment, PaymentName,
+    ReversalKind, ReversedAmount, Rupiah, SettlementReference,
 };
 use stampede_input::gateway::Source;
 use stampede_input::typed::time::Zone;
 use stampede_proto::v1;
 use stampede_reconciliation::{Comparison, Intake, Statement};
-use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore as _, RocksLedger,
-    RocksView, count_reads,
-};
+use stampede_storage::{LedgerStore as _, RocksLedger, RocksView, count_reads};
 use stampede_testkit::tables::saved;
 use stampede_transport::wire::{self, validate};
+use tempfile::TempDir;
 
 use super::contents;
 use crate::support::{
-    Dice, entry, open_ledger, order_id, payment_name, place_order, position, quantity_of,
-    record_payment, series_code, stamp_document,
+    Dice, all_pages, correct_entry, entry, new_ledger, next_index, open_series_with, order_id,
+    payment_name, place_order, price_of, raise_level, record_payment, stamp_document,
 };
 
 const DAYS: u64 = 12;
@@ -34,28 +30,17 @@ const fn morning(day: u64) -> u64 {
     1_793_413_807_000 + day * 24 * 60 * 60 * 1_000
 }
 
-fn price(order: u64) -> u64 {
-    u64::from(quantity_of(order)) * 10_000
-}
-
 async fn apply(ledger: &RocksLedger, at_ms: u64, commands: Vec<Command>) {
-    let index = ledger.view().index().unwrap() + 1;
-    ledger.apply(vec![entry(index, at_ms, commands)]).await.unwrap();
+    ledger.apply(vec![entry(next_index(ledger), at_ms, commands)]).await.unwrap();
 }
 
-async fn ledger_with_series(dir: &Path) -> RocksLedger {
-    let ledger = open_ledger(dir).unwrap();
-    let raise = ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST };
-    let body = EntryBody::Commands(CommandBatch::of_cluster(LedgerTime(1), raise));
-    ledger.apply(vec![CommittedEntry { position: position(0), body }]).await.unwrap();
+async fn ledger_with_series() -> (TempDir, RocksLedger) {
+    let (dir, ledger) = new_ledger();
+    ledger.apply(vec![raise_level(0, FeatureLevel::LATEST)]).await.unwrap();
 
-    let open = |number| {
-        let first = StampNumber::new(0).unwrap();
-        let terms = SeriesTerms::new(series_code(number), first, 100_000, 10_000, 3_000, [7; 8]);
-        Command::OpenSeries(terms.unwrap())
-    };
-    apply(&ledger, morning(1), vec![open(0), open(1)]).await;
-    ledger
+    let series = (0..2).map(|number| open_series_with(number, 0, 100_000));
+    apply(&ledger, morning(1), series.collect()).await;
+    (dir, ledger)
 }
 
 /// Returns an order and a payment of about that day. Their numbers overlap with other days'.
@@ -69,16 +54,13 @@ fn random_command(dice: &mut Dice, view: &RocksView, day: u64) -> Command {
     let gateway = ["midtrans", "xendit", "manual"][usize::try_from(number % 3).unwrap()];
     let payment = PaymentName { gateway: Gateway::new(gateway).unwrap(), ..payment_name(number) };
     let reference = SettlementReference::new(&format!("rfd-{number}")).unwrap();
-    let amount = Rupiah::from_idr(price(order));
+    let amount = Rupiah::from_idr(price_of(order));
     match (dice.below(14), view.payment(&payment).unwrap()) {
         (0..4, _) => place_order(order),
         (4, _) => Command::VoidOrder { order: order_id(order) },
         (5, _) => record_payment(number, order, 1).in_drill(DrillId::new(1)),
         (6, Some(known)) => Command::SettleRefund { payment, amount: known.amount, reference },
-        (7, Some(known)) => {
-            let reason = CorrectionReason::new("mistyped").unwrap();
-            Command::CorrectEntry { payment, entry: known.recorded, reason }
-        }
+        (7, Some(known)) => correct_entry(payment, known.recorded),
         (8, Some(_)) => {
             let kind = ReversalKind::Refund;
             Command::ReversePayment { payment, reference, kind, amount: ReversedAmount::Whole }
@@ -99,8 +81,8 @@ fn header(source: Source) -> String {
 fn paid_row(source: Source, day: u64, (order, payment): (u64, u64)) -> String {
     let start = format!("2026-11-{day:02} 09:30:07,{}", order_id(order));
     match source {
-        Source::Midtrans => format!("{start},Payment,{},Settlement", price(order)),
-        Source::Xendit => format!("{start},PAYMENT,{},SUCCESS,,pay-{payment}", price(order)),
+        Source::Midtrans => format!("{start},Payment,{},Settlement", price_of(order)),
+        Source::Xendit => format!("{start},PAYMENT,{},SUCCESS,,pay-{payment}", price_of(order)),
     }
 }
 
@@ -163,14 +145,7 @@ fn findings(mut intake: Intake, payments: &[v1::Payment]) -> Vec<String> {
 }
 
 fn recorded_in(view: &RocksView, period: &Range<LedgerTime>) -> Vec<Payment> {
-    let mut payments = Vec::new();
-    let mut next = Some(Vec::new());
-    while let Some(from) = next {
-        let page = view.recorded_payments_page(period, None, &from, PAGE_SIZE).unwrap();
-        payments.extend(page.records);
-        next = page.next;
-    }
-    payments
+    all_pages(|from| view.recorded_payments_page(period, None, from, PAGE_SIZE))
 }
 
 /// Checks that the audit trail leads to exactly the payments that a scan finds in `period`.
@@ -185,8 +160,7 @@ pub(super) fn assert_period_agrees(ledger: &RocksLedger, period: &Range<LedgerTi
 async fn period_and_statement_have_the_results_of_a_scan() {
     let mut found_without_scan = String::new();
     for seed in 0..4 {
-        let dir = tempfile::tempdir().unwrap();
-        let ledger = ledger_with_series(dir.path()).await;
+        let (_dir, ledger) = ledger_with_series().await;
         let mut dice = Dice::new(seed);
         for day in 1..=DAYS {
             for ms in 0..8 {
@@ -224,14 +198,13 @@ async fn period_and_statement_have_the_results_of_a_scan() {
 
 /// Sells ten orders in one entry, starting with the order `first`.
 async fn sell(ledger: &RocksLedger, at_ms: u64, first: u64) {
-    let sale = |order| [place_order(order), record_payment(order, order, price(order))];
+    let sale = |order| [place_order(order), record_payment(order, order, price_of(order))];
     apply(ledger, at_ms, (first..first + 10).flat_map(sale).collect()).await;
 }
 
 /// Returns the reads of the second day's report and reconciliation.
 async fn reads_of_one_day(entries_on_other_days: u64) -> [u64; 2] {
-    let dir = tempfile::tempdir().unwrap();
-    let ledger = ledger_with_series(dir.path()).await;
+    let (_dir, ledger) = ledger_with_series().await;
     for number in 0..entries_on_other_days {
         sell(&ledger, morning(1), 10_000 + 10 * number).await;
     }

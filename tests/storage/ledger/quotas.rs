@@ -9,16 +9,15 @@ use stampede_domain::portal::quota::{Limit, QuotaTerms};
 use stampede_domain::{
     AccountId, Change, Command, DrillId, FeatureLevel, MemoryLedger, Outcome, Quantity, Refusal,
 };
-use stampede_storage::digest::EncodedRecord;
 use stampede_storage::offline::violations_on_disk;
 use stampede_storage::{CommittedEntry, LedgerStore};
 
-use super::contents;
-use crate::audit::{in_the_database, raise_level};
+use super::{contents, real_records};
 use crate::support::{
-    Dice, Twin, assert_sound, entry, open_ledger, open_series, order_id, record_payment,
-    series_code,
+    Dice, Twin, assert_sound, entry, new_ledger, open_ledger, open_series, order_id, raise_level,
+    record_payment, series_code,
 };
+use crate::verifier::violations_once_stored;
 
 /// Some are a prefix of others.
 const ACCOUNTS: [&str; 6] = ["a.1", "a.10", "a.1.x", "a-b.1", "ab.1", "none"];
@@ -71,8 +70,7 @@ fn history(seed: u64) -> Vec<CommittedEntry> {
 async fn quotas_leave_records_and_digest_in_step() {
     let mut refusals = BTreeSet::new();
     for seed in 0..3 {
-        let dir = tempfile::tempdir().unwrap();
-        let mut ledger = open_ledger(dir.path()).unwrap();
+        let (dir, mut ledger) = new_ledger();
         let mut twin = Twin::default();
         for (nth, group) in history(seed).chunks(3).enumerate() {
             let replies = ledger.apply(group.to_vec()).await.unwrap();
@@ -91,13 +89,7 @@ async fn quotas_leave_records_and_digest_in_step() {
                 "seed {seed}"
             );
         }
-        let real = twin
-            .ledger
-            .clone()
-            .into_changes()
-            .into_iter()
-            .filter(|change| change.in_ledger().0.is_none());
-        assert_eq!(contents(&ledger), real.collect::<MemoryLedger>(), "seed {seed}");
+        assert_eq!(contents(&ledger), real_records(&twin).collect::<MemoryLedger>(), "seed {seed}");
         assert_sound(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
     }
@@ -108,13 +100,8 @@ async fn quotas_leave_records_and_digest_in_step() {
 
 #[test]
 fn damaged_quotas_have_the_same_violations_on_disk_as_in_memory() {
-    let dir = tempfile::tempdir().unwrap();
     let mut nth = 0;
-    let real = Twin::of(&history(0)[..6])
-        .ledger
-        .into_changes()
-        .into_iter()
-        .filter(|change| change.in_ledger().0.is_none());
+    let intact = Twin::of(&history(0)[..6]);
     let damage = |mut record| {
         if let Change::Quota(quota) = &mut record {
             nth += 1;
@@ -123,16 +110,8 @@ fn damaged_quotas_have_the_same_violations_on_disk_as_in_memory() {
         }
         Some(record)
     };
-    let damaged: Vec<_> = real.filter_map(damage).collect();
-    drop(open_ledger(dir.path()).unwrap());
-    in_the_database(dir.path(), |database| {
-        damaged
-            .iter()
-            .map(EncodedRecord::of)
-            .for_each(|record| database.put(record.key, record.value).unwrap());
-        database.flush().unwrap();
-    });
-    let on_disk = violations_on_disk(&open_ledger(dir.path()).unwrap().scan(), dir.path()).unwrap();
+    let damaged: Vec<_> = real_records(&intact).filter_map(damage).collect();
+    let on_disk = violations_once_stored(&damaged);
     assert_eq!(on_disk, violations(&MemoryLedger::from_iter(damaged)));
     assert!(
         on_disk.len() >= 2 && on_disk.iter().all(|it| matches!(it, Violation::QuotaWrong { .. })),

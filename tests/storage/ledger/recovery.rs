@@ -10,28 +10,23 @@ use stampede_domain::invariants::{account_indexes_match_records, violations};
 use stampede_domain::recovery::{
     LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryTerms,
 };
-use stampede_domain::series::SeriesTerms;
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::recovery::SerialOrigin;
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
     Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, OrderId, Outcome,
-    PaymentDetails, PaymentOutcome, Refusal, Rupiah, SeriesCode, SettlementReference, StampNumber,
-    Stamping,
+    PaymentDetails, PaymentOutcome, Refusal, Rupiah, SeriesCode, StampNumber, Stamping,
 };
-use stampede_storage::offline::violations_on_disk;
-use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec,
-};
+use stampede_storage::{CommittedEntry, LedgerStore};
 
 use super::books::assert_backfill_agrees;
-use super::contents;
 use super::documents::{random_seal, random_stamp};
 use super::period::assert_period_agrees;
+use super::{assert_round_trip, store_and_check};
 use crate::support::{
-    Dice, Twin, assert_sound, entry, open_ledger, payment_name, place_order, position, quantity_of,
-    random_command, record_payment, series_code, stamp_document,
+    Dice, Twin, entry, open_series_with, payment_name, place_order, price_of, raise_level,
+    random_command, record_payment, reference, series_code, stamp_document,
 };
 
 const CAPACITY: u64 = 5_000;
@@ -52,23 +47,9 @@ struct World {
 impl World {
     fn new() -> Self {
         let mut world = Self::default();
-        let raise = CommandBatch::of_cluster(
-            LedgerTime(1),
-            ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST },
-        );
-        world.log.push(CommittedEntry { position: position(0), body: EntryBody::Commands(raise) });
+        world.log.push(raise_level(0, FeatureLevel::LATEST));
         world.twin.apply(&world.log);
-        let open = |number| {
-            SeriesTerms::new(
-                series_code(number),
-                StampNumber::new(0).unwrap(),
-                CAPACITY,
-                10_000,
-                3_000,
-                [7; 8],
-            )
-        };
-        world.execute((0..2).map(|number| Command::OpenSeries(open(number).unwrap())).collect());
+        world.execute((0..2).map(|number| open_series_with(number, 0, CAPACITY)).collect());
         world.take_lease();
         world
     }
@@ -106,14 +87,7 @@ impl World {
         self.log.push(entry(index, 1_000 + index * 60, commands.clone()));
         let replies = self.twin.apply(&self.log[self.log.len() - 1..]).remove(0);
         for (command, reply) in commands.iter().zip(replies) {
-            assert_eq!(
-                codec::command_from_proto(&codec::command_to_proto(command)).as_ref(),
-                Ok(command)
-            );
-            assert_eq!(
-                codec::reply_from_proto(&codec::reply_to_proto(&reply)).as_ref(),
-                Ok(&reply)
-            );
+            assert_round_trip(command, &reply);
             self.observe(command, &reply.outcome);
         }
         assert_eq!(violations(&self.twin.ledger), [], "after {commands:?}");
@@ -216,7 +190,7 @@ impl World {
     fn commands(&self, dice: &mut Dice) -> Vec<Command> {
         let number = dice.below(40);
         let payment = payment_name(number);
-        let price = u64::from(quantity_of(number)) * 10_000;
+        let price = price_of(number);
         vec![match dice.below(18) {
             0..2 => place_order(number),
             2..4 => record_payment(number, number, price),
@@ -228,7 +202,7 @@ impl World {
             8 if dice.below(2) == 0 => RecoveryCommand::ReapplyPayment { payment }.into(),
             8 => {
                 let late = 40 + number;
-                let paid = record_payment(late, late, u64::from(quantity_of(late)) * 10_000);
+                let paid = record_payment(late, late, price_of(late));
                 return vec![
                     paid,
                     place_order(late),
@@ -239,12 +213,8 @@ impl World {
                 let amount = Rupiah::from_idr(
                     [price, price / 4 * 3, 10_000][usize::try_from(dice.below(3)).unwrap()],
                 );
-                RecoveryCommand::RecordLostPayout {
-                    payment,
-                    amount,
-                    reference: SettlementReference::new("t2").unwrap(),
-                }
-                .into()
+                RecoveryCommand::RecordLostPayout { payment, amount, reference: reference("t2") }
+                    .into()
             }
             10 if dice.below(40) == 0 => RecoveryCommand::Finish.into(),
             14..16 => random_stamp(dice, number),
@@ -300,27 +270,11 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
         }
         assert_backfill_agrees(&world.log);
 
-        let dir = tempfile::tempdir().unwrap();
-        let ledger = open_ledger(dir.path()).unwrap();
-        let mut twin = Twin::default();
-        for group in world.log.chunks(7) {
-            assert_eq!(
-                ledger.apply(group.to_vec()).await.unwrap(),
-                twin.apply(group),
-                "seed {seed}"
-            );
-        }
+        let (_dir, ledger) = store_and_check(&world.log, seed).await;
         assert_period_agrees(&ledger, &(LedgerTime(0)..LedgerTime(u64::MAX)));
-        assert_eq!(
-            (ledger.meta(), contents(&ledger)),
-            (twin.meta.clone(), twin.ledger.clone()),
-            "seed {seed}"
-        );
-        assert_sound(&ledger);
-        assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
         let view = ledger.view();
         assert_eq!(
-            account_indexes_match_records(&twin.ledger, &view),
+            account_indexes_match_records(&world.twin.ledger, &view),
             Ok(Vec::new()),
             "seed {seed}"
         );
@@ -353,7 +307,7 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
             counts.surplus_stamps,
             counts.payments_reapplied,
             counts.lost_payouts,
-            twin.ledger.all_stampings().filter(is_put_back).count() as u64,
+            world.twin.ledger.all_stampings().filter(is_put_back).count() as u64,
             world.receipts.iter().filter(|(.., seal)| seal.is_some()).count() as u64,
         ];
         seen.iter_mut().zip(of_seed).for_each(|(sum, count)| *sum += count);

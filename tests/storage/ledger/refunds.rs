@@ -13,20 +13,16 @@ use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::{
-    Caller, Command, CorrectionReason, Credential, FeatureLevel, LedgerTime, LedgerView,
-    MemoryLedger, Outcome, PaymentDetails, RefundReason, ReversalKind, ReversedAmount, Role,
-    Rupiah, SettlementReference,
+    Caller, Command, Credential, FeatureLevel, LedgerView, MemoryLedger, Outcome, PaymentDetails,
+    RefundReason, ReversalKind, ReversedAmount, Role, Rupiah, SettlementReference,
 };
-use stampede_storage::offline::violations_on_disk;
-use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec,
-};
+use stampede_storage::{CommittedEntry, LedgerStore, codec};
 
 use super::books::assert_backfill_agrees;
-use super::contents;
+use super::{assert_round_trip, store_and_check};
 use crate::support::{
-    Dice, Twin, assert_refunds_due_counted, assert_sound, entry, open_ledger, open_series,
-    order_id, payment_name, place_order, position, quantity_of, stamp_document,
+    Dice, Twin, correct_entry, entry, open_series, order_id, payment_name, place_order, price_of,
+    raise_level, stamp_document,
 };
 use crate::transitions::{payment_never_changed, refund_only_settled};
 
@@ -148,8 +144,7 @@ fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
                 .peek_payment(&payment)
                 .map(|payment| payment.recorded)
                 .filter(|_| number != ORDER));
-            let reason = CorrectionReason::new("mistyped").unwrap();
-            wrong.map_or(paid(number, 0), |entry| Command::CorrectEntry { payment, entry, reason })
+            wrong.map_or(paid(number, 0), |entry| correct_entry(payment, entry))
         }
         19 => RecoveryCommand::RecordLostPayout {
             payment,
@@ -172,7 +167,7 @@ fn paid(number: u64, fee: u64) -> Command {
         method: Some(PaymentMethod::Qris),
         ..PaymentDetails::default()
     };
-    let amount = Rupiah::from_idr(u64::from(quantity_of(ORDER)) * 10_000 + fee);
+    let amount = Rupiah::from_idr(price_of(ORDER) + fee);
     Command::record_payment(payment_name(number), order_id(ORDER), amount, details)
 }
 
@@ -188,11 +183,7 @@ struct World {
 impl World {
     fn new(seed: u64) -> Self {
         let mut world = Self { seed, ..Self::default() };
-        let raise = CommandBatch::of_cluster(
-            LedgerTime(1),
-            ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST },
-        );
-        world.log.push(CommittedEntry { position: position(0), body: EntryBody::Commands(raise) });
+        world.log.push(raise_level(0, FeatureLevel::LATEST));
         world.twin.apply(&world.log);
         let daily_cap = Rupiah::from_idr(200_000);
         let policy = RefundPolicy {
@@ -232,11 +223,7 @@ impl World {
         ));
         let reply = self.twin.apply(&self.log[self.log.len() - 1..]).remove(0).remove(0);
         let ledger = &self.twin.ledger;
-        assert_eq!(
-            codec::command_from_proto(&codec::command_to_proto(command)).as_ref(),
-            Ok(command)
-        );
-        assert_eq!(codec::reply_from_proto(&codec::reply_to_proto(&reply)).as_ref(), Ok(&reply));
+        assert_round_trip(command, &reply);
         assert_eq!(violations(ledger), [], "seed {seed}: after {command:?}");
         for refund in ledger.all_refunds() {
             assert_eq!(
@@ -326,25 +313,8 @@ async fn every_rupiah_is_accounted_for_and_every_record_is_stored_whole() {
         if seed >= SEEDS_ON_DISK {
             continue;
         }
-        let dir = tempfile::tempdir().unwrap();
-        let ledger = open_ledger(dir.path()).unwrap();
-        let mut twin = Twin::default();
-        for group in world.log.chunks(7) {
-            assert_eq!(
-                ledger.apply(group.to_vec()).await.unwrap(),
-                twin.apply(group),
-                "seed {seed}"
-            );
-        }
-        assert_eq!(
-            (ledger.meta(), contents(&ledger)),
-            (twin.meta.clone(), twin.ledger.clone()),
-            "seed {seed}"
-        );
-        assert_sound(&ledger);
-        assert_refunds_due_counted(&ledger);
-        assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
-        let Ok(record) = twin.ledger.clerk_record(&payment_name(ORDER));
+        let (_dir, ledger) = store_and_check(&world.log, seed).await;
+        let Ok(record) = world.twin.ledger.clerk_record(&payment_name(ORDER));
         assert_eq!(ledger.view().clerk_record(&payment_name(ORDER)).unwrap(), record);
     }
     assert_eq!(seen.len(), 13, "a kind of step never took effect: {seen:?}");
