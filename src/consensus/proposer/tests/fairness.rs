@@ -3,35 +3,16 @@
 use stampede_domain::{Caller, Command, Credential, Role};
 
 use super::{
-    CONFIRMATION, Harness, LONG, ME, Submitting, answer, assert_pending, cancel_order, done,
-    place_order, simulate,
+    CONFIRMATION, LONG, OVERLOADED, answer, assert_done, assert_pending, cancel_order, place_order,
+    queued, simulate, stalled,
 };
-use crate::api::{RetryReason, SubmitError};
 use crate::limits;
-
-const OVERLOADED: SubmitError =
-    SubmitError::Retry { leader: Some(ME), reason: RetryReason::Overloaded };
 
 fn from_portal(portal: &str, command: Command, count: usize) -> Vec<Command> {
     vec![
         command.given_by(Caller::new(Role::Portal, portal, Credential::ApiKey).expect("valid"));
         count
     ]
-}
-
-/// Returns a leader whose only entry in flight waits to be released, and that entry's request.
-async fn stalled() -> (Harness, Vec<Submitting>) {
-    let mut harness = Harness::new(Some(ME), std::iter::repeat_with(done).take(10));
-    let first = harness.submit(LONG);
-    harness.next_batch_len().await;
-    (harness, vec![first])
-}
-
-async fn queued(harness: &Harness, commands: Vec<Command>, from_peer: bool) -> Submitting {
-    let depth = harness.metrics.queued_commands.get() + commands.len() as u64;
-    let submitting = harness.submit_all(commands, LONG, from_peer);
-    harness.wait_for_queue_depth(depth).await;
-    submitting
 }
 
 #[test]
@@ -68,19 +49,13 @@ fn payments_come_before_every_share_and_keep_their_reserve() {
         waiting.push(
             queued(&harness, vec![CONFIRMATION; limits::QUEUE_NEW_ORDER_COMMANDS_MAX], false).await,
         );
-        assert_eq!(
-            answer(harness.submit_all(from_portal("modest", place_order(), 1), LONG, false)).await,
-            Err(OVERLOADED)
-        );
+        assert_eq!(harness.call(from_portal("modest", place_order(), 1)).await, Err(OVERLOADED));
         let up_to_ceiling =
             limits::QUEUE_COMMANDS_OVERDRAFT_MAX - limits::QUEUE_NEW_ORDER_COMMANDS_MAX;
         waiting.push(
             queued(&harness, from_portal("noisy", cancel_order(), up_to_ceiling), true).await,
         );
-        assert_eq!(
-            answer(harness.submit_all(from_portal("modest", cancel_order(), 1), LONG, false)).await,
-            Err(OVERLOADED)
-        );
+        assert_eq!(harness.call(from_portal("modest", cancel_order(), 1)).await, Err(OVERLOADED));
         waiting.push(queued(&harness, vec![CONFIRMATION], false).await);
         assert_pending(waiting);
     });
@@ -106,8 +81,6 @@ fn portals_take_turns_command_for_command_after_payments() {
         waiting.push(queued(&harness, vec![CONFIRMATION], false).await);
         harness.release.add_permits(10);
         assert_eq!(harness.next_commands().await[0], CONFIRMATION);
-        for submitting in waiting {
-            assert!(answer(submitting).await.is_ok());
-        }
+        assert_done(waiting).await;
     });
 }

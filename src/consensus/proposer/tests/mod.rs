@@ -21,9 +21,9 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::Proposer;
 use super::priority_queue::StreamOrder;
-use super::request::RequestSource;
+use super::request::{RequestSource, SubmitResult};
 use super::target::{Attempt, ReturnedCommands, Target};
-use crate::api::RetryReason;
+use crate::api::{RetryReason, SubmitError};
 use crate::health::leadership::Leadership;
 use crate::metrics::Metrics;
 use crate::types::{TypeConfig, vote};
@@ -42,6 +42,9 @@ pub(crate) const CONFIRMATION: Command = Command::ExpireOrders { limit: 1 };
 
 pub(crate) const ME: u64 = 1;
 pub(crate) const OTHER: u64 = 2;
+
+const OVERLOADED: SubmitError =
+    SubmitError::Retry { leader: Some(ME), reason: RetryReason::Overloaded };
 
 /// Runs a test in virtual time, so that a slow machine cannot make a deadline pass early.
 pub(crate) fn simulate(test: impl Future<Output = ()>) {
@@ -143,7 +146,7 @@ pub(crate) struct Harness {
     pub(crate) leadership: WatchSenderOf<Config, ServerMetrics>,
 }
 
-pub(crate) type Submitting = tokio::task::JoinHandle<super::request::SubmitResult>;
+pub(crate) type Submitting = tokio::task::JoinHandle<SubmitResult>;
 
 impl Harness {
     pub(crate) fn new(
@@ -201,6 +204,11 @@ impl Harness {
         Config::spawn(async move { proposer.submit(commands, within, sender()).await })
     }
 
+    /// Submits a client's commands, and waits for the answer.
+    async fn call(&self, commands: Vec<Command>) -> SubmitResult {
+        answer(self.submit_all(commands, LONG, false)).await
+    }
+
     /// Submits on a stream, and returns once the request is queued.
     pub(crate) async fn submit_on(&self, stream: &StreamOrder, command: Command) -> Submitting {
         self.submit_on_within(stream, command, LONG).await
@@ -252,6 +260,22 @@ impl Harness {
     }
 }
 
+/// Returns a leader whose only entry in flight waits to be released, and that entry's request.
+async fn stalled() -> (Harness, Vec<Submitting>) {
+    let mut harness = Harness::new(Some(ME), std::iter::repeat_with(done).take(10));
+    let first = harness.submit(LONG);
+    assert_eq!(harness.next_batch_len().await, 1, "the only in-flight slot is taken");
+    (harness, vec![first])
+}
+
+/// Submits commands, and returns once they are queued.
+async fn queued(harness: &Harness, commands: Vec<Command>, from_peer: bool) -> Submitting {
+    let depth = harness.metrics.queued_commands.get() + commands.len() as u64;
+    let submitting = harness.submit_all(commands, LONG, from_peer);
+    harness.wait_for_queue_depth(depth).await;
+    submitting
+}
+
 pub(crate) fn place_order() -> Command {
     let account = AccountId::new("portal").expect("valid");
     let series = SeriesCode::new("A24").expect("valid");
@@ -267,8 +291,15 @@ pub(crate) fn done() -> ScriptedOutcome {
     ScriptedOutcome::Done(Outcome::OrderCancelled)
 }
 
-pub(crate) async fn answer(submitting: Submitting) -> super::request::SubmitResult {
+pub(crate) async fn answer(submitting: Submitting) -> SubmitResult {
     Config::timeout(LONG / 2, submitting).await.expect("it is answered").expect("nothing panics")
+}
+
+async fn assert_done(calls: impl IntoIterator<Item = Submitting>) {
+    for call in calls {
+        let answer = answer(call).await;
+        assert!(answer.is_ok(), "{answer:?}");
+    }
 }
 
 pub(crate) fn assert_pending(calls: impl IntoIterator<Item = Submitting>) {

@@ -3,8 +3,8 @@
 use openraft::type_config::TypeConfigExt;
 
 use super::{
-    CONFIRMATION, Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending,
-    cancel_order, done, place_order, simulate,
+    CONFIRMATION, Config, Harness, LONG, ME, OTHER, OVERLOADED, SHORT, ScriptedOutcome, answer,
+    assert_done, assert_pending, cancel_order, done, place_order, queued, simulate, stalled,
 };
 use crate::admission::PriorityClass;
 use crate::api::{RetryReason, SubmitError};
@@ -15,13 +15,7 @@ use crate::proposer::priority_queue::StreamOrder;
 #[test]
 fn classes_are_shed_from_lowest_to_highest_priority() {
     simulate(async {
-        let mut harness = Harness::new(Some(ME), []);
-        let mut waiting = vec![harness.submit(LONG)];
-        assert_eq!(
-            harness.next_batch_len().await,
-            1,
-            "the only in-flight slot is taken by a stalled entry"
-        );
+        let (harness, mut waiting) = stalled().await;
         let one_of = |class| match class {
             PriorityClass::Confirmation => vec![CONFIRMATION],
             PriorityClass::Stamping => vec![cancel_order()],
@@ -35,11 +29,7 @@ fn classes_are_shed_from_lowest_to_highest_priority() {
             queued += fill;
             harness.wait_for_queue_depth(queued as u64).await;
             for class in PriorityClass::ALL.into_iter().filter(|class| *class >= full) {
-                assert_eq!(
-                    answer(harness.submit_all(one_of(class), LONG, false)).await,
-                    Err(OVERLOADED),
-                    "{class:?}"
-                );
+                assert_eq!(harness.call(one_of(class)).await, Err(OVERLOADED), "{class:?}");
                 assert!(harness.metrics.shed.of(class).get() > 0);
             }
             for class in PriorityClass::ALL.into_iter().filter(|class| *class < full) {
@@ -54,22 +44,12 @@ fn classes_are_shed_from_lowest_to_highest_priority() {
     });
 }
 
-const OVERLOADED: SubmitError =
-    SubmitError::Retry { leader: Some(ME), reason: RetryReason::Overloaded };
-
 #[test]
 fn mixed_or_forwarded_orders_cannot_use_the_capacity_reserved_for_payments() {
     simulate(async {
-        let mut harness = Harness::new(Some(ME), []);
-        let mut waiting = vec![harness.submit(LONG)];
-        assert_eq!(
-            harness.next_batch_len().await,
-            1,
-            "the only in-flight slot is taken by a stalled entry"
-        );
+        let (harness, mut waiting) = stalled().await;
         let full = limits::QUEUE_NEW_ORDER_COMMANDS_MAX;
-        waiting.push(harness.submit_all(vec![CONFIRMATION; full], LONG, false));
-        harness.wait_for_queue_depth(full as u64).await;
+        waiting.push(queued(&harness, vec![CONFIRMATION; full], false).await);
         let mut mixed = vec![place_order(); 999];
         mixed.push(CONFIRMATION);
         for from_peer in [false, true] {
@@ -95,22 +75,14 @@ fn mixed_or_forwarded_orders_cannot_use_the_capacity_reserved_for_payments() {
 #[test]
 fn admission_does_not_depend_on_request_size() {
     simulate(async {
-        let mut harness = Harness::new(Some(ME), []);
-        let stalled = harness.submit(LONG);
-        assert_eq!(harness.next_batch_len().await, 1);
+        let (harness, mut waiting) = stalled().await;
         let nearly = limits::QUEUE_COMMANDS_MAX - 1;
-        let waiting = [harness.submit_all(vec![CONFIRMATION; nearly], LONG, false)];
-        harness.wait_for_queue_depth(nearly as u64).await;
-        let large = harness.submit_all(
-            vec![CONFIRMATION; stampede_domain::limits::BATCH_COMMANDS_MAX],
-            LONG,
-            false,
-        );
-        harness
-            .wait_for_queue_depth((nearly + stampede_domain::limits::BATCH_COMMANDS_MAX) as u64)
-            .await;
+        let large = stampede_domain::limits::BATCH_COMMANDS_MAX;
+        for count in [nearly, large] {
+            waiting.push(queued(&harness, vec![CONFIRMATION; count], false).await);
+        }
         assert_eq!(answer(harness.submit(LONG)).await, Err(OVERLOADED), "the queue is now full");
-        assert_pending(waiting.into_iter().chain([large, stalled]));
+        assert_pending(waiting);
     });
 }
 
@@ -120,34 +92,29 @@ fn new_orders_are_shed_while_reads_are() {
         let mut harness = Harness::new(Some(ME), [done(), done(), done()]);
         let read = harness.reads.clone().try_acquire_owned().expect("one permit is free");
         for commands in [vec![place_order()], vec![place_order(); 2]] {
-            assert_eq!(answer(harness.submit_all(commands, LONG, false)).await, Err(OVERLOADED));
+            assert_eq!(harness.call(commands).await, Err(OVERLOADED));
         }
         harness.release.add_permits(3);
         for commands in [vec![CONFIRMATION], vec![cancel_order()]] {
-            assert!(answer(harness.submit_all(commands, LONG, false)).await.is_ok());
+            assert!(harness.call(commands).await.is_ok());
             harness.next_batch_len().await;
         }
         drop(read);
-        assert!(answer(harness.submit_all(vec![place_order()], LONG, false)).await.is_ok());
+        assert!(harness.call(vec![place_order()]).await.is_ok());
     });
 }
 
 #[test]
 fn requests_are_proposed_in_priority_order() {
     simulate(async {
-        let mut harness = Harness::new(Some(ME), [done(), done(), done()]);
-        let mut waiting = vec![harness.submit(LONG)];
-        harness.next_batch_len().await;
-        let mut queued = 0;
+        let (mut harness, mut waiting) = stalled().await;
         for commands in [
             vec![place_order(); 998],
             vec![place_order()],
             vec![cancel_order()],
             vec![CONFIRMATION],
         ] {
-            queued += commands.len() as u64;
-            waiting.push(harness.submit_all(commands, LONG, false));
-            harness.wait_for_queue_depth(queued).await;
+            waiting.push(queued(&harness, commands, false).await);
         }
         harness.release.add_permits(3);
         assert_eq!(
@@ -156,9 +123,7 @@ fn requests_are_proposed_in_priority_order() {
             "998 more do not fit"
         );
         assert_eq!(harness.next_batch_len().await, 998);
-        for submitting in waiting {
-            assert!(answer(submitting).await.is_ok());
-        }
+        assert_done(waiting).await;
     });
 }
 
@@ -186,9 +151,7 @@ fn failed_stream_batches_are_retried_in_order() {
         );
         harness.release.add_permits(3);
         assert_eq!(harness.next_commands().await, [place_order(), CONFIRMATION]);
-        for submitting in [order, payment, alone] {
-            assert!(answer(submitting).await.is_ok());
-        }
+        assert_done([order, payment, alone]).await;
     });
 }
 
@@ -208,9 +171,7 @@ fn forwarded_stream_batches_stay_in_order_and_block_no_other_request() {
         );
         harness.release.add_permits(3);
         assert_eq!(harness.next_commands().await, [CONFIRMATION]);
-        for submitting in [order, payment, alone] {
-            assert!(answer(submitting).await.is_ok());
-        }
+        assert_done([order, payment, alone]).await;
     });
 }
 
@@ -306,10 +267,7 @@ fn batch_shed_by_the_leader_is_rejected_without_a_retry() {
         harness.release.add_permits(1);
         let overloaded =
             SubmitError::Retry { leader: Some(OTHER), reason: RetryReason::Overloaded };
-        assert_eq!(
-            answer(harness.submit_all(vec![place_order()], LONG, false)).await,
-            Err(overloaded)
-        );
+        assert_eq!(harness.call(vec![place_order()]).await, Err(overloaded));
         assert_eq!(harness.metrics.shed.of(PriorityClass::NewOrder).get(), 1);
         harness.release.add_permits(3);
         assert!(

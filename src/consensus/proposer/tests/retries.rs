@@ -5,7 +5,7 @@ use openraft::type_config::TypeConfigExt;
 use stampede_domain::{Outcome, Refusal};
 
 use super::{
-    Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending,
+    Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending, done,
     server_metrics, simulate,
 };
 use crate::admission::PriorityClass;
@@ -15,13 +15,7 @@ use crate::limits;
 #[test]
 fn concurrent_requests_share_one_entry() {
     simulate(async {
-        let mut harness = Harness::new(
-            Some(ME),
-            [
-                ScriptedOutcome::Done(Outcome::OrderCancelled),
-                ScriptedOutcome::Done(Outcome::OrderCancelled),
-            ],
-        );
+        let mut harness = Harness::new(Some(ME), [done(), done()]);
         let first = harness.submit(LONG);
         assert_eq!(harness.next_batch_len().await, 1, "a lone request is proposed at once");
         let others: Vec<_> = (0..5).map(|_| harness.submit(LONG)).collect();
