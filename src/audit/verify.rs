@@ -236,7 +236,8 @@ mod tests {
     use serde_json::{Value, json};
     use stampede_domain::series::SeriesTerms;
     use stampede_domain::{LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber};
-    use stampede_storage::audit::Replay;
+    use stampede_storage::audit::{AuditBody, Replay};
+    use stampede_storage::codec::{decode_audit_record, encode_audit_record};
     use stampede_storage::{
         CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LogPosition, apply_entry,
     };
@@ -268,8 +269,17 @@ mod tests {
         records
     }
 
+    fn render(records: &[Vec<u8>]) -> Vec<String> {
+        records.iter().map(|record| render_line(record).expect("an audit record")).collect()
+    }
+
     fn lines() -> Vec<String> {
-        history().iter().map(|record| render_line(record).expect("an audit record")).collect()
+        render(&history())
+    }
+
+    fn verify_chain(lines: &[String], known_head: AuditHash) -> Verified {
+        verify(lines.join("\n").as_bytes(), Some(known_head), &mut Verifier::in_memory(), drop)
+            .expect("a good chain")
     }
 
     fn verify_lines(lines: &[String], known_head: Option<AuditHash>) -> Result<Verified, String> {
@@ -315,10 +325,7 @@ mod tests {
 
     #[test]
     fn partial_file_needs_chain_only() {
-        let known = Some(AuditHash::of(&history()[2]));
-        let verified =
-            verify(lines()[2..].join("\n").as_bytes(), known, &mut Verifier::in_memory(), drop)
-                .expect("a good chain");
+        let verified = verify_chain(&lines()[2..], AuditHash::of(&history()[2]));
         assert!(
             check_result(&verified, true, true).is_ok()
                 && check_result(&verified, true, false).is_err(),
@@ -333,9 +340,7 @@ mod tests {
         let all = lines();
         let names = history().iter().map(|record| AuditHash::of(record)).collect::<Vec<_>>();
         let known_index = |lines: &[String], known| {
-            let verified =
-                verify(lines.join("\n").as_bytes(), Some(known), &mut Verifier::in_memory(), drop)
-                    .expect("a good chain");
+            let verified = verify_chain(lines, known);
             check_result(&verified, true, true)
                 .ok()
                 .map(|()| verified.known_index.expect("the head is known"))
@@ -416,16 +421,11 @@ mod tests {
     #[test]
     fn edited_record_breaks_the_chain() {
         let mut records = history();
-        let mut edited =
-            stampede_storage::codec::decode_audit_record(&records[1]).expect("an audit record");
+        let mut edited = decode_audit_record(&records[1]).expect("an audit record");
         edited.position.term = 0;
-        records[1] = stampede_storage::codec::encode_audit_record(&edited);
-        let lines: Vec<String> = records[1..]
-            .iter()
-            .map(|record| render_line(record).expect("an audit record"))
-            .collect();
+        records[1] = encode_audit_record(&edited);
         assert_eq!(
-            error_message(&lines),
+            error_message(&render(&records[1..])),
             "line 2 does not follow line 1: one of the two was edited or replaced"
         );
     }
@@ -454,15 +454,13 @@ mod tests {
     #[test]
     fn forged_outcome_is_detected_despite_valid_chain() {
         let mut records = history();
-        let mut forged =
-            stampede_storage::codec::decode_audit_record(&records[3]).expect("an audit record");
-        let stampede_storage::audit::AuditBody::Commands { commands, .. } = &mut forged.body else {
+        let mut forged = decode_audit_record(&records[3]).expect("an audit record");
+        let AuditBody::Commands { commands, .. } = &mut forged.body else {
             panic!("has a command")
         };
         commands[0].reply.replayed = false;
-        records[3] = stampede_storage::codec::encode_audit_record(&forged);
-        let lines: Vec<String> =
-            records.iter().map(|record| render_line(record).expect("an audit record")).collect();
+        records[3] = encode_audit_record(&forged);
+        let lines = render(&records);
         assert!(error_message(&lines).starts_with("line 4: command 3.0: recorded as"));
         let lines: Vec<_> = lines.iter().map(|line| indented(line)).collect();
         assert!(error_message(&lines).starts_with("entry 3: command 3.0: recorded as"));
@@ -535,7 +533,7 @@ mod tests {
                     );
                 }
             }
-            let Ok(mut record) = stampede_storage::codec::decode_audit_record(input) else {
+            let Ok(mut record) = decode_audit_record(input) else {
                 return;
             };
             let line = render_line(input).unwrap();
@@ -547,8 +545,8 @@ mod tests {
                 replay.feed(earlier).unwrap();
                 record.previous = AuditHash::of(earlier);
             }
-            let linked = stampede_storage::codec::encode_audit_record(&record);
-            assert_eq!(stampede_storage::codec::decode_audit_record(&linked).unwrap(), record);
+            let linked = encode_audit_record(&record);
+            assert_eq!(decode_audit_record(&linked).unwrap(), record);
             if replay.feed(&linked).is_ok() {
                 assert!(
                     replay.violations().is_empty(),
