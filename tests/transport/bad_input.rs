@@ -198,7 +198,7 @@ async fn unknown_series_is_refused_and_only_advances_the_clock() {
 /// Totals and series, without the ledger's clock.
 async fn ledger_contents(node: &mut TestNode) -> (Totals, Vec<Series>) {
     let series = node.admin.list_series(ListSeriesRequest {}).await.unwrap().into_inner().series;
-    let totals = node.status_when(|_| true).await.totals.expect("the ledger can be read");
+    let totals = node.totals().await;
     (Totals { ledger_time_ms: 0, ..totals }, series)
 }
 

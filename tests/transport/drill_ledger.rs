@@ -1,7 +1,6 @@
 //! Calls and notifications for a drill's ledger, beside real ones with the same ids.
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use serde_json::json;
 use stampede_gateways::{Outcome, Source};
 use stampede_proto::admin::drill_ledger_service_client::DrillLedgerServiceClient;
 use stampede_proto::admin::{
@@ -16,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use tonic::{Code, Request};
 
 use crate::gateways::{
-    ORDER, midtrans, midtrans_notice, paid, place, recorded, send_to, status_and_outcome,
+    ORDER, invoice, midtrans, midtrans_notice, paid, send_to, start_with_order, status_and_outcome,
 };
 use crate::support::{TEST_TIMEOUT, TOKEN, TestNode, channel, info, series, start_with_series};
 
@@ -41,8 +40,7 @@ fn payment(id: &str) -> RecordPaymentRequest {
 
 /// A node with one unpaid order in the real ledger, and one with the same id in the drill's.
 async fn start() -> TestNode {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
+    let mut node = start_with_order().await;
     node.admin.open_series(of(DRILL, series("AAA"))).await.unwrap();
     node.client.place_order(of(DRILL, order("tester"))).await.unwrap();
     node
@@ -173,16 +171,15 @@ async fn webhook_secret_opens_only_its_own_drill() {
     let post = async |route, token, body: &str| {
         status_and_outcome(&send_to(&address, route, token, body.to_owned()).await)
     };
-    let invoice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000})
-        .to_string();
+    let invoice = invoice("inv-1", ORDER, "PAID").to_string();
 
-    assert_eq!(midtrans(&node, notice.clone()).await.0, 401);
-    assert_eq!(post("xendit", &secret, &invoice).await.0, 401);
-    assert_eq!(post("drill/8/midtrans", "", &notice).await.0, 401);
-    assert_eq!(post("drill/7/midtrans", "", &paid(ORDER, "20000.00")).await.0, 401);
-    assert_eq!(post("drill/7/xendit", TOKEN, &invoice).await.0, 401);
-    assert_eq!(post("drill/7/midtrans", "", &notice).await, recorded());
-    assert_eq!(post("drill/7/xendit", &secret, &invoice).await, (200, "refund_due".to_owned()));
+    assert_eq!(midtrans(&node, notice.clone()).await, "401 forged");
+    assert_eq!(post("xendit", &secret, &invoice).await, "401 forged");
+    assert_eq!(post("drill/8/midtrans", "", &notice).await, "401 forged");
+    assert_eq!(post("drill/7/midtrans", "", &paid(ORDER, "20000.00")).await, "401 forged");
+    assert_eq!(post("drill/7/xendit", TOKEN, &invoice).await, "401 forged");
+    assert_eq!(post("drill/7/midtrans", "", &notice).await, "200 recorded");
+    assert_eq!(post("drill/7/xendit", &secret, &invoice).await, "200 refund_due");
     assert_eq!((books(&mut node, REAL).await.0, books(&mut node, DRILL).await.0), (0, 40_000));
     assert_eq!(Source::ALL.map(|source| node.notices.of(source, Outcome::Recorded)), [0, 0]);
 }
@@ -211,7 +208,7 @@ async fn unpaid_order_of_a_drill_expires() {
         }
     };
     timeout(TEST_TIMEOUT, expired).await.unwrap();
-    assert_eq!(node.status_when(|_| true).await.totals.unwrap().orders_expired, 0);
+    assert_eq!(node.totals().await.orders_expired, 0);
 }
 
 /// A call that was meant for a drill must never fall through to the real ledger.

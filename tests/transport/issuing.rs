@@ -51,15 +51,12 @@ async fn order_is_placed_paid_read_and_verified() {
         order(1).order_id
     );
 
-    let verify =
-        |code: &str| v1::VerifySerialRequest { code: code.to_owned(), ..Default::default() };
-    let verified = node.client.verify_serial(verify(&serials.codes[1])).await.unwrap().into_inner();
+    let verified = node.verify(&serials.codes[1], &[]).await;
     assert_eq!(
         (verified.status(), verified.order_id),
         (v1::SerialStatus::Issued, order(1).order_id)
     );
-    let forged =
-        node.client.verify_serial(verify("AAA0000000010000000000")).await.unwrap().into_inner();
+    let forged = node.verify("AAA0000000010000000000", &[]).await;
     assert_eq!((forged.status(), forged.mark), (v1::SerialStatus::Forged, None));
 
     let missing = v1::GetOrderRequest { order_id: order(2).order_id, consistency: 0 };
@@ -116,7 +113,7 @@ async fn duplicate_in_a_batch_executes_once() {
     assert_eq!((reused.reason.as_str(), reused.field.as_str()), ("ORDER_ID_REUSED", "quantity"));
     assert_eq!((replayed(paid.receipt), replayed(again.receipt)), (false, true));
     assert_eq!(paid.serials, again.serials);
-    let totals = node.status_when(|_| true).await.totals.unwrap();
+    let totals = node.totals().await;
     assert_eq!(
         (totals.orders_issued, totals.serials_issued, totals.payments_refund_due),
         (1, 2, 0)

@@ -353,10 +353,10 @@ async fn node_with_wrong_key_records_own_orders_but_not_foreign_ones() {
         Handler::start(with_another_key(), KeyRing::new(key()), Arc::new(|_| ())).unwrap();
     let gateways = Gateways { secrets: secrets(), midtrans_status: None };
     spawn_webhooks(listener, handler, gateways, Arc::default(), stop);
-    for (order, answer) in [("shop-17", (503, "unavailable")), (ID, (200, "recorded"))] {
+    for (order, answer) in [("shop-17", "503 unavailable"), (ID, "200 recorded")] {
         let response =
             status_and_outcome(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
-        assert_eq!(response, (answer.0, answer.1.to_owned()), "{order}");
+        assert_eq!(response, answer, "{order}");
     }
 }
 

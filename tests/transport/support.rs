@@ -18,8 +18,9 @@ use stampede_gateways::{
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{
     GetStatusRequest, GetStatusResponse, InitRequest, LogLevel, NodeDetails, NodeReport, NodeRole,
-    OpenSeriesRequest,
+    OpenSeriesRequest, Totals,
 };
+use stampede_proto::v1;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_refunds::{Apis, Refunder, Settings};
 use stampede_server::client::serve_client;
@@ -35,8 +36,8 @@ use stampede_transport::{
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
-use tonic::Status;
 use tonic::transport::Channel;
+use tonic::{Request, Status};
 use tonic_types::{ErrorInfo, StatusExt};
 
 /// Upper bound on any wait. A test that reaches it has failed.
@@ -321,6 +322,25 @@ impl TestNode {
         }
     }
 
+    pub(crate) async fn totals(&mut self) -> Totals {
+        self.status_when(|_| true).await.totals.expect("the ledger can be read")
+    }
+
+    pub(crate) async fn order(&mut self, id: &str) -> v1::Order {
+        let request = v1::GetOrderRequest { order_id: id.into(), consistency: 0 };
+        self.client.get_order(request).await.unwrap().into_inner().order.unwrap()
+    }
+
+    /// `digest` is that of a document to compare, or empty.
+    pub(crate) async fn verify(&mut self, code: &str, digest: &[u8]) -> v1::VerifySerialResponse {
+        let request = v1::VerifySerialRequest {
+            code: code.into(),
+            document_sha256: digest.into(),
+            ..Default::default()
+        };
+        self.client.verify_serial(patiently(request)).await.unwrap().into_inner()
+    }
+
     /// Executes commands as the leader does its own: without a caller. None may be refused.
     pub(crate) async fn execute(&self, commands: Vec<stampede_domain::Command>) {
         for reply in self.node.submit(commands, TEST_TIMEOUT).await.unwrap().replies {
@@ -351,4 +371,11 @@ pub(crate) fn info(status: &Status) -> ErrorInfo {
 
 pub(crate) fn effect(status: &Status) -> String {
     info(status).metadata.get("effect").cloned().unwrap_or_default()
+}
+
+/// Gives a call the test's timeout as its deadline.
+pub(crate) fn patiently<T>(message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    request.set_timeout(TEST_TIMEOUT);
+    request
 }

@@ -86,12 +86,7 @@ async fn balance_falls_with_each_new_document_and_a_repeat_gets_the_same_stamp()
         (&first.order_id, &*first.series_code, first.number, first.receipt.unwrap().replayed),
         (&id(2), "BBB", 1, false)
     );
-    let check = v1::VerifySerialRequest {
-        code: first.code.clone(),
-        document_sha256: vec![1; 32],
-        ..Default::default()
-    };
-    assert!(node.client.verify_serial(check).await.unwrap().into_inner().document_matches);
+    assert!(node.verify(&first.code, &[1; 32]).await.document_matches);
     let named = node.client.stamp_document(stamp(3, 2)).await.unwrap().into_inner();
     let unnamed = node.client.stamp_from_account(from("ani", 2)).await.unwrap().into_inner();
     assert_eq!(

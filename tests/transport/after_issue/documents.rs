@@ -55,12 +55,7 @@ async fn seal(
 
 /// Returns `document_matches`, `seal_matches` and `seal_may_be_lost`.
 async fn compare(node: &mut TestNode, code: &str, digest: u8) -> [bool; 3] {
-    let request = v1::VerifySerialRequest {
-        code: code.into(),
-        document_sha256: vec![digest; 32],
-        ..Default::default()
-    };
-    let verified = node.client.verify_serial(patiently(request)).await.unwrap().into_inner();
+    let verified = node.verify(code, &[digest; 32]).await;
     assert_eq!((verified.status(), verified.face_value_idr), (v1::SerialStatus::Stamped, 10_000));
     [verified.document_matches, verified.seal_matches, verified.seal_may_be_lost]
 }
@@ -100,8 +95,7 @@ async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
     submit_all(&mut node, [buy(1, "ani", "AAA", 3), buy(2, "ani", "AAA", 1)].into_iter().flatten())
         .await;
     let first = stamped(&mut node, 1, "2024/09/000123").await;
-    let request = v1::VerifySerialRequest { code: first.code.clone(), ..Default::default() };
-    let verified = node.client.verify_serial(request).await.unwrap().into_inner();
+    let verified = node.verify(&first.code, &[]).await;
     assert_eq!((first.stamped_at_ms, first.face_value_idr), (verified.stamped_at_ms, 10_000));
     let receipt = first.receipt.map(|receipt| v1::Receipt { replayed: true, ..receipt });
     let repeat = v1::StampFromAccountResponse { receipt, ..first };

@@ -12,9 +12,9 @@ use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_test_support::sales::{order_id as id, order_request, payment_request};
-use tonic::{Code, Request, Status};
+use tonic::{Code, Status};
 
-use crate::support::{TEST_TIMEOUT, TestNode, effect, info, start_with_series};
+use crate::support::{TestNode, effect, info, patiently, start_with_series};
 
 /// An order of two stamps, paid by `p-<number>`.
 async fn buy(node: &mut TestNode, number: u32) -> v1::SerialRange {
@@ -80,12 +80,6 @@ async fn submit_all(
     results
 }
 
-fn patiently<T>(message: T) -> Request<T> {
-    let mut request = Request::new(message);
-    request.set_timeout(TEST_TIMEOUT);
-    request
-}
-
 fn code_reason_effect(status: &Status) -> (Code, String, String) {
     (status.code(), info(status).reason, effect(status))
 }
@@ -107,29 +101,18 @@ async fn stamping_is_idempotent_and_verifiable() {
         (stamped.number, stamped.code.clone(), stamped.receipt.unwrap().position)
     );
 
-    let verify = async |node: &mut TestNode, code: &str, document: &[u8]| {
-        let request = v1::VerifySerialRequest {
-            code: code.into(),
-            document_sha256: document.to_vec(),
-            ..Default::default()
-        };
-        node.client.verify_serial(request).await.unwrap().into_inner()
-    };
-    let verified = verify(&mut node, &stamped.code, &[7; 32]).await;
+    let verified = node.verify(&stamped.code, &[7; 32]).await;
     assert_eq!(
         (verified.status(), verified.document_matches, verified.order_id),
         (v1::SerialStatus::Stamped, true, id(1))
     );
     assert!(verified.issued_at_ms > 0 && verified.stamped_at_ms >= verified.issued_at_ms);
     assert!(
-        !verify(&mut node, &stamped.code, &[8; 32]).await.document_matches,
+        !node.verify(&stamped.code, &[8; 32]).await.document_matches,
         "it is on another document"
     );
-    assert!(
-        !verify(&mut node, &stamped.code, &[]).await.document_matches,
-        "no document was asked about"
-    );
-    assert_eq!(verify(&mut node, &serials.codes[1], &[]).await.status(), v1::SerialStatus::Issued);
+    assert!(!node.verify(&stamped.code, &[]).await.document_matches, "no document was asked about");
+    assert_eq!(node.verify(&serials.codes[1], &[]).await.status(), v1::SerialStatus::Issued);
 
     node.client.stamp_document(stamp(1, 8)).await.unwrap();
     let exhausted = node.client.stamp_document(stamp(1, 9)).await.unwrap_err();
@@ -139,8 +122,7 @@ async fn stamping_is_idempotent_and_verifiable() {
     );
     let used = node.client.void_order(void(1)).await.unwrap_err();
     assert_eq!(code_reason_effect(&used), refused(Code::FailedPrecondition, "ORDER_STAMPED"));
-    let get = v1::GetOrderRequest { order_id: id(1), consistency: 0 };
-    assert_eq!(node.client.get_order(get).await.unwrap().into_inner().order.unwrap().stamped, 2);
+    assert_eq!(node.order(&id(1)).await.stamped, 2);
     node.stop().await;
 }
 
@@ -152,8 +134,7 @@ async fn void_creates_refund_due_and_voids_codes() {
     assert_eq!((voided.refund_idr, voided.receipt.unwrap().replayed), (15_000, false));
     let again = node.client.void_order(void(1)).await.unwrap().into_inner();
     assert_eq!((again.refund_idr, again.receipt.unwrap().replayed), (15_000, true));
-    let request = v1::VerifySerialRequest { code: serials.codes[0].clone(), ..Default::default() };
-    let verified = node.client.verify_serial(request).await.unwrap().into_inner();
+    let verified = node.verify(&serials.codes[0], &[]).await;
     assert_eq!((verified.status(), verified.order_id), (v1::SerialStatus::Voided, id(1)));
     assert!(verified.voided_at_ms >= verified.issued_at_ms && verified.issued_at_ms > 0);
     let stamped = node.client.stamp_document(stamp(1, 7)).await.unwrap_err();
@@ -166,8 +147,7 @@ async fn void_creates_refund_due_and_voids_codes() {
         v1::PaymentOutcome::RefundDueOrderVoided
     );
 
-    let get = v1::GetOrderRequest { order_id: id(1), consistency: 0 };
-    let order = node.client.get_order(get).await.unwrap().into_inner().order.unwrap();
+    let order = node.order(&id(1)).await;
     assert_eq!(
         (order.state(), order.serials.unwrap().codes),
         (v1::OrderState::Voided, serials.codes.clone())
@@ -186,7 +166,7 @@ async fn void_creates_refund_due_and_voids_codes() {
 
     let next = buy(&mut node, 2).await;
     assert_eq!(next.first_number, serials.first_number + 2, "the void numbers are not sold again");
-    let totals = node.status_when(|_| true).await.totals.unwrap();
+    let totals = node.totals().await;
     let money = [
         totals.received_idr,
         totals.issued_value_idr,
@@ -369,11 +349,9 @@ async fn unpaid_order_cannot_stamp_and_old_order_cannot_be_voided() {
     buy(&mut node, 2).await;
     let shortest = SetPolicyRequest { version: 1, void_refund_percent: 50, void_window_ms: 1_000 };
     node.admin.set_policy(shortest).await.unwrap();
-    let get = v1::GetOrderRequest { order_id: id(2), consistency: 0 };
-    let issued_at_ms =
-        node.client.get_order(get).await.unwrap().into_inner().order.unwrap().issued_at_ms;
+    let issued_at_ms = node.order(&id(2)).await.issued_at_ms;
     // Any command moves the ledger's clock.
-    while node.status_when(|_| true).await.totals.unwrap().ledger_time_ms <= issued_at_ms + 1_000 {
+    while node.totals().await.ledger_time_ms <= issued_at_ms + 1_000 {
         pay(&mut node, "stray", 9, 1).await;
     }
     let late = node.client.void_order(void(2)).await.unwrap_err();

@@ -62,7 +62,7 @@ async fn compressed_requests_are_served() {
     )
     .await;
     assert!(!left_plain.headers.contains_key("grpc-status"), "{left_plain:?}");
-    assert_eq!(node.status_when(|_| true).await.totals.unwrap().orders_awaiting_payment, 7);
+    assert_eq!(node.totals().await.orders_awaiting_payment, 7);
     node.stop().await;
 }
 

@@ -9,9 +9,11 @@ use stampede_consensus::admission::PriorityClass;
 use stampede_consensus::{
     Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
 };
+use stampede_domain::refund::command::RefundStep;
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::{
-    Command, DrillId, FeatureLevel, Gateway, PaymentId, PaymentName, Rupiah, SettlementReference,
+    Command, DrillId, FeatureLevel, Gateway, OrderId, PaymentId, PaymentName, ReversalKind,
+    ReversedAmount, Rupiah, SettlementReference,
 };
 use stampede_gateways::http::{WebhookServer, serve};
 use stampede_gateways::{
@@ -26,8 +28,8 @@ use tokio::net::TcpListener;
 use tokio::sync::{Barrier, watch};
 
 use super::money::{merged, notice, sums};
-use super::{ORDER, payment, place, send_to, snap};
-use crate::support::{TOKEN, TestNode, key, secrets, start_with_series};
+use super::{ORDER, payment, send_to, snap, start_with_order};
+use crate::support::{TOKEN, TestNode, key, secrets};
 
 /// Ids in the form that Midtrans gives transactions of DANA and BI-SNAP.
 pub(super) const SNAP_IDS: [&str; 2] =
@@ -162,8 +164,7 @@ impl Shop {
     }
 
     pub(super) async fn start_with_lag(has_status_check: bool, status_lag: Duration) -> Self {
-        let mut node = start_with_series().await;
-        place(&mut node, ORDER).await;
+        let mut node = start_with_order().await;
         let gateways = Gateways::scripted(Script::default());
         let status =
             has_status_check.then(|| StatusClient::through_proxy(&gateways.midtrans.to_string()));
@@ -229,6 +230,23 @@ impl Shop {
     /// Gives a command as a clerk would.
     pub(super) async fn enter(&self, command: Command) {
         self.node.execute(vec![command]).await;
+    }
+
+    pub(super) async fn cancel_order(&self) {
+        self.enter(Command::CancelOrder { order: OrderId::parse(ORDER).unwrap() }).await;
+    }
+
+    /// Records a reversal of the order's Midtrans payment, as a clerk would.
+    pub(super) async fn reverse(&self, text: &str, kind: ReversalKind, amount: ReversedAmount) {
+        let payment = name("midtrans", ORDER);
+        let reference = reference(text);
+        self.enter(Command::ReversePayment { payment, reference, kind, amount }).await;
+    }
+
+    /// Records that a transfer of the order's Midtrans payment has failed, as a clerk would.
+    pub(super) async fn fail_transfer(&self, text: &str) {
+        let step = RefundStep::FailTransfer { reference: reference(text) };
+        self.enter(step.into_command(name("midtrans", ORDER))).await;
     }
 
     pub(super) async fn payment(&mut self, gateway: &str, id: &str) -> v1::Payment {

@@ -17,7 +17,7 @@ use std::sync::{Arc, LazyLock, Mutex};
 use bytes::Bytes;
 use serde_json::{Value, json};
 use stampede_gateways::{Outcome, Secret, Secrets, Source, limits};
-use stampede_proto::admin::ListRefundsDueRequest;
+use stampede_proto::admin::{ListRefundsDueRequest, ListRefundsDueResponse};
 use stampede_proto::v1::{
     GetPaymentRequest, GetPaymentResponse, PaymentOutcome, PlaceOrderRequest,
 };
@@ -55,16 +55,16 @@ pub(crate) async fn send_to(
     sent.expect("it is answered, whatever it waits for")
 }
 
-pub(crate) fn status_and_outcome(answer: &Reply) -> (u16, String) {
-    let body: Value = serde_json::from_slice(&answer.body).unwrap();
-    (answer.status, body["outcome"].as_str().unwrap_or_default().to_owned())
+/// Returns text such as `200 recorded`.
+pub(crate) fn status_and_outcome(answer: &Reply) -> String {
+    format!("{} {}", answer.status, answer.json()["outcome"].as_str().unwrap())
 }
 
-pub(crate) async fn midtrans(node: &TestNode, body: impl Into<Bytes>) -> (u16, String) {
-    status_and_outcome(&send(node, "midtrans", "", body).await)
+pub(crate) async fn midtrans(node: &TestNode, body: impl ToString) -> String {
+    status_and_outcome(&send(node, "midtrans", "", body.to_string()).await)
 }
 
-pub(crate) async fn xendit(node: &TestNode, token: &str, body: Value) -> (u16, String) {
+async fn xendit(node: &TestNode, token: &str, body: impl ToString) -> String {
     status_and_outcome(&send(node, "xendit", token, body.to_string()).await)
 }
 
@@ -88,12 +88,29 @@ pub(crate) fn paid(order_id: &str, gross_amount: &str) -> String {
     midtrans_notice(NEW_KEY, order_id, "200", gross_amount, "settlement")
 }
 
+/// A Xendit invoice of Rp20,000.
+pub(crate) fn invoice(id: &str, order_id: &str, status: &str) -> Value {
+    json!({ "id": id, "external_id": order_id, "status": status, "amount": 20_000 })
+}
+
+/// Adds a field that takes the notification beyond the size limit.
+fn oversized(notice: &str) -> String {
+    notice.replace('}', &format!(r#","more":"{}"}}"#, "x".repeat(limits::WEBHOOK_BODY_BYTES_MAX)))
+}
+
 fn order(order_id: &str) -> PlaceOrderRequest {
     order_request(order_id, "portal-1", "AAA", 2)
 }
 
-pub(crate) async fn place(node: &mut TestNode, order_id: &str) {
+async fn place(node: &mut TestNode, order_id: &str) {
     node.client.place_order(order(order_id)).await.unwrap();
+}
+
+/// Starts a leader with the unpaid order [`ORDER`].
+pub(crate) async fn start_with_order() -> TestNode {
+    let mut node = start_with_series().await;
+    place(&mut node, ORDER).await;
+    node
 }
 
 pub(crate) async fn payment(
@@ -113,28 +130,23 @@ async fn outcome(node: &mut TestNode, gateway: &str, payment_id: &str) -> Paymen
     payment(node, gateway, payment_id).await.unwrap().payment.unwrap().outcome()
 }
 
-pub(crate) fn recorded() -> (u16, String) {
-    (200, "recorded".to_owned())
+async fn list_refunds_due(node: &mut TestNode) -> ListRefundsDueResponse {
+    node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner()
 }
 
 #[tokio::test]
 async fn duplicate_and_reordered_notifications_issue_once() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
-    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
+    let mut node = start_with_order().await;
+    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, "200 recorded");
     for _ in 0..2 {
-        assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (200, "replayed".to_owned()));
+        assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, "200 replayed");
     }
     let with_old_key = midtrans_notice(OLD_KEY, ORDER, "200", "20000.00", "settlement");
-    assert_eq!(
-        midtrans(&node, with_old_key).await,
-        (200, "replayed".to_owned()),
-        "two keys are active"
-    );
+    assert_eq!(midtrans(&node, with_old_key).await, "200 replayed", "two keys are active");
     let late = midtrans_notice(NEW_KEY, ORDER, "201", "20000.00", "pending");
     assert_eq!(
         midtrans(&node, late).await,
-        (200, "ignored".to_owned()),
+        "200 ignored",
         "it was sent before the payment, and comes after it"
     );
     assert_eq!(outcome(&mut node, "midtrans", ORDER).await, PaymentOutcome::Applied);
@@ -145,27 +157,23 @@ async fn duplicate_and_reordered_notifications_issue_once() {
 
 #[tokio::test]
 async fn paid_and_settled_invoice_is_one_payment() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
-    let invoice = |status: &str| json!({ "id": "inv-1", "external_id": ORDER, "status": status, "amount": 20_000 });
-    assert_eq!(xendit(&node, TOKEN, invoice("PENDING")).await, (200, "ignored".to_owned()));
-    assert_eq!(xendit(&node, TOKEN, invoice("PAID")).await, recorded());
-    assert_eq!(xendit(&node, TOKEN, invoice("SETTLED")).await, (200, "replayed".to_owned()));
-    assert_eq!(xendit(&node, "guessed", invoice("PAID")).await, (401, "forged".to_owned()));
+    let node = start_with_order().await;
+    assert_eq!(xendit(&node, TOKEN, invoice("inv-1", ORDER, "PENDING")).await, "200 ignored");
+    assert_eq!(xendit(&node, TOKEN, invoice("inv-1", ORDER, "PAID")).await, "200 recorded");
+    assert_eq!(xendit(&node, TOKEN, invoice("inv-1", ORDER, "SETTLED")).await, "200 replayed");
+    assert_eq!(xendit(&node, "guessed", invoice("inv-1", ORDER, "PAID")).await, "401 forged");
     node.stop().await;
 }
 
 #[tokio::test]
 async fn unmatched_payment_becomes_refund_due() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
-    let refund_due = || (200, "refund_due".to_owned());
-    assert_eq!(midtrans(&node, paid(ORDER, "15000.00")).await, refund_due());
+    let mut node = start_with_order().await;
+    assert_eq!(midtrans(&node, paid(ORDER, "15000.00")).await, "200 refund_due");
     let foreign = send(&node, "midtrans", "", paid("shop-17", "20000.00")).await;
-    assert_eq!(status_and_outcome(&foreign), refund_due());
+    assert_eq!(status_and_outcome(&foreign), "200 refund_due");
     let unknown = "0192f8c0-0000-7000-8000-00000000ffff";
-    assert_eq!(midtrans(&node, paid(unknown, "20000.00")).await, refund_due());
-    assert_eq!(midtrans(&node, paid("shop-17", "20000.00")).await, (200, "replayed".to_owned()));
+    assert_eq!(midtrans(&node, paid(unknown, "20000.00")).await, "200 refund_due");
+    assert_eq!(midtrans(&node, paid("shop-17", "20000.00")).await, "200 replayed");
     assert_eq!(outcome(&mut node, "midtrans", ORDER).await, PaymentOutcome::RefundDueWrongAmount);
     let foreign: Value = serde_json::from_slice(&foreign.body).unwrap();
     let foreign = foreign["about"]["payment"].as_str().unwrap().strip_prefix("midtrans/").unwrap();
@@ -178,42 +186,29 @@ async fn unmatched_payment_becomes_refund_due() {
         PaymentOutcome::RefundDueOrderUnknown
     );
     assert_eq!(payment(&mut node, "midtrans", "shop-17").await.unwrap_err().code(), Code::NotFound);
-    let due = node
-        .admin
-        .list_refunds_due(ListRefundsDueRequest::default())
-        .await
-        .unwrap()
-        .into_inner()
-        .refunds;
+    let due = list_refunds_due(&mut node).await.refunds;
     assert_eq!(
         due.iter().map(|refund| refund.amount_idr).collect::<Vec<_>>(),
         [15_000],
         "the payments for unknown orders are in doubt"
     );
     // A second charge of the same order, in time and of the right amount.
-    assert_eq!(midtrans(&node, paid(&format!("{ORDER}-2"), "20000.00")).await, recorded());
+    assert_eq!(midtrans(&node, paid(&format!("{ORDER}-2"), "20000.00")).await, "200 recorded");
     node.stop().await;
 }
 
 #[tokio::test]
 async fn order_cannot_claim_a_foreign_payment_id() {
     let mut node = start_with_series().await;
-    let invoice = |id: &str| {
-        json!({ "id": id, "external_id": "shop-17", "status": "PAID", "amount": 20_000 })
-            .to_string()
-    };
-    let first = send(&node, "xendit", TOKEN, invoice("inv-1")).await;
-    let shown = serde_json::from_slice::<Value>(&first.body).unwrap()["about"]["order"].clone();
+    let first = send(&node, "xendit", TOKEN, invoice("inv-1", "shop-17", "PAID").to_string()).await;
+    let shown = first.json()["about"]["order"].clone();
     let refused = node.client.place_order(order(shown.as_str().unwrap())).await.unwrap_err();
     assert_eq!(
         (refused.code(), info(&refused).reason.as_str()),
         (Code::InvalidArgument, "INVALID_FIELD")
     );
     // The stranger pays once more.
-    assert_eq!(
-        status_and_outcome(&send(&node, "xendit", TOKEN, invoice("inv-2")).await),
-        (200, "refund_due".to_owned())
-    );
+    assert_eq!(xendit(&node, TOKEN, invoice("inv-2", "shop-17", "PAID")).await, "200 refund_due");
     node.stop().await;
 }
 
@@ -221,81 +216,51 @@ async fn order_cannot_claim_a_foreign_payment_id() {
 async fn midtrans_dashboard_test_is_ignored() {
     let mut node = start_with_series().await;
     let test = paid("payment_notif_test_G141532850_a40b3f0d", "105000.00");
-    assert_eq!(midtrans(&node, test).await, (200, "ignored".to_owned()));
-    let due = node
-        .admin
-        .list_refunds_due(ListRefundsDueRequest::default())
-        .await
-        .unwrap()
-        .into_inner()
-        .refunds;
+    assert_eq!(midtrans(&node, test).await, "200 ignored");
+    let due = list_refunds_due(&mut node).await.refunds;
     assert_eq!(due, []);
     node.stop().await;
 }
 
 #[tokio::test]
 async fn invalid_midtrans_notifications_change_nothing() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
+    let mut node = start_with_order().await;
     let genuine = paid(ORDER, "20000.00");
     for (body, answer) in [
-        (genuine.replace("20000.00", "20000"), (401, "forged")),
+        (genuine.replace("20000.00", "20000"), "401 forged"),
         (
             midtrans_notice("server-key-of-april", ORDER, "200", "20000.00", "settlement"),
-            (401, "forged"),
+            "401 forged",
         ),
-        (genuine[..genuine.len() / 2].to_owned(), (400, "malformed")),
-        (String::new(), (400, "malformed")),
-        (paid(ORDER, "20000.50"), (400, "unusable")),
-        (
-            genuine.replace(
-                '}',
-                &format!(r#","more":"{}"}}"#, "x".repeat(limits::WEBHOOK_BODY_BYTES_MAX)),
-            ),
-            (413, "oversized"),
-        ),
+        (genuine[..genuine.len() / 2].to_owned(), "400 malformed"),
+        (String::new(), "400 malformed"),
+        (paid(ORDER, "20000.50"), "400 unusable"),
+        (oversized(&genuine), "413 oversized"),
     ] {
-        assert_eq!(midtrans(&node, body).await, (answer.0, answer.1.to_owned()));
+        assert_eq!(midtrans(&node, body).await, answer);
     }
     assert_eq!(payment(&mut node, "midtrans", ORDER).await.unwrap_err().code(), Code::NotFound);
-    assert_eq!(midtrans(&node, genuine).await, recorded(), "the genuine one still counts");
+    assert_eq!(midtrans(&node, genuine).await, "200 recorded", "the genuine one still counts");
     node.stop().await;
 }
 
 #[tokio::test]
 async fn invalid_xendit_notifications_change_nothing() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
-    let genuine =
-        json!({ "id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000 })
-            .to_string();
+    let mut node = start_with_order().await;
+    let genuine = invoice("inv-1", ORDER, "PAID").to_string();
     for (token, body, answer) in [
-        ("guessed", genuine.clone(), (401, "forged")),
-        ("", genuine.clone(), (401, "forged")),
-        ("guessed", String::new(), (401, "forged")),
-        (TOKEN, genuine[..genuine.len() / 2].to_owned(), (400, "unusable")),
-        (TOKEN, String::new(), (400, "unusable")),
-        (TOKEN, genuine.replace("20000", "20000.5"), (400, "unusable")),
-        (
-            TOKEN,
-            genuine.replace(
-                '}',
-                &format!(r#","more":"{}"}}"#, "x".repeat(limits::WEBHOOK_BODY_BYTES_MAX)),
-            ),
-            (413, "oversized"),
-        ),
+        ("guessed", genuine.clone(), "401 forged"),
+        ("", genuine.clone(), "401 forged"),
+        ("guessed", String::new(), "401 forged"),
+        (TOKEN, genuine[..genuine.len() / 2].to_owned(), "400 unusable"),
+        (TOKEN, String::new(), "400 unusable"),
+        (TOKEN, genuine.replace("20000", "20000.5"), "400 unusable"),
+        (TOKEN, oversized(&genuine), "413 oversized"),
     ] {
-        assert_eq!(
-            status_and_outcome(&send(&node, "xendit", token, body).await),
-            (answer.0, answer.1.to_owned())
-        );
+        assert_eq!(xendit(&node, token, body).await, answer);
     }
     assert_eq!(payment(&mut node, "xendit", "inv-1").await.unwrap_err().code(), Code::NotFound);
-    assert_eq!(
-        status_and_outcome(&send(&node, "xendit", TOKEN, genuine).await),
-        recorded(),
-        "the genuine one still counts"
-    );
+    assert_eq!(xendit(&node, TOKEN, genuine).await, "200 recorded", "the genuine one still counts");
     node.stop().await;
 }
 
@@ -307,9 +272,10 @@ async fn outcomes_of(node: &mut TestNode, nth: u8, notices: &[(&str, &str)]) -> 
     let mut answers = Vec::new();
     for (transaction_status, status_code) in notices {
         let notice = midtrans_notice(NEW_KEY, &order, status_code, "20000.00", transaction_status);
-        let (status, outcome) = midtrans(node, notice).await;
-        assert_eq!(status, 200, "{transaction_status}: {outcome}");
-        answers.push(outcome);
+        let answer = midtrans(node, notice).await;
+        let (status, outcome) = answer.split_once(' ').unwrap();
+        assert_eq!(status, "200", "{transaction_status}: {outcome}");
+        answers.push(outcome.to_owned());
     }
     answers
 }
@@ -348,20 +314,15 @@ async fn reversal_is_reported_in_any_arrival_order() {
     for (nth, (notices, answers)) in (0..).zip(cases) {
         assert_eq!(outcomes_of(&mut node, nth, notices).await, answers, "{notices:?}");
     }
-    let invoice = |id: &str, status: &str| json!({ "id": id, "external_id": ORDER, "status": status, "amount": 20_000 });
     place(&mut node, ORDER).await;
     for (notice, outcome) in [
-        (invoice("inv-1", "EXPIRED"), "ignored"),
-        (invoice("inv-1", "PAID"), "recorded"),
-        (invoice("inv-1", "EXPIRED"), "reversed"),
-        (invoice("inv-1", "SETTLED"), "replayed"),
-        (invoice("inv-2", "EXPIRED"), "ignored"),
+        (invoice("inv-1", ORDER, "EXPIRED"), "ignored"),
+        (invoice("inv-1", ORDER, "PAID"), "recorded"),
+        (invoice("inv-1", ORDER, "EXPIRED"), "reversed"),
+        (invoice("inv-1", ORDER, "SETTLED"), "replayed"),
+        (invoice("inv-2", ORDER, "EXPIRED"), "ignored"),
     ] {
-        assert_eq!(
-            xendit(&node, TOKEN, notice.clone()).await,
-            (200, outcome.to_owned()),
-            "{notice}"
-        );
+        assert_eq!(xendit(&node, TOKEN, &notice).await, format!("200 {outcome}"), "{notice}");
     }
     node.stop().await;
 }
@@ -370,11 +331,7 @@ async fn reversal_is_reported_in_any_arrival_order() {
 async fn cancelled_charge_yields_503_without_a_leader() {
     let node = start().await;
     let cancelled = midtrans_notice(NEW_KEY, ORDER, "202", "20000.00", "cancel");
-    assert_eq!(
-        midtrans(&node, cancelled).await,
-        (503, "unavailable".to_owned()),
-        "it may have been paid"
-    );
+    assert_eq!(midtrans(&node, cancelled).await, "503 unavailable", "it may have been paid");
 }
 
 /// Log output of all tests in this process. It is global because `tracing` decides once for all
@@ -435,7 +392,7 @@ async fn review_log_line_has_ids_and_no_personal_number() {
         (paid(LOGGED, "30000.00"), "conflict"),
         (of_midtrans("202", "deny"), "reversed"),
     ] {
-        assert_eq!(midtrans(&node, body).await.1, outcome);
+        assert_eq!(midtrans(&node, body).await.split_once(' ').unwrap().1, outcome);
         let line = log.notice_of(&format!("midtrans/{LOGGED}"));
         assert_eq!((&line["gateway"], &line["outcome"]), (&json!("midtrans"), &json!(outcome)));
         assert_eq!(
@@ -445,24 +402,23 @@ async fn review_log_line_has_ids_and_no_personal_number() {
         );
     }
     let event = json!({ "event": "payment.of_next_year", "data": { "payment_id": "py-log", "reference_id": LOGGED } });
-    assert_eq!(xendit(&node, TOKEN, event).await, (422, "unknown".to_owned()));
+    assert_eq!(xendit(&node, TOKEN, event).await, "422 unknown");
     assert_eq!(log.notice_of("xendit/py-log")["order"], json!(LOGGED));
 
     let phone = "081234567890";
     let foreign = send(&node, "midtrans", "", paid(phone, "20000.00")).await;
-    let foreign =
-        serde_json::from_slice::<Value>(&foreign.body).unwrap()["about"]["payment"].clone();
+    let foreign = foreign.json()["about"]["payment"].clone();
     assert_eq!(log.notice_of(foreign.as_str().unwrap())["outcome"], json!("refund_due"));
     let wordy = json!({ "id": "inv-log", "external_id": phone, "status": "x".repeat(10_000) });
-    assert_eq!(xendit(&node, TOKEN, wordy).await, (422, "unknown".to_owned()));
+    assert_eq!(xendit(&node, TOKEN, wordy).await, "422 unknown");
     let wordy = log.notice_of("xendit/inv-log");
     assert!(
         wordy["message"].as_str().unwrap().len() < 2 * limits::WEBHOOK_MESSAGE_CHARS_MAX,
         "what is quoted has an end"
     );
     let misshapen = json!({ "event": "payment.capture", "data": phone });
-    assert_eq!(xendit(&node, TOKEN, misshapen).await, (400, "unusable".to_owned()));
-    assert_eq!(xendit(&node, "guessed", json!({})).await.0, 401);
+    assert_eq!(xendit(&node, TOKEN, misshapen).await, "400 unusable");
+    assert_eq!(xendit(&node, "guessed", json!({})).await, "401 forged");
     assert!(!log.notices().iter().any(|line| line["outcome"] == "forged"), "strangers fill no log");
     assert!(!format!("{:?}", log.notices()).contains(phone));
     node.stop().await;
@@ -485,10 +441,9 @@ async fn partial_request_yields_503_and_is_not_logged() {
 
 #[tokio::test]
 async fn reused_id_with_different_amount_is_a_conflict() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
-    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
-    assert_eq!(midtrans(&node, paid(ORDER, "30000.00")).await, (409, "conflict".to_owned()));
+    let mut node = start_with_order().await;
+    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, "200 recorded");
+    assert_eq!(midtrans(&node, paid(ORDER, "30000.00")).await, "409 conflict");
     assert_eq!(
         payment(&mut node, "midtrans", ORDER).await.unwrap().payment.unwrap().amount_idr,
         20_000
@@ -498,12 +453,11 @@ async fn reused_id_with_different_amount_is_a_conflict() {
 
 #[tokio::test]
 async fn response_carries_receipt_or_error_info() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
+    let mut node = start_with_order().await;
     let mut body = Vec::new();
     for amount in ["20000.00", "20000.00", "30000.00"] {
         let answer = send(&node, "midtrans", "", paid(ORDER, amount)).await;
-        body.push(serde_json::from_slice::<Value>(&answer.body).unwrap());
+        body.push(answer.json());
     }
     let receipt =
         payment(&mut node, "midtrans", ORDER).await.unwrap().payment.unwrap().recorded.unwrap();
@@ -542,11 +496,10 @@ async fn response_carries_receipt_or_error_info() {
 async fn unconfigured_gateway_yields_404() {
     let secrets = Secrets { midtrans: vec![Secret::new(NEW_KEY)], xendit: Vec::new() };
     let node = start_with_gateways(Gateways { secrets, midtrans_status: None }).await;
-    let notice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000})
-        .to_string();
+    let notice = invoice("inv-1", ORDER, "PAID").to_string();
     for gateway in ["xendit", "doku", "midtrans/"] {
         let answer = send(&node, gateway, "", notice.clone()).await;
-        assert_eq!(status_and_outcome(&answer), (404, "not_configured".to_owned()), "{gateway}");
+        assert_eq!(status_and_outcome(&answer), "404 not_configured", "{gateway}");
     }
     assert_eq!(send(&node, "midtrans", "", "{}").await.status, 401);
 }
@@ -556,13 +509,13 @@ async fn authentic_notification_without_effect_reports_why() {
     let node = start_with_series().await;
     let notification =
         |transaction_status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", transaction_status);
-    for (body, status, outcome) in [
-        (notification("cancel"), 200, "reversed"),
-        (notification("a_word_of_next_year"), 422, "unknown"),
-        (notification("expire"), 200, "ignored"),
-        (paid(ORDER, "20000.50"), 400, "unusable"),
+    for (body, answer) in [
+        (notification("cancel"), "200 reversed"),
+        (notification("a_word_of_next_year"), "422 unknown"),
+        (notification("expire"), "200 ignored"),
+        (paid(ORDER, "20000.50"), "400 unusable"),
     ] {
-        assert_eq!(midtrans(&node, body).await, (status, outcome.to_owned()));
+        assert_eq!(midtrans(&node, body).await, answer);
     }
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Unusable), 1);
 }
@@ -571,7 +524,7 @@ async fn authentic_notification_without_effect_reports_why() {
 async fn payment_yields_503_without_a_leader() {
     let node = start().await;
     let answer = send(&node, "midtrans", "", paid(ORDER, "20000.00")).await;
-    assert_eq!((answer.status, status_and_outcome(&answer).1.as_str()), (503, "unavailable"));
+    assert_eq!(status_and_outcome(&answer), "503 unavailable");
     assert_eq!(answer.header("retry-after"), "1");
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Unavailable), 1);
 }
@@ -601,8 +554,7 @@ async fn replay_lines(node: &TestNode, lines: &[String]) -> (i32, Value) {
 
 #[tokio::test]
 async fn saved_notifications_can_be_replayed() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
+    let node = start_with_order().await;
     let genuine = paid(ORDER, "20000.00");
     let forged = genuine.replace("20000.00", "90000.00");
     let (code, rows) = replay(&node, &[("midtrans", &genuine), ("midtrans", &forged)]).await;
@@ -630,8 +582,7 @@ async fn replay_keeps_the_order_of_its_rows_and_of_each_orders_notifications() {
     let invoices: Vec<_> = orders
         .iter()
         .flat_map(|order| ["a", "b"].map(|nth| (order, format!("{nth}-{order}"))))
-        .map(|(order, id)| json!({"id": id, "external_id": order, "status": "PAID", "amount": 20_000}))
-        .map(|invoice| invoice.to_string())
+        .map(|(order, id)| invoice(&id, order, "PAID").to_string())
         .collect();
     let notices: Vec<_> = invoices.iter().map(|body| ("xendit", body.as_str())).collect();
 

@@ -2,17 +2,14 @@
 
 use serde_json::{Value, json};
 use stampede_gateways::{Outcome, Source};
-use stampede_proto::admin::GetStatusRequest;
-use stampede_proto::v1::{
-    GetOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest, VoidOrderRequest,
-};
+use stampede_proto::v1::{SerialStatus, VoidOrderRequest};
 use stampede_test_support::gateways::Gateways as Mocks;
 use stampede_test_support::gateways::script::Script;
+use stampede_test_support::sales::payment_request;
 
-use super::{ORDER, midtrans, midtrans_notice, place, recorded, xendit};
+use super::{ORDER, midtrans, midtrans_notice, place, start_with_order, xendit};
 use crate::support::{
-    Gateways, NEW_KEY, TOKEN, TestNode, info, secrets, start_with_series,
-    start_with_series_and_gateways,
+    Gateways, NEW_KEY, TOKEN, TestNode, info, secrets, start_with_series_and_gateways,
 };
 
 const OTHER_ORDER: &str = "0192f8c0-0000-7000-8000-000000000002";
@@ -53,14 +50,9 @@ fn with_fee(order: &str, fee_idr: u64) -> Value {
     )
 }
 
-fn answer(status: u16, outcome: &str) -> (u16, String) {
-    (status, outcome.to_owned())
-}
-
 /// Issued value, fees, refunds due, refunded, reversed and lost.
 pub(super) async fn sums(node: &mut TestNode) -> [i64; 6] {
-    let all =
-        node.admin.get_status(GetStatusRequest {}).await.unwrap().into_inner().totals.unwrap();
+    let all = node.totals().await;
     [
         all.issued_value_idr,
         all.fees_idr,
@@ -74,12 +66,9 @@ pub(super) async fn sums(node: &mut TestNode) -> [i64; 6] {
 #[tokio::test]
 async fn unconfirmed_fee_is_bounded() {
     let (mut node, _) = start(false).await;
-    assert_eq!(midtrans(&node, with_fee(ORDER, 141).to_string()).await, recorded());
-    assert_eq!(midtrans(&node, with_fee(ORDER, 141).to_string()).await, answer(200, "replayed"));
-    assert_eq!(
-        midtrans(&node, with_fee(OTHER_ORDER, 10_000).to_string()).await,
-        answer(200, "refund_due")
-    );
+    assert_eq!(midtrans(&node, with_fee(ORDER, 141)).await, "200 recorded");
+    assert_eq!(midtrans(&node, with_fee(ORDER, 141)).await, "200 replayed");
+    assert_eq!(midtrans(&node, with_fee(OTHER_ORDER, 10_000)).await, "200 refund_due");
     assert_eq!(sums(&mut node).await, [20_000, 141, 30_000, 0, 0, 0]);
     node.stop().await;
 }
@@ -89,7 +78,7 @@ async fn status_decides_the_fee() {
     let (mut node, mocks) = start(true).await;
     mocks.script().statuses.insert(ORDER.to_owned(), with_fee(ORDER, 10_000));
     let altered = merged(with_fee(ORDER, 10_000), json!({"metadata": "the merchant's own text"}));
-    assert_eq!(midtrans(&node, altered.to_string()).await, recorded());
+    assert_eq!(midtrans(&node, altered).await, "200 recorded");
     assert_eq!(sums(&mut node).await, [20_000, 10_000, 0, 0, 0, 0]);
     node.stop().await;
 }
@@ -100,7 +89,7 @@ async fn invoice_fees_are_the_sum_of_its_items() {
     let fees = json!([{"type": "ADMIN", "value": 5_000}, {"type": "DISCOUNT", "value": -500}]);
     for (order, amount) in [(ORDER, 24_500), (OTHER_ORDER, 20_000)] {
         let invoice = json!({"id": format!("inv-{amount}"), "external_id": order, "status": "PAID", "amount": amount, "fees": fees});
-        assert_eq!(xendit(&node, TOKEN, invoice).await, recorded(), "{amount}");
+        assert_eq!(xendit(&node, TOKEN, invoice).await, "200 recorded", "{amount}");
     }
     assert_eq!(sums(&mut node).await, [40_000, 4_500, 0, 0, 0, 0]);
     node.stop().await;
@@ -116,15 +105,15 @@ async fn one_dana_transaction_confirms_one_notification() {
         ("A1ID".to_owned(), dana("A1ID", "A1ID")),
         ("T2".to_owned(), dana("another-order", "T2")),
     ]);
-    assert_eq!(midtrans(&node, dana(ORDER, "A1ID").to_string()).await, recorded());
+    assert_eq!(midtrans(&node, dana(ORDER, "A1ID")).await, "200 recorded");
     for (order, id, expected) in [
-        (ORDER, "A1ID", answer(200, "replayed")),
-        (&format!("{ORDER}-2"), "A1ID", answer(200, "replayed")),
-        (OTHER_ORDER, "A1ID", answer(409, "conflict")),
-        (OTHER_ORDER, "T2", answer(422, "unknown")),
-        (OTHER_ORDER, "..", answer(422, "unknown")),
+        (ORDER, "A1ID", "200 replayed"),
+        (&format!("{ORDER}-2"), "A1ID", "200 replayed"),
+        (OTHER_ORDER, "A1ID", "409 conflict"),
+        (OTHER_ORDER, "T2", "422 unknown"),
+        (OTHER_ORDER, "..", "422 unknown"),
     ] {
-        assert_eq!(midtrans(&node, dana(order, id).to_string()).await, expected, "{order} {id}");
+        assert_eq!(midtrans(&node, dana(order, id)).await, expected, "{order} {id}");
     }
     assert_eq!(sums(&mut node).await, [20_000, 0, 0, 0, 0, 0]);
     node.stop().await;
@@ -146,8 +135,8 @@ async fn denied_card_attempt_neither_hides_nor_reverses_a_later_dana_payment() {
         .script()
         .statuses
         .extend([(ORDER.to_owned(), card.clone()), ("T2".to_owned(), dana("T2"))]);
-    assert_eq!(midtrans(&node, dana(ORDER).to_string()).await, recorded());
-    assert_eq!(midtrans(&node, card.to_string()).await, answer(200, "ignored"));
+    assert_eq!(midtrans(&node, dana(ORDER)).await, "200 recorded");
+    assert_eq!(midtrans(&node, card).await, "200 ignored");
     assert_eq!(sums(&mut node).await, [20_000, 0, 0, 0, 0, 0]);
     node.stop().await;
 }
@@ -156,11 +145,8 @@ async fn denied_card_attempt_neither_hides_nor_reverses_a_later_dana_payment() {
 async fn chargeback_voids_the_stamps_and_nothing_more_is_owed() {
     let (mut node, _) = start(false).await;
     let notification = |status, more| notice(ORDER, 20_000, status, more).to_string();
-    assert_eq!(midtrans(&node, notification("settlement", json!({}))).await, recorded());
-    assert_eq!(
-        midtrans(&node, notification("partial_refund", json!({}))).await,
-        answer(200, "reversed")
-    );
+    assert_eq!(midtrans(&node, notification("settlement", json!({}))).await, "200 recorded");
+    assert_eq!(midtrans(&node, notification("partial_refund", json!({}))).await, "200 reversed");
     assert_eq!(
         node.notices.of(Source::Midtrans, Outcome::Reversed),
         1,
@@ -169,35 +155,16 @@ async fn chargeback_voids_the_stamps_and_nothing_more_is_owed() {
     for total in ["10000.00", "4000.00", "10000.00"] {
         assert_eq!(
             midtrans(&node, notification("partial_refund", json!({"refund_amount": total}))).await,
-            answer(200, "reversed")
+            "200 reversed"
         );
     }
-    let order = node
-        .client
-        .get_order(GetOrderRequest { order_id: ORDER.to_owned(), ..Default::default() })
-        .await
-        .unwrap();
-    let codes = order.into_inner().order.unwrap().serials.unwrap().codes;
+    let codes = node.order(ORDER).await.serials.unwrap().codes;
     for (code, status) in codes.into_iter().zip([SerialStatus::Issued, SerialStatus::Voided]) {
-        assert_eq!(
-            node.client
-                .verify_serial(VerifySerialRequest { code, ..Default::default() })
-                .await
-                .unwrap()
-                .get_ref()
-                .status(),
-            status
-        );
+        assert_eq!(node.verify(&code, &[]).await.status(), status);
     }
-    assert_eq!(
-        midtrans(&node, notification("chargeback", json!({}))).await,
-        answer(200, "reversed")
-    );
-    let refused = node
-        .client
-        .void_order(VoidOrderRequest { order_id: ORDER.to_owned(), ..Default::default() })
-        .await
-        .unwrap_err();
+    assert_eq!(midtrans(&node, notification("chargeback", json!({}))).await, "200 reversed");
+    let void = VoidOrderRequest { order_id: ORDER.to_owned(), ..Default::default() };
+    let refused = node.client.void_order(void).await.unwrap_err();
     assert_eq!(info(&refused).reason, "ORDER_VOIDED");
     assert_eq!(sums(&mut node).await, [0, 0, 0, 0, 20_000, 0]);
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::ReversalRecorded), 4);
@@ -212,15 +179,12 @@ async fn payment_that_arrives_after_its_refund_leaves_no_valid_stamp() {
             .unwrap(),
         json!({"refund_amount": "1"}),
     );
-    assert_eq!(midtrans(&node, pending_as_refund.to_string()).await, answer(200, "reversed"));
+    assert_eq!(midtrans(&node, pending_as_refund).await, "200 reversed");
     assert_eq!(sums(&mut node).await, [0; 6], "only a paid charge is signed with 200");
+    assert_eq!(midtrans(&node, notice(ORDER, 20_000, "refund", json!({}))).await, "200 reversed");
     assert_eq!(
-        midtrans(&node, notice(ORDER, 20_000, "refund", json!({})).to_string()).await,
-        answer(200, "reversed")
-    );
-    assert_eq!(
-        midtrans(&node, notice(ORDER, 20_000, "settlement", json!({})).to_string()).await,
-        answer(200, "replayed")
+        midtrans(&node, notice(ORDER, 20_000, "settlement", json!({}))).await,
+        "200 replayed"
     );
     assert_eq!(sums(&mut node).await, [0, 0, 0, 0, 20_000, 0]);
     node.stop().await;
@@ -235,14 +199,14 @@ async fn status_decides_a_reversal_and_its_amount() {
     let notification =
         |status| notice(ORDER, 20_000, status, json!({"payment_type": "credit_card"})).to_string();
     set("settlement", json!({}));
-    assert_eq!(midtrans(&node, notification("settlement")).await, recorded());
-    assert_eq!(midtrans(&node, notification("refund")).await, answer(422, "unknown"));
-    assert_eq!(midtrans(&node, notification("cancel")).await, answer(422, "unknown"));
+    assert_eq!(midtrans(&node, notification("settlement")).await, "200 recorded");
+    assert_eq!(midtrans(&node, notification("refund")).await, "422 unknown");
+    assert_eq!(midtrans(&node, notification("cancel")).await, "422 unknown");
     set("partial_refund", json!({"refund_amount": "10000.00"}));
-    assert_eq!(midtrans(&node, notification("refund")).await, answer(422, "unknown"));
+    assert_eq!(midtrans(&node, notification("refund")).await, "422 unknown");
     assert_eq!(sums(&mut node).await, [10_000, 0, 0, 0, 10_000, 0]);
     set("cancel", json!({}));
-    assert_eq!(midtrans(&node, notification("cancel")).await, answer(200, "reversed"));
+    assert_eq!(midtrans(&node, notification("cancel")).await, "200 reversed");
     assert_eq!(sums(&mut node).await, [0, 0, 0, 0, 20_000, 0]);
     node.stop().await;
 }
@@ -251,16 +215,12 @@ async fn status_decides_a_reversal_and_its_amount() {
 async fn cancelled_transfer_is_an_abandoned_attempt() {
     let (mut node, _) = start(false).await;
     assert_eq!(
-        midtrans(&node, notice(ORDER, 20_000, "settlement", json!({})).to_string()).await,
-        recorded()
+        midtrans(&node, notice(ORDER, 20_000, "settlement", json!({}))).await,
+        "200 recorded"
     );
     for (order, status) in [(ORDER, "cancel"), (OTHER_ORDER, "cancel"), (OTHER_ORDER, "deny")] {
         let ended = notice(order, 20_000, status, json!({"payment_type": "bank_transfer"}));
-        assert_eq!(
-            midtrans(&node, ended.to_string()).await,
-            answer(200, "ignored"),
-            "{order} {status}"
-        );
+        assert_eq!(midtrans(&node, ended).await, "200 ignored", "{order} {status}");
     }
     assert_eq!(sums(&mut node).await, [20_000, 0, 0, 0, 0, 0]);
     node.stop().await;
@@ -304,16 +264,15 @@ async fn every_xendit_refund_finds_its_payment() {
         (&capture, refund(json!({"payment_request_id": "pr-1"}))),
         (&invoice, refund(json!({"payment_id": "ewc_9", "invoice_id": "inv-1"}))),
     ] {
-        let mut node = start_with_series().await;
-        place(&mut node, ORDER).await;
+        let mut node = start_with_order().await;
         assert_eq!(
-            xendit(&node, TOKEN, returned.clone()).await,
-            answer(422, "unknown"),
+            xendit(&node, TOKEN, &returned).await,
+            "422 unknown",
             "it is resent after its payment"
         );
-        assert_eq!(xendit(&node, TOKEN, paid.clone()).await, recorded());
+        assert_eq!(xendit(&node, TOKEN, paid).await, "200 recorded");
         for _ in 0..2 {
-            assert_eq!(xendit(&node, TOKEN, returned.clone()).await, answer(200, "reversed"));
+            assert_eq!(xendit(&node, TOKEN, &returned).await, "200 reversed");
         }
         assert_eq!(sums(&mut node).await, [0, 0, 0, 0, 20_000, 0], "{returned}");
         node.stop().await;
@@ -329,20 +288,8 @@ async fn payment_recorded_under_its_id_in_a_report_is_the_notified_one() {
         (ORDER, UUID, json!({"event": "ewallet.capture", "data": wallet})),
         (OTHER_ORDER, "57fb", account),
     ] {
-        let gateway = "xendit".to_owned();
-        let payment_id = id.to_owned();
-        let order_id = order.to_owned();
-        node.client
-            .record_payment(RecordPaymentRequest {
-                gateway,
-                payment_id,
-                order_id,
-                amount_idr: 20_000,
-                ..Default::default()
-            })
-            .await
-            .unwrap();
-        assert_eq!(xendit(&node, TOKEN, notified).await, answer(200, "replayed"));
+        node.client.record_payment(payment_request("xendit", id, order, 20_000)).await.unwrap();
+        assert_eq!(xendit(&node, TOKEN, notified).await, "200 replayed");
     }
     assert_eq!(sums(&mut node).await, [40_000, 0, 0, 0, 0, 0]);
     node.stop().await;

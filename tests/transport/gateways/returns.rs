@@ -1,9 +1,8 @@
 //! Midtrans refunds and chargebacks that are not confirmed yet, or that its status no longer shows.
 
 use serde_json::{Value, json};
-use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::key::refund_key;
-use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount, Rupiah};
+use stampede_domain::{ReversalKind, ReversedAmount, Rupiah};
 
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};
@@ -32,7 +31,7 @@ pub(super) async fn paid() -> Shop {
 
 pub(super) async fn due(has_status_check: bool) -> Shop {
     let shop = Shop::start(has_status_check).await;
-    shop.enter(Command::CancelOrder { order: OrderId::parse(ORDER).unwrap() }).await;
+    shop.cancel_order().await;
     assert_eq!(shop.change(&status("settlement")).await, "200 refund_due");
     shop
 }
@@ -107,26 +106,14 @@ async fn only_the_refund_that_is_gone_is_undone() {
 #[tokio::test]
 async fn entries_of_a_clerk_are_not_overruled() {
     let mut shop = paid().await;
-    let payment = name("midtrans", ORDER);
-    let kind = ReversalKind::Chargeback;
-    let amount = ReversedAmount::Whole;
-    shop.enter(Command::ReversePayment {
-        payment: payment.clone(),
-        reference: reference("chargeback-7"),
-        kind,
-        amount,
-    })
-    .await;
+    shop.reverse("chargeback-7", ReversalKind::Chargeback, ReversedAmount::Whole).await;
     assert_eq!(shop.notify(&status("settlement")).await, "200 reversed");
     assert_eq!((shop.books().await, shop.alerts()), ([0, 0, 0, 20_000], 1));
     shop.stop().await;
 
     let mut shop = paid().await;
     assert_eq!(shop.change(&status("chargeback")).await, "200 reversal");
-    shop.enter(
-        RefundStep::FailTransfer { reference: reference("chargeback-all") }.into_command(payment),
-    )
-    .await;
+    shop.fail_transfer("chargeback-all").await;
     assert_eq!(shop.notify(&status("chargeback")).await, "409 conflict");
     assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
     shop.stop().await;
@@ -205,11 +192,7 @@ async fn bounced_refund_that_is_still_listed_counts_in_no_total() {
     let mut shop = due(true).await;
     let first = ("k1", 5_000, true);
     assert_eq!(shop.change(&refunded(&[first])).await, "200 reversal");
-    shop.enter(
-        RefundStep::FailTransfer { reference: reference("midtrans.k1") }
-            .into_command(name("midtrans", ORDER)),
-    )
-    .await;
+    shop.fail_transfer("midtrans.k1").await;
     assert_eq!(shop.notify(&refunded(&[first])).await, "200 ignored");
     assert_eq!(shop.change(&refunded(&[first, ("k2", 8_000, true)])).await, "200 reversal");
     assert_eq!(shop.books().await, [0, 12_000, 8_000, 0]);
@@ -220,29 +203,16 @@ async fn bounced_refund_that_is_still_listed_counts_in_no_total() {
 async fn refund_recorded_at_level_one_is_not_counted_again() {
     let mut shop = due(true).await;
     // That level recorded a running total, under a reference that names no refund.
-    shop.enter(Command::ReversePayment {
-        payment: name("midtrans", ORDER),
-        reference: reference("refund-5000"),
-        kind: ReversalKind::Refund,
-        amount: ReversedAmount::Total(Rupiah::from_idr(5_000)),
-    })
-    .await;
+    let total = ReversedAmount::Total(Rupiah::from_idr(5_000));
+    shop.reverse("refund-5000", ReversalKind::Refund, total).await;
     assert_eq!(
         shop.change(&refunded(&[("k1", 5_000, true), ("k2", 8_000, true)])).await,
         "200 reversal"
     );
     assert_eq!(references(&mut shop).await, ["refund-5000", "midtrans.k2"]);
     assert_eq!(shop.books().await, [0, 7_000, 13_000, 0]);
-    shop.enter(
-        RefundStep::FailTransfer { reference: reference("midtrans.k2") }
-            .into_command(name("midtrans", ORDER)),
-    )
-    .await;
-    shop.enter(
-        RefundStep::FailTransfer { reference: reference("refund-5000") }
-            .into_command(name("midtrans", ORDER)),
-    )
-    .await;
+    shop.fail_transfer("midtrans.k2").await;
+    shop.fail_transfer("refund-5000").await;
     assert_eq!(
         shop.notify(&refunded(&[("k1", 5_000, true), ("k2", 8_000, true)])).await,
         "409 conflict"

@@ -5,7 +5,6 @@ use base64::prelude::BASE64_STANDARD;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use stampede_domain::{Command, OrderId};
 use stampede_test_support::http::Request;
 
 use super::fixture::{SNAP_IDS, Shop, summary, transaction};
@@ -278,7 +277,7 @@ async fn refund_that_fails_is_undone_or_no_longer_held() {
     for (is_cancelled, status) in [(false, "00"), (false, "04"), (true, "00")] {
         let mut shop = Shop::start(false).await;
         if is_cancelled {
-            shop.enter(Command::CancelOrder { order: OrderId::parse(ORDER).unwrap() }).await;
+            shop.cancel_order().await;
         }
         for body in [
             &charge("T1", "00"),

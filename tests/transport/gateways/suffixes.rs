@@ -1,20 +1,15 @@
 //! Notifications whose merchant id is an order id with something appended.
 
 use serde_json::{Value, json};
-use stampede_proto::admin::ListRefundsDueRequest;
-use stampede_proto::v1::RecordPaymentRequest;
+use stampede_test_support::sales::payment_request;
 
-use super::{ORDER, midtrans, paid, place, recorded, send_to, xendit};
+use super::{ORDER, list_refunds_due, midtrans, paid, place, send_to, start_with_order, xendit};
 use crate::support::{TOKEN, TestNode, start_with_series};
-
-fn replayed() -> (u16, String) {
-    (200, "replayed".to_owned())
-}
 
 /// Counts the refunds due, including those in doubt.
 async fn refunds_due(node: &mut TestNode) -> u64 {
-    let due = node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap();
-    due.get_ref().refunds.len() as u64 + due.get_ref().refunds_skipped
+    let due = list_refunds_due(node).await;
+    due.refunds.len() as u64 + due.refunds_skipped
 }
 
 #[tokio::test]
@@ -39,7 +34,7 @@ async fn any_suffix_pays_the_order_once_and_is_not_stored() {
             body["about"]["payment"].as_str().unwrap().starts_with("midtrans/foreign-"),
             "{body}"
         );
-        assert_eq!(midtrans(&node, notice()).await, replayed());
+        assert_eq!(midtrans(&node, notice()).await, "200 replayed");
     }
     assert_eq!(refunds_due(&mut node).await, 0);
     node.stop().await;
@@ -57,8 +52,8 @@ async fn session_and_its_capture_are_one_payment_in_either_order() {
             ("payment_session.completed", "", "COMPLETED"),
         ];
         events.rotate_left(nth);
-        for ((event, suffix, status), expected) in events.into_iter().zip([recorded(), replayed()])
-        {
+        let answers = ["200 recorded", "200 replayed"];
+        for ((event, suffix, status), expected) in events.into_iter().zip(answers) {
             let data = json!({"payment_id": id, "reference_id": format!("{order}{suffix}"), "status": status, "amount": 20_000, "session_type": "PAY"});
             assert_eq!(
                 xendit(&node, TOKEN, json!({"event": event, "data": data})).await,
@@ -79,10 +74,10 @@ async fn payment_that_is_owed_back_does_not_also_issue_stamps() {
     let response = send_to(&node.webhook_address, "midtrans", "", notice()).await;
     assert!(response.text().contains("no stamps were issued: order_unknown"));
     place(&mut node, ORDER).await;
-    assert_eq!(midtrans(&node, notice()).await, replayed());
+    assert_eq!(midtrans(&node, notice()).await, "200 replayed");
     assert_eq!(
         midtrans(&node, paid(ORDER, "20000.00")).await,
-        recorded(),
+        "200 recorded",
         "the order was still unpaid"
     );
     assert_eq!(refunds_due(&mut node).await, 1);
@@ -91,33 +86,21 @@ async fn payment_that_is_owed_back_does_not_also_issue_stamps() {
 
 #[tokio::test]
 async fn resplit_pending_notification_pays_nothing_and_needs_review() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
+    let mut node = start_with_order().await;
     // Its signature is that of the charge `-2`, pending (201), of Rp20,020,000.
-    assert_eq!(
-        midtrans(&node, paid(&format!("{ORDER}-2201"), "20000.00")).await,
-        (422, "unknown".to_owned())
-    );
+    assert_eq!(midtrans(&node, paid(&format!("{ORDER}-2201"), "20000.00")).await, "422 unknown");
     assert_eq!(refunds_due(&mut node).await, 0);
-    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
+    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, "200 recorded");
     node.stop().await;
 }
 
 #[tokio::test]
 async fn payment_recorded_by_hand_is_the_one_that_is_notified_later() {
-    let mut node = start_with_series().await;
-    place(&mut node, ORDER).await;
-    let gateway = "midtrans".to_owned();
+    let mut node = start_with_order().await;
     let payment_id = format!("{ORDER}_abc");
-    let by_hand = RecordPaymentRequest {
-        gateway,
-        payment_id: payment_id.clone(),
-        order_id: ORDER.to_owned(),
-        amount_idr: 20_000,
-        ..Default::default()
-    };
+    let by_hand = payment_request("midtrans", &payment_id, ORDER, 20_000);
     node.client.record_payment(by_hand).await.unwrap();
-    assert_eq!(midtrans(&node, paid(&payment_id, "20000.00")).await, replayed());
+    assert_eq!(midtrans(&node, paid(&payment_id, "20000.00")).await, "200 replayed");
     assert_eq!(refunds_due(&mut node).await, 0);
     node.stop().await;
 }

@@ -8,7 +8,7 @@ use stampede_domain::{
 };
 
 use super::ORDER;
-use super::fixture::{SNAP_IDS, Shop, name, reference, transaction};
+use super::fixture::{SNAP_IDS, Shop, name, transaction};
 use super::money::notice;
 
 fn settled(id: &str) -> Value {
@@ -164,16 +164,7 @@ async fn payment_recorded_without_its_transaction_is_not_doubled() {
 async fn transaction_that_hides_its_order_undoes_no_reversal() {
     let mut shop = Shop::start(true).await;
     shop.enter(by_hand(&[])).await;
-    let payment = name("midtrans", ORDER);
-    let kind = ReversalKind::Refund;
-    let amount = ReversedAmount::Whole;
-    shop.enter(Command::ReversePayment {
-        payment,
-        reference: reference("refund-all"),
-        kind,
-        amount,
-    })
-    .await;
+    shop.reverse("refund-all", ReversalKind::Refund, ReversedAmount::Whole).await;
     shop.set(&transaction("DANA9", "settlement", json!({"order_id": "DANA9"})));
     assert_eq!(shop.notify(&settled("DANA9")).await, "200 reversed");
     assert_eq!(shop.books().await, [0, 0, 0, 20_000]);
@@ -206,15 +197,7 @@ async fn possible_second_transaction_needs_review_without_the_status_check() {
         shop.notify(&transaction("T2", "settlement", json!({"payment_type": "qris"}))).await,
         "200 reversed"
     );
-    let kind = ReversalKind::Refund;
-    let amount = ReversedAmount::Whole;
-    shop.enter(Command::ReversePayment {
-        payment: name("midtrans", ORDER),
-        reference: reference("denied"),
-        kind,
-        amount,
-    })
-    .await;
+    shop.reverse("denied", ReversalKind::Refund, ReversedAmount::Whole).await;
     assert_eq!(shop.notify(&settled("T2")).await, "200 reversed");
     assert_eq!((shop.books().await, shop.alerts()), ([0, 0, 0, 20_000], 2));
     shop.stop().await;

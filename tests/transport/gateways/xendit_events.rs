@@ -38,7 +38,7 @@ async fn paid() -> Shop {
 
 async fn cancelled() -> Shop {
     let shop = Shop::start(false).await;
-    shop.enter(Command::CancelOrder { order: OrderId::parse(ORDER).unwrap() }).await;
+    shop.cancel_order().await;
     shop
 }
 
