@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use stampede_proto::admin::OpenSeriesRequest;
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
@@ -22,7 +21,7 @@ use tonic::codegen::{Bytes, Service, http};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use crate::support::{TEST_TIMEOUT, channel, info, series, start_with_series};
+use crate::support::{TEST_TIMEOUT, batch, channel, info, ok, start_with_series};
 
 fn order(series: &str, number: u32) -> v1::PlaceOrderRequest {
     order_request(&order_id(number), "portal-1", series, 1)
@@ -30,10 +29,6 @@ fn order(series: &str, number: u32) -> v1::PlaceOrderRequest {
 
 fn payment(number: u32) -> v1::RecordPaymentRequest {
     payment_request("midtrans", &format!("p-{number}"), &order_id(number), 10_000)
-}
-
-fn command(command: Command) -> v1::Command {
-    v1::Command { command: Some(command) }
 }
 
 /// Sends batches of orders and single payments until it is shut down.
@@ -47,9 +42,9 @@ fn flood(client: &IssuanceServiceClient<Channel>) -> JoinSet<()> {
         flood.spawn(async move {
             loop {
                 let orders = (0..200).map(|_| order("FXD", next.fetch_add(1, Ordering::Relaxed)));
-                let commands = orders.map(|order| command(Command::PlaceOrder(order))).collect();
+                let commands: Vec<_> = orders.map(Command::PlaceOrder).collect();
                 // It does not matter whether the batch is shed.
-                let _ = client.submit_batch(v1::SubmitBatchRequest { batch_id: 0, commands }).await;
+                let _ = client.submit_batch(batch(0, commands)).await;
             }
         });
     }
@@ -69,30 +64,16 @@ fn flood(client: &IssuanceServiceClient<Channel>) -> JoinSet<()> {
 async fn pipelined_stream_keeps_its_order_under_a_flood() {
     const ORDERS: u32 = 100;
     let mut node = start_with_series().await;
-    node.admin
-        .open_series(OpenSeriesRequest {
-            capacity: stampede_domain::limits::SERIES_CAPACITY_MAX,
-            ..series("FXD")
-        })
-        .await
-        .unwrap();
+    node.open_series("FXD", stampede_domain::limits::SERIES_CAPACITY_MAX).await;
     let mut flood = flood(&node.client);
-    let batch = |number: u32, of: Command| v1::SubmitBatchRequest {
-        batch_id: number.into(),
-        commands: vec![command(of)],
-    };
     let batches = (0..ORDERS).flat_map(|number| {
         [
-            batch(2 * number, Command::PlaceOrder(order("AAA", number))),
-            batch(2 * number + 1, Command::RecordPayment(payment(number))),
+            batch(2 * u64::from(number), [Command::PlaceOrder(order("AAA", number))]),
+            batch(2 * u64::from(number) + 1, [Command::RecordPayment(payment(number))]),
         ]
     });
-    let mut answers = node
-        .client
-        .submit_stream(tokio_stream::iter(batches.collect::<Vec<_>>()))
-        .await
-        .unwrap()
-        .into_inner();
+    let mut answers =
+        ok(node.client.submit_stream(tokio_stream::iter(batches.collect::<Vec<_>>())).await);
     let mut paid = 0;
     while let Some(answer) = answers.message().await.unwrap() {
         match &answer.results[0].result {
@@ -152,11 +133,8 @@ async fn many_small_batches_block_neither_payments_nor_orders() {
     let mut holding = JoinSet::new();
     withhold(&mut holding, &busy, "SubmitBatch", 400, 1);
     let pay = async |number| {
-        let batch = v1::SubmitBatchRequest {
-            batch_id: 1,
-            commands: vec![command(Command::RecordPayment(payment(number)))],
-        };
-        IssuanceServiceClient::new(busy.clone()).submit_batch(batch).await.unwrap().into_inner()
+        let request = batch(1, [Command::RecordPayment(payment(number))]);
+        ok(IssuanceServiceClient::new(busy.clone()).submit_batch(request).await)
     };
     for response in join_all((100..500).map(pay)).await {
         assert!(
@@ -173,13 +151,9 @@ async fn many_small_batches_block_neither_payments_nor_orders() {
 async fn incomplete_batches_are_limited_by_bytes_and_payments_continue() {
     let mut node = start_with_series().await;
     let (on_stream, batches) = tokio::sync::mpsc::channel(1);
-    let mut answers =
-        node.client.submit_stream(ReceiverStream::new(batches)).await.unwrap().into_inner();
+    let mut answers = ok(node.client.submit_stream(ReceiverStream::new(batches)).await);
     let mut on_stream = async |of: Command| {
-        on_stream
-            .send(v1::SubmitBatchRequest { batch_id: 1, commands: vec![command(of)] })
-            .await
-            .unwrap();
+        on_stream.send(batch(1, [of])).await.unwrap();
         answers.message().await.unwrap().unwrap().results.remove(0).result.unwrap()
     };
     let mut holding = JoinSet::new();
@@ -191,7 +165,7 @@ async fn incomplete_batches_are_limited_by_bytes_and_payments_continue() {
     let greedy = channel(&node.client_address).await;
     withhold(&mut holding, &greedy, "SubmitBatch", calls, each_bytes);
     // Invalid input, which is noticed only if the batch is admitted.
-    let none = || v1::SubmitBatchRequest { batch_id: 1, commands: Vec::new() };
+    let none = || batch(1, []);
     let until = Instant::now() + TEST_TIMEOUT;
     let is_full = |answer: Result<(), Status>| {
         assert!(Instant::now() < until, "{answer:?}");
@@ -223,22 +197,11 @@ async fn incomplete_batches_are_limited_by_bytes_and_payments_continue() {
 async fn shedding_orders_sheds_order_batches_but_not_payment_batches() {
     let mut node = start_with_series().await;
     let mut holding = JoinSet::new();
-    withhold(
-        &mut holding,
-        &channel(&node.client_address).await,
-        "PlaceOrder",
-        limits::NEW_ORDER_CALLS_MAX,
-        1,
-    );
-    let mut is_shed = async |of: [Command; 2]| match node
-        .client
-        .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands: of.map(command).into() })
-        .await
-    {
-        Ok(response) => {
-            matches!(&response.get_ref().results[0].result, Some(CommandResponse::Error(error)) if error.reason == "OVERLOADED")
-        }
-        Err(status) => panic!("the batch should be admitted: {status:?}"),
+    let connection = channel(&node.client_address).await;
+    withhold(&mut holding, &connection, "PlaceOrder", limits::NEW_ORDER_CALLS_MAX, 1);
+    let mut is_shed = async |of: [Command; 2]| {
+        let response = node.client.submit_batch(batch(1, of)).await.expect("the batch is admitted");
+        matches!(&response.get_ref().results[0].result, Some(CommandResponse::Error(error)) if error.reason == "OVERLOADED")
     };
     let until = Instant::now() + TEST_TIMEOUT;
     while !is_shed([1, 2].map(|number| Command::PlaceOrder(order("AAA", number)))).await {

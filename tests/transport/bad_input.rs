@@ -10,7 +10,9 @@ use stampede_transport::limits;
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
 
-use crate::support::{TestNode, effect, info, series, start_with_series};
+use crate::support::{
+    TestNode, assert_effect, assert_refused, info, ok, series, settlement, start_with_series,
+};
 
 const ID: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
 
@@ -93,10 +95,7 @@ fn rows() -> Vec<(Call, &'static str, &'static str)> {
     let pay = |change: fn(&mut v1::RecordPaymentRequest)| { let mut request = payment(); change(&mut request); Call::Pay(request) };
     let open = |change: fn(&mut OpenSeriesRequest)| { let mut request = series("BBB"); change(&mut request); Call::Open(request) };
     let settle = |change: fn(&mut SettleRefundRequest)| {
-        let gateway = "midtrans".into();
-        let payment_id = "p-1".into();
-        let reference = "t-1".into();
-        let mut request = SettleRefundRequest { gateway, payment_id, amount_idr: 10_000, reference };
+        let mut request = settlement("midtrans", "p-1", 10_000, "t-1");
         change(&mut request);
         Call::Settle(request)
     };
@@ -165,10 +164,7 @@ async fn bad_input_names_field_and_limit_and_changes_nothing() {
             "{field}: {:?} does not name {limit:?}",
             status.message()
         );
-        assert_eq!(
-            (info(&status).reason.as_str(), effect(&status).as_str()),
-            ("INVALID_FIELD", "none")
-        );
+        assert_effect(&status, "INVALID_FIELD", "none");
         let bad = status.get_details_bad_request().expect("a BadRequest").field_violations;
         assert_eq!(bad.iter().map(|bad| bad.field.as_str()).collect::<Vec<_>>(), [field]);
         assert_eq!(format!("{field} {}", bad[0].description), status.message());
@@ -185,8 +181,7 @@ async fn unknown_series_is_refused_and_only_advances_the_clock() {
     let before = ledger_contents(&mut node).await;
     let unknown = v1::PlaceOrderRequest { series_code: "ZZZ".into(), ..order() };
     let status = node.client.place_order(unknown).await.unwrap_err();
-    assert_eq!((status.code(), info(&status).reason.as_str()), (Code::NotFound, "SERIES_UNKNOWN"));
-    assert_eq!(effect(&status), "none");
+    assert_refused(&status, Code::NotFound, "SERIES_UNKNOWN");
     assert!(
         info(&status).metadata.contains_key("log_index"),
         "a refusal says where it was refused"
@@ -197,7 +192,7 @@ async fn unknown_series_is_refused_and_only_advances_the_clock() {
 
 /// Totals and series, without the ledger's clock.
 async fn ledger_contents(node: &mut TestNode) -> (Totals, Vec<Series>) {
-    let series = node.admin.list_series(ListSeriesRequest {}).await.unwrap().into_inner().series;
+    let series = ok(node.admin.list_series(ListSeriesRequest {}).await).series;
     let totals = node.totals().await;
     (Totals { ledger_time_ms: 0, ..totals }, series)
 }
@@ -213,30 +208,18 @@ async fn oversized_message_is_rejected_with_the_limit() {
         commands: vec![command(order()), command(huge())],
     };
     let status = node.client.submit_batch(batch()).await.unwrap_err();
-    assert_eq!(
-        (info(&status).reason.as_str(), effect(&status).as_str()),
-        ("INVALID_FIELD", "none"),
-        "{status:?}"
-    );
+    assert_effect(&status, "INVALID_FIELD", "none");
     assert!(status.message().contains("4194304"), "{status:?}");
     let status = streamed(&mut node, batch()).await.unwrap_err();
     assert!(
         status.code() == Code::OutOfRange && status.message().contains("4194304"),
         "{status:?}"
     );
-    assert_eq!(
-        (info(&status).reason.as_str(), effect(&status).as_str()),
-        ("MESSAGE_TOO_LARGE", "none"),
-        "{status:?}"
-    );
+    assert_effect(&status, "MESSAGE_TOO_LARGE", "none");
     // A single command has a much lower limit.
     let large = v1::PlaceOrderRequest { account_id: "a".repeat(limits::CALL_BYTES_MAX), ..order() };
     let status = node.client.place_order(large).await.unwrap_err();
-    assert_eq!(
-        (info(&status).reason.as_str(), effect(&status).as_str()),
-        ("INVALID_FIELD", "none"),
-        "{status:?}"
-    );
+    assert_effect(&status, "INVALID_FIELD", "none");
     assert!(status.message().contains("request must have at most 8192 bytes"), "{status:?}");
     let after = node.status_when(|_| true).await;
     assert_eq!((after.last_log_index, after.digest), (before.last_log_index, before.digest));
@@ -255,7 +238,7 @@ async fn invalid_command_does_not_fail_its_batch() {
     let bad = command(v1::PlaceOrderRequest { quantity: 0, ..order() });
     let commands = vec![command(order()), bad, v1::Command { command: None }];
     let batch = v1::SubmitBatchRequest { batch_id: 9, commands };
-    let answer = node.client.submit_batch(batch).await.unwrap().into_inner();
+    let answer = ok(node.client.submit_batch(batch).await);
     assert_eq!(answer.batch_id, 9);
     let results: Vec<_> = answer.results.into_iter().map(|result| result.result.unwrap()).collect();
     assert!(

@@ -5,7 +5,7 @@ use stampede_gateways::{Outcome, Source};
 use stampede_proto::admin::drill_ledger_service_client::DrillLedgerServiceClient;
 use stampede_proto::admin::{
     ExportLogRequest, GetStatusRequest, GetWebhookSecretRequest, ListOrdersRequest,
-    ListRefundsDueRequest, OpenSeriesRequest, TriggerSnapshotRequest, WatchLedgerRequest,
+    ListRefundsDueRequest, OpenSeriesRequest, Totals, TriggerSnapshotRequest, WatchLedgerRequest,
 };
 use stampede_proto::v1::{
     GetOrderRequest, PlaceOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest,
@@ -17,7 +17,7 @@ use tonic::{Code, Request};
 use crate::gateways::{
     ORDER, invoice, midtrans, midtrans_notice, paid, send_to, start_with_order, status_and_outcome,
 };
-use crate::support::{TEST_TIMEOUT, TOKEN, TestNode, channel, info, series, start_with_series};
+use crate::support::{TEST_TIMEOUT, TOKEN, TestNode, channel, info, ok, series, start_with_series};
 
 const REAL: &str = "";
 const DRILL: &str = "7";
@@ -48,48 +48,25 @@ async fn start() -> TestNode {
 
 async fn first_code(node: &mut TestNode, drill: &str) -> String {
     let request = GetOrderRequest { order_id: ORDER.into(), ..GetOrderRequest::default() };
-    node.client
-        .get_order(of(drill, request))
-        .await
-        .unwrap()
-        .into_inner()
-        .order
-        .unwrap()
-        .serials
-        .unwrap()
-        .codes
-        .remove(0)
+    let order = ok(node.client.get_order(of(drill, request)).await).order.unwrap();
+    order.serials.unwrap().codes.remove(0)
 }
 
 async fn verify(node: &mut TestNode, drill: &str, code: &str) -> SerialStatus {
     let request = VerifySerialRequest { code: code.into(), ..VerifySerialRequest::default() };
-    node.client.verify_serial(of(drill, request)).await.unwrap().into_inner().status()
+    ok(node.client.verify_serial(of(drill, request)).await).status()
+}
+
+async fn totals(node: &mut TestNode, drill: &str) -> Totals {
+    ok(node.admin.get_status(of(drill, GetStatusRequest {})).await).totals.unwrap()
 }
 
 /// Money received, refunds due, and the accounts of all orders.
 async fn books(node: &mut TestNode, drill: &str) -> (i64, usize, Vec<String>) {
-    let totals = node
-        .admin
-        .get_status(of(drill, GetStatusRequest {}))
-        .await
-        .unwrap()
-        .into_inner()
-        .totals
-        .unwrap();
-    let due = node
-        .admin
-        .list_refunds_due(of(drill, ListRefundsDueRequest::default()))
-        .await
-        .unwrap()
-        .into_inner()
-        .refunds;
-    let orders = node
-        .admin
-        .list_orders(of(drill, ListOrdersRequest::default()))
-        .await
-        .unwrap()
-        .into_inner()
-        .orders;
+    let totals = totals(node, drill).await;
+    let due =
+        ok(node.admin.list_refunds_due(of(drill, ListRefundsDueRequest::default())).await).refunds;
+    let orders = ok(node.admin.list_orders(of(drill, ListOrdersRequest::default())).await).orders;
     (totals.received_idr, due.len(), orders.into_iter().map(|order| order.account_id).collect())
 }
 
@@ -103,19 +80,14 @@ async fn neither_ledger_shows_the_other() {
     assert_eq!(books(&mut node, DRILL).await, (40_000, 1, vec!["tester".to_owned()]));
     assert_eq!(books(&mut node, "8").await, (0, 0, Vec::new()));
 
-    let real = node.client.record_payment(payment("once")).await.unwrap().into_inner();
+    let real = ok(node.client.record_payment(payment("once")).await);
     assert!(!real.receipt.unwrap().replayed && real.serials.is_some());
-    let status = node.admin.get_status(of(DRILL, GetStatusRequest {})).await.unwrap().into_inner();
+    let status = ok(node.admin.get_status(of(DRILL, GetStatusRequest {})).await);
     assert_eq!((status.drill_id, status.real_totals.unwrap().received_idr), (7, 20_000));
 
     // The real order and its payment, and the drill's order and two payments.
     for (drill, commands, other) in [(REAL, 3, "tester"), (DRILL, 4, "portal-1")] {
-        let events = node
-            .admin
-            .watch_ledger(of(drill, WatchLedgerRequest::default()))
-            .await
-            .unwrap()
-            .into_inner();
+        let events = ok(node.admin.watch_ledger(of(drill, WatchLedgerRequest::default())).await);
         let entries = events
             .try_filter_map(async |answer| Ok(answer.entry))
             .take(commands)
@@ -128,12 +100,7 @@ async fn neither_ledger_shows_the_other() {
             "{shown}"
         );
     }
-    let log = node
-        .admin
-        .export_log(of(DRILL, ExportLogRequest { from_index: 1 }))
-        .await
-        .unwrap()
-        .into_inner();
+    let log = ok(node.admin.export_log(of(DRILL, ExportLogRequest { from_index: 1 })).await);
     let shown = format!("{:?}", log.try_collect::<Vec<_>>().await.unwrap());
     assert!(shown.contains("tester") && !shown.contains("portal-1"), "{shown}");
 }
@@ -160,12 +127,7 @@ async fn webhook_secret_opens_only_its_own_drill() {
         service.get_webhook_secret(GetWebhookSecretRequest {}).await.unwrap_err().code(),
         Code::InvalidArgument
     );
-    let secret = service
-        .get_webhook_secret(of(DRILL, GetWebhookSecretRequest {}))
-        .await
-        .unwrap()
-        .into_inner()
-        .secret;
+    let secret = ok(service.get_webhook_secret(of(DRILL, GetWebhookSecretRequest {})).await).secret;
     let notice = midtrans_notice(&secret, ORDER, "200", "20000.00", "settlement");
     let address = node.webhook_address.clone();
     let post = async |route, token, body: &str| {
@@ -193,17 +155,7 @@ async fn unpaid_order_of_a_drill_expires() {
         .unwrap();
     node.client.place_order(of(DRILL, order("tester"))).await.unwrap();
     let expired = async {
-        while node
-            .admin
-            .get_status(of(DRILL, GetStatusRequest {}))
-            .await
-            .unwrap()
-            .into_inner()
-            .totals
-            .unwrap()
-            .orders_expired
-            == 0
-        {
+        while totals(&mut node, DRILL).await.orders_expired == 0 {
             sleep(std::time::Duration::from_millis(50)).await;
         }
     };

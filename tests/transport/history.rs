@@ -5,12 +5,9 @@ use std::time::{Duration, Instant};
 use stampede_admin::limits;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::ledger_event::Event;
-use stampede_proto::admin::{
-    ExportAuditRequest, OpenSeriesRequest, SettleRefundRequest, WatchLedgerRequest,
-    WatchLedgerResponse,
-};
-use stampede_proto::v1;
+use stampede_proto::admin::{ExportAuditRequest, WatchLedgerRequest, WatchLedgerResponse};
 use stampede_proto::v1::command::Command;
+use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::{
     PaymentOutcome, PlaceOrderRequest, RecordPaymentRequest, StampDocumentRequest, VoidOrderRequest,
 };
@@ -20,7 +17,9 @@ use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
-use crate::support::{TEST_TIMEOUT, TestNode, info, series, start_with_series};
+use crate::support::{
+    TEST_TIMEOUT, TestNode, assert_error, batch, info, ok, settlement, start_with_series,
+};
 
 /// Of two stamps.
 fn order(number: u32) -> PlaceOrderRequest {
@@ -81,10 +80,8 @@ async fn events_arrive_in_order_and_resume() {
     node.client.place_order(order(1)).await.unwrap();
     // Neither a replay nor a refusal is an event.
     node.client.place_order(order(1)).await.unwrap();
-    node.client
-        .void_order(VoidOrderRequest { order_id: id(1), ..Default::default() })
-        .await
-        .unwrap_err();
+    let void = VoidOrderRequest { order_id: id(1), ..Default::default() };
+    node.client.void_order(void).await.unwrap_err();
     node.client.record_payment(payment("p1", 1)).await.unwrap();
     node.client.record_payment(payment("p2", 1)).await.unwrap();
     let document = StampDocumentRequest {
@@ -92,15 +89,8 @@ async fn events_arrive_in_order_and_resume() {
         document_sha256: vec![7; 32],
         ..Default::default()
     };
-    let stamped = node.client.stamp_document(document).await.unwrap().into_inner();
-    let gateway = "midtrans".to_owned();
-    let payment_id = "p2".to_owned();
-    let settle = SettleRefundRequest {
-        gateway,
-        payment_id,
-        amount_idr: payment("p2", 1).amount_idr,
-        reference: "t1".to_owned(),
-    };
+    let stamped = ok(node.client.stamp_document(document).await);
+    let settle = settlement("midtrans", "p2", payment("p2", 1).amount_idr, "t1");
     node.admin.settle_refund(settle).await.unwrap();
 
     let placed = next(&mut events).await;
@@ -168,38 +158,17 @@ async fn place_batches(node: &mut TestNode) -> Vec<String> {
     let orders: Vec<String> = (0..BATCHES * stampede_domain::limits::BATCH_COMMANDS_MAX)
         .map(|number| id(u32::try_from(number).unwrap()))
         .collect();
-    node.admin
-        .open_series(OpenSeriesRequest { capacity: orders.len() as u64, ..series("BBB") })
-        .await
-        .unwrap();
+    node.open_series("BBB", orders.len() as u64).await;
     let account_id = "a".repeat(stampede_domain::limits::ACCOUNT_ID_CHARS_MAX);
-    for batch in orders.chunks(stampede_domain::limits::BATCH_COMMANDS_MAX) {
-        let place = |order_id: &String| PlaceOrderRequest {
-            order_id: order_id.clone(),
-            account_id: account_id.clone(),
-            series_code: "BBB".to_owned(),
-            quantity: 1,
-        };
-        let commands = batch
-            .iter()
-            .map(|order| v1::Command { command: Some(Command::PlaceOrder(place(order))) })
-            .collect();
-        let answer = node
-            .client
-            .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands })
-            .await
-            .unwrap()
-            .into_inner();
-        for result in answer.results {
-            assert!(
-                matches!(result.result, Some(v1::command_result::Result::PlaceOrder(_))),
-                "{result:?}"
-            );
+    for chunk in orders.chunks(stampede_domain::limits::BATCH_COMMANDS_MAX) {
+        let placed = chunk.iter().map(|id| order_request(id, &account_id, "BBB", 1));
+        // The call keeps the default deadline, which a stalled watcher must not make it miss.
+        let request = batch(1, placed.map(Command::PlaceOrder));
+        for result in ok(node.client.submit_batch(request).await).results {
+            assert!(matches!(result.result, Some(CommandResponse::PlaceOrder(_))), "{result:?}");
         }
-        node.client
-            .void_order(VoidOrderRequest { order_id: orders[0].clone(), ..Default::default() })
-            .await
-            .unwrap_err();
+        let void = VoidOrderRequest { order_id: orders[0].clone(), ..Default::default() };
+        node.client.void_order(void).await.unwrap_err();
     }
     orders
 }
@@ -223,7 +192,7 @@ async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
     let mut unread = Vec::new();
     for _ in 0..limits::WATCHES_MAX {
         let request = WatchLedgerRequest { from_index: 0, after: Vec::new() };
-        unread.push(idler.watch_ledger(request).await.unwrap().into_inner());
+        unread.push(ok(idler.watch_ledger(request).await));
     }
     let rejected = watch(&mut node, 0).await.map(|_| ()).unwrap_err();
     assert_eq!(info(&rejected).reason, "OVERLOADED", "every permit is taken");
@@ -256,10 +225,7 @@ async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
         }
         seen.extend(placed(&last));
     };
-    assert_eq!(
-        (closed.code(), info(&closed).reason.as_str()),
-        (Code::ResourceExhausted, "OVERLOADED")
-    );
+    assert_error(&closed, Code::ResourceExhausted, "OVERLOADED");
     assert!(seen.len() < orders.len(), "it stopped before the end");
 
     // Resume at the index in the error, after the record that the last response named.
@@ -278,17 +244,10 @@ async fn position_beyond_the_log_is_rejected() {
     drop(watch(&mut node, next_index).await.unwrap());
     let ahead = next_index + 1;
     let watched = watch(&mut node, ahead).await.map(|_| ()).unwrap_err();
-    let exported = node
-        .admin
-        .export_audit(ExportAuditRequest { from_index: ahead })
-        .await
-        .map(|_| ())
-        .unwrap_err();
+    let request = ExportAuditRequest { from_index: ahead };
+    let exported = node.admin.export_audit(request).await.map(|_| ()).unwrap_err();
     for status in [watched, exported] {
-        assert_eq!(
-            (status.code(), info(&status).reason.as_str()),
-            (Code::OutOfRange, "POSITION_AHEAD")
-        );
+        assert_error(&status, Code::OutOfRange, "POSITION_AHEAD");
         assert_eq!(metadata(&status, "next_index"), Some(next_index.to_string()));
     }
 }
@@ -300,8 +259,7 @@ async fn export_replays_to_the_reported_state() {
         node.client.place_order(order(number)).await.unwrap();
         node.client.record_payment(payment(&format!("p{number}"), number)).await.unwrap();
     }
-    let mut records =
-        node.admin.export_audit(ExportAuditRequest { from_index: 0 }).await.unwrap().into_inner();
+    let mut records = ok(node.admin.export_audit(ExportAuditRequest { from_index: 0 }).await);
     let mut replay = Replay::default();
     while let Some(answer) = records.message().await.unwrap() {
         assert_eq!(replay.feed(&answer.record).unwrap().position.index, answer.log_index);

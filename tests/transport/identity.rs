@@ -10,7 +10,7 @@ use stampede_storage::StorageError;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
-use crate::support::{TestNode, effect, info, start, start_with_series};
+use crate::support::{TestNode, assert_effect, assert_error, info, ok, start, start_with_series};
 
 pub(crate) async fn peer(node: &TestNode) -> PeerServiceClient<Channel> {
     PeerServiceClient::connect(format!("http://{}", node.peer_address)).await.unwrap()
@@ -40,6 +40,10 @@ async fn identify(node: &TestNode, from: &str, to: &str) -> Result<IdentifyRespo
     Ok(peer(node).await.identify(call(IdentifyRequest {}, "", from, to)).await?.into_inner())
 }
 
+fn init(cluster_name: &str) -> InitRequest {
+    InitRequest { cluster_name: cluster_name.to_owned() }
+}
+
 #[tokio::test]
 async fn cluster_name_defaults_to_the_configured_one() {
     let mut node = start().await;
@@ -53,10 +57,7 @@ async fn node_of_another_cluster_is_refused() {
     let node = start_with_series().await;
     let ours = node.identity.data().identity().cluster_id;
     let status = pre_vote(&node, "another-cluster", "2", "1").await.unwrap_err();
-    assert_eq!(
-        (status.code(), info(&status).reason.as_str()),
-        (Code::PermissionDenied, "OTHER_CLUSTER")
-    );
+    assert_error(&status, Code::PermissionDenied, "OTHER_CLUSTER");
     assert!(
         status.message().contains("another-cluster") && status.message().contains(&ours),
         "{status:?}"
@@ -75,10 +76,7 @@ async fn call_meant_for_another_node_is_refused() {
     let ours = node.identity.data().identity().cluster_id;
     pre_vote(&node, &ours, "2", "1").await.unwrap();
     let status = pre_vote(&node, &ours, "2", "3").await.unwrap_err();
-    assert_eq!(
-        (status.code(), info(&status).reason.as_str()),
-        (Code::FailedPrecondition, "PEER_REFUSED")
-    );
+    assert_error(&status, Code::FailedPrecondition, "PEER_REFUSED");
     assert!(
         status.message().contains("node 2 called node 3 at the address of node 1"),
         "{status:?}"
@@ -90,10 +88,7 @@ async fn call_meant_for_another_node_is_refused() {
 async fn only_a_configured_member_can_join_a_node_to_a_cluster() {
     let node = start().await;
     let status = pre_vote(&node, "cluster-x", "2", "1").await.unwrap_err();
-    assert_eq!(
-        (status.code(), info(&status).reason.as_str()),
-        (Code::FailedPrecondition, "PEER_REFUSED")
-    );
+    assert_error(&status, Code::FailedPrecondition, "PEER_REFUSED");
     assert!(
         status.message().contains("this node 1 belongs to no cluster: its disk was emptied"),
         "{status:?}"
@@ -120,7 +115,7 @@ async fn identify_reports_cluster_to_configured_members() {
         (response.cluster_id.as_str(), response.cluster_name.as_str(), response.made),
         ("cluster-x", "other", false)
     );
-    node.admin.init(InitRequest { cluster_name: "other".to_owned() }).await.unwrap();
+    node.admin.init(init("other")).await.unwrap();
     node.status_when(|status| status.role() == NodeRole::Leader).await;
     assert!(identify(&node, "2", "1").await.unwrap().made);
     node.stop().await;
@@ -133,12 +128,9 @@ async fn failure_to_save_identity_stops_the_node() {
     let in_the_way = node.dir.path().join("NODE.tmp");
     std::fs::create_dir(&in_the_way).unwrap();
     let joined = join(&node, "cluster-x", "2").await.unwrap_err();
-    let made = node.admin.init(InitRequest { cluster_name: "test".to_owned() }).await.unwrap_err();
+    let made = node.admin.init(init("test")).await.unwrap_err();
     for status in [joined, made] {
-        assert_eq!(
-            (info(&status).reason.as_str(), effect(&status).as_str()),
-            ("STORAGE_FAILED", "unknown")
-        );
+        assert_effect(&status, "STORAGE_FAILED", "unknown");
     }
     let errors = node.take_storage_errors();
     assert!(
@@ -152,20 +144,11 @@ async fn failure_to_save_identity_stops_the_node() {
 async fn init_completes_partial_cluster_only_with_the_same_name() {
     let mut node = start().await;
     join(&node, "cluster-x", "2").await.unwrap();
-    let status =
-        node.admin.init(InitRequest { cluster_name: "test".to_owned() }).await.unwrap_err();
-    assert_eq!(
-        (info(&status).reason.as_str(), effect(&status).as_str()),
-        ("MEMBERS_INVALID", "none")
-    );
+    let status = node.admin.init(init("test")).await.unwrap_err();
+    assert_effect(&status, "MEMBERS_INVALID", "none");
     assert!(status.message().contains("cluster-x (other)"), "{status:?}");
     assert_eq!(node.identity.data().identity().cluster_name, "other");
-    let made = node
-        .admin
-        .init(InitRequest { cluster_name: "other".to_owned() })
-        .await
-        .unwrap()
-        .into_inner();
+    let made = ok(node.admin.init(init("other")).await);
     assert_eq!(made.cluster_id, "cluster-x");
     node.stop().await;
 }
@@ -173,32 +156,25 @@ async fn init_completes_partial_cluster_only_with_the_same_name() {
 #[tokio::test]
 async fn second_init_is_refused() {
     let mut node = start().await;
-    let init = || InitRequest { cluster_name: "test".to_owned() };
-    let made = node.admin.init(init()).await.unwrap().into_inner();
+    let made = ok(node.admin.init(init("test")).await);
     let status = node.status_when(|status| status.role() == NodeRole::Leader).await;
     assert_eq!(status.cluster_id, made.cluster_id);
-    let again = node.admin.init(init()).await.unwrap_err();
-    assert_eq!(
-        (again.code(), info(&again).reason.as_str()),
-        (Code::FailedPrecondition, "ALREADY_INITIALIZED")
-    );
+    let again = node.admin.init(init("test")).await.unwrap_err();
+    assert_error(&again, Code::FailedPrecondition, "ALREADY_INITIALIZED");
     node.stop().await;
 }
 
 #[tokio::test]
 async fn exactly_one_concurrent_init_succeeds() {
     let node = start().await;
-    let init = || {
+    let attempt = || {
         let mut admin = node.admin.clone();
-        async move { admin.init(InitRequest { cluster_name: "test".to_owned() }).await }
+        async move { admin.init(init("test")).await }
     };
-    let answers = futures_util::future::join_all((0..8).map(|_| init())).await;
+    let answers = futures_util::future::join_all((0..8).map(|_| attempt())).await;
     assert_eq!(answers.iter().filter(|answer| answer.is_ok()).count(), 1, "{answers:?}");
     for status in answers.into_iter().filter_map(Result::err) {
-        assert_eq!(
-            (status.code(), info(&status).reason.as_str()),
-            (Code::FailedPrecondition, "ALREADY_INITIALIZED")
-        );
+        assert_error(&status, Code::FailedPrecondition, "ALREADY_INITIALIZED");
     }
     node.stop().await;
 }

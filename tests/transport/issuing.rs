@@ -6,7 +6,7 @@ use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_test_support::sales::{order_id, order_request, payment_request};
 use tonic::Code;
 
-use crate::support::{info, start_with_series};
+use crate::support::{assert_error, batch, info, ok, start_with_series};
 
 fn order(number: u32) -> v1::PlaceOrderRequest {
     order_request(&order_id(number), "portal-1", "AAA", 2)
@@ -19,13 +19,13 @@ fn payment(number: u32) -> v1::RecordPaymentRequest {
 #[tokio::test]
 async fn order_is_placed_paid_read_and_verified() {
     let mut node = start_with_series().await;
-    let placed = node.client.place_order(order(1)).await.unwrap().into_inner();
-    let paid = node.client.record_payment(payment(1)).await.unwrap().into_inner();
+    let placed = ok(node.client.place_order(order(1)).await);
+    let paid = ok(node.client.record_payment(payment(1)).await);
     assert_eq!((placed.amount_idr, paid.outcome()), (20_000, v1::PaymentOutcome::Applied));
     let serials = paid.serials.clone().unwrap();
     assert_eq!((serials.codes.len(), serials.codes[0].len()), (2, 22));
 
-    let again = node.client.record_payment(payment(1)).await.unwrap().into_inner();
+    let again = ok(node.client.record_payment(payment(1)).await);
     assert!(again.receipt.unwrap().replayed);
     assert_eq!(
         (again.serials, again.receipt.unwrap().position),
@@ -33,7 +33,7 @@ async fn order_is_placed_paid_read_and_verified() {
     );
 
     let get = v1::GetOrderRequest { order_id: order(1).order_id, consistency: 0 };
-    let found = node.client.get_order(get).await.unwrap().into_inner();
+    let found = ok(node.client.get_order(get).await);
     let found_order = found.order.unwrap();
     assert_eq!(
         (found_order.state(), found_order.serials.unwrap().codes),
@@ -46,10 +46,7 @@ async fn order_is_placed_paid_read_and_verified() {
         payment_id: "p-1".into(),
         consistency: 2,
     };
-    assert_eq!(
-        node.client.get_payment(get).await.unwrap().into_inner().payment.unwrap().order_id,
-        order(1).order_id
-    );
+    assert_eq!(ok(node.client.get_payment(get).await).payment.unwrap().order_id, order(1).order_id);
 
     let verified = node.verify(&serials.codes[1], &[]).await;
     assert_eq!(
@@ -61,7 +58,7 @@ async fn order_is_placed_paid_read_and_verified() {
 
     let missing = v1::GetOrderRequest { order_id: order(2).order_id, consistency: 0 };
     let status = node.client.get_order(missing).await.unwrap_err();
-    assert_eq!((status.code(), info(&status).reason.as_str()), (Code::NotFound, "ORDER_UNKNOWN"));
+    assert_error(&status, Code::NotFound, "ORDER_UNKNOWN");
     assert!(info(&status).metadata.contains_key("read_index"));
     assert_eq!(node.calls.get_order.started(), 2);
     node.stop().await;
@@ -73,10 +70,7 @@ async fn reused_id_is_refused_and_names_the_field() {
     node.client.place_order(order(1)).await.unwrap();
     let other = v1::PlaceOrderRequest { quantity: 3, ..order(1) };
     let status = node.client.place_order(other).await.unwrap_err();
-    assert_eq!(
-        (status.code(), info(&status).reason.as_str()),
-        (Code::AlreadyExists, "ORDER_ID_REUSED")
-    );
+    assert_error(&status, Code::AlreadyExists, "ORDER_ID_REUSED");
     assert_eq!(info(&status).metadata["field"], "quantity");
     node.stop().await;
 }
@@ -84,19 +78,10 @@ async fn reused_id_is_refused_and_names_the_field() {
 #[tokio::test]
 async fn duplicate_in_a_batch_executes_once() {
     let mut node = start_with_series().await;
-    let place = || v1::Command { command: Some(Command::PlaceOrder(order(1))) };
-    let pay = || v1::Command { command: Some(Command::RecordPayment(payment(1))) };
-    let other = v1::Command {
-        command: Some(Command::PlaceOrder(v1::PlaceOrderRequest { quantity: 3, ..order(1) })),
-    };
-    let commands = vec![place(), place(), other, pay(), pay()];
-    let answer = node
-        .client
-        .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands })
-        .await
-        .unwrap()
-        .into_inner();
-    let results: Vec<_> = answer.results.into_iter().map(|result| result.result.unwrap()).collect();
+    let place = || Command::PlaceOrder(order(1));
+    let pay = || Command::RecordPayment(payment(1));
+    let other = Command::PlaceOrder(v1::PlaceOrderRequest { quantity: 3, ..order(1) });
+    let results = node.submit_all([place(), place(), other, pay(), pay()]).await;
     let [
         CommandResponse::PlaceOrder(first),
         CommandResponse::PlaceOrder(second),
@@ -144,7 +129,7 @@ async fn payment_that_cannot_issue_succeeds_as_refund_due() {
         ),
     ];
     for (request, expected) in rows {
-        let answer = node.client.record_payment(request).await.unwrap().into_inner();
+        let answer = ok(node.client.record_payment(request).await);
         assert_eq!(answer.outcome(), expected);
         assert_eq!(
             answer.serials.is_some(),
@@ -158,17 +143,10 @@ async fn payment_that_cannot_issue_succeeds_as_refund_due() {
 #[tokio::test]
 async fn stream_answers_every_batch_and_ends_with_the_client() {
     let mut node = start_with_series().await;
-    let batches: Vec<_> = (1..=20u32)
-        .map(|number| v1::SubmitBatchRequest {
-            batch_id: number.into(),
-            commands: vec![
-                v1::Command { command: Some(Command::PlaceOrder(order(number))) },
-                v1::Command { command: Some(Command::RecordPayment(payment(number))) },
-            ],
-        })
-        .collect();
-    let mut answers =
-        node.client.submit_stream(tokio_stream::iter(batches)).await.unwrap().into_inner();
+    let sale =
+        |number| [Command::PlaceOrder(order(number)), Command::RecordPayment(payment(number))];
+    let batches: Vec<_> = (1..=20u32).map(|number| batch(number.into(), sale(number))).collect();
+    let mut answers = ok(node.client.submit_stream(tokio_stream::iter(batches)).await);
     let mut answered = Vec::new();
     while let Some(answer) = answers.message().await.unwrap() {
         assert!(
@@ -189,13 +167,9 @@ async fn stream_answers_every_batch_and_ends_with_the_client() {
 #[tokio::test]
 async fn stream_answers_earlier_batches_before_failing() {
     let mut node = start_with_series().await;
-    let good = v1::SubmitBatchRequest {
-        batch_id: 1,
-        commands: vec![v1::Command { command: Some(Command::PlaceOrder(order(1))) }],
-    };
-    let empty = v1::SubmitBatchRequest { batch_id: 2, commands: Vec::new() };
-    let mut answers =
-        node.client.submit_stream(tokio_stream::iter([good, empty])).await.unwrap().into_inner();
+    let good = batch(1, [Command::PlaceOrder(order(1))]);
+    let empty = batch(2, []);
+    let mut answers = ok(node.client.submit_stream(tokio_stream::iter([good, empty])).await);
     assert_eq!(answers.message().await.unwrap().unwrap().batch_id, 1);
     assert_eq!(answers.message().await.unwrap_err().code(), Code::InvalidArgument);
     node.stop().await;

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use stampede_admin::limits;
 use stampede_proto::admin::{
     ListOrdersRequest, ListOrdersResponse, ListPaymentsRequest, ListPaymentsResponse,
-    ListRefundsDueRequest, PaymentState, SettleRefundRequest,
+    ListRefundsDueRequest, PaymentState,
 };
 use stampede_proto::v1::{CancelOrderRequest, OrderState};
 use stampede_test_support::sales::{order_request, payment_request};
 use tonic::{Code, Status};
 
-use crate::support::{TestNode, info, start_with_series};
+use crate::support::{TestNode, assert_error, info, ok, settlement, start_with_series};
 
 fn order_id(number: u32) -> String {
     format!("0192f8c0-0000-7000-8000-{number:012}")
@@ -147,21 +147,9 @@ async fn payments_filter_by_state_and_gateway() {
     assert_eq!(count(payments(&mut node, all.clone()).await.unwrap()), 5);
     assert_eq!(count(payments(&mut node, of(PaymentState::Applied)).await.unwrap()), 4);
     assert_eq!(count(payments(&mut node, of(PaymentState::RefundDue)).await.unwrap()), 1);
-    assert_eq!(
-        count(
-            payments(&mut node, ListPaymentsRequest { gateway: "xendit".to_owned(), ..all })
-                .await
-                .unwrap()
-        ),
-        1
-    );
-    let gateway = "xendit".to_owned();
-    let payment_id = "p4".to_owned();
-    let reference = "transfer-1".to_owned();
-    node.admin
-        .settle_refund(SettleRefundRequest { gateway, payment_id, amount_idr: 9_000, reference })
-        .await
-        .unwrap();
+    let of_xendit = ListPaymentsRequest { gateway: "xendit".to_owned(), ..all };
+    assert_eq!(count(payments(&mut node, of_xendit).await.unwrap()), 1);
+    node.admin.settle_refund(settlement("xendit", "p4", 9_000, "transfer-1")).await.unwrap();
     assert_eq!(count(payments(&mut node, of(PaymentState::RefundDue)).await.unwrap()), 0);
     let refunded = payments(&mut node, of(PaymentState::Refunded)).await.unwrap();
     assert!(refunded.payments[0].refund.as_ref().unwrap().settled.is_some());
@@ -182,7 +170,7 @@ async fn refunds_due_filter_by_the_account_of_their_order() {
         };
         let mut listed = Vec::new();
         loop {
-            let page = node.admin.list_refunds_due(request.clone()).await.unwrap().into_inner();
+            let page = ok(node.admin.list_refunds_due(request.clone()).await);
             listed.extend(page.refunds.into_iter().map(|refund| refund.order_id));
             if page.next_page_token.is_empty() {
                 break;
@@ -282,10 +270,7 @@ async fn open_lists_are_limited_and_single_pages_are_exempt() {
         assert!(!token.is_empty());
     }
     let one_more = orders(&mut node, pages_of(3)).await.unwrap_err();
-    assert_eq!(
-        (one_more.code(), info(&one_more).reason.as_str()),
-        (Code::ResourceExhausted, "OVERLOADED")
-    );
+    assert_error(&one_more, Code::ResourceExhausted, "OVERLOADED");
     assert_eq!(
         orders(&mut node, pages_of(10)).await.unwrap().orders.len(),
         10,

@@ -12,7 +12,9 @@ use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use crate::identity::{call, peer};
-use crate::support::{TestNode, channel, effect, info, start, start_with_series};
+use crate::support::{
+    TestNode, assert_effect, channel, effect, info, ok, start, start_with_series,
+};
 
 const SECRET: &[u8] = &[7; 32];
 const AN_HOUR_MS: i64 = 3_600_000;
@@ -96,8 +98,7 @@ async fn token_admits_one_node_idempotently() {
         refused,
         "another by the same token"
     );
-    let listed =
-        members(&node).await.list_members(ListMembersRequest {}).await.unwrap().into_inner();
+    let listed = ok(members(&node).await.list_members(ListMembersRequest {}).await);
     let roles: Vec<_> =
         listed.members.iter().map(|member| (member.node_id, member.voter)).collect();
     assert_eq!(roles, [(1, true), (2, false)]);
@@ -135,8 +136,7 @@ async fn member_is_accepted_only_at_its_address_and_until_removed() {
     );
 
     let remove = |dry_run| RemoveMemberRequest { node_id: 2, dry_run };
-    let planned =
-        members(&node).await.remove_member(remove(true)).await.unwrap().into_inner().plan.unwrap();
+    let planned = ok(members(&node).await.remove_member(remove(true)).await).plan.unwrap();
     assert!(!planned.was_done);
     votes(ELSEWHERE).await.expect("a dry run changes nothing");
     members(&node).await.remove_member(remove(false)).await.unwrap();
@@ -147,8 +147,7 @@ async fn member_is_accepted_only_at_its_address_and_until_removed() {
         removed.message().contains("node 2 was removed") && !removed.message().contains("empty"),
         "{removed:?}"
     );
-    let again =
-        members(&node).await.remove_member(remove(false)).await.unwrap().into_inner().plan.unwrap();
+    let again = ok(members(&node).await.remove_member(remove(false)).await).plan.unwrap();
     assert!(again.was_done);
     assert_eq!(
         code_and_reason(admit(&node, admit_request(&node, 1, 1)).await).1,
@@ -174,22 +173,12 @@ async fn invalid_membership_changes_are_refused() {
         client.remove_member(RemoveMemberRequest { node_id: 1, dry_run: false }).await.unwrap_err();
     assert_eq!(info(&alone).reason, "QUORUM_AT_RISK");
     assert!(alone.message().contains("leaves 0 voters, quorum 1"), "{alone:?}");
-    assert_eq!(
-        code_and_reason(
-            client.promote_member(PromoteMemberRequest { node_id: 9, dry_run: true }).await
-        )
-        .1,
-        "MEMBER_UNKNOWN"
-    );
+    let unknown = PromoteMemberRequest { node_id: 9, dry_run: true };
+    assert_eq!(code_and_reason(client.promote_member(unknown).await).1, "MEMBER_UNKNOWN");
     let itself = ReplaceMemberRequest { old_node_id: 2, new_node_id: 2, dry_run: true };
     assert_eq!(code_and_reason(client.replace_member(itself).await).1, "INVALID_FIELD");
-    assert_eq!(
-        code_and_reason(
-            client.remove_member(RemoveMemberRequest { node_id: 0, dry_run: true }).await
-        )
-        .1,
-        "INVALID_FIELD"
-    );
+    let nobody = RemoveMemberRequest { node_id: 0, dry_run: true };
+    assert_eq!(code_and_reason(client.remove_member(nobody).await).1, "INVALID_FIELD");
     let unchanged =
         node.admin.transfer_leader(TransferLeaderRequest { to_node_id: 1 }).await.unwrap();
     assert_eq!(unchanged.into_inner().leader_id, 1);
@@ -205,10 +194,7 @@ async fn invalid_membership_changes_are_refused() {
 async fn uninitialised_node_refuses_member_and_snapshot_calls() {
     let mut node = start().await;
     let refused = members(&node).await.list_members(ListMembersRequest {}).await.unwrap_err();
-    assert_eq!(
-        (info(&refused).reason.as_str(), effect(&refused).as_str()),
-        ("NOT_LEADER", "retry")
-    );
+    assert_effect(&refused, "NOT_LEADER", "retry");
     let request = AdmitRequest { cluster_id: String::new(), ..admit_request(&node, 1, 1) };
     assert_eq!(code_and_reason(admit(&node, request).await).1, "OTHER_CLUSTER");
     let snapshot = code_and_reason(node.admin.trigger_snapshot(TriggerSnapshotRequest {}).await);

@@ -5,39 +5,22 @@ use std::time::Instant;
 use stampede_domain::limits;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::scan_ledger_response::Item;
-use stampede_proto::admin::{
-    ExportLogRequest, OpenSeriesRequest, ScanLedgerRequest, ScanLedgerResponse,
-};
-use stampede_proto::v1;
+use stampede_proto::admin::{ExportLogRequest, ScanLedgerRequest, ScanLedgerResponse};
 use stampede_proto::v1::command::Command;
+use stampede_test_support::sales::{order_id, order_request};
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
 
-use crate::support::{TEST_TIMEOUT, TestNode, info, series, start_with_series};
+use crate::support::{TEST_TIMEOUT, TestNode, assert_error, start_with_series};
 
 /// More than the buffers of a connection and its two ends can hold for one scan.
 const ORDERS: usize = 10 * limits::BATCH_COMMANDS_MAX;
 
 async fn place_orders(node: &mut TestNode) {
-    node.admin
-        .open_series(OpenSeriesRequest { capacity: ORDERS as u64, ..series("BBB") })
-        .await
-        .unwrap();
-    let place = |number: usize| v1::PlaceOrderRequest {
-        order_id: format!("0192f0c1-2345-7abc-8def-{number:012}"),
-        account_id: "a".repeat(limits::ACCOUNT_ID_CHARS_MAX),
-        series_code: "BBB".into(),
-        quantity: 1,
-    };
-    let orders: Vec<_> = (0..ORDERS)
-        .map(|number| v1::Command { command: Some(Command::PlaceOrder(place(number))) })
-        .collect();
-    for commands in orders.chunks(limits::BATCH_COMMANDS_MAX) {
-        node.client
-            .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands: commands.to_vec() })
-            .await
-            .unwrap();
-    }
+    node.open_series("BBB", ORDERS as u64).await;
+    let account = "a".repeat(limits::ACCOUNT_ID_CHARS_MAX);
+    let place = |number| Command::PlaceOrder(order_request(&order_id(number), &account, "BBB", 1));
+    node.submit_all((0..ORDERS as u32).map(place)).await;
 }
 
 async fn scan(
@@ -61,10 +44,7 @@ async fn excess_scan_is_rejected_until_one_ends() {
     }
     let exported = admin.export_log(ExportLogRequest { from_index: 1 }).await.map(|_| ());
     for status in [scan(&mut admin).await.map(|_| ()).unwrap_err(), exported.unwrap_err()] {
-        assert_eq!(
-            (status.code(), info(&status).reason.as_str()),
-            (Code::ResourceExhausted, "OVERLOADED")
-        );
+        assert_error(&status, Code::ResourceExhausted, "OVERLOADED");
     }
 
     unread.pop();

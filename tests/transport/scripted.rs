@@ -31,7 +31,8 @@ use tonic_types::StatusExt;
 
 use crate::gateways::{paid, send_to, status_and_outcome};
 use crate::support::{
-    Gateways, TEST_TIMEOUT, channel, effect, info, key, secrets, spawn_client_port, spawn_webhooks,
+    Gateways, TEST_TIMEOUT, assert_effect, assert_error, channel, effect, info, key, ok, secrets,
+    spawn_client_port, spawn_webhooks,
 };
 
 /// Longer than any deadline of these tests.
@@ -229,6 +230,12 @@ fn batch(batch_id: u64, commands: usize) -> v1::SubmitBatchRequest {
     v1::SubmitBatchRequest { batch_id, commands: vec![command; commands] }
 }
 
+/// Asks about the code that this key gives to the fifth stamp of the series.
+fn verify(key: &SerialKey, series: SeriesCode) -> v1::VerifySerialRequest {
+    let code = serial_code::encode(key, series, StampNumber::new(5).unwrap());
+    v1::VerifySerialRequest { code: code.to_string(), ..Default::default() }
+}
+
 fn serials(result: &v1::CommandResult) -> &v1::SerialRange {
     let Some(CommandResponse::RecordPayment(paid)) = &result.result else { panic!("{result:?}") };
     paid.serials.as_ref().unwrap()
@@ -279,7 +286,7 @@ async fn consensus_errors_carry_code_effect_leader_and_retry_delay() {
         let address = info(&status).metadata.get("leader_address").cloned().unwrap_or_default();
         assert_eq!(address, if knows_leader { "10.0.0.3:7700" } else { "" }, "{reason}");
 
-        let answer = client.submit_batch(batch(1, 1)).await.unwrap().into_inner();
+        let answer = ok(client.submit_batch(batch(1, 1)).await);
         let Some(CommandResponse::Error(error)) = &answer.results[0].result else {
             panic!("{answer:?}")
         };
@@ -303,15 +310,12 @@ fn with_another_key() -> ScriptedNode {
 async fn key_mismatch_after_write_is_unknown_and_keeps_receipt() {
     let (mut client, _port) = serve(with_another_key()).await;
     let status = client.record_payment(payment()).await.unwrap_err();
-    assert_eq!(
-        (status.code(), info(&status).reason.as_str()),
-        (Code::Internal, "SERIAL_KEY_MISMATCH")
-    );
+    assert_error(&status, Code::Internal, "SERIAL_KEY_MISMATCH");
     assert_eq!(
         (effect(&status).as_str(), info(&status).metadata["log_index"].as_str()),
         ("unknown", "9")
     );
-    let answer = client.submit_batch(batch(1, 2)).await.unwrap().into_inner();
+    let answer = ok(client.submit_batch(batch(1, 2)).await);
     let Some(CommandResponse::Error(error)) = &answer.results[1].result else {
         panic!("{answer:?}")
     };
@@ -324,21 +328,17 @@ async fn key_mismatch_after_write_is_unknown_and_keeps_receipt() {
 
 #[tokio::test]
 async fn node_with_wrong_key_verifies_no_code() {
-    let number = StampNumber::new(5).unwrap();
-    let made_with = |bytes, series| {
-        serial_code::encode(&SerialKey::from_bytes(bytes), series, number).to_string()
-    };
+    let made_with = |bytes, series| verify(&SerialKey::from_bytes(bytes), series);
     let (mut client, _port) = serve(with_another_key()).await;
     // Opened a moment ago: this node has not seen it yet.
     let newest = SeriesCode::new("ZZZ").unwrap();
     // Codes of the series' own key, before and after this node has cached a series, then a code of
     // this node's key.
-    for code in [
+    for request in [
         made_with([8; 32], series_code()),
         made_with([8; 32], newest),
         made_with([7; 32], series_code()),
     ] {
-        let request = v1::VerifySerialRequest { code, ..Default::default() };
         let status = client.verify_serial(request).await.unwrap_err();
         assert_eq!(info(&status).reason, "SERIAL_KEY_MISMATCH");
     }
@@ -366,21 +366,12 @@ async fn forged_code_is_detected_without_a_read() {
     let reads = there.reads.clone();
     let (mut client, _port) = serve(there).await;
     // This call caches a series, as a real node does at start-up.
-    let genuine = serial_code::encode(&key(), series_code(), StampNumber::new(5).unwrap());
-    let request = v1::VerifySerialRequest { code: genuine.to_string(), ..Default::default() };
-    assert_eq!(
-        client.verify_serial(request).await.unwrap().into_inner().status(),
-        v1::SerialStatus::Unknown
-    );
+    let request = verify(&key(), series_code());
+    assert_eq!(ok(client.verify_serial(request).await).status(), v1::SerialStatus::Unknown);
     assert_eq!(reads.load(SeqCst), 1);
     for series in [series_code(), SeriesCode::new("ZZZ").unwrap()] {
-        let made_up = serial_code::encode(
-            &SerialKey::from_bytes([8; 32]),
-            series,
-            StampNumber::new(5).unwrap(),
-        );
-        let request = v1::VerifySerialRequest { code: made_up.to_string(), ..Default::default() };
-        let answer = client.verify_serial(request).await.unwrap().into_inner();
+        let request = verify(&SerialKey::from_bytes([8; 32]), series);
+        let answer = ok(client.verify_serial(request).await);
         assert_eq!((answer.status(), answer.mark), (v1::SerialStatus::Forged, None));
         assert_eq!(reads.load(SeqCst), 1);
     }
@@ -391,7 +382,7 @@ async fn typed_code_gets_the_answer_of_the_clean_one_and_a_slip_is_not_a_forgery
     let (mut client, _port) = serve(node(issues(2))).await;
     let mut ask = async |code: &str| {
         let request = v1::VerifySerialRequest { code: code.to_owned(), ..Default::default() };
-        client.verify_serial(request).await.unwrap().into_inner()
+        ok(client.verify_serial(request).await)
     };
     let ending_in_o = |key: SerialKey| {
         let mut codes = (1_000..).map(|number| {
@@ -440,16 +431,8 @@ async fn code_of_an_unseen_series_is_not_forged_if_the_node_lacks_the_rotated_ke
         .ledger
         .absorb(Change::Totals(Totals { key_rotations: vec![rotation], ..Totals::default() }));
     let (mut client, _port) = serve(there).await;
-    let code = serial_code::encode(
-        &new_key,
-        SeriesCode::new("ZZZ").unwrap(),
-        StampNumber::new(5).unwrap(),
-    )
-    .to_string();
-    let status = client
-        .verify_serial(v1::VerifySerialRequest { code, ..Default::default() })
-        .await
-        .unwrap_err();
+    let request = verify(&new_key, SeriesCode::new("ZZZ").unwrap());
+    let status = client.verify_serial(request).await.unwrap_err();
     assert_eq!(info(&status).reason, "SERIAL_KEY_MISMATCH");
 }
 
@@ -458,7 +441,7 @@ async fn codes_per_response_are_limited_and_numbers_always_present() {
     for (quantity, commands, printed) in [(10_000, 3, 2), (1_000, 1_000, 20), (2, 1_000, 1_000)] {
         let (mut client, _port) = serve(node(issues(quantity))).await;
         // A client with the default 4 MiB message limit can read it.
-        let answer = client.submit_batch(batch(1, commands)).await.unwrap().into_inner();
+        let answer = ok(client.submit_batch(batch(1, commands)).await);
         for (at, result) in answer.results.iter().enumerate() {
             let range = serials(result);
             assert_eq!((range.first_number, range.quantity), (1, quantity));
@@ -507,7 +490,7 @@ async fn read_on_stalled_disk_fails_within_its_deadline() {
         }
         assert!(Instant::now() < until, "{status:?}");
     };
-    assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("OVERLOADED", "retry"));
+    assert_effect(&status, "OVERLOADED", "retry");
 }
 
 #[tokio::test]
@@ -516,7 +499,7 @@ async fn stream_limits_its_commands_in_flight() {
     let commands = slow.commands.clone();
     let (mut client, _port) = serve(slow).await;
     let batches: Vec<_> = (0..25).map(|number| batch(number, limits::BATCH_COMMANDS_MAX)).collect();
-    let mut answers = client.submit_stream(tokio_stream::iter(batches)).await.unwrap().into_inner();
+    let mut answers = ok(client.submit_stream(tokio_stream::iter(batches)).await);
     let mut answered = 0;
     while let Some(answer) = answers.message().await.unwrap() {
         assert_eq!(answer.results.len(), limits::BATCH_COMMANDS_MAX);

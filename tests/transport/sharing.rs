@@ -6,13 +6,14 @@ use std::time::Instant;
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_test_support::sales::{order_id, order_request};
 use stampede_transport::limits;
 use tokio::task::JoinSet;
 use tonic::Code;
 use tonic::transport::Channel;
 
 use crate::admission::withhold;
-use crate::support::{TEST_TIMEOUT, TestNode, channel, start_with_series};
+use crate::support::{TEST_TIMEOUT, TestNode, batch, channel, start_with_series};
 
 type Client = IssuanceServiceClient<Channel>;
 
@@ -23,15 +24,8 @@ async fn from_other_address(node: &TestNode) -> Client {
 
 /// Sends an order as a unary call, in a batch and on a stream, and returns which were shed.
 async fn shed(client: &mut Client) -> [bool; 3] {
-    let order_id = "0192f0c1-2345-7abc-8def-000000000001".to_owned();
-    let order = v1::PlaceOrderRequest {
-        order_id,
-        account_id: "portal-1".into(),
-        series_code: "AAA".into(),
-        quantity: 1,
-    };
-    let command = v1::Command { command: Some(v1::command::Command::PlaceOrder(order.clone())) };
-    let batch = v1::SubmitBatchRequest { batch_id: 1, commands: vec![command] };
+    let order = order_request(&order_id(1), "portal-1", "AAA", 1);
+    let batch = batch(1, [v1::command::Command::PlaceOrder(order.clone())]);
     let is_shed_inside =
         |mut response: v1::SubmitBatchResponse| match response.results.remove(0).result.unwrap() {
             CommandResponse::PlaceOrder(_) => false,
@@ -77,13 +71,8 @@ async fn flood_sheds_its_senders_orders_in_every_framing_and_nobody_elses() {
     ] {
         let mut holding = JoinSet::new();
         for _ in 0..2 {
-            withhold(
-                &mut holding,
-                &channel(&node.client_address).await,
-                method,
-                calls.div_ceil(2),
-                bytes,
-            );
+            let connection = channel(&node.client_address).await;
+            withhold(&mut holding, &connection, method, calls.div_ceil(2), bytes);
         }
         until_shed_is(&mut node.client, [true; 3]).await;
         assert_eq!(shed(&mut modest).await, [false; 3], "{method}");

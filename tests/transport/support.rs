@@ -18,9 +18,11 @@ use stampede_gateways::{
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{
     GetStatusRequest, GetStatusResponse, InitRequest, LogLevel, NodeDetails, NodeReport, NodeRole,
-    OpenSeriesRequest, Totals,
+    OpenSeriesRequest, SettleRefundRequest, Totals,
 };
 use stampede_proto::v1;
+use stampede_proto::v1::command::Command;
+use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_refunds::{Apis, Refunder, Settings};
 use stampede_server::client::serve_client;
@@ -37,7 +39,7 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tonic::transport::Channel;
-use tonic::{Request, Status};
+use tonic::{Code, Request, Response, Status};
 use tonic_types::{ErrorInfo, StatusExt};
 
 /// Upper bound on any wait. A test that reaches it has failed.
@@ -175,8 +177,8 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let admin = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peer = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let webhook = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let webhook_address = webhook.local_addr().unwrap().to_string();
     let address = |listener: &TcpListener| listener.local_addr().unwrap().to_string();
+    let webhook_address = address(&webhook);
     let client_address = address(&client);
     let admin_address = address(&admin);
     let peer_address = address(&peer);
@@ -306,6 +308,20 @@ pub(crate) fn series(code: &str) -> OpenSeriesRequest {
     }
 }
 
+pub(crate) fn settlement(
+    gateway: &str,
+    payment_id: &str,
+    amount_idr: i64,
+    reference: &str,
+) -> SettleRefundRequest {
+    SettleRefundRequest {
+        gateway: gateway.into(),
+        payment_id: payment_id.into(),
+        amount_idr,
+        reference: reference.into(),
+    }
+}
+
 impl TestNode {
     pub(crate) async fn status_when(
         &mut self,
@@ -313,7 +329,7 @@ impl TestNode {
     ) -> GetStatusResponse {
         let until = Instant::now() + TEST_TIMEOUT;
         loop {
-            let status = self.admin.get_status(GetStatusRequest {}).await.unwrap().into_inner();
+            let status = ok(self.admin.get_status(GetStatusRequest {}).await);
             if reached(&status) {
                 return status;
             }
@@ -328,7 +344,7 @@ impl TestNode {
 
     pub(crate) async fn order(&mut self, id: &str) -> v1::Order {
         let request = v1::GetOrderRequest { order_id: id.into(), consistency: 0 };
-        self.client.get_order(request).await.unwrap().into_inner().order.unwrap()
+        ok(self.client.get_order(request).await).order.unwrap()
     }
 
     /// `digest` is that of a document to compare, or empty.
@@ -338,7 +354,26 @@ impl TestNode {
             document_sha256: digest.into(),
             ..Default::default()
         };
-        self.client.verify_serial(patiently(request)).await.unwrap().into_inner()
+        ok(self.client.verify_serial(patiently(request)).await)
+    }
+
+    /// Opens a series like [`series`], of another size.
+    pub(crate) async fn open_series(&mut self, code: &str, capacity: u64) {
+        self.admin.open_series(OpenSeriesRequest { capacity, ..series(code) }).await.unwrap();
+    }
+
+    /// Submits the commands in as few batches as possible.
+    pub(crate) async fn submit_all(
+        &mut self,
+        commands: impl IntoIterator<Item = Command>,
+    ) -> Vec<CommandResponse> {
+        let commands = Vec::from_iter(commands);
+        let mut results = Vec::new();
+        for chunk in commands.chunks(stampede_domain::limits::BATCH_COMMANDS_MAX) {
+            let response = ok(self.client.submit_batch(patiently(batch(1, chunk.to_vec()))).await);
+            results.extend(response.results.into_iter().map(|result| result.result.unwrap()));
+        }
+        results
     }
 
     /// Executes commands as the leader does its own: without a caller. None may be refused.
@@ -378,4 +413,36 @@ pub(crate) fn patiently<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(TEST_TIMEOUT);
     request
+}
+
+pub(crate) fn batch(
+    batch_id: u64,
+    commands: impl IntoIterator<Item = Command>,
+) -> v1::SubmitBatchRequest {
+    let commands = commands.into_iter().map(|command| v1::Command { command: Some(command) });
+    v1::SubmitBatchRequest { batch_id, commands: commands.collect() }
+}
+
+/// Returns the message of a call that must succeed.
+#[track_caller]
+pub(crate) fn ok<T>(result: Result<Response<T>, Status>) -> T {
+    result.unwrap().into_inner()
+}
+
+#[track_caller]
+pub(crate) fn assert_error(status: &Status, code: Code, reason: &str) {
+    assert_eq!((status.code(), info(status).reason.as_str()), (code, reason), "{status:?}");
+}
+
+#[track_caller]
+pub(crate) fn assert_effect(status: &Status, reason: &str, expected: &str) {
+    assert_eq!(info(status).reason, reason, "{status:?}");
+    assert_eq!(effect(status), expected, "{status:?}");
+}
+
+/// Checks the error, and that the call changed nothing.
+#[track_caller]
+pub(crate) fn assert_refused(status: &Status, code: Code, reason: &str) {
+    assert_error(status, code, reason);
+    assert_eq!(effect(status), "none", "{status:?}");
 }

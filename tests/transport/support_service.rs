@@ -9,7 +9,7 @@ use stampede_proto::admin::{
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use crate::support::{LARGE_FILE_BYTES, TestNode, channel, info, start};
+use crate::support::{LARGE_FILE_BYTES, TestNode, channel, info, ok, start};
 
 async fn support(node: &TestNode) -> SupportServiceClient<Channel> {
     SupportServiceClient::new(channel(&node.admin_address).await)
@@ -37,17 +37,9 @@ async fn log_filter_is_set_for_one_second_to_one_day() {
         assert_eq!((refused.code(), refused.message()), (Code::InvalidArgument, expected));
         assert_eq!(info(&refused).reason, "INVALID_FIELD");
     }
-    let level = support(&node)
-        .await
-        .get_log_level(GetLogLevelRequest {})
-        .await
-        .unwrap()
-        .into_inner()
-        .level
-        .unwrap();
+    let level = ok(support(&node).await.get_log_level(GetLogLevelRequest {}).await).level.unwrap();
     assert_eq!(level.filter, " for 0s", "what was refused changed nothing");
-    let page =
-        support(&node).await.get_metrics(GetMetricsRequest {}).await.unwrap().into_inner().page;
+    let page = ok(support(&node).await.get_metrics(GetMetricsRequest {}).await).page;
     assert_eq!(page, "page");
     node.stop().await;
 }
@@ -56,7 +48,7 @@ async fn log_filter_is_set_for_one_second_to_one_day() {
 async fn large_file_is_chunked_and_empty_file_is_sent() {
     let node = start().await;
     let request = CollectDebugFilesRequest { unredacted: false, metrics_apart_ms: 5_000 };
-    let mut answer = support(&node).await.collect_debug_files(request).await.unwrap().into_inner();
+    let mut answer = ok(support(&node).await.collect_debug_files(request).await);
     let mut parts: Vec<CollectDebugFilesResponse> = Vec::new();
     while let Some(part) = answer.message().await.unwrap() {
         parts.push(part);

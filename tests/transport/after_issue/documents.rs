@@ -5,7 +5,6 @@ use stampede_domain as domain;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
 use stampede_domain::serial_code::{self, SerialKey};
 use stampede_domain::{SeriesCode, StampNumber};
-use stampede_proto::admin::OpenSeriesRequest;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::document_service_client::DocumentServiceClient;
@@ -15,9 +14,11 @@ use stampede_storage::limits::LIST_RECORDS_EXAMINED_MAX;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use super::accounts::{balance, buy, from, in_drill};
-use super::{code_reason_effect, id, patiently, place, refused, stamp, submit_all};
-use crate::support::{TestNode, channel, info, key, series, start_with_series};
+use super::accounts::{balance, buy, from};
+use super::{assert_invalid, id, in_drill, place, stamp};
+use crate::support::{
+    TestNode, assert_refused, batch, channel, info, key, ok, patiently, series, start_with_series,
+};
 
 async fn documents(node: &TestNode) -> DocumentServiceClient<Channel> {
     DocumentServiceClient::new(channel(&node.client_address).await)
@@ -32,11 +33,7 @@ async fn stamped(
     document: u8,
     reference: &str,
 ) -> v1::StampFromAccountResponse {
-    node.client
-        .stamp_from_account(patiently(named(document, reference)))
-        .await
-        .unwrap()
-        .into_inner()
+    ok(node.client.stamp_from_account(patiently(named(document, reference))).await)
 }
 
 async fn seal(
@@ -83,17 +80,10 @@ async fn pages(node: &TestNode, mut request: ListAccountStampsRequest) -> Vec<Ve
     pages
 }
 
-#[track_caller]
-fn assert_invalid(status: &Status, start: &str) {
-    assert_eq!(code_reason_effect(status), refused(Code::InvalidArgument, "INVALID_FIELD"));
-    assert!(status.message().starts_with(start), "{status:?}");
-}
-
 #[tokio::test]
 async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
     let mut node = start_with_series().await;
-    submit_all(&mut node, [buy(1, "ani", "AAA", 3), buy(2, "ani", "AAA", 1)].into_iter().flatten())
-        .await;
+    node.submit_all([buy(1, "ani", "AAA", 3), buy(2, "ani", "AAA", 1)].into_iter().flatten()).await;
     let first = stamped(&mut node, 1, "2024/09/000123").await;
     let verified = node.verify(&first.code, &[]).await;
     assert_eq!((first.stamped_at_ms, first.face_value_idr), (verified.stamped_at_ms, 10_000));
@@ -108,7 +98,7 @@ async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
             repeat
         );
         let request = v1::StampDocumentRequest { document_ref: reference.into(), ..stamp(1, 1) };
-        let it = node.client.stamp_document(request).await.unwrap().into_inner();
+        let it = ok(node.client.stamp_document(request).await);
         assert_eq!(
             (it.receipt, &it.code, &it.recovery_receipt),
             (receipt, &repeat.code, &repeat.recovery_receipt)
@@ -117,10 +107,7 @@ async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
     }
     let rendered_again =
         node.client.stamp_from_account(named(2, "2024/09/000123")).await.unwrap_err();
-    assert_eq!(
-        code_reason_effect(&rendered_again),
-        refused(Code::AlreadyExists, "DOCUMENT_REF_REUSED")
-    );
+    assert_refused(&rendered_again, Code::AlreadyExists, "DOCUMENT_REF_REUSED");
     assert_eq!(info(&rendered_again).metadata["field"], "document_sha256");
 
     let of_other_order = Command::StampDocument(v1::StampDocumentRequest {
@@ -129,20 +116,8 @@ async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
     });
     let [copy, personal] =
         ["copy", "0812-3456-7890"].map(|reference| Command::StampFromAccount(named(1, reference)));
-    let commands = [copy.clone(), copy, of_other_order, personal]
-        .map(|command| v1::Command { command: Some(command) })
-        .into();
-    let batches = tokio_stream::iter([v1::SubmitBatchRequest { batch_id: 1, commands }]);
-    let batch = node
-        .client
-        .submit_stream(batches)
-        .await
-        .unwrap()
-        .into_inner()
-        .message()
-        .await
-        .unwrap()
-        .unwrap();
+    let batches = tokio_stream::iter([batch(1, [copy.clone(), copy, of_other_order, personal])]);
+    let response = ok(node.client.submit_stream(batches).await).message().await.unwrap().unwrap();
     let summarise = |result: v1::CommandResult| match result.result.unwrap() {
         CommandResponse::StampFromAccount(it) => {
             format!("{} {} {}", it.number, it.receipt.unwrap().replayed, it.face_value_idr)
@@ -155,7 +130,7 @@ async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
         "INVALID_FIELD commands[3].stamp_from_account.document_ref",
     ];
     assert_eq!(
-        batch.results.into_iter().map(summarise).collect::<Vec<_>>(),
+        response.results.into_iter().map(summarise).collect::<Vec<_>>(),
         [["2 false 10000", "2 true 10000"], refusals].concat()
     );
     assert_eq!(balance(&mut node, "ani").await.0, 2);
@@ -165,7 +140,7 @@ async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
 #[tokio::test]
 async fn placeholder_or_bad_reference_uses_no_stamp() {
     let mut node = start_with_series().await;
-    submit_all(&mut node, buy(1, "ani", "AAA", 2)).await;
+    node.submit_all(buy(1, "ani", "AAA", 2)).await;
     let of = |document_sha256: &[u8], allow_placeholder| StampFromAccountRequest {
         document_sha256: document_sha256.into(),
         allow_placeholder,
@@ -192,24 +167,16 @@ async fn placeholder_or_bad_reference_uses_no_stamp() {
     ] {
         assert_invalid(&node.client.stamp_from_account(request).await.unwrap_err(), start);
     }
-    assert_eq!(
-        node.client
-            .stamp_from_account(of(&Sha256::digest(""), true))
-            .await
-            .unwrap()
-            .into_inner()
-            .number,
-        1
-    );
+    assert_eq!(ok(node.client.stamp_from_account(of(&Sha256::digest(""), true)).await).number, 1);
     let allowed = v1::StampDocumentRequest { allow_placeholder: true, ..stamp(1, 0) };
-    assert_eq!(node.client.stamp_document(allowed).await.unwrap().into_inner().number, 2);
+    assert_eq!(ok(node.client.stamp_document(allowed).await).number, 2);
     node.stop().await;
 }
 
 #[tokio::test]
 async fn sealed_file_verifies_only_with_its_own_genuine_stamp() {
     let mut node = start_with_series().await;
-    submit_all(&mut node, buy(1, "ani", "AAA", 3)).await;
+    node.submit_all(buy(1, "ani", "AAA", 3)).await;
     let [code, twin] =
         [stamped(&mut node, 1, "").await.code, stamped(&mut node, 1, "copy").await.code];
     let code_of = |key: &SerialKey, series, number| {
@@ -232,10 +199,7 @@ async fn sealed_file_verifies_only_with_its_own_genuine_stamp() {
     }
     for (code, document) in [(&code, 2), (&code_of(&key(), "AAA", 3), 1)] {
         let refusal = seal(&node, code, document, 11).await.unwrap_err();
-        assert_eq!(
-            code_reason_effect(&refusal),
-            refused(Code::FailedPrecondition, "STAMP_NOT_ON_DOCUMENT")
-        );
+        assert_refused(&refusal, Code::FailedPrecondition, "STAMP_NOT_ON_DOCUMENT");
     }
     assert_eq!(compare(&mut node, &code, 11).await, [false; 3]);
 
@@ -243,9 +207,10 @@ async fn sealed_file_verifies_only_with_its_own_genuine_stamp() {
     for file in 12..19 {
         assert_eq!(seal(&node, &code, 1, file).await.unwrap().seals_left, u32::from(18 - file));
     }
-    assert_eq!(
-        code_reason_effect(&seal(&node, &code, 1, 19).await.unwrap_err()),
-        refused(Code::FailedPrecondition, "SEALS_FULL")
+    assert_refused(
+        &seal(&node, &code, 1, 19).await.unwrap_err(),
+        Code::FailedPrecondition,
+        "SEALS_FULL",
     );
     let receipt = first.receipt.map(|receipt| v1::Receipt { replayed: true, ..receipt });
     let again = seal(&node, &code, 1, 11).await.unwrap();
@@ -270,11 +235,8 @@ async fn stamps_are_listed_in_stable_pages_and_found_by_digest_or_reference() {
         .flatten();
     let used =
         [from("ani.b", 7), named(7, ""), named(3, "a"), named(7, "b"), named(1, ""), named(7, "c")];
-    submit_all(
-        &mut node,
-        bought.chain([place(1, "ani", "AAA", 1)]).chain(used.map(Command::StampFromAccount)),
-    )
-    .await;
+    let orders = bought.chain([place(1, "ani", "AAA", 1)]);
+    node.submit_all(orders.chain(used.map(Command::StampFromAccount))).await;
     assert_eq!(pages(&node, list(2)).await, [&[6, 5][..], &[3, 2], &[1]]);
     assert_eq!(pages(&node, list(5)).await, [[6, 5, 3, 2, 1]]);
     let filtered = |document: &[u8], reference: &str| ListAccountStampsRequest {
@@ -333,19 +295,10 @@ async fn stamps_are_listed_in_stable_pages_and_found_by_digest_or_reference() {
 #[tokio::test]
 async fn page_ends_after_a_bounded_number_of_orders_without_stamps() {
     let mut node = start_with_series().await;
-    node.admin
-        .open_series(OpenSeriesRequest { capacity: 1_000_000, ..series("BBB") })
-        .await
-        .unwrap();
+    node.open_series("BBB", 1_000_000).await;
     let unpaid = (1..=LIST_RECORDS_EXAMINED_MAX as u32).map(|order| place(order, "ani", "BBB", 1));
-    submit_all(
-        &mut node,
-        buy(0, "ani", "AAA", 1)
-            .into_iter()
-            .chain([Command::StampDocument(stamp(0, 1))])
-            .chain(unpaid),
-    )
-    .await;
+    let used = buy(0, "ani", "AAA", 1).into_iter().chain([Command::StampDocument(stamp(0, 1))]);
+    node.submit_all(used.chain(unpaid)).await;
     assert_eq!(pages(&node, list(0)).await, [&[][..], &[1]]);
     assert_eq!(
         pages(&node, ListAccountStampsRequest { document_sha256: vec![1; 32], ..list(0) }).await,
@@ -357,27 +310,13 @@ async fn page_ends_after_a_bounded_number_of_orders_without_stamps() {
 #[tokio::test]
 async fn drill_has_its_own_references_and_list_but_no_seals() {
     let mut node = start_with_series().await;
-    submit_all(
-        &mut node,
-        buy(1, "ani", "AAA", 1).into_iter().chain([Command::StampFromAccount(named(1, "a"))]),
-    )
-    .await;
+    let stamping = Command::StampFromAccount(named(1, "a"));
+    node.submit_all(buy(1, "ani", "AAA", 1).into_iter().chain([stamping])).await;
     node.admin.open_series(in_drill(series("AAA"))).await.unwrap();
-    let commands =
-        buy(2, "ani", "AAA", 1).map(|command| v1::Command { command: Some(command) }).into();
-    node.client
-        .submit_batch(in_drill(v1::SubmitBatchRequest { batch_id: 1, commands }))
-        .await
-        .unwrap();
-    let it = node.client.stamp_from_account(in_drill(named(2, "a"))).await.unwrap().into_inner();
+    node.client.submit_batch(in_drill(batch(1, buy(2, "ani", "AAA", 1)))).await.unwrap();
+    let it = ok(node.client.stamp_from_account(in_drill(named(2, "a"))).await);
     assert_eq!((&it.order_id, it.face_value_idr, &*it.recovery_receipt), (&id(2), 10_000, ""));
-    let listed = documents(&node)
-        .await
-        .list_account_stamps(in_drill(list(0)))
-        .await
-        .unwrap()
-        .into_inner()
-        .stamps;
+    let listed = ok(documents(&node).await.list_account_stamps(in_drill(list(0))).await).stamps;
     assert_eq!(
         listed.iter().map(|stamp| (&stamp.code, stamp.stamped_at_ms)).collect::<Vec<_>>(),
         [(&it.code, it.stamped_at_ms)]
@@ -388,7 +327,7 @@ async fn drill_has_its_own_references_and_list_but_no_seals() {
         sealed_sha256: vec![12; 32],
     };
     let refusal = documents(&node).await.record_seal(in_drill(request)).await.unwrap_err();
-    assert_eq!(code_reason_effect(&refusal), refused(Code::PermissionDenied, "NOT_PERMITTED"));
+    assert_refused(&refusal, Code::PermissionDenied, "NOT_PERMITTED");
     node.stop().await;
 }
 
@@ -398,7 +337,7 @@ async fn redeem(node: &TestNode, recovery_receipt: &str) -> (String, bool) {
         ..Default::default()
     };
     let mut client = ReceiptServiceClient::new(channel(&node.client_address).await);
-    let redeemed = client.redeem_receipt(patiently(request)).await.unwrap().into_inner();
+    let redeemed = ok(client.redeem_receipt(patiently(request)).await);
     (redeemed.code, redeemed.receipt.unwrap().replayed)
 }
 
@@ -406,11 +345,8 @@ async fn redeem(node: &TestNode, recovery_receipt: &str) -> (String, bool) {
 async fn only_the_receipt_of_a_seal_puts_that_seal_back() {
     let [mut lost, mut node] = [start_with_series().await, start_with_series().await];
     for node in [&mut lost, &mut node] {
-        submit_all(
-            node,
-            buy(1, "ani", "AAA", 4).into_iter().chain([Command::StampFromAccount(named(1, ""))]),
-        )
-        .await;
+        let stamping = Command::StampFromAccount(named(1, ""));
+        node.submit_all(buy(1, "ani", "AAA", 4).into_iter().chain([stamping])).await;
     }
     let mut seals = Vec::new();
     for (document, reference) in [(1, ""), (2, "b"), (3, "")] {

@@ -12,9 +12,9 @@ use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_test_support::sales::{order_id as id, order_request, payment_request};
-use tonic::{Code, Status};
+use tonic::{Code, Request, Status};
 
-use crate::support::{TestNode, effect, info, patiently, start_with_series};
+use crate::support::{TestNode, assert_refused, info, ok, settlement, start_with_series};
 
 /// An order of two stamps, paid by `p-<number>`.
 async fn buy(node: &mut TestNode, number: u32) -> v1::SerialRange {
@@ -29,7 +29,7 @@ async fn pay(
     amount_idr: i64,
 ) -> v1::RecordPaymentResponse {
     let notice = payment_request("midtrans", payment, &id(order), amount_idr);
-    node.client.record_payment(notice).await.unwrap().into_inner()
+    ok(node.client.record_payment(notice).await)
 }
 
 fn void(order: u32) -> v1::VoidOrderRequest {
@@ -45,9 +45,7 @@ fn stamp(order: u32, document: u8) -> v1::StampDocumentRequest {
 }
 
 fn settle(payment: &str, amount_idr: i64, reference: &str) -> SettleRefundRequest {
-    let gateway = "midtrans".into();
-    let payment_id = payment.into();
-    SettleRefundRequest { gateway, payment_id, amount_idr, reference: reference.into() }
+    settlement("midtrans", payment, amount_idr, reference)
 }
 
 fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
@@ -59,42 +57,25 @@ fn payment(payment: u32, order: u32, amount_idr: i64) -> Command {
     Command::RecordPayment(payment_request("midtrans", &payment_id, &id(order), amount_idr))
 }
 
-/// Submits the commands in as few batches as possible.
-async fn submit_all(
-    node: &mut TestNode,
-    commands: impl IntoIterator<Item = Command>,
-) -> Vec<CommandResponse> {
-    let commands = Vec::from_iter(commands);
-    let mut results = Vec::new();
-    for batch in commands.chunks(stampede_domain::limits::BATCH_COMMANDS_MAX) {
-        let commands =
-            batch.iter().map(|command| v1::Command { command: Some(command.clone()) }).collect();
-        let response = node
-            .client
-            .submit_batch(patiently(v1::SubmitBatchRequest { batch_id: 1, commands }))
-            .await
-            .unwrap();
-        results
-            .extend(response.into_inner().results.into_iter().map(|result| result.result.unwrap()));
-    }
-    results
+fn in_drill<T>(message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    request.metadata_mut().insert("stampede-drill", "7".parse().unwrap());
+    request
 }
 
-fn code_reason_effect(status: &Status) -> (Code, String, String) {
-    (status.code(), info(status).reason, effect(status))
-}
-
-fn refused(code: Code, reason: &str) -> (Code, String, String) {
-    (code, reason.to_owned(), "none".to_owned())
+#[track_caller]
+fn assert_invalid(status: &Status, start: &str) {
+    assert_refused(status, Code::InvalidArgument, "INVALID_FIELD");
+    assert!(status.message().starts_with(start), "{status:?}");
 }
 
 #[tokio::test]
 async fn stamping_is_idempotent_and_verifiable() {
     let mut node = start_with_series().await;
     let serials = buy(&mut node, 1).await;
-    let stamped = node.client.stamp_document(stamp(1, 7)).await.unwrap().into_inner();
+    let stamped = ok(node.client.stamp_document(stamp(1, 7)).await);
     assert_eq!((stamped.number, &stamped.code), (serials.first_number, &serials.codes[0]));
-    let again = node.client.stamp_document(stamp(1, 7)).await.unwrap().into_inner();
+    let again = ok(node.client.stamp_document(stamp(1, 7)).await);
     assert!(again.receipt.unwrap().replayed);
     assert_eq!(
         (again.number, again.code, again.receipt.unwrap().position),
@@ -116,12 +97,9 @@ async fn stamping_is_idempotent_and_verifiable() {
 
     node.client.stamp_document(stamp(1, 8)).await.unwrap();
     let exhausted = node.client.stamp_document(stamp(1, 9)).await.unwrap_err();
-    assert_eq!(
-        code_reason_effect(&exhausted),
-        refused(Code::FailedPrecondition, "ORDER_EXHAUSTED")
-    );
+    assert_refused(&exhausted, Code::FailedPrecondition, "ORDER_EXHAUSTED");
     let used = node.client.void_order(void(1)).await.unwrap_err();
-    assert_eq!(code_reason_effect(&used), refused(Code::FailedPrecondition, "ORDER_STAMPED"));
+    assert_refused(&used, Code::FailedPrecondition, "ORDER_STAMPED");
     assert_eq!(node.order(&id(1)).await.stamped, 2);
     node.stop().await;
 }
@@ -130,18 +108,18 @@ async fn stamping_is_idempotent_and_verifiable() {
 async fn void_creates_refund_due_and_voids_codes() {
     let mut node = start_with_series().await;
     let serials = buy(&mut node, 1).await;
-    let voided = node.client.void_order(void(1)).await.unwrap().into_inner();
+    let voided = ok(node.client.void_order(void(1)).await);
     assert_eq!((voided.refund_idr, voided.receipt.unwrap().replayed), (15_000, false));
-    let again = node.client.void_order(void(1)).await.unwrap().into_inner();
+    let again = ok(node.client.void_order(void(1)).await);
     assert_eq!((again.refund_idr, again.receipt.unwrap().replayed), (15_000, true));
     let verified = node.verify(&serials.codes[0], &[]).await;
     assert_eq!((verified.status(), verified.order_id), (v1::SerialStatus::Voided, id(1)));
     assert!(verified.voided_at_ms >= verified.issued_at_ms && verified.issued_at_ms > 0);
     let stamped = node.client.stamp_document(stamp(1, 7)).await.unwrap_err();
-    assert_eq!(code_reason_effect(&stamped), refused(Code::FailedPrecondition, "ORDER_VOIDED"));
+    assert_refused(&stamped, Code::FailedPrecondition, "ORDER_VOIDED");
     let cancelled =
         node.client.cancel_order(v1::CancelOrderRequest { order_id: id(1) }).await.unwrap_err();
-    assert_eq!(code_reason_effect(&cancelled), refused(Code::FailedPrecondition, "ORDER_VOIDED"));
+    assert_refused(&cancelled, Code::FailedPrecondition, "ORDER_VOIDED");
     assert_eq!(
         pay(&mut node, "p-9", 1, 20_000).await.outcome(),
         v1::PaymentOutcome::RefundDueOrderVoided
@@ -157,7 +135,7 @@ async fn void_creates_refund_due_and_voids_codes() {
         payment_id: "p-1".into(),
         consistency: 0,
     };
-    let payment = node.client.get_payment(get).await.unwrap().into_inner().payment.unwrap();
+    let payment = ok(node.client.get_payment(get).await).payment.unwrap();
     let refund = payment.refund.clone().unwrap();
     assert_eq!(
         (payment.outcome(), refund.amount_idr, refund.reason()),
@@ -187,15 +165,8 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
         pay(&mut node, &format!("p-{number}"), 9, 10_000 + i64::from(number)).await;
     }
     let page = async |node: &mut TestNode, page_token: String| {
-        node.admin
-            .list_refunds_due(ListRefundsDueRequest {
-                page_size: 2,
-                page_token,
-                ..Default::default()
-            })
-            .await
-            .unwrap()
-            .into_inner()
+        let request = ListRefundsDueRequest { page_size: 2, page_token, ..Default::default() };
+        ok(node.admin.list_refunds_due(request).await)
     };
     let mut found = Vec::new();
     let mut token = String::new();
@@ -210,20 +181,16 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
     }
     assert_eq!(found, ["p-1", "p-2", "p-3", "p-4", "p-5"]);
 
-    let settled =
-        node.admin.settle_refund(settle("p-1", 10_001, "t-1")).await.unwrap().into_inner();
-    let again = node.admin.settle_refund(settle("p-1", 10_001, "t-1")).await.unwrap().into_inner();
+    let settled = ok(node.admin.settle_refund(settle("p-1", 10_001, "t-1")).await);
+    let again = ok(node.admin.settle_refund(settle("p-1", 10_001, "t-1")).await);
     assert_eq!((settled.receipt.unwrap().replayed, again.receipt.unwrap().replayed), (false, true));
     let rows = [
-        (settle("p-1", 10_001, "t-2"), refused(Code::AlreadyExists, "REFUND_REUSED")),
-        (settle("p-2", 1, "t-1"), refused(Code::FailedPrecondition, "REFUND_AMOUNT_WRONG")),
-        (settle("p-8", 1, "t-1"), refused(Code::NotFound, "REFUND_UNKNOWN")),
+        (settle("p-1", 10_001, "t-2"), Code::AlreadyExists, "REFUND_REUSED"),
+        (settle("p-2", 1, "t-1"), Code::FailedPrecondition, "REFUND_AMOUNT_WRONG"),
+        (settle("p-8", 1, "t-1"), Code::NotFound, "REFUND_UNKNOWN"),
     ];
-    for (request, expected) in rows {
-        assert_eq!(
-            code_reason_effect(&node.admin.settle_refund(request).await.unwrap_err()),
-            expected
-        );
+    for (request, code, reason) in rows {
+        assert_refused(&node.admin.settle_refund(request).await.unwrap_err(), code, reason);
     }
     let left = page(&mut node, String::new()).await.refunds;
     assert_eq!(left[0].payment.clone().unwrap().payment_id, "p-2", "what is settled is not due");
@@ -234,8 +201,7 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
 async fn policy_is_set_once_per_version() {
     let mut node = start_with_series().await;
     let in_force = async |node: &mut TestNode| {
-        let policy =
-            node.admin.get_policy(GetPolicyRequest {}).await.unwrap().into_inner().policy.unwrap();
+        let policy = ok(node.admin.get_policy(GetPolicyRequest {}).await).policy.unwrap();
         (policy.version, policy.void_refund_percent, policy.void_window_ms, policy.set.is_some())
     };
     assert_eq!(in_force(&mut node).await, (0, 75, 259_200_000, false));
@@ -244,20 +210,17 @@ async fn policy_is_set_once_per_version() {
         void_refund_percent,
         void_window_ms: 60_000,
     };
-    let set = node.admin.set_policy(policy(1, 50)).await.unwrap().into_inner();
-    let again = node.admin.set_policy(policy(1, 50)).await.unwrap().into_inner();
+    let set = ok(node.admin.set_policy(policy(1, 50)).await);
+    let again = ok(node.admin.set_policy(policy(1, 50)).await);
     assert_eq!((set.receipt.unwrap().replayed, again.receipt.unwrap().replayed), (false, true));
     assert_eq!(in_force(&mut node).await, (1, 50, 60_000, true));
     let reused = node.admin.set_policy(policy(1, 60)).await.unwrap_err();
-    assert_eq!(code_reason_effect(&reused), refused(Code::AlreadyExists, "POLICY_VERSION_REUSED"));
+    assert_refused(&reused, Code::AlreadyExists, "POLICY_VERSION_REUSED");
     assert_eq!(info(&reused).metadata["field"], "void_refund_percent");
     let skipped = node.admin.set_policy(policy(3, 60)).await.unwrap_err();
-    assert_eq!(
-        code_reason_effect(&skipped),
-        refused(Code::FailedPrecondition, "POLICY_VERSION_SKIPPED")
-    );
+    assert_refused(&skipped, Code::FailedPrecondition, "POLICY_VERSION_SKIPPED");
     buy(&mut node, 1).await;
-    assert_eq!(node.client.void_order(void(1)).await.unwrap().into_inner().refund_idr, 10_000);
+    assert_eq!(ok(node.client.void_order(void(1)).await).refund_idr, 10_000);
     node.stop().await;
 }
 
@@ -270,11 +233,11 @@ async fn batch_gives_each_stamping_the_receipt_of_a_single_call() {
         let placed = place(order, "ani", "AAA", 1);
         [invalid, placed, payment(order, order, 10_000), Command::StampDocument(stamp(order, 7))]
     });
-    let results = submit_all(&mut node, commands).await;
+    let results = node.submit_all(commands).await;
     assert_eq!(results.len(), 80);
     for (order, results) in (1..).zip(results.chunks(4)) {
         let CommandResponse::StampDocument(batched) = &results[3] else { panic!("{results:?}") };
-        let single = node.client.stamp_document(stamp(order, 7)).await.unwrap().into_inner();
+        let single = ok(node.client.stamp_document(stamp(order, 7)).await);
         assert!(!batched.recovery_receipt.is_empty());
         assert_eq!(batched.recovery_receipt, single.recovery_receipt);
     }
@@ -286,24 +249,15 @@ async fn batches_carry_stamps_and_voids() {
     let mut node = start_with_series().await;
     let serials = buy(&mut node, 1).await;
     buy(&mut node, 2).await;
-    let command = |command| v1::Command { command: Some(command) };
-    let commands = vec![
-        command(Command::StampDocument(stamp(1, 7))),
-        command(Command::StampDocument(stamp(1, 7))),
-        command(Command::VoidOrder(void(1))),
-        command(Command::VoidOrder(void(2))),
-        command(Command::StampDocument(v1::StampDocumentRequest {
-            document_sha256: vec![1; 31],
-            ..stamp(1, 7)
-        })),
+    let short = v1::StampDocumentRequest { document_sha256: vec![1; 31], ..stamp(1, 7) };
+    let commands = [
+        Command::StampDocument(stamp(1, 7)),
+        Command::StampDocument(stamp(1, 7)),
+        Command::VoidOrder(void(1)),
+        Command::VoidOrder(void(2)),
+        Command::StampDocument(short),
     ];
-    let answer = node
-        .client
-        .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands })
-        .await
-        .unwrap()
-        .into_inner();
-    let results: Vec<_> = answer.results.into_iter().map(|result| result.result.unwrap()).collect();
+    let results = node.submit_all(commands).await;
     let [
         CommandResponse::StampDocument(first),
         CommandResponse::StampDocument(second),
@@ -329,23 +283,11 @@ async fn batches_carry_stamps_and_voids() {
 #[tokio::test]
 async fn unpaid_order_cannot_stamp_and_old_order_cannot_be_voided() {
     let mut node = start_with_series().await;
-    let account_id = "portal-1".into();
-    let series_code = "AAA".into();
-    node.client
-        .place_order(v1::PlaceOrderRequest {
-            order_id: id(1),
-            account_id,
-            series_code,
-            quantity: 1,
-        })
-        .await
-        .unwrap();
-    let not_issued = refused(Code::FailedPrecondition, "ORDER_NOT_ISSUED");
-    assert_eq!(
-        code_reason_effect(&node.client.stamp_document(stamp(1, 7)).await.unwrap_err()),
-        not_issued
-    );
-    assert_eq!(code_reason_effect(&node.client.void_order(void(1)).await.unwrap_err()), not_issued);
+    node.client.place_order(order_request(&id(1), "portal-1", "AAA", 1)).await.unwrap();
+    let stamped = node.client.stamp_document(stamp(1, 7)).await.unwrap_err();
+    assert_refused(&stamped, Code::FailedPrecondition, "ORDER_NOT_ISSUED");
+    let voided = node.client.void_order(void(1)).await.unwrap_err();
+    assert_refused(&voided, Code::FailedPrecondition, "ORDER_NOT_ISSUED");
     buy(&mut node, 2).await;
     let shortest = SetPolicyRequest { version: 1, void_refund_percent: 50, void_window_ms: 1_000 };
     node.admin.set_policy(shortest).await.unwrap();
@@ -355,6 +297,6 @@ async fn unpaid_order_cannot_stamp_and_old_order_cannot_be_voided() {
         pay(&mut node, "stray", 9, 1).await;
     }
     let late = node.client.void_order(void(2)).await.unwrap_err();
-    assert_eq!(code_reason_effect(&late), refused(Code::FailedPrecondition, "VOID_WINDOW_CLOSED"));
+    assert_refused(&late, Code::FailedPrecondition, "VOID_WINDOW_CLOSED");
     node.stop().await;
 }

@@ -14,15 +14,15 @@ use stampede_proto::admin::scan_ledger_response::Item;
 use stampede_proto::admin::{
     AbandonAttemptRequest, ApproveEntryRequest, ClaimRefundRequest, GetRefundPolicyRequest,
     ListPaymentsRequest, ListRefundsDueRequest, ListRefundsRequest, ManualEntry, RefundPolicy,
-    RetryRefundRequest, ScanLedgerRequest, SetRefundPolicyRequest, SettleRefundRequest,
-    TransferRequest, WatchLedgerRequest,
+    RetryRefundRequest, ScanLedgerRequest, SetRefundPolicyRequest, TransferRequest,
+    WatchLedgerRequest,
 };
 use stampede_proto::v1::{self, RefundPayer as Payer, RefundState as State};
 use stampede_test_support::sales::{order_request, payment_request};
-use tonic::{Code, Request, Status};
+use tonic::{Code, Status};
 
-use super::{buy, id};
-use crate::support::{TEST_TIMEOUT, TestNode, channel, info, start_with_series};
+use super::{buy, id, in_drill, settle};
+use crate::support::{TEST_TIMEOUT, TestNode, channel, info, ok, start_with_series};
 
 type Refunds = RefundServiceClient<tonic::transport::Channel>;
 
@@ -66,13 +66,6 @@ fn transfer(payment_id: &str, reference: &str) -> TransferRequest {
     }
 }
 
-fn settlement(payment_id: &str, reference: &str) -> SettleRefundRequest {
-    let gateway = "midtrans".into();
-    let payment_id = payment_id.into();
-    let reference = reference.into();
-    SettleRefundRequest { gateway, payment_id, amount_idr: 5_000, reference }
-}
-
 /// A node with a paid order, and these further payments of it, each of which is due back.
 async fn start(due: &[&str]) -> (TestNode, Refunds) {
     let mut node = start_with_series().await;
@@ -84,6 +77,10 @@ async fn start(due: &[&str]) -> (TestNode, Refunds) {
     }
     let refunds = RefundServiceClient::new(channel(&node.admin_address).await);
     (node, refunds)
+}
+
+async fn list(service: &mut Refunds) -> Vec<v1::Refund> {
+    ok(service.list_refunds(ListRefundsRequest::default()).await).refunds
 }
 
 fn ids(refunds: &[v1::Refund]) -> Vec<&str> {
@@ -112,7 +109,7 @@ async fn start_with_every_kind() -> (TestNode, Refunds) {
     refunds.claim_refund(claim("claimed", "monday")).await.unwrap();
     refunds.open_dispute(transfer("disputed", "d-1")).await.unwrap();
     for payment_id in ["bounced", "paid"] {
-        node.admin.settle_refund(settlement(payment_id, "t-1")).await.unwrap();
+        node.admin.settle_refund(settle(payment_id, 5_000, "t-1")).await.unwrap();
     }
     refunds.fail_transfer(transfer("bounced", "t-1")).await.unwrap();
     (node, refunds)
@@ -136,8 +133,8 @@ async fn refunds_in_doubt_are_not_offered_once_automatic_refunds_are_off() {
     let off = RefundPolicy { version: 2, ..RefundPolicy::default() };
     service.set_refund_policy(SetRefundPolicyRequest { policy: Some(off) }).await.unwrap();
 
-    let unpaid = service.list_refunds(ListRefundsRequest::default()).await.unwrap().into_inner();
-    let obstacles: Vec<_> = unpaid.refunds.iter().map(|refund| refund.obstacle.as_str()).collect();
+    let unpaid = list(&mut service).await;
+    let obstacles: Vec<_> = unpaid.iter().map(|refund| refund.obstacle.as_str()).collect();
     assert_eq!(obstacles, ["outcome_unknown", "status_lagging", "not_traceable"]);
     let by_hand = node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap();
     assert_eq!(ids(&by_hand.get_ref().refunds), ["untraceable"]);
@@ -147,7 +144,7 @@ async fn refunds_in_doubt_are_not_offered_once_automatic_refunds_are_off() {
 async fn every_response_says_where_a_refund_is() {
     let (mut node, mut service) = start_with_every_kind().await;
     let order = v1::GetOrderRequest { order_id: id(1), ..Default::default() };
-    let payments = node.client.get_order(order).await.unwrap().into_inner().payments;
+    let payments = ok(node.client.get_order(order).await).payments;
     let refunds: Vec<_> = payments.iter().filter_map(|payment| payment.refund.clone()).collect();
     assert_eq!(ids(&refunds), EVERY_KIND);
     let expected = [
@@ -183,22 +180,9 @@ async fn every_response_says_where_a_refund_is() {
         (vec!["d-1".into()], 5_000)
     );
 
-    let listed = node
-        .admin
-        .list_payments(ListPaymentsRequest::default())
-        .await
-        .unwrap()
-        .into_inner()
-        .payments;
-    let scan: Vec<_> = node
-        .admin
-        .scan_ledger(ScanLedgerRequest {})
-        .await
-        .unwrap()
-        .into_inner()
-        .try_collect()
-        .await
-        .unwrap();
+    let listed = ok(node.admin.list_payments(ListPaymentsRequest::default()).await).payments;
+    let scan: Vec<_> =
+        ok(node.admin.scan_ledger(ScanLedgerRequest {}).await).try_collect().await.unwrap();
     for payment in &payments[1..] {
         let v1::PaymentName { gateway, payment_id } = payment.name.clone().unwrap();
         let found = node
@@ -212,28 +196,15 @@ async fn every_response_says_where_a_refund_is() {
             "{payment:?}"
         );
     }
-    assert_eq!(
-        service.list_refunds(ListRefundsRequest::default()).await.unwrap().into_inner().refunds,
-        refunds[..7]
-    );
+    assert_eq!(list(&mut service).await, refunds[..7]);
     node.stop().await;
 }
 
 #[tokio::test]
 async fn list_to_pay_from_has_only_what_nobody_else_pays() {
     let (mut node, mut service) = start_with_every_kind().await;
-    let mut page = async |page_token| {
-        node.admin
-            .list_refunds_due(ListRefundsDueRequest {
-                page_size: 1,
-                page_token,
-                ..Default::default()
-            })
-            .await
-            .unwrap()
-            .into_inner()
-    };
-    let first = page(String::new()).await;
+    let request = ListRefundsDueRequest { page_size: 1, ..Default::default() };
+    let first = ok(node.admin.list_refunds_due(request).await);
     assert_eq!(
         (ids(&first.refunds), first.refunds_skipped, first.next_page_token.as_str()),
         (vec!["bounced"], 6, "")
@@ -253,12 +224,9 @@ async fn list_to_pay_from_has_only_what_nobody_else_pays() {
             &["waiting", "no-api", "claimed", "unconfirmed", "bounced"],
         ),
     ] {
-        assert_eq!(
-            ids(&service.list_refunds(request).await.unwrap().into_inner().refunds),
-            expected
-        );
+        assert_eq!(ids(&ok(service.list_refunds(request).await).refunds), expected);
     }
-    let policy = service.get_refund_policy(GetRefundPolicyRequest {}).await.unwrap().into_inner();
+    let policy = ok(service.get_refund_policy(GetRefundPolicyRequest {}).await);
     assert_eq!(policy.policy, Some(AUTOMATIC), "assuming a policy does not set it");
     node.stop().await;
 }
@@ -284,15 +252,14 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
     }
     node.client.place_order(order_request(&id(3), "portal-1", "AAA", 1)).await.unwrap();
     node.client.record_payment(payment_request("bank", "by-hand", &id(3), 5_000)).await.unwrap();
-    let first =
-        node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner();
+    let first = ok(node.admin.list_refunds_due(ListRefundsDueRequest::default()).await);
     assert!(first.refunds.is_empty() && first.refunds_skipped < SKIPPED, "{first:?}");
     let rest = ListRefundsDueRequest {
         page_size: 0,
         page_token: first.next_page_token,
         ..Default::default()
     };
-    let rest = node.admin.list_refunds_due(rest).await.unwrap().into_inner();
+    let rest = ok(node.admin.list_refunds_due(rest).await);
     assert_eq!(
         (ids(&rest.refunds), first.refunds_skipped + rest.refunds_skipped),
         (vec!["by-hand"], SKIPPED)
@@ -303,7 +270,7 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
 #[tokio::test]
 async fn nobody_takes_a_refund_that_is_being_paid() {
     let (mut node, mut service) = start_with_every_kind().await;
-    let policy = service.get_refund_policy(GetRefundPolicyRequest {}).await.unwrap().into_inner();
+    let policy = ok(service.get_refund_policy(GetRefundPolicyRequest {}).await);
     let last_index = policy.mark.unwrap().read_index;
     let retry = |payment_id: &str| RetryRefundRequest {
         gateway: "midtrans".into(),
@@ -315,9 +282,12 @@ async fn nobody_takes_a_refund_that_is_being_paid() {
         payment_id: "sent".into(),
         number,
     };
-    assert_eq!(reason(node.admin.settle_refund(settlement("sent", "t-2")).await), "ATTEMPT_OPEN");
     assert_eq!(
-        reason(node.admin.settle_refund(settlement("bounced", "t-1")).await),
+        reason(node.admin.settle_refund(settle("sent", 5_000, "t-2")).await),
+        "ATTEMPT_OPEN"
+    );
+    assert_eq!(
+        reason(node.admin.settle_refund(settle("bounced", 5_000, "t-1")).await),
         "TRANSFER_FAILED"
     );
     for (payment_id, expected) in [
@@ -333,7 +303,7 @@ async fn nobody_takes_a_refund_that_is_being_paid() {
     assert_eq!(reason(service.abandon_attempt(abandon(1)).await), "ATTEMPT_OPEN");
     assert_eq!(service.abandon_attempt(abandon(2)).await.unwrap_err().code(), Code::Aborted);
 
-    let again = service.claim_refund(claim("claimed", "monday")).await.unwrap().into_inner();
+    let again = ok(service.claim_refund(claim("claimed", "monday")).await);
     let held = again.refund.unwrap().claim.unwrap();
     assert_eq!(
         (again.receipt.unwrap().replayed, held.batch.as_str(), held.amount_idr),
@@ -348,7 +318,7 @@ async fn nobody_takes_a_refund_that_is_being_paid() {
     service.retry_refund(retry("unconfirmed")).await.unwrap();
     let automatic =
         ListRefundsRequest { payers: vec![Payer::Automatic.into()], ..Default::default() };
-    let automatic = service.list_refunds(automatic).await.unwrap().into_inner().refunds;
+    let automatic = ok(service.list_refunds(automatic).await).refunds;
     assert_eq!(ids(&automatic), ["waiting", "sent", "claimed", "unconfirmed"]);
     node.stop().await;
 }
@@ -356,11 +326,8 @@ async fn nobody_takes_a_refund_that_is_being_paid() {
 #[tokio::test]
 async fn payout_by_link_is_a_settlement_in_the_events() {
     let (mut node, mut service) = start(&["va"]).await;
-    let set = service
-        .set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) })
-        .await
-        .unwrap()
-        .into_inner();
+    let set =
+        ok(service.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await);
     let reference = SettlementReference::new("po-1").unwrap();
     let steps = [
         RefundStep::Defer { attempts: 0, obstacle: Obstacle::MethodNotRefundable },
@@ -368,16 +335,11 @@ async fn payout_by_link_is_a_settlement_in_the_events() {
         RefundStep::RecordPayout { number: 1, paid: PaidOut::Link(1, AMOUNT), reference },
     ];
     node.execute(steps.map(|step| step.into_command(name("va"))).to_vec()).await;
-    let failed =
-        service.fail_transfer(transfer("va", "po-1")).await.unwrap().into_inner().failed.unwrap();
+    let failed = ok(service.fail_transfer(transfer("va", "po-1")).await).failed.unwrap();
 
     let from_index = set.receipt.unwrap().position.unwrap().log_index + 1;
-    let mut watch = node
-        .admin
-        .watch_ledger(WatchLedgerRequest { from_index, after: Vec::new() })
-        .await
-        .unwrap()
-        .into_inner();
+    let mut watch =
+        ok(node.admin.watch_ledger(WatchLedgerRequest { from_index, after: Vec::new() }).await);
     let mut events = Vec::new();
     while events.len() < 4 {
         let answer =
@@ -389,15 +351,9 @@ async fn payout_by_link_is_a_settlement_in_the_events() {
     assert!(matches!(events[..2], [Event::RefundStep(_), Event::RefundStep(_)]), "{events:?}");
     assert_eq!(
         events[2..],
-        [Event::RefundSettled(settlement("va", "po-1")), Event::TransferFailed(failed)]
+        [Event::RefundSettled(settle("va", 5_000, "po-1")), Event::TransferFailed(failed)]
     );
-    let due = service
-        .list_refunds(ListRefundsRequest::default())
-        .await
-        .unwrap()
-        .into_inner()
-        .refunds
-        .remove(0);
+    let due = list(&mut service).await.remove(0);
     assert_eq!(
         (due.state(), due.obstacle.as_str()),
         (State::NeedsDestination, "link_failed"),
@@ -409,44 +365,22 @@ async fn payout_by_link_is_a_settlement_in_the_events() {
 
 #[tokio::test]
 async fn drill_has_its_own_policy_and_claims() {
-    fn of_drill<T>(message: T) -> Request<T> {
-        let mut request = Request::new(message);
-        request.metadata_mut().insert("stampede-drill", "7".parse().unwrap());
-        request
-    }
     let (mut node, mut service) = start(&["same"]).await;
-    node.client.record_payment(of_drill(payment("same"))).await.unwrap();
+    node.client.record_payment(in_drill(payment("same"))).await.unwrap();
     service
-        .set_refund_policy(of_drill(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }))
+        .set_refund_policy(in_drill(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }))
         .await
         .unwrap();
-    let claimed = service
-        .claim_refund(of_drill(claim("same", "drill")))
-        .await
-        .unwrap()
-        .into_inner()
-        .refund
-        .unwrap();
+    let claimed = ok(service.claim_refund(in_drill(claim("same", "drill"))).await).refund.unwrap();
     assert_eq!(
         (claimed.state(), claimed.reason()),
         (State::InFlight, v1::RefundReason::OrderUnknown)
     );
     assert_eq!(
-        service
-            .list_refunds(of_drill(ListRefundsRequest::default()))
-            .await
-            .unwrap()
-            .into_inner()
-            .refunds,
+        ok(service.list_refunds(in_drill(ListRefundsRequest::default())).await).refunds,
         [claimed]
     );
-    let real = service
-        .list_refunds(ListRefundsRequest::default())
-        .await
-        .unwrap()
-        .into_inner()
-        .refunds
-        .remove(0);
+    let real = list(&mut service).await.remove(0);
     assert_eq!((real.state(), real.obstacle.as_str()), (State::Due, "automatic_off"));
     node.stop().await;
 }
@@ -479,14 +413,8 @@ async fn invalid_request_names_its_field() {
     for (states, payers, expected) in
         [(vec![State::Paid.into()], vec![], "states"), (vec![], vec![4, 4], "payers")]
     {
-        assert_eq!(
-            field(
-                service
-                    .list_refunds(ListRefundsRequest { states, payers, ..Default::default() })
-                    .await
-            ),
-            expected
-        );
+        let request = ListRefundsRequest { states, payers, ..Default::default() };
+        assert_eq!(field(service.list_refunds(request).await), expected);
     }
     let approval = |entry| ApproveEntryRequest {
         gateway: "bank".into(),
@@ -509,14 +437,8 @@ async fn invalid_request_names_its_field() {
     }
     assert_eq!(field(service.claim_refund(claim("due", "")).await), "batch");
     assert_eq!(field(service.fail_transfer(transfer("due", "a b")).await), "reference");
-    assert_eq!(
-        field(
-            node.client
-                .record_payment(v1::RecordPaymentRequest { method: "cash".into(), ..payment("p") })
-                .await
-        ),
-        "method"
-    );
+    let in_cash = v1::RecordPaymentRequest { method: "cash".into(), ..payment("p") };
+    assert_eq!(field(node.client.record_payment(in_cash).await), "method");
     assert_eq!(
         reason(service.approve_entry(approval(Some(Entry::AbandonedAttempt(1)))).await),
         "CALLER_UNKNOWN"

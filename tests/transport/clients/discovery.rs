@@ -13,7 +13,7 @@ use tonic_reflection::pb::v1::server_reflection_client::ServerReflectionClient;
 use tonic_reflection::pb::v1::server_reflection_request::MessageRequest;
 use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 
-use crate::support::{TEST_TIMEOUT, channel, start};
+use crate::support::{TEST_TIMEOUT, channel, ok, start};
 
 /// Sends the requests on one stream.
 async fn reflect(address: &str, requests: Vec<MessageRequest>) -> Vec<MessageResponse> {
@@ -53,7 +53,7 @@ async fn client_port_lists_only_client_services_and_reports_their_health() {
     let mut health = HealthClient::new(channel(&node.client_address).await);
     for name in names.into_iter().chain([""]) {
         assert_eq!(
-            health.check(of_service(name)).await.unwrap().into_inner().status(),
+            ok(health.check(of_service(name)).await).status(),
             ServingStatus::Serving,
             "{name}"
         );
@@ -96,8 +96,8 @@ async fn file_comes_with_its_imports_also_after_an_unknown_symbol() {
 async fn health_watch_reports_the_shutdown_and_does_not_keep_the_port_open() {
     let node = start().await;
     let mut health = HealthClient::new(channel(&node.client_address).await);
-    let mut known = health.watch(of_service("")).await.unwrap().into_inner();
-    let mut unknown = health.watch(of_service("other.Service")).await.unwrap().into_inner();
+    let mut known = ok(health.watch(of_service("")).await);
+    let mut unknown = ok(health.watch(of_service("other.Service")).await);
     assert_eq!(known.message().await.unwrap().unwrap().status(), ServingStatus::Serving);
     assert_eq!(unknown.message().await.unwrap().unwrap().status(), ServingStatus::ServiceUnknown);
     node.close_ports();

@@ -12,9 +12,11 @@ use tonic::codec::CompressionEncoding::{Deflate, Gzip};
 use tonic::{Code, Status};
 
 use super::{last_index, order_id, send_in};
-use crate::support::{effect, info, start_with_series};
+use crate::support::{assert_effect, effect, info, ok, start_with_series};
 
 const PLACE_ORDER: &str = "POST /stampede.v1.IssuanceService/PlaceOrder";
+const SUBMIT_BATCH: &str = "POST /stampede.v1.IssuanceService/SubmitBatch";
+const SUBMIT_STREAM: &str = "POST /stampede.v1.IssuanceService/SubmitStream";
 
 fn order(number: u32) -> v1::PlaceOrderRequest {
     order_request(&order_id(number), "buyer", "AAA", 1)
@@ -44,11 +46,7 @@ async fn compressed_requests_are_served() {
         let mut client = node.client.clone().send_compressed(encoding);
         client.place_order(order(first)).await.unwrap();
         client.submit_batch(batch(order(first + 1))).await.unwrap();
-        let mut responses = client
-            .submit_stream(stream::iter([batch(order(first + 2))]))
-            .await
-            .unwrap()
-            .into_inner();
+        let mut responses = ok(client.submit_stream(stream::iter([batch(order(first + 2))])).await);
         responses.message().await.unwrap().unwrap();
         node.admin.clone().send_compressed(encoding).get_status(GetStatusRequest {}).await.unwrap();
     }
@@ -72,8 +70,7 @@ async fn size_limits_apply_after_decompression() {
     let mut client = node.client.clone().send_compressed(Gzip);
     let large = |bytes| v1::PlaceOrderRequest { account_id: "a".repeat(bytes), ..order(1) };
     let too_large = || batch(large(limits::CLIENT_MESSAGE_BYTES_MAX));
-    let mut responses =
-        client.submit_stream(stream::iter([too_large()])).await.unwrap().into_inner();
+    let mut responses = ok(client.submit_stream(stream::iter([too_large()])).await);
     let rows = [
         (
             client.place_order(large(limits::CALL_BYTES_MAX)).await.unwrap_err(),
@@ -84,12 +81,8 @@ async fn size_limits_apply_after_decompression() {
         (responses.message().await.unwrap_err(), "MESSAGE_TOO_LARGE", "4194304 bytes"),
     ];
     for (status, reason, limit) in rows {
-        assert!(
-            info(&status).reason == reason
-                && effect(&status) == "none"
-                && status.message().contains(limit),
-            "{status:?}"
-        );
+        assert_effect(&status, reason, "none");
+        assert!(status.message().contains(limit), "{status:?}");
     }
     node.stop().await;
 }
@@ -103,43 +96,27 @@ async fn request_that_can_never_succeed_is_a_refusal() {
     let admin = node.admin_address.clone();
     let unsupported = (Code::Unimplemented, "UNSUPPORTED");
     let malformed = (Code::Internal, "MALFORMED_REQUEST");
+    let empty = || framed(false, &[]);
+    let garbled = || framed(false, &[0xff]);
     let rows = [
         (&client, PLACE_ORDER, "snappy", framed(true, &message), unsupported),
-        (
-            &client,
-            "POST /stampede.v1.IssuanceService/SubmitStream",
-            "snappy",
-            Vec::new(),
-            unsupported,
-        ),
-        (
-            &client,
-            "POST /stampede.v1.IssuanceService/Refund",
-            "identity",
-            framed(false, &[]),
-            unsupported,
-        ),
+        (&client, SUBMIT_STREAM, "snappy", Vec::new(), unsupported),
+        (&client, "POST /stampede.v1.IssuanceService/Refund", "identity", empty(), unsupported),
         (
             &client,
             "POST /stampede.admin.v1.AdminService/GetStatus",
             "identity",
-            framed(false, &[]),
+            empty(),
             unsupported,
         ),
         (&admin, PLACE_ORDER, "identity", framed(false, &message), unsupported),
-        (&client, PLACE_ORDER, "identity", framed(false, &[0xff]), malformed),
-        (
-            &client,
-            "POST /stampede.v1.IssuanceService/SubmitBatch",
-            "identity",
-            framed(false, &[0xff]),
-            malformed,
-        ),
+        (&client, PLACE_ORDER, "identity", garbled(), malformed),
+        (&client, SUBMIT_BATCH, "identity", garbled(), malformed),
         (
             &admin,
             "POST /stampede.admin.v1.AdminService/OpenSeries",
             "identity",
-            framed(false, &[0xff]),
+            garbled(),
             malformed,
         ),
         (&client, PLACE_ORDER, "identity", framed(true, &gzip(&message)), malformed),
@@ -153,14 +130,8 @@ async fn request_that_can_never_succeed_is_a_refusal() {
         ),
     ];
     for (address, route, encoding, body, expected) in rows {
-        let reply = send_in(
-            true,
-            address,
-            route,
-            &[("content-type", "application/grpc"), ("grpc-encoding", encoding)],
-            body,
-        )
-        .await;
+        let headers = [("content-type", "application/grpc"), ("grpc-encoding", encoding)];
+        let reply = send_in(true, address, route, &headers, body).await;
         let status = Status::from_header_map(&reply.headers)
             .unwrap_or_else(|| panic!("{route} {encoding}: {reply:?}"));
         assert_eq!(
@@ -185,8 +156,7 @@ async fn node_ends_a_stream_at_its_deadline() {
     let mut request = tonic::Request::new(stream::pending());
     // The client's own timer covers only the wait for the response's headers.
     request.metadata_mut().insert("grpc-timeout", "2S".parse().unwrap());
-    let status =
-        node.client.submit_stream(request).await.unwrap().into_inner().message().await.unwrap_err();
+    let status = ok(node.client.submit_stream(request).await).message().await.unwrap_err();
     assert_eq!((status.code(), effect(&status).as_str()), (Code::DeadlineExceeded, "retry"));
     node.stop().await;
 }

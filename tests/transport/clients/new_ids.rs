@@ -5,10 +5,11 @@ use stampede_domain::{AccountId, Command, OrderId, Quantity, SeriesCode};
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command as Kind;
 use stampede_proto::v1::command_result::Result as CommandResponse;
+use stampede_test_support::sales::order_request;
 use tokio_stream::StreamExt;
 
 use super::{buy, get, last_index, order, order_id, payment, post};
-use crate::support::{TestNode, start_with_series};
+use crate::support::{TestNode, batch, ok, start_with_series};
 
 const PHONE: &str = "shop.080000000001";
 
@@ -136,28 +137,11 @@ async fn stream_keeps_its_order_while_an_account_is_looked_up() {
     let mut node = start_with_series().await;
     store(&node, PHONE, &order_id(1)).await;
     let place = |number, account: &str| {
-        let order_id = order_id(number);
-        let account_id = account.to_owned();
-        Kind::PlaceOrder(v1::PlaceOrderRequest {
-            order_id,
-            account_id,
-            series_code: "AAA".into(),
-            quantity: 2,
-        })
+        Kind::PlaceOrder(order_request(&order_id(number), account, "AAA", 2))
     };
     let cancel = Kind::CancelOrder(v1::CancelOrderRequest { order_id: order_id(2) });
-    let batches = (0..)
-        .zip([vec![place(2, PHONE), place(3, "shop.080000000002")], vec![cancel]])
-        .map(|(batch_id, kinds)| v1::SubmitBatchRequest {
-            batch_id,
-            commands: kinds.into_iter().map(|kind| v1::Command { command: Some(kind) }).collect(),
-        });
-    let responses = node
-        .client
-        .submit_stream(tokio_stream::iter(batches.collect::<Vec<_>>()))
-        .await
-        .unwrap()
-        .into_inner();
+    let batches = [batch(0, [place(2, PHONE), place(3, "shop.080000000002")]), batch(1, [cancel])];
+    let responses = ok(node.client.submit_stream(tokio_stream::iter(batches)).await);
     let mut responses: Vec<_> = responses.map(Result::unwrap).collect().await;
     responses.sort_by_key(|response| response.batch_id);
     let results: Vec<_> =

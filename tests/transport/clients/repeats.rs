@@ -1,13 +1,13 @@
 //! A repeated write returns its first result, and the present state beside it.
 
 use serde_json::{Value, json};
+use stampede_proto::admin::ReversePaymentRequest;
 use stampede_proto::admin::payment_service_client::PaymentServiceClient;
 use stampede_proto::admin::reverse_payment_request::Amount;
-use stampede_proto::admin::{ReversePaymentRequest, SettleRefundRequest};
 use stampede_proto::v1::{self, OrderState, RefundState};
 
 use super::{buy, last_index, order, order_id, payment, post};
-use crate::support::{TestNode, channel, start_with_series};
+use crate::support::{TestNode, channel, ok, settlement, start_with_series};
 
 /// Repeats a write, and returns its `present` without the index, which must include the repeat.
 async fn repeat(node: &mut TestNode, path: &str, body: &Value) -> Value {
@@ -40,13 +40,10 @@ async fn repeat_tells_that_the_order_is_dead_and_where_its_refund_is() {
     post(&node, "/v1/payments", &payment(1)).await.ok();
     let expected = |state| json!({ "order": cancelled, "payment": refunded(state, 20_000) });
     assert_eq!(repeat(&mut node, "/v1/payments", &payment(1)).await, expected("due"));
-    let gateway = "manual".to_owned();
-    let payment_id = "p-1".to_owned();
-    let settlement =
-        SettleRefundRequest { gateway, payment_id, amount_idr: 20_000, reference: "t-1".into() };
+    let settlement = settlement("manual", "p-1", 20_000, "t-1");
     node.admin.settle_refund(settlement.clone()).await.unwrap();
     assert_eq!(repeat(&mut node, "/v1/payments", &payment(1)).await, expected("paid"));
-    let present = node.admin.settle_refund(settlement).await.unwrap().into_inner().present.unwrap();
+    let present = ok(node.admin.settle_refund(settlement).await).present.unwrap();
     assert_eq!(present.payment.unwrap().refund.unwrap().state(), RefundState::Paid);
 
     buy(&node, 2).await;
@@ -90,7 +87,7 @@ async fn repeat_tells_of_a_chargeback_and_of_seals() {
     let amount = Some(Amount::AmountIdr(10_000));
     let chargeback = ReversePaymentRequest { gateway, payment_id, reference, kind, amount };
     payments.reverse_payment(chargeback.clone()).await.unwrap();
-    let present = payments.reverse_payment(chargeback).await.unwrap().into_inner().present.unwrap();
+    let present = ok(payments.reverse_payment(chargeback).await).present.unwrap();
     assert_eq!(
         (present.order.unwrap().state(), present.payment.unwrap().reversed_idr),
         (OrderState::Issued, 10_000)

@@ -5,7 +5,7 @@ use stampede_domain::{SeriesCode, StampNumber, serial_code};
 use stampede_proto::v1;
 
 use super::{JSON, buy, get, order, order_id, payment, post, send, send_in};
-use crate::support::{key, start_with_series};
+use crate::support::{key, ok, start_with_series};
 
 #[tokio::test]
 async fn purchase_in_rest_is_the_same_purchase_in_grpc() {
@@ -23,7 +23,7 @@ async fn purchase_in_rest_is_the_same_purchase_in_grpc() {
         series_code: "AAA".into(),
         quantity: 2,
     };
-    let receipt = node.client.place_order(same).await.unwrap().into_inner().receipt.unwrap();
+    let receipt = ok(node.client.place_order(same).await).receipt.unwrap();
     assert_eq!(
         json!([receipt.replayed, receipt.position.unwrap().log_index]),
         json!([true, placed["receipt"]["position"]["log_index"]])
@@ -48,7 +48,7 @@ async fn purchase_in_rest_is_the_same_purchase_in_grpc() {
         consistency: 0,
         document_sha256: vec![0xab; 32],
     };
-    assert!(node.client.verify_serial(request).await.unwrap().into_inner().document_matches);
+    assert!(ok(node.client.verify_serial(request).await).document_matches);
     let verified =
         get(&node, &format!("/v1/stamps/{}?document_sha256={document}", codes[0])).await.ok();
     assert_eq!(

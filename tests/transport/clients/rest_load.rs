@@ -31,13 +31,8 @@ async fn grpc_orders_in_flight_shed_rest_orders_unread_but_no_payments() {
     let node = start_with_series().await;
     post(&node, "/v1/orders", &order(1)).await.ok();
     let mut holding = JoinSet::new();
-    withhold(
-        &mut holding,
-        &channel(&node.client_address).await,
-        "PlaceOrder",
-        limits::NEW_ORDER_CALLS_MAX,
-        1,
-    );
+    let connection = channel(&node.client_address).await;
+    withhold(&mut holding, &connection, "PlaceOrder", limits::NEW_ORDER_CALLS_MAX, 1);
     let shed = until_shed(async || {
         send(&node, "POST /v1/orders", &[JSON], "not parsed when it is shed").await
     })
@@ -61,18 +56,10 @@ async fn grpc_orders_in_flight_shed_rest_orders_unread_but_no_payments() {
 async fn flood_of_public_checks_sheds_only_public_checks() {
     let node = start_with_series().await;
     let mut holding = JoinSet::new();
-    withhold(
-        &mut holding,
-        &channel(&node.client_address).await,
-        "CheckStamp",
-        limits::PUBLIC_CALLS_MAX,
-        1,
-    );
-    until_shed(async || get(&node, "/verify/api/CODE").await).await.problem(
-        429,
-        "OVERLOADED",
-        "retry",
-    );
+    let connection = channel(&node.client_address).await;
+    withhold(&mut holding, &connection, "CheckStamp", limits::PUBLIC_CALLS_MAX, 1);
+    let shed = until_shed(async || get(&node, "/verify/api/CODE").await).await;
+    shed.problem(429, "OVERLOADED", "retry");
     let code = buy(&node, 1).await;
     get(&node, &format!("/v1/stamps/{code}")).await.ok();
     holding.shutdown().await;

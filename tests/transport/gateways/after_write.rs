@@ -2,10 +2,10 @@
 
 use std::sync::atomic::Ordering::SeqCst;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::ORDER;
-use super::fixture::{Shop, transaction};
+use super::fixture::{Shop, settled};
 
 fn reason_and_effect((status, body): (u16, Value)) -> String {
     format!("{status} {} {}", body["error"]["reason"], body["error"]["metadata"]["effect"])
@@ -15,7 +15,7 @@ fn reason_and_effect((status, body): (u16, Value)) -> String {
 async fn read_that_fails_after_the_write_is_an_unknown_outcome() {
     for has_status_check in [false, true] {
         let mut shop = Shop::start(has_status_check).await;
-        let paid = transaction("t-1", "settlement", json!({}));
+        let paid = settled("t-1");
         shop.set(&paid);
         shop.port.loses_leader.store(true, SeqCst);
         assert_eq!(
@@ -32,7 +32,7 @@ async fn read_that_fails_after_the_write_is_an_unknown_outcome() {
 #[tokio::test]
 async fn read_that_fails_before_the_write_is_not_done() {
     let shop = Shop::start(true).await;
-    let paid = transaction("t-1", "settlement", json!({}));
+    let paid = settled("t-1");
     shop.set(&paid);
     shop.port.fails_reads.store(true, SeqCst);
     assert_eq!(

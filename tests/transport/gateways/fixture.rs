@@ -144,6 +144,10 @@ pub(super) fn transaction(id: &str, status: &str, more: Value) -> Value {
     )
 }
 
+pub(super) fn settled(id: &str) -> Value {
+    transaction(id, "settlement", json!({}))
+}
+
 pub(super) fn name(gateway: &str, id: &str) -> PaymentName {
     PaymentName { gateway: Gateway::new(gateway).unwrap(), payment_id: PaymentId::new(id).unwrap() }
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use stampede_domain::refund::key::refund_key;
 
 use super::ORDER;
-use super::fixture::{SNAP_IDS, Shop, name, transaction};
+use super::fixture::{SNAP_IDS, Shop, name, settled, transaction};
 use super::returns::{due, paid, refunded, status};
 
 fn not_found() -> Value {
@@ -56,7 +56,7 @@ async fn automatic_refund_is_resent_without_an_alert() {
 #[tokio::test]
 async fn second_transaction_is_resent_until_the_status_shows_it() {
     let shop = paid().await;
-    let second = transaction(SNAP_IDS[0], "settlement", json!({}));
+    let second = settled(SNAP_IDS[0]);
     assert_eq!(shop.notify(&second).await, "422 unknown");
     assert_eq!(shop.change(&second).await, "200 refund_due");
     shop.stop().await;

@@ -29,7 +29,7 @@ use tokio::net::TcpStream;
 use tonic::{Code, Status};
 
 use crate::support::{
-    Gateways, NEW_KEY, OLD_KEY, TOKEN, TestNode, info, start, start_with_gateways,
+    Gateways, NEW_KEY, OLD_KEY, TOKEN, TestNode, assert_error, ok, start, start_with_gateways,
     start_with_series,
 };
 
@@ -131,7 +131,7 @@ async fn outcome(node: &mut TestNode, gateway: &str, payment_id: &str) -> Paymen
 }
 
 async fn list_refunds_due(node: &mut TestNode) -> ListRefundsDueResponse {
-    node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner()
+    ok(node.admin.list_refunds_due(ListRefundsDueRequest::default()).await)
 }
 
 #[tokio::test]
@@ -203,10 +203,7 @@ async fn order_cannot_claim_a_foreign_payment_id() {
     let first = send(&node, "xendit", TOKEN, invoice("inv-1", "shop-17", "PAID").to_string()).await;
     let shown = first.json()["about"]["order"].clone();
     let refused = node.client.place_order(order(shown.as_str().unwrap())).await.unwrap_err();
-    assert_eq!(
-        (refused.code(), info(&refused).reason.as_str()),
-        (Code::InvalidArgument, "INVALID_FIELD")
-    );
+    assert_error(&refused, Code::InvalidArgument, "INVALID_FIELD");
     // The stranger pays once more.
     assert_eq!(xendit(&node, TOKEN, invoice("inv-2", "shop-17", "PAID")).await, "200 refund_due");
     node.stop().await;

@@ -5,7 +5,7 @@ use stampede_domain::refund::key::refund_key;
 use stampede_domain::{ReversalKind, ReversedAmount, Rupiah};
 
 use super::ORDER;
-use super::fixture::{Shop, name, reference, transaction};
+use super::fixture::{Shop, name, transaction};
 
 pub(super) fn status(word: &str) -> Value {
     transaction("T1", word, json!({}))

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use stampede_test_support::http::Request;
 
-use super::fixture::{SNAP_IDS, Shop, summary, transaction};
+use super::fixture::{SNAP_IDS, Shop, settled, summary, transaction};
 use super::money::merged;
 use super::transactions::by_hand;
 use super::{ORDER, replay_lines};
@@ -187,15 +187,13 @@ async fn classic_notification_of_the_charge_is_the_same_payment() {
         for (is_snap, expected) in
             [(is_snap_first, "200 recorded"), (!is_snap_first, "200 replayed")]
         {
-            let classic = transaction("T1", "settlement", json!({}));
-            assert_eq!(
-                if is_snap {
-                    notify(&shop, &charge("T1", "00")).await
-                } else {
-                    shop.change(&classic).await
-                },
-                expected
-            );
+            let classic = settled("T1");
+            let answer = if is_snap {
+                notify(&shop, &charge("T1", "00")).await
+            } else {
+                shop.change(&classic).await
+            };
+            assert_eq!(answer, expected);
         }
         assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
         shop.stop().await;
@@ -205,7 +203,7 @@ async fn classic_notification_of_the_charge_is_the_same_payment() {
 #[tokio::test]
 async fn only_the_transaction_that_ends_is_reversed() {
     let mut shop = Shop::start(true).await;
-    shop.set(&transaction("T1", "settlement", json!({})));
+    shop.set(&settled("T1"));
     assert_eq!(notify(&shop, &charge("T0", "08")).await, "200 ignored");
     assert_eq!(notify(&shop, &charge("T1", "00")).await, "200 recorded");
     for status in ["05", "06", "08", "09"] {
@@ -371,9 +369,9 @@ async fn account_payment_that_is_recorded_without_its_id_keeps_its_name() {
 #[tokio::test]
 async fn second_payment_of_one_trx_id_needs_the_status() {
     let shop = Shop::start(true).await;
-    assert_eq!(shop.change(&transaction("T1", "settlement", json!({}))).await, "200 recorded");
+    assert_eq!(shop.change(&settled("T1")).await, "200 recorded");
     assert_eq!(pay_account(&shop, ORDER, Some(SNAP_IDS[0])).await, "422 unknown");
-    shop.set_snap(&transaction(SNAP_IDS[0], "settlement", json!({})));
+    shop.set_snap(&settled(SNAP_IDS[0]));
     assert_eq!(pay_account(&shop, ORDER, Some(SNAP_IDS[0])).await, "200 refund_due");
     shop.stop().await;
 }

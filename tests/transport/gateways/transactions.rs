@@ -8,12 +8,8 @@ use stampede_domain::{
 };
 
 use super::ORDER;
-use super::fixture::{SNAP_IDS, Shop, name, transaction};
+use super::fixture::{SNAP_IDS, Shop, name, settled, transaction};
 use super::money::notice;
-
-fn settled(id: &str) -> Value {
-    transaction(id, "settlement", json!({}))
-}
 
 fn denied(id: &str) -> Value {
     transaction(id, "deny", json!({}))

@@ -6,7 +6,7 @@ use stampede_domain::{Command, OrderId, ReversalKind, ReversedAmount, Rupiah};
 use stampede_gateways::{Outcome, Source};
 
 use super::ORDER;
-use super::fixture::{Shop, name, reference, transaction};
+use super::fixture::{Shop, name, reference, settled, transaction};
 use super::money::{merged, sums};
 
 fn event(event: &str, data: Value) -> Value {
@@ -274,10 +274,7 @@ async fn payout_that_settled_a_refund_can_bounce() {
         json!({"id": "disb-1", "external_id": named, "status": "FAILED", "account_holder_name": "SITI"}),
     ] {
         let mut shop = cancelled().await;
-        assert_eq!(
-            shop.notify(&transaction("T1", "settlement", json!({}))).await,
-            "200 refund_due"
-        );
+        assert_eq!(shop.notify(&settled("T1")).await, "200 refund_due");
         let payment = name("midtrans", ORDER);
         let amount = Rupiah::from_idr(20_000);
         shop.enter(Command::SettleRefund { payment, amount, reference: reference("disb-1") }).await;
@@ -305,7 +302,7 @@ async fn payout_that_settled_a_refund_can_bounce() {
 #[tokio::test]
 async fn payout_undoes_no_refund_of_a_gateway() {
     let mut shop = cancelled().await;
-    assert_eq!(shop.notify(&transaction("T1", "settlement", json!({}))).await, "200 refund_due");
+    assert_eq!(shop.notify(&settled("T1")).await, "200 refund_due");
     assert_eq!(shop.notify(&transaction("T1", "refund", json!({}))).await, "200 reversal");
     let data = json!({"id": "refund-all", "reference_id": format!("midtrans/{ORDER}"), "status": "FAILED"});
     assert_eq!(shop.xendit(&event("payout.failed", data)).await, "200 reversed");
