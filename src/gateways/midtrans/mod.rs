@@ -542,6 +542,7 @@ mod tests {
             genuine.replace(&SIGNATURE[..8], "00000000"),
             genuine.replace(SIGNATURE, ""),
             genuine.replace("signature_key", "signature"),
+            genuine.replace(SIGNATURE, SIGNATURE_PENDING),
         ];
         for forged in altered {
             assert!(
@@ -549,10 +550,6 @@ mod tests {
                 "{forged}"
             );
         }
-        assert!(matches!(
-            read(&body("200", SIGNATURE_PENDING, paid), &keys()),
-            Err(Rejected::Forged(_))
-        ));
         assert!(
             matches!(read(genuine.as_bytes(), &keys()[..1]), Err(Rejected::Forged(_))),
             "its key is not active any more"

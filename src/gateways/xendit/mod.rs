@@ -585,18 +585,15 @@ mod tests {
         assert_eq!(amount(&captures(&[])), 20_000);
         assert_eq!(amount(&with(payment("SUCCEEDED"), "amount", json!(15_000))), 15_000);
         let manual = with(payment("SUCCEEDED"), "capture_method", json!("MANUAL"));
-        assert!(
-            unusable(&event("payment.capture", &manual).to_string()).starts_with("data.captures")
-        );
         let empty = with(payment("SUCCEEDED"), "captures", json!([{}]));
-        assert!(
-            unusable(&event("payment.capture", &empty).to_string()).starts_with("data.captures")
-        );
         let asked = json!({"id": "ewc_1", "reference_id": ORDER, "status": "SUCCEEDED", "charge_amount": 20_000});
-        assert!(
-            unusable(&event("ewallet.capture", &asked).to_string())
-                .starts_with("data.capture_amount")
-        );
+        for (name, data, field) in [
+            ("payment.capture", manual, "data.captures"),
+            ("payment.capture", empty, "data.captures"),
+            ("ewallet.capture", asked, "data.capture_amount"),
+        ] {
+            assert!(unusable(&event(name, &data).to_string()).starts_with(field), "{data}");
+        }
     }
 
     #[test]
