@@ -87,62 +87,7 @@ fn refusals() -> Vec<Refusal> {
         Refusal::SettlementCorrected,
         Refusal::ApprovalRequired,
     ];
-    assert!(all.is_sorted(), "not the order of the enum");
-    // A new refusal does not compile here until it stands above too.
-    for refusal in &all {
-        match refusal {
-            Refusal::SeriesReused { .. }
-            | Refusal::OrderIdReused { .. }
-            | Refusal::PaymentIdReused { .. } => {}
-            Refusal::RefundReused { .. }
-            | Refusal::PolicyVersionReused { .. }
-            | Refusal::OtherSerialKey => {}
-            Refusal::SeriesUnknown
-            | Refusal::StockExhausted
-            | Refusal::OrderUnknown
-            | Refusal::RefundUnknown => {}
-            Refusal::SeriesClosed | Refusal::SeriesStale | Refusal::SeriesPaused => {}
-            Refusal::SerialKeyReused | Refusal::NotPermitted => {}
-            Refusal::OrderNotIssued
-            | Refusal::OrderIssued
-            | Refusal::OrderExpired
-            | Refusal::OrderVoided => {}
-            Refusal::OrderStamped
-            | Refusal::OrderExhausted
-            | Refusal::VoidWindowClosed
-            | Refusal::PaymentNotNamed
-            | Refusal::FloorRequired => {}
-            Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped | Refusal::LevelTooLow => {}
-            Refusal::ReversalReused { .. }
-            | Refusal::CorrectionReused { .. }
-            | Refusal::PaymentUnknown => {}
-            Refusal::EntryUnknown | Refusal::PaymentReversed | Refusal::RefundSettled => {}
-            Refusal::ReversalTooLarge | Refusal::ReversalsFull | Refusal::BalanceExhausted => {}
-            Refusal::Rehearsal
-            | Refusal::TrafficHeld
-            | Refusal::NotRestored
-            | Refusal::LeaseStale => {}
-            Refusal::NewKeyRequired | Refusal::NoReplacement | Refusal::RecoveryOpen => {}
-            Refusal::ReceiptConflict
-            | Refusal::LeaseExhausted
-            | Refusal::TransferFailed
-            | Refusal::AttemptStale => {}
-            Refusal::AttemptOpen
-            | Refusal::RefundClaimed
-            | Refusal::PaymentDisputed
-            | Refusal::RefundNotAutomatic => {}
-            Refusal::DailyCapReached
-            | Refusal::TransfersFull
-            | Refusal::CallerUnknown
-            | Refusal::ApprovalRequired => {}
-            Refusal::DocumentRefReused { .. }
-            | Refusal::StampNotOnDocument
-            | Refusal::SealsFull => {}
-            Refusal::EndpointStale | Refusal::EndpointUnknown => {}
-            Refusal::PaymentCorrected | Refusal::SettlementCorrected => {}
-            Refusal::QuotaStale | Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded => {}
-        }
-    }
+    assert_eq!(all, Vec::from_iter(Refusal::all(field)), "not the variants of the enum, in order");
     all
 }
 
