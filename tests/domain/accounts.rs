@@ -7,30 +7,14 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_domain::invariants::{account_indexes_match_records, violations};
 use stampede_domain::{
-    AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger,
-    OrderState, Outcome, Overlay, Place, Refusal, Reply, ReversedAmount, Role, Rupiah, apply,
+    AccountId, Command, DocumentDigest, FeatureLevel, MemoryLedger, OrderState, Outcome, Place,
+    Refusal, Reply, Role,
 };
 
-use crate::properties::{play_in_batches, play_one_by_one};
+use crate::properties::{play_in_batches, play_in_overlay, play_one_by_one};
 use crate::support::*;
-use crate::tables::Expect::{self, AnswerOf, Done};
-use crate::tables::{applied, opened, placed, play, refused, stamped, voided};
-
-fn from_order(order: u8, number: u64) -> Outcome {
-    Outcome::StampedFromAccount {
-        order: order_id(order),
-        series: series_code("A24"),
-        number: stamp(number),
-    }
-}
-
-fn taken(order: u8, number: u64) -> Expect {
-    Done(from_order(order, number))
-}
-
-fn by(role: Role, name: &str, command: Command) -> Command {
-    command.given_by(Caller::new(role, name, Credential::ApiKey).unwrap())
-}
+use crate::tables::Expect::AnswerOf;
+use crate::tables::{applied, opened, placed, play, refused, stamped, taken, voided};
 
 #[test]
 fn stamps_are_used_in_the_order_of_their_issue() {
@@ -73,15 +57,10 @@ fn document_keeps_its_first_stamp_whichever_command_asks() {
         stamp_document(1, 8),
     ];
     let (ledger, replies) = play_one_by_one(&commands.map(|command| (1, command)));
-    let replay = |log_index, outcome| Reply {
-        place: Place { log_index, offset: 0 },
-        replayed: true,
-        outcome,
-    };
-    assert_eq!(replies[7], replay(6, from_order(2, 103)));
+    assert_eq!(replies[7], replay_of(6, stamped_from(2, 103)));
     assert_eq!(
         replies[9],
-        replay(9, Outcome::DocumentStamped { series: series_code("A24"), number: stamp(101) })
+        replay_of(9, Outcome::DocumentStamped { series: series_code("A24"), number: stamp(101) })
     );
     assert_eq!(ledger.all_stampings().count(), 3);
 }
@@ -96,10 +75,7 @@ fn only_its_own_portal_stamps_from_an_account_and_only_at_level_one() {
         (1, by(Role::Portal, "shop", stamp_from("shop.ani", 1)), taken(1, 100)),
         (1, by(Role::Portal, "rival", stamp_from("shop.ani", 1)), refused(Refusal::NotPermitted)),
     ]);
-    let place = Place { log_index: 7, offset: 0 };
-    let Ok(decision) =
-        apply(&ledger, FeatureLevel::BASE, place, LedgerTime(1), &stamp_from("shop.ani", 2));
-    assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
+    assert_level_too_low(&ledger, FeatureLevel::BASE, &stamp_from("shop.ani", 2));
 }
 
 /// Each name is a prefix of the next.
@@ -120,11 +96,7 @@ fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
             pay(&id, order, u64::from(stamps) * FACE_VALUE_IDR)
         }
         9 => void(order),
-        10 => reverse(
-            &id,
-            ["r1", "c1"].choose(rng).unwrap(),
-            ReversedAmount::Part(Rupiah::from_idr(FACE_VALUE_IDR)),
-        ),
+        10 => reverse(&id, ["r1", "c1"].choose(rng).unwrap(), part(FACE_VALUE_IDR)),
         11 => correct(
             &id,
             ledger.peek_payment(&payment_name(&id)).map_or(1, |payment| payment.recorded.log_index),
@@ -180,7 +152,7 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<(bool, bool), u32>) -> Vec<(u6
         if let Command::StampFromAccount { account, document } = &command {
             assert_eq!(
                 reply,
-                expected(&before, Place { log_index, offset: 0 }, account, *document),
+                expected(&before, first_of(log_index), account, *document),
                 "seed {seed}"
             );
             *seen
@@ -203,17 +175,7 @@ fn replies_match_the_model_alone_and_in_batches() {
         }
         let (earlier, later) = entries.split_at(60);
         let (base, _) = play_one_by_one(earlier);
-        let mut overlay = Overlay::new(&base);
-        for (log_index, (_, command)) in (61..).zip(later) {
-            let Ok(decision) = apply(
-                &overlay,
-                FeatureLevel::LATEST,
-                Place { log_index, offset: 0 },
-                LedgerTime(1),
-                command,
-            );
-            let Ok(()) = decision.changes.into_iter().try_for_each(|change| overlay.absorb(change));
-        }
+        let overlay = play_in_overlay(&base, 61, later);
         assert_eq!(
             account_indexes_match_records(&play_one_by_one(&entries).0, &overlay),
             Ok(Vec::new()),

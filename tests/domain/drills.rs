@@ -5,7 +5,7 @@ use rand_chacha::ChaCha8Rng;
 use stampede_domain::invariants::violations;
 use stampede_domain::{
     Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Outcome,
-    Place, Role, Totals, apply,
+    Role, Totals,
 };
 
 use crate::documents::{of_account, seal};
@@ -72,9 +72,7 @@ fn interleaved_ledgers_answer_as_if_each_were_alone() {
 }
 
 fn is_refused(level: FeatureLevel, command: &Command) -> bool {
-    let place = Place { log_index: 1, offset: 0 };
-    let Ok(decision) = apply(&MemoryLedger::default(), level, place, LedgerTime(1), command);
-    matches!(decision.reply.outcome, Outcome::Refused(_))
+    matches!(outcome_at(&MemoryLedger::default(), level, command), Outcome::Refused(_))
 }
 
 #[test]

@@ -11,10 +11,10 @@ use stampede_domain::portal::endpoint::{
 };
 use stampede_domain::portal::name::PortalName;
 use stampede_domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome,
-    Place, Refusal, Role, apply,
+    Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, Refusal, Role,
 };
 
+use crate::support::{assert_level_too_low, by};
 use crate::tables::Expect::{self, AnswerOf, Done};
 use crate::tables::{play, refused};
 
@@ -172,9 +172,7 @@ fn only_enabling_ends_the_hold_after_a_restore() {
 
 #[test]
 fn only_an_admin_changes_an_endpoint_and_only_at_level_two() {
-    let by = |role, command: Command| {
-        command.given_by(Caller::new(role, "shop", Credential::ApiKey).unwrap())
-    };
+    let by = |role, command| by(role, "shop", command);
     let others = Role::ALL.into_iter().filter(|role| *role != Role::Admin);
     let denied = others
         .map(|role| by(role, change(2, SetState(Disabled))))
@@ -185,11 +183,8 @@ fn only_an_admin_changes_an_endpoint_and_only_at_level_two() {
         Disabled
     );
 
-    let place = Place { log_index: 1, offset: 0 };
     let command = change(1, set("https://a.example/", 1));
-    let Ok(decision) =
-        apply(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
-    assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
+    assert_level_too_low(&MemoryLedger::default(), FeatureLevel::ONE, &command);
 }
 
 /// Records that the events from log index 10 to 30 have overflowed the list of failures.

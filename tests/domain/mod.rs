@@ -10,6 +10,7 @@
 )]
 
 mod accounts;
+mod books;
 mod documents;
 mod drills;
 mod endpoints;

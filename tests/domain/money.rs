@@ -2,78 +2,13 @@
 //! Rp10,000 each.
 
 use stampede_domain::ReversedAmount::{self, Whole};
-use stampede_domain::invariants::violations;
 use stampede_domain::limits::{PARTIAL_REVERSALS_MAX, VOID_WINDOW_MS_DEFAULT};
-use stampede_domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Place,
-    Refusal, Reply, Rupiah, apply,
-};
+use stampede_domain::{Command, FeatureLevel, Outcome, PaymentOutcome, Refusal, Rupiah};
 
+use crate::books::Books;
 use crate::support::*;
 
 const UUID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c001";
-
-/// A ledger whose first command after the opening ones has log index 10.
-struct Books {
-    ledger: MemoryLedger,
-    next_index: u64,
-    now_ms: u64,
-}
-
-impl Books {
-    fn of(commands: impl IntoIterator<Item = Command>) -> Self {
-        let mut books = Self { ledger: MemoryLedger::default(), next_index: 7, now_ms: 1 };
-        for command in [open("A24", 100, 20), place(1, "ani", "A24", 2), place(2, "budi", "A24", 2)]
-            .into_iter()
-            .chain(commands)
-        {
-            let reply = books.run(&command);
-            assert!(
-                !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_)),
-                "{command:?}: {reply:?}"
-            );
-        }
-        books
-    }
-
-    fn run(&mut self, command: &Command) -> Reply {
-        let reply = execute(&mut self.ledger, self.next_index, self.now_ms, command);
-        self.next_index += 1;
-        assert_eq!(violations(&self.ledger), [], "after {command:?}");
-        reply
-    }
-
-    #[track_caller]
-    fn refuses(&mut self, command: &Command, refusal: Refusal) {
-        assert_eq!(self.run(command).outcome, Outcome::Refused(refusal));
-    }
-
-    #[track_caller]
-    fn replays(&mut self, command: &Command, log_index: u64) {
-        let reply = self.run(command);
-        assert_eq!((reply.replayed, reply.place.log_index), (true, log_index), "{reply:?}");
-    }
-
-    /// Received, issued value, fees, held, due, refunded, reversed and lost.
-    fn sums(&self) -> [u64; 8] {
-        let Ok(all) = self.ledger.totals();
-        [
-            all.received,
-            all.issued_value(),
-            all.fees,
-            all.held,
-            all.refund_due(),
-            all.refunded,
-            all.reversed,
-            all.lost,
-        ]
-        .map(Rupiah::as_idr)
-    }
-}
-
-const fn part(idr: u64) -> ReversedAmount {
-    ReversedAmount::Part(Rupiah::from_idr(idr))
-}
 
 const fn total(idr: u64) -> ReversedAmount {
     ReversedAmount::Total(Rupiah::from_idr(idr))
@@ -124,7 +59,7 @@ fn every_rupiah_has_its_place() {
         (vec![paid(), used(), correct("p", 10)],                       [     0, 10_000,   0,     0,      0,      0,      0, 10_000]),
         (vec![paid(), void(1), correct("p", 10)],                      [     0,      0,   0,     0,      0,      0,      0,      0]),
     ] {
-        assert_eq!(Books::of(commands.clone()).sums(), sums, "{commands:?}");
+        assert_eq!(Books::of(commands.clone()).all_sums(), sums, "{commands:?}");
     }
 }
 
@@ -151,7 +86,7 @@ fn reversal_counts_once_however_it_is_reported() {
         (reverse("p", "r2", part(5_000)), 12),
         (reverse("p", "late", total(3_000)), 11),
     ] {
-        books.replays(&again, log_index);
+        books.replays_entry(&again, log_index);
     }
     books
         .refuses(&reverse("p", "r1", part(5_000)), Refusal::ReversalReused { field: "amount_idr" });
@@ -161,8 +96,8 @@ fn reversal_counts_once_however_it_is_reported() {
         .for_each(|nth| assert!(!books.run(&reverse("p", &format!("n{nth}"), part(1))).replayed));
     books.refuses(&reverse("p", "one-more", part(1)), Refusal::ReversalsFull);
     let last = books.run(&reverse("p", "c1", Whole)).place.log_index;
-    books.replays(&reverse("p", "r9", Whole), last);
-    assert_eq!(books.sums(), [20_000, 0, 0, 0, 0, 0, 20_000, 0]);
+    books.replays_entry(&reverse("p", "r9", Whole), last);
+    assert_eq!(books.all_sums(), [20_000, 0, 0, 0, 0, 0, 20_000, 0]);
 }
 
 #[test]
@@ -180,7 +115,7 @@ fn bounced_payout_is_due_again_after_an_earlier_reversal() {
         settle("p", 10_000, "t"),
         correct("p", 13),
     ]);
-    assert_eq!(books.sums(), [20_000, 0, 0, 0, 10_000, 0, 10_000, 0]);
+    assert_eq!(books.all_sums(), [20_000, 0, 0, 0, 10_000, 0, 10_000, 0]);
     let settled_by_gateway = books.run(&reverse("p", "r2", Whole)).place.log_index;
     books.refuses(&correct("p", settled_by_gateway), Refusal::PaymentReversed);
 }
@@ -192,7 +127,7 @@ fn seller_voids_at_any_time_but_only_once() {
     books.refuses(&void(1), Refusal::VoidWindowClosed);
     let voided = books.run(&void_for_seller(1));
     assert_eq!(voided.outcome, Outcome::OrderVoided { refund: Rupiah::from_idr(20_000) });
-    books.replays(&void_for_seller(1), voided.place.log_index);
+    books.replays_entry(&void_for_seller(1), voided.place.log_index);
     books.refuses(&void(1), Refusal::OrderVoided);
     books.refuses(&void_for_seller(2), Refusal::OrderVoided);
 }
@@ -207,7 +142,7 @@ fn correction_undoes_only_the_entry_that_it_names() {
     let [_, corrected] = [11, 10].map(|entry| books.run(&correct("p", entry)).place.log_index);
     let true_payment = books.run(&paid());
     assert!(matches!(true_payment.outcome, Outcome::PaymentRecorded(PaymentOutcome::Applied(_))));
-    books.replays(&correct("p", 10), corrected);
+    books.replays_entry(&correct("p", 10), corrected);
     books.refuses(&correct("q", 10), Refusal::CorrectionReused { field: "payment_id" });
     books.run(&reverse("p", "r1", part(1)));
     books.refuses(&correct("p", true_payment.place.log_index), Refusal::PaymentReversed);
@@ -220,7 +155,7 @@ fn report_without_a_fee_repeats_one_with_it() {
         (paid_with_fee(), pay("p", 1, 20_141)),
         (paid(), paid_with_fee()),
     ] {
-        Books::of([first]).replays(&second, 10);
+        Books::of([first]).replays_entry(&second, 10);
     }
     let mut books = Books::of([paid_with_fee()]);
     books.refuses(
@@ -244,15 +179,15 @@ fn two_ids_of_one_payment_count_once_in_either_order() {
         [xendit("invoice", &[&format!("ewc_{UUID}")]), xendit(UUID, &[])],
     ];
     for [notified, reported] in pairs.into_iter().chain(linked) {
-        Books::of([notified.clone()]).replays(&reported, 10);
-        Books::of([reported]).replays(&notified, 10);
+        Books::of([notified.clone()]).replays_entry(&reported, 10);
+        Books::of([reported]).replays_entry(&notified, 10);
     }
     // Both are second payments: a shared alias alone, and another gateway's prefix, prove nothing.
     for pair in [
         [xendit("py-1", &["pr-1"]), xendit("py-2", &["pr-1"])],
         [pay(UUID, 1, 20_000), pay(&format!("ewc_{UUID}"), 1, 20_000)],
     ] {
-        assert_eq!(Books::of(pair).sums(), [40_000, 20_000, 0, 0, 20_000, 0, 0, 0]);
+        assert_eq!(Books::of(pair).all_sums(), [40_000, 20_000, 0, 0, 20_000, 0, 0, 0]);
     }
 }
 
@@ -261,7 +196,7 @@ fn exclusive_id_confirms_one_payment_until_that_is_corrected() {
     let confirmed = |payment, order| with_details(pay(payment, order, 20_000), 0, &["!T"]);
     let mut books = Books::of([confirmed("p", 1)]);
     books.refuses(&confirmed("q", 2), Refusal::PaymentIdReused { field: "order_id" });
-    books.replays(&confirmed("p-2", 1), 10);
+    books.replays_entry(&confirmed("p-2", 1), 10);
     books.run(&correct("p", 10));
     assert!(!books.run(&confirmed("q", 2)).replayed);
     assert!(
@@ -272,16 +207,7 @@ fn exclusive_id_confirms_one_payment_until_that_is_corrected() {
 #[test]
 fn level_0_keeps_its_rules() {
     let books = Books::of([pay_through("xendit", &format!("ewc_{UUID}"), 1, 20_000)]);
-    let at_level_0 = |command: &Command| {
-        let Ok(decision) = apply(
-            &books.ledger,
-            FeatureLevel::BASE,
-            Place { log_index: 11, offset: 0 },
-            LedgerTime(1),
-            command,
-        );
-        decision.reply.outcome
-    };
+    let at_level_0 = |command: &Command| outcome_at(&books.ledger, FeatureLevel::BASE, command);
     assert_eq!(
         at_level_0(&pay_through("xendit", UUID, 1, 20_000)),
         Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid)

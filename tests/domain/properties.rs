@@ -112,6 +112,21 @@ pub(crate) fn play_one_by_one(entries: &[(u64, Command)]) -> (MemoryLedger, Vec<
     (ledger, replies)
 }
 
+/// Returns an overlay on `base` that holds `entries`, which run at time 1 from `first_index` on.
+pub(crate) fn play_in_overlay<'a>(
+    base: &'a MemoryLedger,
+    first_index: u64,
+    entries: &[(u64, Command)],
+) -> Overlay<'a, MemoryLedger> {
+    let mut overlay = Overlay::new(base);
+    for (log_index, (_, command)) in (first_index..).zip(entries) {
+        let Ok(decision) =
+            apply(&overlay, FeatureLevel::LATEST, first_of(log_index), LedgerTime(1), command);
+        let Ok(()) = decision.changes.into_iter().try_for_each(|change| overlay.absorb(change));
+    }
+    overlay
+}
+
 #[test]
 fn histories_cover_every_race_outcome() {
     const HISTORIES_MIN: usize = 15;

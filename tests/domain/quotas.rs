@@ -43,10 +43,6 @@ fn over_account() -> Expect {
     refused(Refusal::AccountQuotaExceeded)
 }
 
-fn by(role: Role, name: &str, command: Command) -> Command {
-    command.given_by(Caller::new(role, name, Credential::ApiKey).unwrap())
-}
-
 /// Opens a series of 100 stamps, and then plays `rows` at time 1.
 fn play_rows(rows: impl IntoIterator<Item = (Command, Expect)>) -> MemoryLedger {
     let rows = [(open("A24", 100, 100), opened())].into_iter().chain(rows);

@@ -7,17 +7,13 @@ use stampede_domain::recovery::{
 };
 use stampede_domain::series::SerialRange;
 use stampede_domain::{
-    AccountId, Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger,
-    Outcome, PaymentDetails, PaymentOutcome, Place, Refusal, Role, Rupiah, SettlementReference,
-    Totals, apply,
+    AccountId, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
+    PaymentDetails, PaymentOutcome, Refusal, Role, Rupiah, Series, SettlementReference, Totals,
 };
 
-use crate::support::{
-    document, execute, open, open_with_key, order_id, pay, payment_name, place, quantity, rotate,
-    series_code, set_policy, settle, stamp, stamp_document, stamp_from, void, with_details,
-};
+use crate::support::*;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Story {
     pub(crate) ledger: MemoryLedger,
     log_index: u64,
@@ -25,11 +21,16 @@ pub(crate) struct Story {
 }
 
 impl Story {
+    #[track_caller]
+    pub(crate) fn of(commands: impl IntoIterator<Item = Command>) -> Self {
+        let mut story = Self::default();
+        story.all(commands);
+        story
+    }
+
     /// A series of 100 stamps from number 0, of which order 1 has the first three.
     pub(crate) fn sold() -> Self {
-        let mut story = Self::default();
-        story.all([open("A24", 0, 100), place(1, "ani", "A24", 3), pay("p1", 1, 30_000)]);
-        story
+        Self::of([open("A24", 0, 100), place(1, "ani", "A24", 3), pay("p1", 1, 30_000)])
     }
 
     /// Restores, and continues at `floor`.
@@ -45,12 +46,10 @@ impl Story {
 
     pub(crate) fn run(&mut self, command: impl Into<Command>) -> Outcome {
         self.log_index += 1;
-        let outcome = execute(&mut self.ledger, self.log_index, self.now, &command.into()).outcome;
-        assert_eq!(violations(&self.ledger), []);
-        assert_eq!(
-            contradictions(&self.totals(), &self.ledger.all_series().cloned().collect::<Vec<_>>()),
-            []
-        );
+        let command = command.into();
+        let outcome = execute(&mut self.ledger, self.log_index, self.now, &command).outcome;
+        assert_eq!(violations(&self.ledger), [], "after {command:?}");
+        assert_eq!(contradictions(&self.totals(), &self.series()), [], "after {command:?}");
         outcome
     }
 
@@ -67,7 +66,11 @@ impl Story {
         assert_eq!(self.run(command), Outcome::Refused(refusal));
     }
 
-    fn totals(&self) -> Totals {
+    pub(crate) fn series(&self) -> Vec<Series> {
+        self.ledger.all_series().cloned().collect()
+    }
+
+    pub(crate) fn totals(&self) -> Totals {
         let Ok(totals) = self.ledger.totals();
         totals
     }
@@ -80,6 +83,16 @@ impl Story {
 
 pub(crate) fn restored() -> Story {
     Story::sold().restored(50, RecoveryTerms::default())
+}
+
+/// The restore leaves no stamp of the series to sell, and another series may be opened.
+fn with_sealed_series() -> Story {
+    Story::sold()
+        .restored(100, RecoveryTerms { knows_all_series: true, ..RecoveryTerms::default() })
+}
+
+pub(crate) fn with_traffic_held() -> Story {
+    Story::sold().restored(50, RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() })
 }
 
 pub(crate) fn stamped(series: &str, number: u64) -> Outcome {
@@ -107,19 +120,19 @@ pub(crate) fn sale(order: u8, first: u64, stamps: u32) -> Command {
     .into()
 }
 
-fn stamping(order: u8, number: u64, on: u8) -> Command {
-    let order = order_id(order);
-    let document = document(on);
-    let series = series_code("A24");
-    let lost = LostStamping {
-        order,
-        document,
-        series,
+pub(crate) fn lost_stamping(order: u8, number: u64, on: u8) -> LostStamping {
+    LostStamping {
+        order: order_id(order),
+        document: document(on),
+        series: series_code("A24"),
         number: stamp(number),
         at: LedgerTime(0),
         reference: None,
-    };
-    RecoveryCommand::RestoreStamping(lost).into()
+    }
+}
+
+fn stamping(order: u8, number: u64, on: u8) -> Command {
+    RecoveryCommand::RestoreStamping(lost_stamping(order, number, on)).into()
 }
 
 fn payout(payment: &str, amount_idr: u64, reference: &str) -> Command {
@@ -165,8 +178,7 @@ fn stamp_from_before_a_restore_gets_a_new_serial_and_a_new_order_its_own() {
 
 #[test]
 fn sealed_series_takes_its_replacements_from_another_of_its_face_value() {
-    let mut story = Story::sold()
-        .restored(100, RecoveryTerms { knows_all_series: true, ..RecoveryTerms::default() });
+    let mut story = with_sealed_series();
     story.refuses(stamp_document(1, 1), Refusal::NoReplacement);
     story.all([open("B24", 7, 1)]);
     assert_eq!(story.run(stamp_document(1, 1)), stamped("B24", 7));
@@ -244,11 +256,7 @@ fn receipt_issues_nothing_for_money_that_has_gone_back() {
 #[test]
 fn cancelled_order_takes_all_its_receipts_and_another_accounts_order_none() {
     let mut story = restored();
-    story.all([
-        place(2, "ani", "A24", 2),
-        Command::CancelOrder { order: order_id(2) },
-        place(3, "budi", "A24", 1),
-    ]);
+    story.all([place(2, "ani", "A24", 2), cancel(2), place(3, "budi", "A24", 1)]);
     story.all([sale(2, 3, 2), stamping(2, 3, 1), sale(2, 3, 2), stamping(2, 4, 2)]);
     assert_eq!(
         (
@@ -278,8 +286,7 @@ fn receipt_names_the_fee_that_a_statement_did_not() {
 
 #[test]
 fn receipt_issues_an_order_that_was_placed_again_in_another_series() {
-    let mut story = Story::sold()
-        .restored(100, RecoveryTerms { knows_all_series: true, ..RecoveryTerms::default() });
+    let mut story = with_sealed_series();
     story.all([
         open("B24", 0, 9),
         pay("p2", 2, 20_000),
@@ -362,7 +369,7 @@ fn refunds_and_voids_wait_for_the_payouts_and_the_void_window_waits_too() {
     story.now = 9_400;
     story.all([RecoveryCommand::Finish.into(), settle("y", 8_000, "t3")]);
     story.refuses(settle("x", 7_000, "t4"), Refusal::RefundReused { field: "reference" });
-    let mut late = Story { ledger: story.ledger.clone(), now: 10_001, ..story };
+    let mut late = Story { now: 10_001, ..story.clone() };
     late.refuses(void(1), Refusal::VoidWindowClosed);
     story.now = 10_000;
     story.all([void(1)]);
@@ -392,8 +399,7 @@ fn lost_payout_of_a_lost_void_voids_the_order_or_else_is_a_loss() {
 
 #[test]
 fn payout_during_the_hold_voids_the_stamps_before_traffic_resumes() {
-    let terms = RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() };
-    let mut story = Story::sold().restored(50, terms);
+    let mut story = with_traffic_held();
     story.all([payout("p1", 22_500, "t1"), RecoveryCommand::Resume.into()]);
     story.refuses(stamp_document(1, 1), Refusal::OrderVoided);
 }
@@ -407,8 +413,7 @@ fn hold_ends_and_a_rehearsal_never_does() {
         stamp_from("ani", 1),
         void(1),
     ];
-    let mut held = Story::sold()
-        .restored(50, RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() });
+    let mut held = with_traffic_held();
     traffic.iter().for_each(|command| held.refuses(command.clone(), Refusal::TrafficHeld));
     held.refuses(RecoveryCommand::Finish, Refusal::TrafficHeld);
     held.all([stamping(1, 0, 1), RecoveryCommand::Resume.into(), traffic[0].clone()]);
@@ -429,7 +434,7 @@ fn lease_covers_reservations_and_delays_a_late_payment_instead_of_refunding_it()
     let mut story = Story::sold();
     story.all([place(2, "ani", "A24", 2)]);
     story.now = 5_000;
-    story.all([Command::ExpireOrders { limit: 9 }, lease(0, Some(6)), place(3, "ani", "A24", 3)]);
+    story.all([expire(9), lease(0, Some(6)), place(3, "ani", "A24", 3)]);
     story.refuses(place(4, "ani", "A24", 1), Refusal::LeaseExhausted);
     story.refuses(pay("p2", 2, 20_000), Refusal::LeaseExhausted);
     assert_eq!(story.run(pay("p3", 3, 30_000)), issued(3, 3));
@@ -478,26 +483,13 @@ fn new_series_needs_a_new_key_beside_an_unknown_restore() {
 #[test]
 fn recovery_needs_level_two_and_the_right_role() {
     let mut story = restored();
-    let caller = |role| Caller::new(role, "x", Credential::ApiKey).unwrap();
-    for command in [
-        Command::from(RecoveryCommand::Finish),
-        Command::from(RecoveryCommand::Finish).given_by(caller(Role::Clerk)),
-    ] {
+    let finish = || Command::from(RecoveryCommand::Finish);
+    for command in [finish(), by(Role::Clerk, "x", finish())] {
         assert_eq!(command.level(), FeatureLevel(2));
-        let Ok(decision) = apply(
-            &story.ledger,
-            FeatureLevel::ONE,
-            Place { log_index: 99, offset: 0 },
-            LedgerTime(0),
-            &command,
-        );
-        assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
+        assert_level_too_low(&story.ledger, FeatureLevel::ONE, &command);
     }
-    story.refuses(
-        Command::from(RecoveryCommand::Finish).given_by(caller(Role::Operator)),
-        Refusal::NotPermitted,
-    );
-    story.refuses(stamping(1, 0, 1).given_by(caller(Role::Gateway)), Refusal::NotPermitted);
-    story.refuses(reapply("p1").given_by(caller(Role::Clerk)), Refusal::NotPermitted);
-    story.all([stamping(1, 0, 1).given_by(caller(Role::Clerk))]);
+    story.refuses(by(Role::Operator, "x", finish()), Refusal::NotPermitted);
+    story.refuses(by(Role::Gateway, "x", stamping(1, 0, 1)), Refusal::NotPermitted);
+    story.refuses(by(Role::Clerk, "x", reapply("p1")), Refusal::NotPermitted);
+    story.all([by(Role::Clerk, "x", stamping(1, 0, 1))]);
 }

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
-use stampede_domain::invariants::violations;
 use stampede_domain::restore::{self, Discarded, FloorError};
 use stampede_domain::{
     Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, PaymentOutcome,
-    Place, Refusal, SerialGap, apply, serial_keys,
+    Refusal, SerialGap, apply, serial_keys,
 };
 
+use crate::recovery::Story;
 use crate::support::*;
 
 const RECORD: Command = Command::RecordRestore { old_cluster: [1; 16], at_ms: 5 };
@@ -22,31 +22,10 @@ fn open_above(code: &str, floor: u64) -> Command {
     Command::OpenSeries(terms(code, 100, 10).with_floor(Some(floor)).unwrap())
 }
 
-#[derive(Clone, Default)]
-struct History {
-    ledger: MemoryLedger,
-    index: u64,
-    now: u64,
-}
-
-impl History {
-    /// Checks every invariant after the command.
-    fn run(&mut self, command: &Command) -> Outcome {
-        self.index += 1;
-        let outcome = execute(&mut self.ledger, self.index, self.now, command).outcome;
-        assert_eq!(violations(&self.ledger), [], "after {command:?}");
-        outcome
-    }
-
-    fn of(commands: &[Command]) -> Self {
-        let mut history = Self::default();
-        commands.iter().for_each(|command| _ = history.run(command));
-        history
-    }
-
+impl Story {
     /// Returns the first number that the payment issued, or why it issued none.
     fn pay(&mut self, payment: &str, order: u8, stamps: u64) -> Result<u64, Outcome> {
-        match self.run(&pay(payment, order, stamps * FACE_VALUE_IDR)) {
+        match self.run(pay(payment, order, stamps * FACE_VALUE_IDR)) {
             Outcome::PaymentRecorded(PaymentOutcome::Applied(range)) => Ok(range.first.get()),
             other => Err(other),
         }
@@ -63,52 +42,43 @@ impl History {
 
 #[test]
 fn reserved_orders_share_what_a_gap_leaves_and_the_rest_are_refunded() {
-    let mut history = History::of(&[
+    let mut story = Story::of([
         open("A24", 100, 10),
         place(1, "a", "A24", 2),
         place(2, "a", "A24", 3),
         place(3, "a", "A24", 3),
     ]);
-    assert_eq!(history.pay("p1", 1, 2), Ok(100));
-    assert_eq!(
-        history.run(&skip(106)),
-        Outcome::SerialsSkipped(SerialGap { first: 102, end: 106 })
-    );
-    assert_eq!(
-        history.run(&skip(104)),
-        Outcome::SerialsSkipped(SerialGap { first: 106, end: 106 })
-    );
-    assert_eq!(history.run(&place(4, "a", "A24", 1)), Outcome::Refused(Refusal::StockExhausted));
-    assert_eq!(history.pay("p3", 3, 3), Ok(106));
-    assert_eq!(history.pay("p2", 2, 3), Err(Outcome::PaymentRecorded(PaymentOutcome::NoStock)));
-    history.now = RESERVED_MS;
-    assert_eq!(history.run(&expire(10)), Outcome::OrdersExpired { count: 1 });
-    history.run(&place(4, "a", "A24", 1));
-    assert_eq!(history.pay("p4", 4, 1), Ok(109));
+    assert_eq!(story.pay("p1", 1, 2), Ok(100));
+    assert_eq!(story.run(skip(106)), Outcome::SerialsSkipped(SerialGap { first: 102, end: 106 }));
+    assert_eq!(story.run(skip(104)), Outcome::SerialsSkipped(SerialGap { first: 106, end: 106 }));
+    story.refuses(place(4, "a", "A24", 1), Refusal::StockExhausted);
+    assert_eq!(story.pay("p3", 3, 3), Ok(106));
+    assert_eq!(story.pay("p2", 2, 3), Err(Outcome::PaymentRecorded(PaymentOutcome::NoStock)));
+    story.now = RESERVED_MS;
+    assert_eq!(story.run(expire(10)), Outcome::OrdersExpired { count: 1 });
+    story.run(place(4, "a", "A24", 1));
+    assert_eq!(story.pay("p4", 4, 1), Ok(109));
 }
 
 #[test]
 fn new_series_needs_a_floor_once_restored() {
-    let mut history = History::of(&[open("A24", 100, 10), RECORD]);
-    assert_eq!(history.run(&open("A24", 100, 10)), Outcome::SeriesOpened, "a replay");
-    assert_eq!(history.run(&open("B24", 100, 10)), Outcome::Refused(Refusal::FloorRequired));
-    assert_eq!(history.run(&open_above("B24", 104)), Outcome::SeriesOpened);
-    history.run(&place(1, "a", "B24", 2));
-    assert_eq!(history.pay("p1", 1, 2), Ok(104));
-    assert_eq!(history.run(&open_above("B24", 104)), Outcome::SeriesOpened);
-    assert_eq!(
-        history.run(&open_above("B24", 105)),
-        Outcome::Refused(Refusal::SeriesReused { field: "floor" })
-    );
+    let mut story = Story::of([open("A24", 100, 10), RECORD]);
+    assert_eq!(story.run(open("A24", 100, 10)), Outcome::SeriesOpened, "a replay");
+    story.refuses(open("B24", 100, 10), Refusal::FloorRequired);
+    assert_eq!(story.run(open_above("B24", 104)), Outcome::SeriesOpened);
+    story.run(place(1, "a", "B24", 2));
+    assert_eq!(story.pay("p1", 1, 2), Ok(104));
+    assert_eq!(story.run(open_above("B24", 104)), Outcome::SeriesOpened);
+    story.refuses(open_above("B24", 105), Refusal::SeriesReused { field: "floor" });
     assert!(
         [99, 111].into_iter().all(|floor| terms("C24", 100, 10).with_floor(Some(floor)).is_err())
     );
 
-    let Ok(totals) = history.ledger.totals();
+    let totals = story.totals();
     let in_gap = |code, number| {
         restore::is_in_gap(
             &totals,
-            history.ledger.series(series_code(code)).unwrap().as_ref(),
+            story.ledger.series(series_code(code)).unwrap().as_ref(),
             stamp(number),
         )
     };
@@ -122,22 +92,19 @@ fn new_series_needs_a_floor_once_restored() {
 #[test]
 fn commands_of_a_restore_need_level_one() {
     for command in [RECORD, skip(5), open_above("A24", 100)] {
-        let place = Place { log_index: 1, offset: 0 };
-        let Ok(decision) =
-            apply(&MemoryLedger::default(), FeatureLevel::BASE, place, LedgerTime(0), &command);
-        assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
+        assert_level_too_low(&MemoryLedger::default(), FeatureLevel::BASE, &command);
     }
 }
 
 #[test]
 fn discarded_records_reopen_their_series_sealed_and_bound_every_floor() {
-    let mut history = History::of(&[open("A24", 100, 10)]);
-    let kept: Vec<_> = history.ledger.all_series().cloned().collect();
+    let mut story = Story::of([open("A24", 100, 10)]);
+    let kept = story.series();
     let mut discarded = Discarded::default();
     for command in
         [skip(105), open("B24", 100, 10), place(1, "a", "B24", 3), pay("p1", 1, 3 * FACE_VALUE_IDR)]
     {
-        discarded.note(&command, &history.run(&command));
+        discarded.note(&command, &story.run(command.clone()));
     }
     let commands = |floors: &[(&str, u64)]| {
         let floors = floors.iter().map(|(code, floor)| (series_code(code), *floor)).collect();
@@ -176,20 +143,20 @@ proptest! {
         [kept, lost, after] in prop::array::uniform3(prop::collection::vec(any_command(), 0..30)),
         margin in prop::option::of(0..3_u64),
     ) {
-        let run = |history: &mut History, commands: &[Command]| commands.iter().for_each(|command| {
-            history.now += 100;
-            history.run(command);
+        let run = |story: &mut Story, commands: &[Command]| commands.iter().for_each(|command| {
+            story.now += 100;
+            story.run(command.clone());
         });
-        let mut restored = History::of(&[open("A24", 100, 20)]);
+        let mut restored = Story::of([open("A24", 100, 20)]);
         run(&mut restored, &kept);
         let mut old = restored.clone();
         run(&mut old, &lost);
         let before = restored.serials();
         let reached = old.serials().last().map_or(100, |last| last + 1);
         let floors: BTreeMap<_, _> = margin.map(|margin| (series_code("A24"), 120.min(reached + margin))).into_iter().collect();
-        let series: Vec<_> = restored.ledger.all_series().cloned().collect();
-        restored.run(&RECORD);
-        restore::gaps(&series, &Discarded::default(), &floors).unwrap().iter().for_each(|gap| _ = restored.run(&gap.command));
+        let series = restored.series();
+        restored.run(RECORD);
+        restore::gaps(&series, &Discarded::default(), &floors).unwrap().iter().for_each(|gap| _ = restored.run(gap.command.clone()));
         run(&mut restored, &after);
         prop_assert_eq!(&restored.serials() & &old.serials(), before);
     }
@@ -207,25 +174,21 @@ fn restore_to_any_point_repeats_the_discarded_rotations_and_keeps_the_key_of_eac
         open_with_key("A24", 6),
         rotate(6, 5),
     ];
-    let keys = |history: &History| {
+    let keys = |story: &Story| {
         let of_series: Vec<_> =
-            history.ledger.all_series().map(|series| (series.code, series.key_check)).collect();
-        (serial_keys::of_ledger(&history.ledger).unwrap(), of_series)
+            story.ledger.all_series().map(|series| (series.code, series.key_check)).collect();
+        (serial_keys::of_ledger(&story.ledger).unwrap(), of_series)
     };
     for point in 0..=all.len() {
-        let mut restored = History::of(&all[..point]);
+        let mut restored = Story::of(all[..point].to_vec());
         let mut old = restored.clone();
         let mut discarded = Discarded::default();
-        all[point..].iter().for_each(|command| discarded.note(command, &old.run(command)));
+        all[point..].iter().for_each(|command| discarded.note(command, &old.run(command.clone())));
         let kept_keys = keys(&restored).0;
-        let kept = restored.ledger.all_series().cloned().collect::<Vec<_>>();
+        let kept = restored.series();
         let gaps = restore::gaps(&kept, &discarded, &BTreeMap::new()).unwrap();
-        for command in [vec![RECORD], restore::commands(&kept_keys, &discarded, &gaps)].concat() {
-            assert!(
-                !matches!(restored.run(&command), Outcome::Refused(_)),
-                "point {point}: {command:?}"
-            );
-        }
+        restored.all([RECORD]);
+        restored.all(restore::commands(&kept_keys, &discarded, &gaps));
         assert_eq!(keys(&restored), keys(&old), "point {point}");
         assert_eq!(discarded.keys_after(&kept_keys), keys(&old).0, "point {point}");
     }
@@ -241,9 +204,8 @@ fn restore_on_a_later_day_stores_the_recovery_point_from_level_four() {
         (FeatureLevel::FOUR, DAY_MS, Some(now)),
     ] {
         let mut ledger = MemoryLedger::default();
-        let place = Place { log_index: 1, offset: 0 };
         let record = Command::RecordRestore { old_cluster: [1; 16], at_ms };
-        let Ok(decision) = apply(&ledger, level, place, now, &record);
+        let Ok(decision) = apply(&ledger, level, first_of(1), now, &record);
         decision.changes.into_iter().for_each(|change| ledger.absorb(change));
 
         let Ok(totals) = ledger.totals();

@@ -7,14 +7,12 @@ use stampede_domain::recovery::RecoveryTerms;
 use stampede_domain::restore::{self, Discarded};
 use stampede_domain::series::StateChange;
 use stampede_domain::{
-    Caller, Command, Credential, DrillId, FeatureLevel, LedgerTime, Outcome, PaymentOutcome, Place,
-    Refusal, Role, Series, SeriesState, apply,
+    Caller, Command, Credential, DrillId, FeatureLevel, Outcome, PaymentOutcome, Refusal, Role,
+    Series, SeriesState,
 };
 
 use crate::recovery::{Story, issued, sale, stamped};
-use crate::support::{
-    RESERVED_MS, execute, expire, open, pay, place, series_code, stamp_document, void,
-};
+use crate::support::*;
 
 const STOPS: [(SeriesState, Refusal); 2] =
     [(Paused, Refusal::SeriesPaused), (Closed, Refusal::SeriesClosed)];
@@ -113,9 +111,7 @@ fn only_an_operator_stops_a_real_series_and_only_at_level_six() {
     story.all([in_drill(open("A24", 0, 100)), in_drill(set(Closed, 1))]);
     assert_eq!(series(&story).state(), OnSale);
 
-    let position = Place { log_index: 99, offset: 0 };
-    let Ok(early) = apply(&story.ledger, FeatureLevel(5), position, LedgerTime(0), &set(Closed, 1));
-    assert_eq!(early.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
+    assert_level_too_low(&story.ledger, FeatureLevel(5), &set(Closed, 1));
 
     story.all([by(Role::Operator, set(Closed, 1))]);
 }
@@ -159,7 +155,7 @@ fn restore_repeats_discarded_stops_and_resumes_nothing() {
     }
 
     let mut story = kept_story();
-    let kept: Vec<_> = story.ledger.all_series().cloned().collect();
+    let kept = story.series();
     let floors = BTreeMap::from(codes.map(|code| (series_code(code), 10)));
     let gaps = restore::gaps(&kept, &discarded, &floors).unwrap();
     story.all(restore::commands(&[[7; 8]], &discarded, &gaps));

@@ -2,10 +2,10 @@
 
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, CorrectionReason, DocumentDigest, FeatureLevel, Gateway, LedgerTime,
-    LedgerView, MemoryLedger, OrderId, PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms,
-    Quantity, Reply, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference,
-    StampNumber, apply, clamp_time,
+    AccountId, Caller, Command, CorrectionReason, Credential, DocumentDigest, FeatureLevel,
+    Gateway, LedgerTime, LedgerView, MemoryLedger, OrderId, Outcome, PaymentDetails, PaymentId,
+    PaymentName, Place, PolicyTerms, Quantity, Refusal, Reply, ReversalKind, ReversedAmount, Role,
+    Rupiah, SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
 };
 
 pub(crate) const FACE_VALUE_IDR: u64 = 10_000;
@@ -37,13 +37,17 @@ pub(crate) fn payment_name(id: &str) -> PaymentName {
 }
 
 pub(crate) fn terms(code: &str, first_number: u64, capacity: u64) -> SeriesTerms {
+    terms_with_key(code, first_number, capacity, 7)
+}
+
+fn terms_with_key(code: &str, first_number: u64, capacity: u64, key: u8) -> SeriesTerms {
     SeriesTerms::new(
         series_code(code),
         stamp(first_number),
         capacity,
         FACE_VALUE_IDR,
         PAYMENT_WINDOW_MS,
-        [7; 8],
+        [key; 8],
     )
     .expect("valid")
 }
@@ -54,15 +58,7 @@ pub(crate) fn open(code: &str, first_number: u64, capacity: u64) -> Command {
 
 /// Opens a series with the key whose check repeats this byte. [`open`] uses 7.
 pub(crate) fn open_with_key(code: &str, key: u8) -> Command {
-    let terms = SeriesTerms::new(
-        series_code(code),
-        stamp(100),
-        10,
-        FACE_VALUE_IDR,
-        PAYMENT_WINDOW_MS,
-        [key; 8],
-    );
-    Command::OpenSeries(terms.expect("valid"))
+    Command::OpenSeries(terms_with_key(code, 100, 10, key))
 }
 
 pub(crate) fn rotate(from: u8, to: u8) -> Command {
@@ -117,11 +113,7 @@ pub(crate) fn reverse(payment: &str, reference: &str, amount: ReversedAmount) ->
 
 pub(crate) fn correct(payment: &str, log_index: u64) -> Command {
     let reason = CorrectionReason::new("mistyped").expect("valid");
-    Command::CorrectEntry {
-        payment: payment_name(payment),
-        entry: Place { log_index, offset: 0 },
-        reason,
-    }
+    Command::CorrectEntry { payment: payment_name(payment), entry: first_of(log_index), reason }
 }
 
 pub(crate) fn void_for_seller(order: u8) -> Command {
@@ -170,6 +162,31 @@ pub(crate) fn expire(limit: u32) -> Command {
     Command::ExpireOrders { limit }
 }
 
+pub(crate) fn by(role: Role, name: &str, command: Command) -> Command {
+    command.given_by(Caller::new(role, name, Credential::ApiKey).expect("valid"))
+}
+
+pub(crate) const fn part(amount_idr: u64) -> ReversedAmount {
+    ReversedAmount::Part(Rupiah::from_idr(amount_idr))
+}
+
+/// The place of an entry's first command.
+pub(crate) const fn first_of(log_index: u64) -> Place {
+    Place { log_index, offset: 0 }
+}
+
+pub(crate) const fn replay_of(log_index: u64, outcome: Outcome) -> Reply {
+    Reply { place: first_of(log_index), replayed: true, outcome }
+}
+
+pub(crate) fn stamped_from(order: u8, number: u64) -> Outcome {
+    Outcome::StampedFromAccount {
+        order: order_id(order),
+        series: series_code("A24"),
+        number: stamp(number),
+    }
+}
+
 /// Executes one command as an entry of its own, as storage does: clock first.
 pub(crate) fn execute(
     ledger: &mut MemoryLedger,
@@ -179,10 +196,21 @@ pub(crate) fn execute(
 ) -> Reply {
     let Ok((now, clock)) = clamp_time(ledger, LedgerTime(proposed_at));
     clock.into_iter().for_each(|change| ledger.absorb(change));
-    let Ok(decision) =
-        apply(ledger, FeatureLevel::LATEST, Place { log_index, offset: 0 }, now, command);
+    let Ok(decision) = apply(ledger, FeatureLevel::LATEST, first_of(log_index), now, command);
     decision.changes.into_iter().for_each(|change| ledger.absorb(change));
     decision.reply
+}
+
+/// Returns the outcome that a later entry would have at `level`, and changes nothing.
+pub(crate) fn outcome_at(ledger: &MemoryLedger, level: FeatureLevel, command: &Command) -> Outcome {
+    let Ok(decision) = apply(ledger, level, first_of(99), LedgerTime(1), command);
+    decision.reply.outcome
+}
+
+#[track_caller]
+pub(crate) fn assert_level_too_low(ledger: &MemoryLedger, level: FeatureLevel, command: &Command) {
+    let outcome = outcome_at(ledger, level, command);
+    assert_eq!(outcome, Outcome::Refused(Refusal::LevelTooLow), "{command:?}");
 }
 
 pub(crate) fn ledger_time(ledger: &MemoryLedger) -> u64 {

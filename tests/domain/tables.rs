@@ -98,6 +98,10 @@ pub(crate) fn stamped(number: u64) -> Expect {
     Done(Outcome::DocumentStamped { series: series_code("A24"), number: stamp(number) })
 }
 
+pub(crate) fn taken(order: u8, number: u64) -> Expect {
+    Done(stamped_from(order, number))
+}
+
 fn settled() -> Expect {
     Done(Outcome::RefundSettled)
 }
@@ -150,6 +154,7 @@ fn open_series_reports_first_differing_term_and_requires_one_key() {
     let with = |first, capacity, face_value, window, key| {
         of("A24", first, capacity, face_value, window, key)
     };
+    let with_other_key = |code| of(code, 100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]);
     let reused = |field| refused(Refusal::SeriesReused { field });
     play(vec![
         (1, open("A24", 100, 10), opened()),
@@ -161,16 +166,8 @@ fn open_series_reports_first_differing_term_and_requires_one_key() {
         (3, with(100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]), reused("key_check")),
         (4, open("B24", 100, 10), opened()),
         // Before and behind those that are open.
-        (
-            5,
-            of("024", 100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]),
-            refused(Refusal::OtherSerialKey),
-        ),
-        (
-            5,
-            of("C24", 100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]),
-            refused(Refusal::OtherSerialKey),
-        ),
+        (5, with_other_key("024"), refused(Refusal::OtherSerialKey)),
+        (5, with_other_key("C24"), refused(Refusal::OtherSerialKey)),
         (5, open("024", 100, 10), opened()),
     ]);
 }

@@ -2,14 +2,12 @@
 
 use stampede_domain::stamping::{Seal, Seals};
 use stampede_domain::{
-    LedgerTime, MemoryLedger, Order, OrderState, Payment, PaymentOutcome, Place, Policy,
-    PolicyTerms, Quantity, Refund, Rupiah, StampNumber, Stamping,
+    LedgerTime, MemoryLedger, Order, OrderState, Payment, PaymentOutcome, Policy, PolicyTerms,
+    Refund, Rupiah, Stamping,
 };
 
-use crate::support::{
-    document, execute, open, order_id, pay, payment_name, place, series_code, settle, stamp,
-    stamp_document,
-};
+use crate::properties::play_one_by_one;
+use crate::support::*;
 use crate::transitions::{
     order_transition_is_valid, payment_never_changed, policy_never_changed, refund_only_settled,
     seals_only_grew, stamping_never_changed,
@@ -31,11 +29,7 @@ fn clean() -> MemoryLedger {
         settle("p3", 30_000, "t1"),
     ];
 
-    let mut ledger = MemoryLedger::default();
-    for (log_index, command) in (1..).zip(&commands) {
-        execute(&mut ledger, log_index, 1, command);
-    }
-    ledger
+    play_one_by_one(&commands.map(|command| (1, command))).0
 }
 
 fn strayed(before: Option<&Order>, after: Option<&Order>) -> bool {
@@ -46,7 +40,7 @@ fn strayed(before: Option<&Order>, after: Option<&Order>) -> bool {
 fn seals(files: &[(u8, u64)]) -> Seals {
     let seal = |&(byte, log_index): &(u8, u64)| Seal {
         file: document(byte),
-        place: Place { log_index, offset: 0 },
+        place: first_of(log_index),
         at: LedgerTime(3_000),
     };
     Seals {
@@ -61,7 +55,7 @@ fn only_valid_transitions_pass() {
     let ledger = clean();
     let body = ledger.peek_order(order_id(1)).expect("in the fixture");
     let issued = ledger.peek_order(order_id(2)).expect("in the fixture").state.clone();
-    let place = Place { log_index: 90, offset: 0 };
+    let place = first_of(90);
     let at = LedgerTime(9_000);
     let OrderState::Issued { issue, .. } = issued.clone() else { panic!("issued in the fixture") };
     let states = [
@@ -99,10 +93,7 @@ fn lost_rewritten_or_initially_issued_order_is_detected() {
     assert!(!strayed(None, awaiting) && !strayed(None, None));
     assert!(strayed(awaiting, None));
     assert!(strayed(None, issued));
-    let rewritten = Order {
-        quantity: Quantity::new(9).expect("valid"),
-        ..awaiting.expect("in the fixture").clone()
-    };
+    let rewritten = Order { quantity: quantity(9), ..awaiting.expect("in the fixture").clone() };
     assert!(strayed(awaiting, Some(&rewritten)));
 }
 
@@ -155,7 +146,7 @@ fn refund_changes_only_when_settled() {
 #[test]
 fn lost_or_rewritten_stamping_is_detected() {
     let there = *clean().all_stampings().next().unwrap();
-    let other = Stamping { number: StampNumber::new(1).expect("valid"), ..there };
+    let other = Stamping { number: stamp(1), ..there };
     for (before, after) in [(None, None), (None, Some(&there)), (Some(&there), Some(&there))] {
         assert_eq!(stamping_never_changed(before, after), Ok(()));
     }
@@ -188,7 +179,7 @@ fn lost_or_rewritten_seal_is_detected() {
 fn lost_or_rewritten_policy_is_detected() {
     let set_at = |log_index| Policy {
         terms: PolicyTerms::new(1, 50, 1_000).unwrap(),
-        set: Place { log_index, offset: 0 },
+        set: first_of(log_index),
         set_at: LedgerTime(3_000),
     };
     let set = set_at(20);

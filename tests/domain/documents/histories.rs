@@ -10,12 +10,12 @@ use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay,
-    Place, Refusal, Reply, ReversedAmount, Rupiah, Stamping, apply,
+    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Place,
+    Refusal, Reply, Stamping, apply,
 };
 
 use super::{of_account, of_order, seal};
-use crate::properties::{play_in_batches, play_one_by_one};
+use crate::properties::{play_in_batches, play_in_overlay, play_one_by_one};
 use crate::support::*;
 use crate::transitions::seals_only_grew;
 
@@ -43,7 +43,7 @@ fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
             pay(&id, order, 3 * FACE_VALUE_IDR)
         }
         (10, _) if on == 0 => void(order),
-        (10, _) => reverse(&id, "c1", ReversedAmount::Part(Rupiah::from_idr(FACE_VALUE_IDR))),
+        (10, _) => reverse(&id, "c1", part(FACE_VALUE_IDR)),
         (11..14, _) => stamp_document(order, on),
         (14..16, _) => stamp_from(account, on),
         (16..27, Some(it)) => {
@@ -53,6 +53,10 @@ fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
         (28..35, _) => of_order(order, on, reference),
         _ => of_account(account, on, reference),
     }
+}
+
+const fn refused(place: Place, refusal: Refusal) -> Reply {
+    Reply { place, replayed: false, outcome: Outcome::Refused(refusal) }
 }
 
 /// The reply to a request for a stamp by the words of the API, without any index or derived key.
@@ -80,11 +84,7 @@ fn expected_stamp(
             own().filter(|it| it.document == digest).filter(is_of_order).min_by_key(|it| it.place)
         }
     };
-    let reused = |field| Reply {
-        place,
-        replayed: false,
-        outcome: Outcome::Refused(Refusal::DocumentRefReused { field }),
-    };
+    let reused = |field| refused(place, Refusal::DocumentRefReused { field });
     match earlier {
         Some(it) if it.document != digest => reused("document_sha256"),
         Some(it) if !is_of_order(&it) => reused("order_id"),
@@ -112,19 +112,18 @@ fn expected_seal(
     sealed: SealedFile,
     model: &mut SealModel,
 ) -> Reply {
-    let refused = |refusal| Reply { place, replayed: false, outcome: Outcome::Refused(refusal) };
     if !ledger
         .all_stampings()
         .any(|it| (it.number, it.document) == (sealed.number, sealed.document))
     {
-        return refused(Refusal::StampNotOnDocument);
+        return refused(place, Refusal::StampNotOnDocument);
     }
     let files = model.entry(sealed.number.get()).or_default();
     if files.len() < 8 && files.iter().all(|(file, _)| *file != sealed.file) {
         files.push((sealed.file, place));
     }
     (1..).zip(files).find(|(_, (file, _))| *file == sealed.file).map_or(
-        refused(Refusal::SealsFull),
+        refused(place, Refusal::SealsFull),
         |(count, (_, first))| Reply {
             place: *first,
             replayed: *first != place,
@@ -178,9 +177,7 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<String, u32>) -> Vec<(u64, Com
         let command = any_command(&mut rng, &ledger);
         let before = ledger.clone();
         let reply = execute(&mut ledger, log_index, 1, &command);
-        if let Some(expected) =
-            expected(&before, Place { log_index, offset: 0 }, &command, &mut seals)
-        {
+        if let Some(expected) = expected(&before, first_of(log_index), &command, &mut seals) {
             assert_eq!(reply, expected, "seed {seed}: {command:?}");
             let is_refused = matches!(reply.outcome, Outcome::Refused(_));
             assert_eq!(before == ledger, reply.replayed || is_refused, "seed {seed}: {command:?}");
@@ -215,17 +212,7 @@ fn replies_match_the_model_alone_in_batches_and_when_repeated() {
         }
         let (earlier, later) = entries.split_at(50);
         let (base, _) = play_one_by_one(earlier);
-        let mut overlay = Overlay::new(&base);
-        for (log_index, (_, command)) in (51..).zip(later) {
-            let Ok(decision) = apply(
-                &overlay,
-                FeatureLevel::LATEST,
-                Place { log_index, offset: 0 },
-                LedgerTime(1),
-                command,
-            );
-            let Ok(()) = decision.changes.into_iter().try_for_each(|change| overlay.absorb(change));
-        }
+        let overlay = play_in_overlay(&base, 51, later);
         assert_eq!(
             account_indexes_match_records(&whole.0, &overlay),
             Ok(Vec::new()),

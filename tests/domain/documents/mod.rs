@@ -8,14 +8,13 @@ use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    AccountId, Caller, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView, Outcome,
-    Place, Refusal, Reply, Role, apply,
+    AccountId, Command, DrillId, FeatureLevel, LedgerView, Outcome, Refusal, Role,
 };
 
 use crate::properties::play_one_by_one;
 use crate::support::*;
 use crate::tables::Expect::{self, AnswerOf, Done};
-use crate::tables::{applied, opened, placed, play, refused, stamped, voided};
+use crate::tables::{applied, opened, placed, play, refused, stamped, taken, voided};
 
 fn referenced(source: StampSource, on: u8, reference: &str) -> Command {
     DocumentCommand::Stamp {
@@ -47,24 +46,12 @@ pub(crate) fn seal(number: u64, on: u8, file: u8) -> Command {
     DocumentCommand::RecordSeal(sealed_file(number, on, file)).into()
 }
 
-fn taken(order: u8, number: u64) -> Expect {
-    Done(Outcome::StampedFromAccount {
-        order: order_id(order),
-        series: series_code("A24"),
-        number: stamp(number),
-    })
-}
-
 fn sealed(count: u32) -> Expect {
     Done(Outcome::SealRecorded { count })
 }
 
 fn reused(field: &'static str) -> Expect {
     refused(Refusal::DocumentRefReused { field })
-}
-
-fn by(role: Role, name: &str, command: Command) -> Command {
-    command.given_by(Caller::new(role, name, Credential::ApiKey).unwrap())
 }
 
 /// Seven rows, and then `rows`. Orders 1 and 2 of `shop.ani` have the stamps from 100 and from 102,
@@ -145,18 +132,9 @@ fn order_and_account_repeat_each_others_stamp() {
     let sales = after_three_sales([]).into_iter().map(|(_, command, _)| command);
     let (_, replies) =
         play_one_by_one(&sales.chain(requests).map(|command| (1, command)).collect::<Vec<_>>());
-    let replay = |log_index, outcome| Reply {
-        place: Place { log_index, offset: 0 },
-        replayed: true,
-        outcome,
-    };
+    assert_eq!(replies[8..10], vec![replay_of(8, stamped_from(2, 102)); 2]);
     let series = series_code("A24");
-    let order = order_id(2);
-    assert_eq!(
-        replies[8..10],
-        vec![replay(8, Outcome::StampedFromAccount { order, series, number: stamp(102) }); 2]
-    );
-    assert_eq!(replies[11], replay(11, Outcome::DocumentStamped { series, number: stamp(100) }));
+    assert_eq!(replies[11], replay_of(11, Outcome::DocumentStamped { series, number: stamp(100) }));
 }
 
 #[test]
@@ -263,7 +241,6 @@ fn only_its_portal_stamps_and_only_a_sealer_seals() {
 #[test]
 fn references_seals_and_the_role_need_level_two() {
     let ledger = play(after_three_sales([(stamp_document(1, 7), stamped(100))]));
-    let place = Place { log_index: 9, offset: 0 };
     for command in [
         of_order(1, 7, "a"),
         by(Role::Portal, "shop", of_account("shop.ani", 7, "a")),
@@ -273,8 +250,7 @@ fn references_seals_and_the_role_need_level_two() {
         by(Role::Sealer, "s1", stamp_document(1, 8)),
     ] {
         let is_too_low = [FeatureLevel::ONE, FeatureLevel(2)].map(|level| {
-            let Ok(decision) = apply(&ledger, level, place, LedgerTime(1), &command);
-            decision.reply.outcome == Outcome::Refused(Refusal::LevelTooLow)
+            outcome_at(&ledger, level, &command) == Outcome::Refused(Refusal::LevelTooLow)
         });
         assert_eq!(is_too_low, [true, false], "{command:?}");
     }

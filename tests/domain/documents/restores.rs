@@ -6,27 +6,18 @@ use std::collections::BTreeMap;
 use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryTerms};
 use stampede_domain::restore::{Discarded, FloorError, gaps};
 use stampede_domain::stamping::reference::DocumentRef;
-use stampede_domain::{Command, LedgerTime, LedgerView, Outcome, Refusal, Role};
+use stampede_domain::{Command, LedgerView, Outcome, Refusal, Role};
 
-use super::{by, of_account, of_order, seal, sealed_file};
-use crate::recovery::{Story, restored, stamped};
+use super::{of_account, of_order, seal, sealed_file};
+use crate::recovery::{Story, lost_stamping, restored, stamped, with_traffic_held};
 use crate::support::*;
 
+const OTHER_DOCUMENT: Refusal = Refusal::DocumentRefReused { field: "document_sha256" };
+
 fn stamping(order: u8, number: u64, on: u8, reference: &str) -> Command {
-    let order = order_id(order);
-    let document = document(on);
-    let series = series_code("A24");
-    let number = stamp(number);
     let reference = Some(DocumentRef::new(reference).unwrap());
-    RecoveryCommand::RestoreStamping(LostStamping {
-        order,
-        document,
-        series,
-        number,
-        at: LedgerTime(0),
-        reference,
-    })
-    .into()
+    RecoveryCommand::RestoreStamping(LostStamping { reference, ..lost_stamping(order, number, on) })
+        .into()
 }
 
 fn lost_seal(number: u64, on: u8, file: u8) -> Command {
@@ -54,10 +45,7 @@ fn receipts_put_two_stamps_on_one_document_back_with_their_references() {
         [of_order(1, 7, "seller"), of_order(1, 7, "buyer")].map(|it| story.run(it)),
         [0, 1].map(|it| stamped("A24", it))
     );
-    story.refuses(
-        of_account("ani", 8, "seller"),
-        Refusal::DocumentRefReused { field: "document_sha256" },
-    );
+    story.refuses(of_account("ani", 8, "seller"), OTHER_DOCUMENT);
     story.refuses(stamping(1, 0, 7, "buyer"), Refusal::ReceiptConflict);
     assert_eq!(used_stamps(&story), 2);
     assert_eq!(story.run(of_order(1, 7, "witness")), stamped("A24", 50));
@@ -79,24 +67,17 @@ fn repeated_request_and_its_receipt_use_one_stamp_and_each_code_keeps_its_seals(
 fn reference_that_two_histories_used_keeps_both_documents() {
     let mut story = restored();
     story.all([of_account("ani", 8, "a"), of_account("ani", 7, "b"), stamping(1, 0, 7, "a")]);
-    let taken = |number| Outcome::StampedFromAccount {
-        order: order_id(1),
-        series: series_code("A24"),
-        number: stamp(number),
-    };
+    let taken = |number| stamped_from(1, number);
     assert_eq!(
         [of_account("ani", 8, "a"), of_account("ani", 7, "a")].map(|it| story.run(it)),
         [50, 0].map(taken)
     );
-    story.refuses(
-        of_account("ani", 9, "a"),
-        Refusal::DocumentRefReused { field: "document_sha256" },
-    );
+    story.refuses(of_account("ani", 9, "a"), OTHER_DOCUMENT);
     assert_eq!(
         [of_order(1, 8, "a"), of_order(1, 7, "a")].map(|it| story.run(it)),
         [50, 0].map(|it| stamped("A24", it))
     );
-    story.refuses(of_order(1, 9, "a"), Refusal::DocumentRefReused { field: "document_sha256" });
+    story.refuses(of_order(1, 9, "a"), OTHER_DOCUMENT);
     assert_eq!(used_stamps(&story), 3);
 }
 
@@ -137,8 +118,7 @@ fn receipts_have_room_beyond_the_limit_of_a_sealer() {
 fn hold_admits_only_receipts_and_a_rehearsal_nothing() {
     let traffic = [of_order(1, 7, "a"), of_account("ani", 7, "b"), seal(0, 7, 21)];
     let receipts = [stamping(1, 0, 7, "a"), lost_seal(0, 7, 21)];
-    let mut held = Story::sold()
-        .restored(50, RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() });
+    let mut held = with_traffic_held();
     held.all(receipts.clone());
     traffic.iter().for_each(|command| held.refuses(command.clone(), Refusal::TrafficHeld));
     held.all([RecoveryCommand::Resume.into()].into_iter().chain(traffic.clone()));
@@ -157,7 +137,7 @@ fn discarded_stamping_with_a_reference_raises_the_lowest_floor() {
         let mut story = restored();
         let mut discarded = Discarded::default();
         let series = series_code("A24");
-        let kept: Vec<_> = story.ledger.all_series().cloned().collect();
+        let kept = story.series();
         discarded.note(&command, &story.run(command.clone()));
         let found = gaps(&kept, &discarded, &BTreeMap::from([(series, 50)]));
         assert_eq!(found, Err(FloorError::TooLow { series, floor: 50, lowest: 51 }));

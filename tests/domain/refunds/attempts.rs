@@ -79,8 +79,7 @@ fn open_attempt_excludes_every_other_payout() {
 
 #[test]
 fn number_of_a_failed_attempt_is_not_used_again() {
-    let mut books =
-        Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    let mut books = Books::with_links();
     books.does([start(1), fail_attempt(1, Obstacle::MethodNotRefundable, None)]);
     books.refuses(&start_link(1, 1), Refusal::AttemptStale);
     books.does([start_link(2, 1)]);
@@ -96,10 +95,7 @@ fn payout_and_its_notification_count_once_in_either_order() {
         books.does([start(1), first.clone()]);
         books.run(second);
         assert_eq!(books.sums(), [0, 0, 0, 0, 15_000, 0, 0]);
-        assert_eq!(
-            books.ledger.peek_refund(&payment_name("p")).unwrap().payout.open_attempt(),
-            None
-        );
+        assert_eq!(books.refund().payout.open_attempt(), None);
     }
 }
 
@@ -124,8 +120,7 @@ fn bounced_refund_is_tried_again_a_few_times() {
 
 #[test]
 fn link_needs_an_obstacle_and_the_orders_own_portal() {
-    let mut books =
-        Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    let mut books = Books::with_links();
     books.refuses(&start_link(1, 1), Refusal::RefundNotAutomatic);
     books.does([defer(Obstacle::MethodNotRefundable)]);
     assert_eq!(
@@ -164,8 +159,7 @@ fn link_needs_an_obstacle_and_the_orders_own_portal() {
 
 #[test]
 fn link_stays_open_behind_a_chargeback() {
-    let mut books =
-        Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    let mut books = Books::with_links();
     books.does([
         defer(Obstacle::WindowClosed),
         start_link(1, 1),
@@ -193,8 +187,7 @@ fn attempt_that_pays_after_a_clerk_did_is_a_loss() {
 
 #[test]
 fn link_that_pays_too_much_is_a_loss_outside_the_gateways_total() {
-    let mut books =
-        Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    let mut books = Books::with_links();
     books.does([
         defer(Obstacle::WindowClosed),
         start_link(1, 1),
@@ -237,13 +230,8 @@ fn level_one_has_neither_methods_nor_refund_commands() {
             by(Role::Admin, "root", command.clone()),
             command.in_drill(stampede_domain::DrillId::new(1)),
         ] {
-            let place = Place { log_index: 1, offset: 0 };
-            let Ok(decision) =
-                apply(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
-            assert_eq!(
-                (command.level(), decision.reply.outcome),
-                (FeatureLevel::TWO, Outcome::Refused(Refusal::LevelTooLow))
-            );
+            assert_eq!(command.level(), FeatureLevel::TWO);
+            assert_level_too_low(&MemoryLedger::default(), FeatureLevel::ONE, &command);
         }
     }
 }

@@ -76,14 +76,7 @@ fn one_clerk_cannot_record_and_refund_a_large_sum_alone() {
         if let (Command::CorrectEntry { entry: wrong, .. }, ManualEntry::Correction { entry }) =
             (&mut command, &mut entry)
         {
-            *wrong = books
-                .ledger
-                .peek_refund(&payment_name("p"))
-                .unwrap()
-                .settled
-                .as_ref()
-                .unwrap()
-                .place;
+            *wrong = books.refund().settled.as_ref().unwrap().place;
             *entry = *wrong;
         }
         let approve = of_p(RefundStep::Approve(entry));

@@ -1,7 +1,7 @@
 //! Repeats of entries that were corrected, and a clerk's consent to record one again.
 
+use stampede_domain::CorrectionReason;
 use stampede_domain::limits::CORRECTED_ENTRIES_MAX;
-use stampede_domain::{CorrectionReason, PaymentDetails, PaymentId};
 
 use super::*;
 
@@ -46,29 +46,18 @@ fn true_payment_may_differ_from_the_corrected_one_in_any_field() {
 
 #[test]
 fn report_without_the_fee_is_a_repeat_and_a_further_transaction_is_not() {
-    let report = |transaction: &str, fee_idr| {
-        let plain = pay("p", 1, 24_000);
-        let (name, order, amount, _) = plain.as_payment().unwrap();
-        let exclusive_id = PaymentId::new(transaction).ok();
-        let fee = Rupiah::from_idr(fee_idr);
-        let details = PaymentDetails { exclusive_id, fee, ..PaymentDetails::default() };
-        Command::record_payment(name.clone(), order, amount, details)
-    };
-    let mut books = Books::of([report("t-1", 4_000), correct("p", 10)]);
+    let report = |transaction, fee_idr| with_details(pay("p", 1, 24_000), fee_idr, &[transaction]);
+    let mut books = Books::of([report("!t-1", 4_000), correct("p", 10)]);
 
-    books.refuses(&report("t-1", 0), Refusal::PaymentCorrected);
+    books.refuses(&report("!t-1", 0), Refusal::PaymentCorrected);
     books.refuses(&pay("p", 1, 24_000), Refusal::PaymentCorrected);
-    books.does([report("t-2", 4_000)]);
+    books.does([report("!t-2", 4_000)]);
 }
 
 #[test]
 fn corrected_payment_is_recognised_by_every_id_and_spelling() {
     let report = |id: &str, other_ids: &[&str]| {
-        let plain = pay_through("xendit", id, 1, 5_000);
-        let (name, order, amount, _) = plain.as_payment().unwrap();
-        let other_ids = other_ids.iter().map(|id| PaymentId::new(id).unwrap()).collect();
-        let details = PaymentDetails { other_ids, ..PaymentDetails::default() };
-        Command::record_payment(name.clone(), order, amount, details)
+        with_details(pay_through("xendit", id, 1, 5_000), 0, other_ids)
     };
     let prefixed = format!("py-{UUID}");
     let wrong = report(&prefixed, &["request"]);
@@ -130,7 +119,6 @@ fn level_four_keeps_no_corrected_entry() {
     run_at(&mut books, FeatureLevel::FOUR, &correct("p", 10));
     assert_eq!(books.ledger.clerk_record(&payment_name("p")), Ok(None));
 
-    let outcome = run_at(&mut books, FeatureLevel::FOUR, &allow(10));
-    assert_eq!(outcome, Outcome::Refused(Refusal::LevelTooLow));
+    assert_level_too_low(&books.ledger, FeatureLevel::FOUR, &allow(10));
     books.does([pay("p", 1, 5_000)]);
 }

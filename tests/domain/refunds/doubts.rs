@@ -13,15 +13,14 @@ fn recipient(number: u32, digest: u64) -> Command {
 }
 
 fn payout(books: &Books) -> &Payout {
-    &books.ledger.peek_refund(&payment_name("p")).unwrap().payout
+    &books.refund().payout
 }
 
 fn is_offered_to_clerks(books: &Books) -> bool {
     let Ok(totals) = books.ledger.totals();
-    let refund = books.ledger.peek_refund(&payment_name("p")).unwrap();
     let payment = books.ledger.peek_payment(&payment_name("p")).unwrap();
     let context = totals.refund_context(LedgerTime(books.now_ms));
-    let Ok(status) = context.status_in(&books.ledger, refund, payment);
+    let Ok(status) = context.status_in(&books.ledger, books.refund(), payment);
     status.is_payable_by_hand()
 }
 
@@ -136,10 +135,9 @@ fn level_two_has_neither_notes_nor_the_later_obstacles() {
     for &obstacle in Obstacle::ALL.iter().filter(|it| **it > Obstacle::DailyCapReached) {
         commands.extend([defer(obstacle), fail_attempt(1, obstacle, None)]);
     }
-    let mut books = Books::automatic();
+    let books = Books::automatic();
     for command in commands {
-        let outcome = run_at(&mut books, FeatureLevel::TWO, &command);
-        assert_eq!(outcome, Outcome::Refused(Refusal::LevelTooLow), "{command:?}");
+        assert_level_too_low(&books.ledger, FeatureLevel::TWO, &command);
     }
 }
 
@@ -186,9 +184,8 @@ fn refund_that_waits_for_a_clerk_can_come_into_doubt_from_level_four() {
 
 /// Returns the log index and the amount of each assumed duplicate.
 fn assumed_duplicates(books: &Books) -> Vec<(u64, u64)> {
-    let refund = books.ledger.peek_refund(&payment_name("p")).unwrap();
     let payment = books.ledger.peek_payment(&payment_name("p")).unwrap();
-    let duplicates = refund.assumed_duplicates(payment);
+    let duplicates = books.refund().assumed_duplicates(payment);
     duplicates.iter().map(|it| (it.settlement.place.log_index, it.amount.as_idr())).collect()
 }
 
@@ -268,11 +265,10 @@ fn each_partial_refund_after_the_settlement_is_booked_by_itself() {
 
 #[test]
 fn level_three_stores_no_later_obstacle() {
-    let mut books = Books::automatic();
+    let books = Books::automatic();
     for &obstacle in Obstacle::ALL.iter().filter(|it| **it > Obstacle::DuplicateRequest) {
         for command in [defer(obstacle), fail_attempt(1, obstacle, None), note(1, Some(obstacle))] {
-            let outcome = run_at(&mut books, FeatureLevel::THREE, &command);
-            assert_eq!(outcome, Outcome::Refused(Refusal::LevelTooLow), "{command:?}");
+            assert_level_too_low(&books.ledger, FeatureLevel::THREE, &command);
         }
     }
 }

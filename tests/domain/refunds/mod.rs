@@ -10,7 +10,6 @@ mod late_repeats;
 mod second_payments;
 
 use stampede_domain::ReversedAmount::{self, Whole};
-use stampede_domain::invariants::violations;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
 use stampede_domain::refund::approval::ManualEntry;
 use stampede_domain::refund::command::{PaidOut, RefundCommand, RefundStep};
@@ -19,81 +18,29 @@ use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
 use stampede_domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
-    Place, Refusal, Reply, Role, Rupiah, SettlementReference, apply,
+    Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Place, Refund, Refusal,
+    Role, Rupiah, SettlementReference, apply,
 };
 
+use crate::books::Books;
 use crate::support::*;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// A ledger whose first command after the opening ones has log index 10.
-struct Books {
-    ledger: MemoryLedger,
-    next_index: u64,
-    now_ms: u64,
-}
-
 impl Books {
-    #[track_caller]
-    fn of(commands: impl IntoIterator<Item = Command>) -> Self {
-        let mut books = Self { ledger: MemoryLedger::default(), next_index: 7, now_ms: 1 };
-        books.does([
-            open("A24", 100, 20),
-            place(1, "toko.ani", "A24", 2),
-            place(2, "budi", "A24", 2),
-        ]);
-        books.does(commands);
-        books
-    }
-
     /// Payment `p` is due in full, because it is Rp15,000.
     fn automatic() -> Self {
         Self::of([pay("p", 1, 15_000), policy(1, |_| {})])
     }
 
-    fn run(&mut self, command: &Command) -> Reply {
-        let reply = execute(&mut self.ledger, self.next_index, self.now_ms, command);
-        self.next_index += 1;
-        assert_eq!(violations(&self.ledger), [], "after {command:?}");
-        reply
+    /// As [`Self::automatic`], but the policy also allows payout links.
+    fn with_links() -> Self {
+        Self::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)])
     }
 
-    #[track_caller]
-    fn does(&mut self, commands: impl IntoIterator<Item = Command>) {
-        for command in commands {
-            let reply = self.run(&command);
-            assert!(
-                !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_)),
-                "{command:?}: {reply:?}"
-            );
-        }
-    }
-
-    #[track_caller]
-    fn refuses(&mut self, command: &Command, refusal: Refusal) {
-        assert_eq!(self.run(command).outcome, Outcome::Refused(refusal));
-    }
-
-    #[track_caller]
-    fn replays(&mut self, command: &Command) {
-        let reply = self.run(command);
-        assert!(reply.replayed, "{reply:?}");
-    }
-
-    /// Issued value, fees, held, due, refunded, reversed and lost.
-    fn sums(&self) -> [u64; 7] {
-        let Ok(all) = self.ledger.totals();
-        [
-            all.issued_value(),
-            all.fees,
-            all.held,
-            all.refund_due(),
-            all.refunded,
-            all.reversed,
-            all.lost,
-        ]
-        .map(Rupiah::as_idr)
+    /// The refund of payment `p`.
+    fn refund(&self) -> &Refund {
+        self.ledger.peek_refund(&payment_name("p")).unwrap()
     }
 
     fn status(&self, id: &str) -> (RefundState, Payer, Option<Obstacle>) {
@@ -114,7 +61,7 @@ impl Books {
 }
 
 fn run_at(books: &mut Books, level: FeatureLevel, command: &Command) -> Outcome {
-    let place = Place { log_index: books.next_index, offset: 0 };
+    let place = first_of(books.next_index);
     let now = LedgerTime(books.now_ms);
     let Ok(decision) = apply(&books.ledger, level, place, now, command);
     decision.changes.into_iter().for_each(|change| books.ledger.absorb(change));
@@ -126,16 +73,8 @@ const fn idr(amount: u64) -> Rupiah {
     Rupiah::from_idr(amount)
 }
 
-const fn part(amount: u64) -> ReversedAmount {
-    ReversedAmount::Part(idr(amount))
-}
-
 fn reference(text: &str) -> SettlementReference {
     SettlementReference::new(text).unwrap()
-}
-
-fn by(role: Role, name: &str, command: Command) -> Command {
-    command.given_by(Caller::new(role, name, Credential::ApiKey).unwrap())
 }
 
 fn policy(version: u32, change: impl FnOnce(&mut RefundPolicy)) -> Command {

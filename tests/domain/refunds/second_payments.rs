@@ -169,7 +169,7 @@ fn level_four_replays_the_attempt_that_it_started() {
     let mut books = Books::of([by_hand(PRICE), pay("p", 1, PRICE), policy(1, |_| {})]);
     let outcome = run_at(&mut books, FeatureLevel::FOUR, &start_for(PRICE));
     assert!(matches!(outcome, Outcome::Refund(_)), "{outcome:?}");
-    assert_eq!(books.ledger.peek_refund(&payment_name("p")).unwrap().payout.step_index, 0);
+    assert_eq!(books.refund().payout.step_index, 0);
 }
 
 #[test]
