@@ -93,11 +93,7 @@ mod tests {
         });
         assert_eq!(wrong_indexes(&clean(), &used_up), ["unused stamps"]);
         assert_eq!(wrong_indexes(&used_up, &clean()), ["unused stamps"]);
-        let unstamped = clean()
-            .into_changes()
-            .into_iter()
-            .filter(|change| !matches!(change, Change::Stamping(_)))
-            .collect();
+        let unstamped = clean().without(|change| matches!(change, Change::Stamping(_)));
         assert_eq!(wrong_indexes(&clean(), &unstamped), ["stamped documents"]);
     }
 }

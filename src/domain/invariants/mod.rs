@@ -113,8 +113,8 @@ mod fixture {
     use crate::series::SeriesTerms;
     use crate::{
         AccountId, Change, Command, DocumentDigest, FeatureLevel, Gateway, LedgerTime,
-        MemoryLedger, Order, OrderId, PaymentId, PaymentName, Place, Quantity, Rupiah, SeriesCode,
-        SettlementReference, StampNumber, apply, clamp_time,
+        MemoryLedger, Order, OrderId, Payment, PaymentId, PaymentName, Place, Quantity, Rupiah,
+        SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
     };
 
     pub(super) const AWAITING: OrderId = OrderId::from_bytes([1; 16]);
@@ -191,9 +191,7 @@ mod fixture {
         for (log_index, (at, command)) in (1..).zip(script) {
             let Ok((now, clock)) = clamp_time(&ledger, LedgerTime(at));
             ledger.absorb_all(clock);
-            let Ok(decision) =
-                apply(&ledger, FeatureLevel::LATEST, Place { log_index, offset: 0 }, now, &command);
-            ledger.absorb_all(decision.changes);
+            ledger.run(log_index, now, &command);
         }
         ledger
     }
@@ -201,6 +199,25 @@ mod fixture {
     impl MemoryLedger {
         pub(super) fn absorb_all(&mut self, changes: impl IntoIterator<Item = Change>) {
             changes.into_iter().for_each(|change| self.absorb(change));
+        }
+
+        /// Applies a command, which must change the ledger.
+        pub(super) fn run(&mut self, log_index: u64, now: LedgerTime, command: &Command) {
+            let place = Place { log_index, offset: 0 };
+            let Ok(decision) = apply(&*self, FeatureLevel::LATEST, place, now, command);
+            assert!(!decision.changes.is_empty(), "{decision:?}");
+            self.absorb_all(decision.changes);
+        }
+
+        /// Drops the records for which `is_lost` holds.
+        pub(super) fn without(self, is_lost: impl Fn(&Change) -> bool) -> Self {
+            self.into_changes().into_iter().filter(|change| !is_lost(change)).collect()
+        }
+
+        pub(super) fn damage_payment(&mut self, id: &str, damage: impl FnOnce(&mut Payment)) {
+            let mut record = self.peek_payment(&payment(id)).expect("in the fixture").clone();
+            damage(&mut record);
+            self.absorb(Change::Payment(record));
         }
 
         pub(super) fn damage_order(&mut self, id: OrderId, damage: impl FnOnce(&mut Order)) {
@@ -222,9 +239,7 @@ mod tests {
 
     #[test]
     fn records_of_missing_orders_are_reported_up_to_the_limit() {
-        let records = fixture::clean().into_changes().into_iter();
-        let ledger: MemoryLedger =
-            records.filter(|record| !matches!(record, crate::Change::Order(_))).collect();
+        let ledger = fixture::clean().without(|record| matches!(record, crate::Change::Order(_)));
         for (kept_max, expected) in [(usize::MAX, 3), (2, 2)] {
             let Ok(found) = violations_in(&ledger, kept_max);
             assert_eq!(

@@ -146,7 +146,6 @@ mod tests {
     use super::super::findings::Predicate;
     use super::super::fixture::{AWAITING, ISSUED, clean, found_by, payment};
     use super::*;
-    use crate::Change;
     use crate::ledger::MemoryLedger;
 
     fn money_adds_up(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -161,12 +160,6 @@ mod tests {
         found_by(Predicate::PaymentsCountOnce, ledger)
     }
 
-    fn damage_payment(ledger: &mut MemoryLedger, id: &str, damage: impl FnOnce(&mut Payment)) {
-        let mut record = ledger.peek_payment(&payment(id)).expect("in the fixture").clone();
-        damage(&mut record);
-        ledger.absorb(Change::Payment(record));
-    }
-
     #[test]
     fn clean_ledger_money_adds_up() {
         assert_eq!(money_adds_up(&clean()), []);
@@ -177,7 +170,7 @@ mod tests {
     #[test]
     fn changed_payment_amount_is_detected() {
         let mut ledger = clean();
-        damage_payment(&mut ledger, "p1", |record| record.amount = Rupiah::from_idr(1));
+        ledger.damage_payment("p1", |record| record.amount = Rupiah::from_idr(1));
         let issued_value = 60_000;
         let held = 7_500;
         let refund_due = 29_999 + 22_500;
@@ -213,7 +206,7 @@ mod tests {
     #[test]
     fn issue_for_refunded_payment_is_detected() {
         let mut ledger = clean();
-        damage_payment(&mut ledger, "p1", |record| record.outcome = PaymentOutcome::AlreadyPaid);
+        ledger.damage_payment("p1", |record| record.outcome = PaymentOutcome::AlreadyPaid);
         assert_eq!(
             each_payment_counts_once(&ledger),
             [Violation::IssuedWithoutPayment { order: ISSUED }]
@@ -224,7 +217,7 @@ mod tests {
     fn two_payments_for_one_order_are_detected() {
         let mut ledger = clean();
         let applied = ledger.peek_payment(&payment("p1")).expect("in the fixture").outcome.clone();
-        damage_payment(&mut ledger, "p3", |record| record.outcome = applied);
+        ledger.damage_payment("p3", |record| record.outcome = applied);
         let twice = Violation::PaymentCountedTwice {
             order: ISSUED,
             first: payment("p1"),
@@ -237,7 +230,7 @@ mod tests {
     fn applied_payment_without_issue_is_detected() {
         let mut ledger = clean();
         let applied = ledger.peek_payment(&payment("p1")).expect("in the fixture").outcome.clone();
-        damage_payment(&mut ledger, "p4", |record| record.outcome = applied);
+        ledger.damage_payment("p4", |record| record.outcome = applied);
         let without = Violation::AppliedWithoutIssue { payment: payment("p4"), order: AWAITING };
         assert_eq!(each_payment_counts_once(&ledger), [without]);
     }

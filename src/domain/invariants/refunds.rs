@@ -243,15 +243,9 @@ mod tests {
 
     #[test]
     fn missing_or_orphaned_refund_is_detected() {
-        let clean = clean();
         let without = |id: &str| {
-            let is_it = |change: &Change| matches!(change, Change::Refund(refund) if refund.payment == payment(id));
-            clean
-                .clone()
-                .into_changes()
-                .into_iter()
-                .filter(|change| !is_it(change))
-                .collect::<MemoryLedger>()
+            let name = payment(id);
+            clean().without(|change| matches!(change, Change::Refund(it) if it.payment == name))
         };
         let found = issued_or_refunded_never_both(&without("p4"));
         assert_eq!(found, named("p4", "issued nothing, but has no refund"));

@@ -131,8 +131,7 @@ mod tests {
     use super::*;
     use crate::ledger::MemoryLedger;
     use crate::{
-        Change, Command, CorrectionReason, FeatureLevel, LedgerTime, Place, ReversedAmount, Rupiah,
-        SettlementReference, apply,
+        Change, Command, CorrectionReason, LedgerTime, ReversedAmount, Rupiah, SettlementReference,
     };
 
     fn reversals_and_corrections_add_up(ledger: &MemoryLedger) -> Vec<Violation> {
@@ -155,15 +154,7 @@ mod tests {
             reason: CorrectionReason::new("typo").expect("valid"),
         };
         for (log_index, command) in (90..).zip([reverse("p1"), reverse("p4"), correct]) {
-            let Ok(decision) = apply(
-                &ledger,
-                FeatureLevel::LATEST,
-                Place { log_index, offset: 0 },
-                LedgerTime(2_600),
-                &command,
-            );
-            assert!(!decision.changes.is_empty(), "{decision:?}");
-            ledger.absorb_all(decision.changes);
+            ledger.run(log_index, LedgerTime(2_600), &command);
         }
         ledger
     }
@@ -204,11 +195,8 @@ mod tests {
         for alias in ["x", "p2"] {
             let mut ledger = clean();
             for (id, alias) in [("p1", "x"), ("p3", "y"), ("p5", alias)] {
-                let record = ledger.peek_payment(&payment(id)).expect("in the fixture").clone();
-                ledger.absorb(Change::Payment(Payment {
-                    aliases: vec![payment(alias).payment_id],
-                    ..record
-                }));
+                ledger
+                    .damage_payment(id, |record| record.aliases = vec![payment(alias).payment_id]);
             }
             let changed = "has an alias that names another payment";
             assert_eq!(
