@@ -30,19 +30,24 @@ impl Files {
     }
 }
 
+/// Loads these files, given by name and text, with the flags and variables of `sources`.
+fn with_files(texts: &[(&str, &str)], sources: Sources) -> Result<LoadedConfig, ConfigError> {
+    let directory = Files::new();
+    let files = texts.iter().map(|(name, text)| directory.file(name, text)).collect();
+    load(&Sources { files, ..sources })
+}
+
+fn with_file(name: &str, text: &str) -> Result<LoadedConfig, ConfigError> {
+    with_files(&[("least.toml", MINIMAL), (name, text)], Sources::default())
+}
+
 fn problems_of(more: &str) -> Vec<String> {
-    let files = Files::new();
-    let sources = Sources {
-        files: vec![files.file("least.toml", MINIMAL), files.file("more.toml", more)],
-        ..Sources::default()
-    };
-    load(&sources).map_or_else(|error| error.problems, |_| Vec::new())
+    with_file("more.toml", more).map_or_else(|error| error.problems, |_| Vec::new())
 }
 
 fn with_flags(flags: &[&str]) -> Result<LoadedConfig, ConfigError> {
-    let files = Files::new();
     let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
-    load(&Sources { files: vec![files.file("least.toml", MINIMAL)], flags, ..Sources::default() })
+    with_files(&[("least.toml", MINIMAL)], Sources { flags, ..Sources::default() })
 }
 
 #[test]
@@ -115,26 +120,16 @@ fn unknown_key_error_names_file_and_valid_keys() {
 }
 
 fn with_variables(variables: &[(&str, &str)]) -> Result<LoadedConfig, ConfigError> {
-    let files = Files::new();
     let environment =
         variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     let text =
         format!("{MINIMAL}\n[log]\nlevel = \"warn\"\n[gateways]\nxendit_tokens_file = \"tokens\"");
-    load(&Sources {
-        files: vec![files.file("least.toml", &text)],
-        environment,
-        ..Sources::default()
-    })
+    with_files(&[("least.toml", &text)], Sources { environment, ..Sources::default() })
 }
 
 #[test]
 fn removed_key_is_ignored_with_a_warning_in_every_layer() {
-    let files = Files::new();
-    let edited = files.file("edited.toml", "[compatibility]\nlegacy_stamping = true");
-    let in_file = load(&Sources {
-        files: vec![files.file("least.toml", MINIMAL), edited],
-        ..Sources::default()
-    });
+    let in_file = with_file("edited.toml", "[compatibility]\nlegacy_stamping = true");
     let variable = "STAMPEDE_COMPATIBILITY__LEGACY_STAMPING";
     for (loaded, origin) in [
         (in_file, "edited.toml"),
@@ -243,13 +238,8 @@ fn typed_value_means_the_same_in_a_file_a_flag_and_a_variable() {
         ),
     ];
     for (key, typed, expected) in table {
-        let files = Files::new();
-        let saved = files
-            .file("saved.toml", &format!("\u{feff}# Saved on Windows\r\n{key} = {typed:?}\r\n"));
-        let from_file = load(&Sources {
-            files: vec![files.file("least.toml", MINIMAL), saved],
-            ..Sources::default()
-        });
+        let saved = format!("\u{feff}# Saved on Windows\r\n{key} = {typed:?}\r\n");
+        let from_file = with_file("saved.toml", &saved);
         let from_flag = with_flags(&[&format!("{} = {typed}", key.to_uppercase())]);
         let from_variable = with_variables(&[(
             &format!("STAMPEDE_{}", key.replace('.', "__").to_uppercase()),
@@ -433,21 +423,13 @@ fn effective_configuration_round_trips() {
     let printed = effective(&loaded, true);
     assert!(printed.contains("heartbeat = \"29ms\"  # flag --set"), "{printed}");
     assert!(printed.contains("election_timeout_min = \"100ms\"  # default"), "{printed}");
-    let files = Files::new();
-    let again =
-        load(&Sources { files: vec![files.file("printed.toml", &printed)], ..Sources::default() })
-            .unwrap();
+    let again = with_files(&[("printed.toml", &printed)], Sources::default()).unwrap();
     assert_eq!(effective(&again, false), effective(&loaded, false));
 }
 
 #[test]
 fn reference_lacks_only_required_keys() {
-    let files = Files::new();
-    let error = load(&Sources {
-        files: vec![files.file("reference.toml", &reference())],
-        ..Sources::default()
-    })
-    .unwrap_err();
+    let error = with_files(&[("reference.toml", &reference())], Sources::default()).unwrap_err();
     assert_eq!(error.problems.len(), 2, "{error}");
     assert!(error.problems.iter().all(|problem| problem.contains("is missing")), "{error}");
 }

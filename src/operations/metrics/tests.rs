@@ -89,17 +89,19 @@ impl Observed for Fresh {
 }
 
 fn page() -> String {
-    render(Ok(LedgerStats::default()), Arc::new(|error| panic!("{error}"))).unwrap()
+    page_with(LedgerStats::default(), RepairReport::default())
+}
+
+fn page_with_a_series() -> String {
+    let ledger = LedgerStats { series: vec![a_series()], ..LedgerStats::default() };
+    page_with(ledger, RepairReport::default())
+}
+
+fn page_with(ledger: LedgerStats, repairs: RepairReport) -> String {
+    render(Ok(ledger), repairs, Arc::new(|error| panic!("{error}"))).unwrap()
 }
 
 fn render(
-    ledger: Result<LedgerStats, StorageError>,
-    on_storage_error: OnStorageError,
-) -> Result<String, String> {
-    render_with(ledger, RepairReport::default(), on_storage_error)
-}
-
-fn render_with(
     ledger: Result<LedgerStats, StorageError>,
     repairs: RepairReport,
     on_storage_error: OnStorageError,
@@ -145,8 +147,8 @@ fn unreadable_ledger_is_reported_to_the_node() {
     let damaged = StorageError::Corrupt { what: "a series".to_owned(), cause: "bytes".to_owned() };
     let reported = Arc::new(parking_lot::Mutex::new(None));
     let report = reported.clone();
-    let rendered =
-        render(Err(damaged.clone()), Arc::new(move |error| *report.lock() = Some(error.clone())));
+    let on_error: OnStorageError = Arc::new(move |error| *report.lock() = Some(error.clone()));
+    let rendered = render(Err(damaged.clone()), RepairReport::default(), on_error);
     assert!(rendered.is_err());
     assert_eq!(*reported.lock(), Some(damaged));
 }
@@ -237,10 +239,7 @@ fn awaited_member_is_exported() {
 
 #[test]
 fn repairs_and_forks_are_exported() {
-    let page_of = |report| {
-        render_with(Ok(LedgerStats::default()), report, Arc::new(|error| panic!("{error}")))
-            .unwrap()
-    };
+    let page_of = |report| page_with(LedgerStats::default(), report);
     let repair = |number, cause: RepairCause, finished_at_ms| Repair {
         number,
         cause: cause.into(),
@@ -325,8 +324,7 @@ fn refund_metrics_show_the_totals_and_the_survey() {
 
 #[test]
 fn api_key_earns_a_label_and_the_prefix_of_an_account_does_not() {
-    let ledger = LedgerStats { series: vec![a_series()], ..LedgerStats::default() };
-    let page = render(Ok(ledger), Arc::new(|error| panic!("{error}"))).unwrap();
+    let page = page_with_a_series();
     assert_eq!(
         series(&page, "stampede_portal_unpaid_stamps"),
         [r#"{portal="_none"} 0"#, r#"{portal="_other"} 2"#, r#"{portal="any"} 0"#]
@@ -373,14 +371,13 @@ fn fresh_node_exports_every_counter_at_zero() {
             || name.starts_with("stampede_portal_webhook")
     };
     let is_there = |name: &str| assert!(!series(&page, name).is_empty(), "{name} has no series");
-    let metrics = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
-    for (name, kind) in
-        metrics.filter(|(name, _)| !PER_SERIES.contains(name) && !is_of_a_setting(name))
-    {
-        match kind {
+    let mut metrics = types(&page);
+    metrics.retain(|(name, _)| !PER_SERIES.contains(&name.as_str()) && !is_of_a_setting(name));
+    for (name, kind) in metrics {
+        match kind.as_str() {
             "counter" => is_there(&format!("{name}_total")),
             "histogram" => is_there(&format!("{name}_count")),
-            _ => is_there(name),
+            _ => is_there(&name),
         }
     }
 }
@@ -433,11 +430,7 @@ The name, type, unit, kind and labels of each metric here are a contract.
 ";
 
 fn metrics_md() -> String {
-    let page = render(
-        Ok(LedgerStats { series: vec![a_series()], ..LedgerStats::default() }),
-        Arc::new(|error| panic!("{error}")),
-    );
-    let page = page.unwrap();
+    let page = page_with_a_series();
     let ledger_types = types(&ledger_page(LedgerStats::default(), RefundSurvey::default()));
     let mut text = METRICS_MD_HEAD.to_owned();
     for (name, kind) in types(&page) {
@@ -495,19 +488,16 @@ fn unit(name: &str) -> &'static str {
         ("_idr", "rupiah"),
         ("_entries", "entries"),
         ("_commands", "commands"),
-    ];
-    let table = table.into_iter().chain([
         ("_commands_max", "commands"),
         ("_serials", "stamps"),
         ("_orders", "orders"),
-    ]);
-    let table = table.chain([("_stamps", "stamps"), ("_stamps_limit", "stamps")]);
-    let table = table.chain([
+        ("_stamps", "stamps"),
+        ("_stamps_limit", "stamps"),
         ("_index", "log index"),
         ("_info", "1"),
         ("_fds", "descriptors"),
         ("_ratio", "ratio"),
-    ]);
+    ];
     table.into_iter().find(|(end, _)| name.ends_with(end)).map_or("count", |(_, unit)| unit)
 }
 
