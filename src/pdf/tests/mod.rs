@@ -54,8 +54,14 @@ fn seal(original: &[u8], request: &Request) -> Result<Vec<u8>, Rejection> {
     Ok(sealed)
 }
 
+/// Adds the first stamp, at its default place.
+#[track_caller]
+fn stamp_file(original: &[u8]) -> Vec<u8> {
+    seal(original, &Request::default()).unwrap()
+}
+
 fn stamp(sample: &Sample) -> Vec<u8> {
-    seal(&sample.table(), &Request::default()).unwrap()
+    stamp_file(&sample.table())
 }
 
 /// A sealed file as lopdf reads it, without any repair.

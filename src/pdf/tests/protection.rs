@@ -10,7 +10,7 @@ use lopdf::{Document, EncryptionState, EncryptionVersion, Object, Permissions};
 
 use super::refusals::assert_refused;
 use super::sample::{HANDLER, Sample, edit, encrypt};
-use super::{ADDITIONAL, LABEL, Reread, seal};
+use super::{ADDITIONAL, LABEL, Reread, seal, stamp_file};
 use crate::RejectionKind::{AlreadyStamped, EarlierStampBroken, Encrypted, IsPreview};
 use crate::{Layout, Request, plan};
 
@@ -90,8 +90,8 @@ fn protected(state: &EncryptionState) -> Sample {
 fn file_with_only_an_owner_password_takes_two_stamps() {
     for state in handlers("", Permissions::MODIFIABLE | Permissions::ANNOTABLE) {
         for original in [protected(&state).table(), protected(&state).packed()] {
-            let once = seal(&original, &Request::default()).unwrap();
-            assert!(once == seal(&original, &Request::default()).unwrap());
+            let once = stamp_file(&original);
+            assert!(once == stamp_file(&original));
             let file = Reread::new(&seal(&once, &ADDITIONAL).unwrap());
             assert!(file.0.was_encrypted());
             assert_eq!(file.pages_with_label(), [1]);
@@ -121,7 +121,7 @@ fn repeated_strings_keep_their_meaning() {
         let table = with_strings(&string(3, "Surat"), &string(4, "Catatan")).table();
         let packed = with_strings("(Surat)", "(Catatan)").packed();
         for original in [table, packed] {
-            let file = Reread::new(&seal(&original, &Request::default()).unwrap());
+            let file = Reread::new(&stamp_file(&original));
             let page = file.0.get_dictionary((3, 0)).unwrap();
             assert_eq!(file.get(page, "Title").as_str().unwrap(), b"Surat");
             let note = file.get(page, "Annots").as_array().unwrap()[0].as_dict().unwrap();
@@ -135,7 +135,7 @@ fn stamp_and_preview_are_recognized_with_the_handler_in_a_faulty_trailer() {
     let [.., state, _] = handlers("", Permissions::all());
     let trailer = format!("/Prev 0/Encrypt{}/ID[(id)(id)]", dictionary(&state));
     let original = Sample::new().trailer(&trailer).table();
-    let sealed = seal(&original, &Request::default()).unwrap();
+    let sealed = stamp_file(&original);
     assert_refused(&sealed, &Request::default(), AlreadyStamped, "additional");
     let changed = edit(&sealed, "%PDF-1.7", "%PDF-1.6");
     assert_refused(&changed, &ADDITIONAL, EarlierStampBroken, "changed");

@@ -1,7 +1,7 @@
 //! Each refusal of a document, with the cause that its message names.
 
 use super::sample::{Sample, edit};
-use super::{ADDITIONAL, seal, stamp};
+use super::{ADDITIONAL, seal, stamp, stamp_file};
 use crate::RejectionKind::{
     AlreadyStamped, Certified, Damaged, EarlierStampBroken, Encrypted, FormNotDrawn, IsPreview,
     NotAPdf, TooComplex, TooManyStamps,
@@ -24,11 +24,16 @@ pub(super) fn assert_refused(file: &[u8], request: &Request, kind: RejectionKind
     assert!(rejection.message.contains(": "), "{rejection:?} has no next step");
 }
 
+#[track_caller]
+fn assert_file_refused(file: &[u8], kind: RejectionKind, cause: &str) {
+    assert_refused(file, &Request::default(), kind, cause);
+}
+
 /// Checks the sample with both kinds of cross-references.
 #[track_caller]
 fn assert_sample_refused(sample: &Sample, kind: RejectionKind, cause: &str) {
-    assert_refused(&sample.table(), &Request::default(), kind, cause);
-    assert_refused(&sample.packed(), &Request::default(), kind, cause);
+    assert_file_refused(&sample.table(), kind, cause);
+    assert_file_refused(&sample.packed(), kind, cause);
 }
 
 #[test]
@@ -42,9 +47,7 @@ fn other_files_are_named_for_what_they_are() {
         (b"data:application/pdf;base64,JVBERi0xLjcK", "base64"),
         (b"<html>", "not a PDF"),
     ];
-    files
-        .into_iter()
-        .for_each(|(file, cause)| assert_refused(file, &Request::default(), NotAPdf, cause));
+    files.into_iter().for_each(|(file, cause)| assert_file_refused(file, NotAPdf, cause));
 }
 
 #[test]
@@ -60,9 +63,7 @@ fn files_beyond_repair_are_damaged() {
         (edit(&file, "(a text)", "(a text "), "cannot be read"),
         (edit(&file, "/Root 1", "/Root 4"), "no catalogue"),
     ];
-    files
-        .iter()
-        .for_each(|(file, cause)| assert_refused(file, &Request::default(), Damaged, cause));
+    files.iter().for_each(|(file, cause)| assert_file_refused(file, Damaged, cause));
 }
 
 #[test]
@@ -94,9 +95,7 @@ fn files_that_readers_may_read_in_two_ways_are_damaged() {
         (sample.clone().trailer("/Size 2").table(), "cross-reference"),
         (sample.clone().page("/Annots[4 0 R]/Annots[]").table(), "repeats a key"),
     ];
-    files
-        .iter()
-        .for_each(|(file, cause)| assert_refused(file, &Request::default(), Damaged, cause));
+    files.iter().for_each(|(file, cause)| assert_file_refused(file, Damaged, cause));
 
     // The first object claims that this file is linearized, but the only cross-reference section is
     // at the end.
@@ -108,13 +107,8 @@ fn files_that_readers_may_read_in_two_ways_are_damaged() {
             .trailer("/Root 4 0 R")
             .table()
     };
-    seal(&linearized(0), &Request::default()).unwrap();
-    assert_refused(
-        &linearized(linearized(0).len()),
-        &Request::default(),
-        Damaged,
-        "cross-reference",
-    );
+    stamp_file(&linearized(0));
+    assert_file_refused(&linearized(linearized(0).len()), Damaged, "cross-reference");
 }
 
 #[test]
@@ -124,7 +118,7 @@ fn unused_number_at_offset_zero_does_not_bring_back_a_replaced_object() {
         "trailer\n<</Size 4",
         "4 1\n0000000000 00000 n \ntrailer\n<</Size 5",
     );
-    let sealed = seal(&with_unused, &Request::default()).unwrap();
+    let sealed = stamp_file(&with_unused);
     // The row at offset 0 now points at the old catalogue, which the first stamp replaced. So a
     // second stamp is refused.
     assert_refused(&sealed, &ADDITIONAL, Damaged, "cross-reference");
@@ -160,7 +154,7 @@ fn malformed_or_unknown_encryption_is_refused() {
             .object(4, format!("<<{handler}>>"))
             .trailer("/Encrypt 4 0 R/ID[(a)(a)]")
             .table();
-        assert_refused(&file, &Request::default(), Encrypted, "not supported");
+        assert_file_refused(&file, Encrypted, "not supported");
     }
 }
 
@@ -225,7 +219,7 @@ fn empty_form_is_stamped_only_if_its_appearances_show_nothing() {
     };
     stamp(&form("/V()/MK<<>>", "0 0"));
     for sample in [form("/V()", "9 9"), form("/V(Siti)", "0 0"), form("/MK<</BG[0]>>", "0 0")] {
-        assert_refused(&sample.table(), &Request::default(), FormNotDrawn, "reader to draw");
+        assert_file_refused(&sample.table(), FormNotDrawn, "reader to draw");
     }
 }
 
@@ -234,7 +228,7 @@ fn limits_are_exact() {
     let nested = |levels: usize| {
         Sample::new().page(&format!("/A{}{}", "[".repeat(levels - 1), "]".repeat(levels - 1)))
     };
-    seal(&nested(PDF_NESTING_MAX - 1).packed(), &Request::default()).unwrap();
+    stamp_file(&nested(PDF_NESTING_MAX - 1).packed());
     for levels in [PDF_NESTING_MAX, PDF_NESTING_MAX + 5, 5_000] {
         assert_sample_refused(&nested(levels), TooComplex, "levels deep");
     }
@@ -263,7 +257,7 @@ fn limits_are_exact() {
         (Sample::new().page(&format!("/A({})", "a".repeat(COPIED_BYTES_MAX))), "exceed 256 KiB"),
         (Sample::new().trailer("/Size 4294967296"), "object numbers"),
     ] {
-        assert_refused(&sample.table(), &Request::default(), TooComplex, cause);
+        assert_file_refused(&sample.table(), TooComplex, cause);
     }
 }
 
@@ -288,7 +282,7 @@ fn preview_is_not_stamped_even_if_it_was_saved_again() {
 #[test]
 fn further_stamp_needs_the_option_and_intact_earlier_stamps() {
     let mut file = stamp(&Sample::new().page("/Title(Rp1)"));
-    assert_refused(&file, &Request::default(), AlreadyStamped, "additional");
+    assert_file_refused(&file, AlreadyStamped, "additional");
     let saved_again = Sample::new().object(4, "<</Stampede_Code (A240003NQK8NEQPGMF990V)>>");
     assert_sample_refused(&saved_again, EarlierStampBroken, "saved again");
     for broken in

@@ -2,17 +2,17 @@
 
 use super::refusals::assert_refused;
 use super::sample::{Sample, edit};
-use super::{ADDITIONAL, Reread, seal};
+use super::{ADDITIONAL, Reread, seal, stamp_file};
 use crate::RejectionKind::Damaged;
 use crate::limits::{PLAN_BYTES_MAX, RELISTED_OBJECTS_MAX};
-use crate::{Request, plan};
+use crate::plan;
 
 const PREFIX: &str = "Content-Type: application/pdf\r\n\r\n";
 
 /// The result must need no repair, and take a further stamp.
 #[track_caller]
 fn assert_stamped(original: &[u8]) {
-    let once = seal(original, &Request::default()).unwrap();
+    let once = stamp_file(original);
     let twice = Reread::new(&seal(&once, &ADDITIONAL).unwrap());
     assert!(twice.0.xref_recovery.is_none());
     assert_eq!(twice.fields().len(), 2);
@@ -94,7 +94,7 @@ fn unreadable_object_matters_only_if_it_is_used() {
     let unused = Sample::new().object(4, "<</A>");
     let used = unused.clone().page("/Contents 4 0 R");
     for write in [Sample::table, Sample::packed] {
-        let once = seal(&write(&unused), &Request::default()).unwrap();
+        let once = stamp_file(&write(&unused));
         seal(&once, &ADDITIONAL).unwrap();
         assert_refused(&write(&used), &ADDITIONAL, Damaged, "cannot be read");
     }

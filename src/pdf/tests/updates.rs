@@ -6,7 +6,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::sample::edit;
 use super::signers::Issued;
-use super::{ADDITIONAL, LABEL, Reread, SIGNER, Sample, seal, stamp};
+use super::{ADDITIONAL, LABEL, Reread, SIGNER, Sample, seal, stamp, stamp_file};
 use crate::limits::{
     COPIED_BYTES_MAX, COPIED_BYTES_USUAL, LABEL_BYTES_MAX, PLAN_BYTES_MAX, PUBLIC_URL_CHARS_MAX,
     SIGNATURE_BYTES_MAX, UPDATE_BYTES_MAX,
@@ -16,8 +16,7 @@ use crate::{Label, Layout, Original, Plan, Rejection, Request, plan};
 const ALPHABET: &str = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
 fn update_of(original: &[u8]) -> String {
-    String::from_utf8_lossy(&seal(original, &Request::default()).unwrap()[original.len()..])
-        .into_owned()
+    String::from_utf8_lossy(&stamp_file(original)[original.len()..]).into_owned()
 }
 
 #[test]
@@ -48,7 +47,7 @@ fn widget_joins_direct_indirect_and_shared_lists() {
             let sample =
                 two_pages.clone().page(page).catalog(form).object(6, "<</Fields[4 0 R]/DA(kept)>>");
             for original in [sample.table(), sample.packed()] {
-                let file = Reread::new(&seal(&original, &Request::default()).unwrap());
+                let file = Reread::new(&stamp_file(&original));
                 let listed = file
                     .get(file.0.get_dictionary((3, 0)).unwrap(), "Annots")
                     .as_array()
@@ -119,10 +118,7 @@ fn new_objects_take_numbers_that_nothing_uses_or_names() {
 #[test]
 fn generation_of_a_changed_object_is_kept() {
     let original = edit(&Sample::new().pages("/Kids[3 7 R]/Count 1").table(), "3 0 obj", "3 7 obj");
-    let file = Reread::new(
-        &seal(&edit(&original, "00000 n \ntrailer", "00007 n \ntrailer"), &Request::default())
-            .unwrap(),
-    );
+    let file = Reread::new(&stamp_file(&edit(&original, "00000 n \ntrailer", "00007 n \ntrailer")));
     assert_eq!(
         (file.pages_with_label(), file.widget().get(b"P").unwrap()),
         (vec![1], &Object::Reference((3, 7)))
@@ -133,9 +129,7 @@ fn generation_of_a_changed_object_is_kept() {
 fn any_ending_is_kept_and_can_take_two_stamps() {
     let file = Sample::new().table();
     for ending in ["", "\r", &"\0".repeat(5_000), &"\n<p>an object</p>".repeat(500)] {
-        let once =
-            seal(&[&file[..file.len() - 1], ending.as_bytes()].concat(), &Request::default())
-                .unwrap();
+        let once = stamp_file(&[&file[..file.len() - 1], ending.as_bytes()].concat());
         assert_eq!(Reread::new(&seal(&once, &ADDITIONAL).unwrap()).fields().len(), 2);
     }
 }
@@ -148,9 +142,7 @@ fn same_input_gives_the_same_bytes_after_the_plan_was_sent() {
     assert!(sent.len() <= PLAN_BYTES_MAX);
     let received = serde_json::from_slice::<Result<Plan, Rejection>>(&sent).unwrap().unwrap();
     let update = received.seal(&Original::new(&original), &LABEL, &SIGNER);
-    assert!(
-        [&original[..], &update.bytes].concat() == seal(&original, &Request::default()).unwrap()
-    );
+    assert!([&original[..], &update.bytes].concat() == stamp_file(&original));
 }
 
 #[test]
