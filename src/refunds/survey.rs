@@ -261,16 +261,11 @@ mod tests {
         let reference = SettlementReference::new("r-1").unwrap();
         books.step(day(5), "accepted", RefundStep::Accept { number, channel, amount, reference });
         books.step(day(6), "sent", RefundStep::Start { number, channel, amount });
-        books.step(
-            day(6),
-            "rejected",
-            RefundStep::Defer { attempts: 0, obstacle: Obstacle::GatewayRejected },
-        );
-        books.step(
-            day(6),
-            "short",
-            RefundStep::Defer { attempts: 0, obstacle: Obstacle::LowBalance },
-        );
+        for (id, obstacle) in
+            [("rejected", Obstacle::GatewayRejected), ("short", Obstacle::LowBalance)]
+        {
+            books.step(day(6), id, RefundStep::Defer { attempts: 0, obstacle });
+        }
 
         let expected = RefundSurvey {
             at_ms: 0,

@@ -9,12 +9,27 @@ use crate::fixtures::{PaymentBuilder as _, paid};
 
 const ALL_PAID: Assurances = Assurances { is_history: false, is_all_paid: true };
 
+fn read_with(
+    bytes: &[u8],
+    mappings: &[&str],
+    assurances: Assurances,
+) -> Result<Vec<Payout>, String> {
+    let mappings: Vec<_> = mappings.iter().map(|text| Mapping::parse(text).unwrap()).collect();
+    read(saved(bytes).path(), &mappings, assurances, |_| {}, || {})
+}
+
 fn read_bytes(bytes: &[u8]) -> Result<Vec<Payout>, String> {
-    read(saved(bytes).path(), &[], ALL_PAID, |_| {}, || {})
+    read_with(bytes, &[], ALL_PAID)
 }
 
 fn parse(text: &str) -> Result<Vec<Payout>, String> {
     read_bytes(text.as_bytes())
+}
+
+#[track_caller]
+fn assert_refused(text: &str, cause: &str) {
+    let why = parse(text).unwrap_err();
+    assert!(why.contains(cause), "{why}");
 }
 
 #[test]
@@ -74,22 +89,13 @@ fn ambiguity_is_named_by_row_and_column() {
         ("a/1,20000,r,success\na/2;20000;s;success", "row 3 has another separator"),
         ("", "no payout"),
     ] {
-        let why = parse(&format!("payment,amount,reference,status\n{rows}")).unwrap_err();
-        assert!(why.contains(cause), "{why}");
+        assert_refused(&format!("payment,amount,reference,status\n{rows}"), cause);
     }
-    assert!(
-        parse("payment,amount,reference,Amount\na/1,1,r,1")
-            .unwrap_err()
-            .contains("columns 2 and 4")
-    );
-    assert!(parse("payment,amount\na/1,1\n").unwrap_err().contains("--column reference=HEADING"));
+    assert_refused("payment,amount,reference,Amount\na/1,1,r,1", "columns 2 and 4");
+    assert_refused("payment,amount\na/1,1\n", "--column reference=HEADING");
     assert!(read_bytes(b"PK\x03\x04").unwrap_err().contains("save it as CSV"));
-    let retried =
-        parse("payment,amount,reference,Status Pencairan\na/1,1,,Gagal\na/1,1,r,Sukses").unwrap();
-    assert_eq!(
-        retried.iter().map(|payout| payout.status).collect::<Vec<_>>(),
-        [Status::Failed, Status::Paid]
-    );
+    let retried = "payment,amount,reference,Status Pencairan\na/1,1,,Gagal\na/1,1,r,Sukses";
+    assert_eq!(statuses(retried), Ok(vec![Status::Failed, Status::Paid]));
 }
 
 #[test]
@@ -162,10 +168,9 @@ fn only_a_final_success_counts_as_paid() {
     assert_eq!(statuses(unpaid), Ok(vec![Status::Paid, Status::Pending, Status::Failed]));
     let both = "payment,amount,reference,Settlement Status,Status\na/1,1,r,SETTLED,SUCCESS\na/2,1,s,,FAILED";
     assert_eq!(statuses(both), Ok(vec![Status::Paid, Status::Failed]));
-    assert!(
-        statuses("payment,amount,reference,Status Akhir,Status Bank\na/1,1,r")
-            .unwrap_err()
-            .contains("--column status=")
+    assert_refused(
+        "payment,amount,reference,Status Akhir,Status Bank\na/1,1,r",
+        "--column status=",
     );
 }
 
@@ -183,30 +188,20 @@ fn failure_in_another_column_is_never_settled() {
             .unwrap_err();
         assert!(why.contains("--column status=HEADING"), "{cells}: {why}");
     }
-    assert!(
-        parse("payment,amount,reference\na/1,-20000,r").unwrap_err().contains("may mean a return")
-    );
-    assert!(
-        parse("payment,amount,reference,currency\na/1,20,r,USD")
-            .unwrap_err()
-            .contains("must be IDR")
-    );
+    assert_refused("payment,amount,reference\na/1,-20000,r", "may mean a return");
+    assert_refused("payment,amount,reference,currency\na/1,20,r,USD", "must be IDR");
     let listed = "payment,amount_idr,due_at,reason,state,obstacle,reference\na/1,20000,,order_cancelled,bounced,transfer_failed,r";
     assert_eq!(statuses(listed), Ok(vec![Status::Paid]));
 
-    let file = saved(b"Berita,Nilai,reference,Keterangan\na/1,20000,r,GAGAL");
-    let mappings = ["payment=Berita", "amount=Nilai", "status=Keterangan"]
-        .map(|text| Mapping::parse(text).unwrap());
-    assert_eq!(
-        read(file.path(), &mappings, ALL_PAID, |_| {}, || {}).unwrap()[0].status,
-        Status::Failed
-    );
+    let file = b"Berita,Nilai,reference,Keterangan\na/1,20000,r,GAGAL";
+    let mappings = ["payment=Berita", "amount=Nilai", "status=Keterangan"];
+    assert_eq!(read_with(file, &mappings, ALL_PAID).unwrap()[0].status, Status::Failed);
 }
 
 #[test]
 fn row_without_a_status_counts_as_paid_only_if_the_clerk_says_so() {
-    let file = saved(b"payment,amount,reference,Kode,Ket\na/1,20000,r,76,Rekening tujuan tutup");
-    let why = read(file.path(), &[], Assurances::default(), |_| {}, || {}).unwrap_err();
+    let file = b"payment,amount,reference,Kode,Ket\na/1,20000,r,76,Rekening tujuan tutup";
+    let why = read_with(file, &[], Assurances::default()).unwrap_err();
     assert!(why.starts_with("row 2 does not say") && why.contains("--all-paid"), "{why}");
 
     assert_eq!(statuses("payment,amount,reference,status\na/1,9,r,"), Ok(vec![Status::Pending]));
@@ -268,10 +263,9 @@ fn credit_is_refused_whichever_columns_are_mapped() {
     for mapping in ["amount=Debet", "amount=Kredit"] {
         for payment in ["a/1", "a/b", "RTN xendit/inv-1"] {
             let text = format!("payment,reference,Debet,Kredit,Ket\n{payment},r,,20000,Sukses");
-            let mappings = [mapping, "status=Ket"].map(|text| Mapping::parse(text).unwrap());
+            let mappings = [mapping, "status=Ket"];
             for mappings in [&mappings[..1], &mappings] {
-                let why = read(saved(text.as_bytes()).path(), mappings, ALL_PAID, |_| {}, || {})
-                    .unwrap_err();
+                let why = read_with(text.as_bytes(), mappings, ALL_PAID).unwrap_err();
                 assert!(why.contains("column 4 marks it as a credit"), "{mapping}: {why}");
             }
         }
@@ -340,7 +334,7 @@ fn doubtful_description_is_refused_without_being_quoted() {
         assert!(why.contains(cause) && !why.to_lowercase().contains("siti"), "{why}");
     }
     let entry = "payment,amount,reference,status\nRETUR xendit/inv-1,20000,r,Sukses";
-    assert!(parse(entry).unwrap_err().contains("column 1 suggests otherwise"));
+    assert_refused(entry, "column 1 suggests otherwise");
 
     let remark = "payment,amount,reference\na/1,20000,r\nCatatan: xendit/inv-3 menyusul";
     assert_eq!(statuses(remark), Ok(vec![Status::Paid]));
@@ -349,7 +343,7 @@ fn doubtful_description_is_refused_without_being_quoted() {
 #[test]
 fn capitals_do_not_hide_that_two_rows_refund_one_payment() {
     let twice = "payment,amount,reference\nxendit/inv-1,9,r\nTRF XENDIT/INV-1,9,s";
-    assert!(parse(twice).unwrap_err().contains(UNCLEAR));
+    assert_refused(twice, UNCLEAR);
 }
 
 #[test]
@@ -420,8 +414,8 @@ fn failure_undoes_the_transfer_that_has_its_reference() {
 #[test]
 fn failures_are_recorded_before_the_transfer_that_replaces_them() {
     let rounds = |rows: &str, is_history| {
-        let file = saved(format!("payment,amount,reference,status,date\n{rows}").as_bytes());
-        read(file.path(), &[], Assurances { is_history, ..ALL_PAID }, |_| {}, || {})
+        let text = format!("payment,amount,reference,status,date\n{rows}");
+        read_with(text.as_bytes(), &[], Assurances { is_history, ..ALL_PAID })
             .map(|payouts| payouts.iter().map(|it| it.round).collect::<Vec<_>>())
     };
     assert_eq!(
@@ -484,13 +478,9 @@ fn refund_at_the_gateway_is_known_by_its_id_or_amount() {
         &steps(&["own-8,success"], &notified.clone().due(30_000), true),
         "or a second one",
     );
-    let two = saved(b"payment,amount,reference\nxendit/1,20000,rfd-77\nxendit/1,20000,rfd-78");
-    let two: Vec<_> =
-        read(two.path(), &[], Assurances { is_history: true, ..ALL_PAID }, |_| {}, || {})
-            .unwrap()
-            .iter()
-            .map(|it| it.step(&notified, true))
-            .collect();
+    let two = b"payment,amount,reference\nxendit/1,20000,rfd-77\nxendit/1,20000,rfd-78";
+    let two = read_with(two, &[], Assurances { is_history: true, ..ALL_PAID }).unwrap();
+    let two: Vec<_> = two.iter().map(|it| it.step(&notified, true)).collect();
     assert_eq!(two[0], Step::Recorded);
     assert_doubt(&two[1..], "or a second one");
     assert_doubt(&steps(&["own-8,success"], &notified.undone().due(20_000), true), "has reversed");
@@ -520,11 +510,7 @@ fn row_of_a_payout_link_names_its_payment() {
     assert_doubt(&[step("SUCCESS", due().attempt(3, "failed", "link-3"))], "replaced by link 3");
     assert_eq!(step("REVERSED", due().paid_by_link(2, "disb-77")), Step::Undo("disb-77".into()));
     assert_doubt(&[step("REVERSED", due().paid_by_link(2, "link-2"))], "--reference link-2");
-    assert!(
-        parse("Status,Amount,Reference,ID\nSUCCESS,9000,shop-1,7")
-            .unwrap_err()
-            .contains("--column payment=HEADING")
-    );
+    assert_refused("Status,Amount,Reference,ID\nSUCCESS,9000,shop-1,7", "--column payment=HEADING");
 }
 
 #[test]

@@ -325,27 +325,13 @@ fn chargeback_and_its_reversal_net_out() {
     check(BALANCE, &[CREDIT, debit], &[wallet()], &["matches", "ReversalNotRecorded"]);
     let reinstate = "payment reinstate xendit/ewc_P1 --reference";
     for rows in [&all[..], &[CREDIT, credit]] {
-        check_next(
-            BALANCE,
-            rows,
-            named(),
-            "ChargebackUndone",
-            &format!("stampede {reinstate} dspt-R1"),
-        );
-        check_next(
-            BALANCE,
-            rows,
-            wallet().charged_back("d"),
-            "ChargebackUndone",
-            &format!("{IF_CONFIRMED} {reinstate} d"),
-        );
-        check_next(
-            BALANCE,
-            rows,
-            wallet().disputed("d"),
-            "ChargebackUndone",
-            &format!("{IF_CONFIRMED} {reinstate} d"),
-        );
+        for (payment, next) in [
+            (named(), format!("stampede {reinstate} dspt-R1")),
+            (wallet().charged_back("d"), format!("{IF_CONFIRMED} {reinstate} d")),
+            (wallet().disputed("d"), format!("{IF_CONFIRMED} {reinstate} d")),
+        ] {
+            check_next(BALANCE, rows, payment, "ChargebackUndone", &next);
+        }
     }
     let again = format!("2026-11-03 15:00:00,{debit}");
     check(BALANCE, &[CREDIT, debit, credit, &again], &[named()], &["matches"]);
@@ -354,14 +340,19 @@ fn chargeback_and_its_reversal_net_out() {
     check_next(BALANCE, &[CREDIT, debit], wallet().disputed("d"), "DisputeOpen", lost);
 }
 
-#[test]
-fn xendit_refund_finds_its_payment_by_its_id_or_key() {
+/// The row of the refund `R1`, which names the [`wallet`] payment by the key of this attempt.
+fn wallet_refund_by_key(attempt: u32) -> String {
     let name = PaymentName {
         gateway: Gateway::new("xendit").unwrap(),
         payment_id: PaymentId::new(&long("ewc_P1")).unwrap(),
     };
+    format!("{},REFUND,20000,SUCCESS,R1,", refund_key(&name, attempt))
+}
+
+#[test]
+fn xendit_refund_finds_its_payment_by_its_id_or_key() {
     let old = || wallet().at(5);
-    let by_key = format!("{},REFUND,20000,SUCCESS,R1,", refund_key(&name, 3));
+    let by_key = wallet_refund_by_key(3);
     let refunded = || old().refunded(&long("rfd-R1"), 20_000);
     check(TRANSACTIONS, &[&by_key], &[old()], &["ReversalNotRecorded"]);
     check(TRANSACTIONS, &[&by_key], &[refunded()], &[]);
@@ -402,11 +393,7 @@ fn mistaken() -> Payment {
 
 #[test]
 fn xendit_refund_belongs_to_the_payment_that_it_names_in_any_sequence() {
-    let name = PaymentName {
-        gateway: Gateway::new("xendit").unwrap(),
-        payment_id: PaymentId::new(&long("ewc_P1")).unwrap(),
-    };
-    let by_key = format!("{},REFUND,20000,SUCCESS,R1,", refund_key(&name, 1));
+    let by_key = wallet_refund_by_key(1);
     let named = || wallet().at(5);
     for (row, needs_scan) in [
         (by_key.as_str(), false),
@@ -445,20 +432,11 @@ fn payout_link_is_compared_with_the_payment_of_any_gateway() {
     check(TRANSACTIONS, &[&row("SUCCESS")], &[ours().due(20_000)], &["LinkNotRecorded"]);
     check(TRANSACTIONS, &[&row("SUCCESS")], &[], &[]);
     let bounce = "refund bounce midtrans/@ --reference";
-    check_next(
-        TRANSACTIONS,
-        &[&row("REVERSED")],
-        by_link(),
-        "RefundFailed",
-        &format!("stampede {bounce} disb-R1"),
-    );
-    let unnamed = ours().paid_by_link(1, "x");
-    check_next(
-        TRANSACTIONS,
-        &[&row("REVERSED")],
-        unnamed,
-        "RefundFailed",
-        &format!("{IF_CONFIRMED} {bounce} x"),
-    );
+    for (payment, next) in [
+        (by_link(), format!("stampede {bounce} disb-R1")),
+        (ours().paid_by_link(1, "x"), format!("{IF_CONFIRMED} {bounce} x")),
+    ] {
+        check_next(TRANSACTIONS, &[&row("REVERSED")], payment, "RefundFailed", &next);
+    }
     check(TRANSACTIONS, &[&row("REVERSED")], &[ours().paid_by_link(2, "x")], &[]);
 }
