@@ -16,7 +16,9 @@ use stampede_test_support::http::Request;
 use stampede_test_support::machine;
 
 use crate::harness::{Cluster, free_port, until};
+use crate::support::output::elements;
 use crate::support::skip;
+use crate::support::steps::Steps as _;
 
 /// Replaces each alert's `for:` duration. Long enough to observe the pending state on a busy
 /// machine.
@@ -175,8 +177,7 @@ fn with_short_durations(rules: &str) -> String {
 fn only_a_start_after_a_crash_is_unclean() {
     let mut cluster = Cluster::new(1);
     let start = |cluster: &mut Cluster| {
-        cluster.start(1);
-        cluster.until_started(1);
+        cluster.start_and_wait(1);
         cluster.metric(1, "stampede_unclean_start")
     };
     assert_eq!(start(&mut cluster), Some(0));
@@ -184,8 +185,7 @@ fn only_a_start_after_a_crash_is_unclean() {
     cluster.kill(1);
     assert_eq!(start(&mut cluster), Some(1));
 
-    cluster.send_sigterm(1);
-    assert!(cluster.wait(1).success());
+    cluster.stop(1);
     assert_eq!(start(&mut cluster), Some(0));
 }
 
@@ -204,10 +204,7 @@ fn alerts_follow_killed_and_restarted_nodes() {
     prometheus.until_pending("StampedeMembersDown");
     prometheus.until_firing("one is down", &["StampedeMembersDown", "StampedeZeroFaultTolerance"]);
     assert!(
-        cluster
-            .stampede(&["order", "place", "--series", "CPN", "--quantity", "1"])
-            .status
-            .success(),
+        cluster.run("order place --series CPN --quantity 1").status.success(),
         "the others serve"
     );
     let lag = format!("cluster:stampede_raft_replication_lag_entries:max{{peer='{first}'}}");
@@ -216,11 +213,7 @@ fn alerts_follow_killed_and_restarted_nodes() {
     });
     let members = cluster.json(None, &["member", "list"]);
     assert!(
-        members
-            .as_array()
-            .unwrap()
-            .iter()
-            .all(|row| row["lag"].is_null() == (row["node"] == first)),
+        elements(&members).all(|row| row["lag"].is_null() == (row["node"] == first)),
         "{members}"
     );
 

@@ -11,6 +11,9 @@ use stampede_test_support::unsent::was_never_sent;
 use tonic::transport::Endpoint;
 
 use crate::harness::{Cluster, until};
+use crate::support::output::assert_refused;
+use crate::support::proxy::background_runtime;
+use crate::support::steps::Steps as _;
 
 /// Buyers at each node.
 const BUYERS_PER_NODE: usize = 4;
@@ -63,12 +66,9 @@ fn full_log_volume_does_not_affect_orders_or_shutdown() {
         without_room.args(["-c", "exec \"$0\" \"$@\" 2>/dev/full"]);
         cluster.start_within(node, without_room);
     }
-    until("an order is placed", || {
-        cluster.stampede(&["order", "place", "--series", "CPN"]).status.success()
-    });
+    until("an order is placed", || cluster.run("order place --series CPN").status.success());
     let leader = cluster.until_leader();
-    cluster.send_sigterm(leader);
-    assert_eq!(cluster.wait(leader).code(), Some(0));
+    cluster.stop(leader);
 
     let full = std::fs::File::create("/dev/full").unwrap();
     let refused =
@@ -85,11 +85,7 @@ struct Load {
 
 impl Load {
     fn new() -> Self {
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(1)
-            .enable_all()
-            .build()
-            .unwrap();
+        let runtime = background_runtime();
         Self { sales: Arc::default(), runtime, buyers: Vec::new() }
     }
 
@@ -136,7 +132,7 @@ fn rolling_restart_under_load_fails_no_request() {
         load.until_sold(ORDERS_EACH_SIDE);
         cluster.start(node);
         // Wait for readiness, as a load balancer would.
-        until("it is ready", || cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200));
+        until("it is ready", || cluster.is_ready(node));
         load.at(&cluster.client_address(node));
     }
     load.until_sold(ORDERS_EACH_SIDE);
@@ -160,12 +156,11 @@ fn drained_leader_transfers_leadership_and_fails_no_request() {
     load.until_sold(ORDERS_EACH_SIDE);
 
     let second = cluster.stampede(&["drain", &successor.to_string()]);
-    assert_eq!(second.status.code(), Some(5), "{second:?}");
-    assert!(String::from_utf8_lossy(&second.stderr).contains("the quorum is 2"), "{second:?}");
+    assert_refused(&second, 5, "the quorum is 2");
     assert_eq!(cluster.metric(successor, "stampede_draining"), Some(0));
     assert_eq!(cluster.stampede(&["drain", "9"]).status.code(), Some(7));
 
     cluster.json(None, &["undrain", &leader.to_string()]);
-    until("it is ready", || cluster.http(leader, "/readyz").is_some_and(|(code, _)| code == 200));
+    until("it is ready", || cluster.is_ready(leader));
     load.end(&cluster);
 }

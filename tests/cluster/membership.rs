@@ -4,10 +4,13 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_test_support::block_on;
 
-use crate::harness::{Cluster, until};
+use crate::harness::{BackgroundCommand, Cluster, until};
 use crate::rejoin::place_order;
 use crate::support::drill_controls::arm_crash_point;
+use crate::support::output::{assert_refused, stderr_of};
+use crate::support::steps::Steps as _;
 
 /// Places orders at `address` while `work` runs, retrying each until it is acknowledged. Returns
 /// their number.
@@ -15,8 +18,7 @@ pub(crate) fn under_load(address: &str, work: impl FnOnce()) -> u64 {
     let is_over = AtomicBool::new(false);
     let placed = AtomicU64::new(0);
     let load = || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(async {
+        block_on(async {
             let mut client = Client::connect(format!("http://{address}")).await.unwrap();
             while !is_over.load(Ordering::Acquire) {
                 place_order(&mut client).await;
@@ -32,6 +34,12 @@ pub(crate) fn under_load(address: &str, work: impl FnOnce()) -> u64 {
         worked.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     });
     placed.into_inner()
+}
+
+/// Starts `member replace` in the background, where it waits for a node at `address`.
+pub(crate) fn spawn_replace(cluster: &Cluster, old: u64, address: &str) -> BackgroundCommand {
+    let old = old.to_string();
+    cluster.spawn_command(&["member", "replace", &old, "--with", address, "--confirm", "test"])
 }
 
 /// Orders that wait for their payment, as the ledger of this node counts them.
@@ -79,7 +87,7 @@ fn node_joins_is_promoted_and_removed_under_load() {
 
     let more = under_load(&address, || {
         let removed = cluster.stampede(&["member", "remove", "4"]);
-        let stderr = String::from_utf8_lossy(&removed.stderr);
+        let stderr = stderr_of(&removed);
         assert_eq!(removed.status.code(), Some(2), "nobody is there to ask: {stderr}");
         assert!(
             stderr.contains("--confirm test") && stderr.contains("after:  3 voters"),
@@ -93,19 +101,12 @@ fn node_joins_is_promoted_and_removed_under_load() {
     until("the three hold all orders", || {
         (1..=3).all(|node| orders_at(&cluster, node) == Some(placed + more))
     });
-    assert_eq!(
-        cluster.json(None, &["member", "remove", "4", "--confirm", "test"])["outcome"],
-        "was done before"
-    );
+    assert_eq!(cluster.ok("member remove 4 --confirm test")["outcome"], "was done before");
 
     // It comes back, and is told what it is.
     cluster.start(fourth);
     assert_eq!(cluster.wait(fourth).code(), Some(24), "{}", cluster.log(fourth));
-    assert!(
-        cluster.log(fourth).contains("node 4 was removed from cluster"),
-        "{}",
-        cluster.log(fourth)
-    );
+    cluster.assert_logged(fourth, "node 4 was removed from cluster");
     assert!(cluster.log(fourth).contains("stampede member add"));
     // Nor can it come back as another by the token that it had.
     cluster.wipe_disk(fourth);
@@ -127,7 +128,7 @@ fn token_is_single_use_and_removed_leader_transfers_first() {
     cluster.until_caught_up(4);
     cluster.start_joining(fifth, &token);
     assert_eq!(cluster.wait(fifth).code(), Some(5), "{}", cluster.log(fifth));
-    assert!(cluster.log(fifth).contains("a token is for one"), "{}", cluster.log(fifth));
+    cluster.assert_logged(fifth, "a token is for one");
     cluster.json(None, &["member", "promote", "4"]);
 
     let leader = cluster.until_leader();
@@ -148,8 +149,7 @@ fn stored_id_and_token_take_the_place_of_a_founders_id() {
     cluster.wipe_disk(3);
     cluster.until_leader();
     let address = cluster.peer_address(3);
-    let replace =
-        cluster.spawn_command(&["member", "replace", "3", "--with", &address, "--confirm", "test"]);
+    let replace = spawn_replace(&cluster, 3, &address);
 
     cluster.start_in(3, &[preferring, ("STAMPEDE_JOIN", replace.token().as_ref())]);
     let (code, printed) = replace.wait();
@@ -195,7 +195,7 @@ fn change_that_would_lose_quorum_is_rejected() {
     );
     until("the leader does not hear the one that is gone", || {
         let planned = cluster.stampede(&[&remove[..], &["--dry-run"]].concat());
-        String::from_utf8_lossy(&planned.stderr).contains(&message)
+        stderr_of(&planned).contains(&message)
     });
     let refused = cluster.stampede(&remove);
     assert_eq!(refused.status.code(), Some(5), "{refused:?}");
@@ -203,10 +203,8 @@ fn change_that_would_lose_quorum_is_rejected() {
     // The one that is gone may be removed: the others are two of two.
     let removed = cluster.json(None, &["member", "remove", &gone.to_string(), "--confirm", "test"]);
     assert_eq!(removed["quorum_after"], "2 voters, quorum 2, 2 reachable: 0 more may be lost");
-    for (args, code) in
-        [(["member", "remove", "9", "--dry-run"], 7), (["member", "promote", "9", "--dry-run"], 7)]
-    {
-        assert_eq!(cluster.stampede(&args).status.code(), Some(code), "{args:?}");
+    for line in ["member remove 9 --dry-run", "member promote 9 --dry-run"] {
+        assert_eq!(cluster.run(line).status.code(), Some(7), "{line}");
     }
     let wrong_name =
         cluster.stampede(&["member", "remove", &stays.to_string(), "--confirm", "other"]);
@@ -225,16 +223,12 @@ fn interrupted_replacement_resumes_at_every_step() {
     let address = cluster.peer_address(fourth);
     let replace = ["member", "replace", "3", "--with", &address, "--confirm", "test"];
     let planned = cluster.stampede(&[&replace[..], &["--dry-run"]].concat());
-    assert!(
-        String::from_utf8_lossy(&planned.stderr).contains("would create a token"),
-        "{planned:?}"
-    );
+    assert!(stderr_of(&planned).contains("would create a token"), "{planned:?}");
 
     let restart_leader = |cluster: &mut Cluster| {
         let leader = cluster.until_leader();
         cluster.kill(leader);
-        cluster.start(leader);
-        cluster.until_started(leader);
+        cluster.start_and_wait(leader);
         until("a leader", || cluster.leader().is_some());
     };
     // Step 1: it has made a token, and waits for the node.
@@ -253,22 +247,8 @@ fn interrupted_replacement_resumes_at_every_step() {
     assert_eq!(cluster.wait(fourth).code(), None, "{}", cluster.log(fourth));
     drop(begun);
     restart_leader(&mut cluster);
-    let refused = cluster.stampede(&[
-        "member",
-        "replace",
-        "3",
-        "--with",
-        "4",
-        "--confirm",
-        "test",
-        "--wait",
-        "1s",
-    ]);
-    let stderr = String::from_utf8_lossy(&refused.stderr);
-    assert!(
-        refused.status.code() == Some(8) && stderr.contains("run the command again to resume"),
-        "{stderr}"
-    );
+    let refused = cluster.run("member replace 3 --with 4 --confirm test --wait 1s");
+    assert_refused(&refused, 8, "run the command again to resume");
     assert_eq!(cluster.voters(), [1, 2, 3]);
 
     // Step 3: the node is there, under the id that it has; the leader dies with the voters half
@@ -283,8 +263,7 @@ fn interrupted_replacement_resumes_at_every_step() {
     begun.until_printed("step 3 of 3");
     assert_eq!(cluster.wait(leader).code(), None, "{}", cluster.log(leader));
     drop(begun);
-    cluster.start(leader);
-    cluster.until_started(leader);
+    cluster.start_and_wait(leader);
     until("a leader", || cluster.leader().is_some());
     let (code, stderr) = cluster.spawn_command(&replace).wait();
     assert_eq!(code, Some(0), "{stderr}");

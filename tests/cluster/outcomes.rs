@@ -10,6 +10,7 @@ use stampede_test_support::http::{Reply, Request};
 use stampede_test_support::sales::{order_id, order_request, payment_request};
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::steps::{Steps as _, one_node};
 
 const ORDERS: &str = "stampede_order_outcomes_total";
 const PAYMENTS: &str = "stampede_payment_outcomes_total";
@@ -25,10 +26,7 @@ struct Shop {
 
 impl Shop {
     fn start() -> Self {
-        let mut cluster = Cluster::new(1);
-        cluster.start(1);
-        cluster.until_started(1);
-        cluster.form();
+        let cluster = one_node();
 
         let file = cluster.path("shop.key");
         let create = ["key", "create", "portal", "shop", "--file", file.to_str().unwrap()];
@@ -335,7 +333,7 @@ fn authentic_notifications_are_counted_under_the_portal_of_their_order() {
 fn order_whose_caller_stops_waiting_is_refused() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
-    cluster.nodes().into_iter().filter(|node| *node != leader).for_each(|node| cluster.kill(node));
+    cluster.others(leader).into_iter().for_each(|node| cluster.kill(node));
 
     // Without a quorum the order waits, until the caller's runtime closes its connection.
     let runtime = tokio::runtime::Runtime::new().unwrap();

@@ -4,10 +4,13 @@
 use std::time::Instant;
 
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_test_support::block_on;
 use stampede_test_support::sales::order_request;
 use tonic::transport::Channel;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::support::output::{assert_ok, stderr_of};
+use crate::support::steps::{SHORT_LOG, Steps as _, until_some};
 
 /// The smallest value that the configuration allows.
 const SNAPSHOT_AFTER: u64 = 100;
@@ -20,8 +23,7 @@ const PURGED: &str = "stampede_raft_purged_index";
 
 /// Orders one after the other at `address`.
 pub(crate) fn place_orders(address: String, orders: u64) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
+    block_on(async {
         let mut client = Client::connect(format!("http://{address}")).await.unwrap();
         for _ in 0..orders {
             place_order(&mut client).await;
@@ -45,12 +47,9 @@ fn logs(cluster: &Cluster) -> Vec<String> {
 
 #[test]
 fn follower_behind_purged_log_rejoins_by_snapshot() {
-    let mut cluster = Cluster::running_with(&[
-        "raft.snapshot_after_entries=100",
-        "raft.entries_kept_after_snapshot=0",
-    ]);
+    let mut cluster = Cluster::running_with(&SHORT_LOG);
     let leader = cluster.until_leader();
-    let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let follower = cluster.others(leader)[0];
     until("one may fail", || cluster.metric(leader, TOLERANCE) == Some(1));
     cluster.kill(follower);
     until("no other may fail", || cluster.metric(leader, TOLERANCE) == Some(0));
@@ -76,9 +75,8 @@ fn follower_behind_purged_log_rejoins_by_snapshot() {
 /// Waits until the leader has built its last snapshot and purged its log up to it, and returns that
 /// leader.
 fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
-    let mut found = None;
-    until("the leader has purged its log behind its last snapshot", || {
-        found = cluster.leader().filter(|leader| {
+    until_some("the leader has purged its log behind its last snapshot", || {
+        cluster.leader().filter(|leader| {
             let [applied, snapshot, purged] =
                 ["stampede_raft_applied_index", "stampede_raft_snapshot_index", PURGED]
                     .map(|name| cluster.metric(*leader, name).unwrap_or(0));
@@ -88,20 +86,14 @@ fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
                 place_orders(cluster.client_address(*leader), 10);
             }
             purged >= SNAPSHOT_AFTER && purged == snapshot && is_next_far
-        });
-        found.is_some()
-    });
-    found.unwrap()
+        })
+    })
 }
 
 #[test]
 fn leader_replaces_a_snapshot_that_it_cannot_send() {
-    let settings = [
-        "raft.snapshot_after_entries=100",
-        "raft.entries_kept_after_snapshot=0",
-        "repair.automatic=false",
-    ];
-    let mut cluster = Cluster::running_with(&settings);
+    let mut cluster =
+        Cluster::running_with(&[&SHORT_LOG[..], &["repair.automatic=false"]].concat());
     let follower = cluster.until_leader() % 3 + 1;
     cluster.kill(follower);
     let others = [follower % 3 + 1, (follower + 1) % 3 + 1];
@@ -117,8 +109,7 @@ fn leader_replaces_a_snapshot_that_it_cannot_send() {
             }
         }
     }
-    cluster.start(follower);
-    cluster.until_started(follower);
+    cluster.start_and_wait(follower);
     until("the follower has all", || cluster.same_digest());
     assert!(others.into_iter().all(|node| cluster.is_running(node)));
     assert!(others.into_iter().any(|node| cluster.log(node).contains("derived_data_discarded")));
@@ -128,7 +119,7 @@ fn leader_replaces_a_snapshot_that_it_cannot_send() {
 fn wiped_member_is_refused_and_cluster_continues() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
-    let emptied = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let emptied = cluster.others(leader)[0];
     cluster.kill(emptied);
     cluster.wipe_disk(emptied);
     cluster.start(emptied);
@@ -141,7 +132,7 @@ fn wiped_member_is_refused_and_cluster_continues() {
     assert_eq!(waits.0, 503, "{}", waits.1);
     let again = cluster.stampede_at(emptied, &["init", "--name", "test"]);
     assert!(!again.status.success(), "no second cluster is made of members of the first");
-    assert!(String::from_utf8_lossy(&again.stderr).contains("belongs to cluster"), "{again:?}");
+    assert!(stderr_of(&again).contains("belongs to cluster"), "{again:?}");
 
     // Its old vote does not count: with one other node down there is no majority.
     let other = cluster.nodes().into_iter().find(|node| ![leader, emptied].contains(node)).unwrap();
@@ -149,9 +140,7 @@ fn wiped_member_is_refused_and_cluster_continues() {
     let alone = cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]);
     assert!(!alone.status.success(), "one of three acknowledged: {alone:?}");
     cluster.start(other);
-    let placed = || {
-        cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success()
-    };
+    let placed = || cluster.run("order place --series CPN --timeout 1s").status.success();
     until("two of three are a majority", placed);
 }
 
@@ -159,11 +148,10 @@ fn wiped_member_is_refused_and_cluster_continues() {
 fn init_requires_every_member_and_works_at_any() {
     let mut cluster = Cluster::new(3);
     for node in [1, 2] {
-        cluster.start(node);
-        cluster.until_started(node);
+        cluster.start_and_wait(node);
     }
     let made = cluster.stampede(&["init", "--name", "test"]);
-    let stderr = String::from_utf8_lossy(&made.stderr);
+    let stderr = stderr_of(&made);
     assert!(
         !made.status.success()
             && stderr.contains("member 3 at")
@@ -171,22 +159,16 @@ fn init_requires_every_member_and_works_at_any() {
         "{stderr}"
     );
     assert!(stderr.contains("nothing was changed"), "{stderr}");
-    cluster.start(3);
-    cluster.until_started(3);
+    cluster.start_and_wait(3);
     let made = cluster.stampede_at(3, &["init", "--name", "other"]);
-    assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
+    assert_ok(&made);
     until("all are in it", || cluster.stampede(&["status"]).status.success());
 }
 
 #[test]
 fn racing_inits_create_one_cluster() {
     let mut cluster = Cluster::new(3);
-    for node in cluster.nodes() {
-        cluster.start(node);
-    }
-    for node in cluster.nodes() {
-        cluster.until_started(node);
-    }
+    cluster.start_all();
     let answers: Vec<_> = std::thread::scope(|scope| {
         let init = |node| cluster.stampede_at(node, &["init", "--name", "test", "-o", "json"]);
         let racing: Vec<_> =

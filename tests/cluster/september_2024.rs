@@ -4,15 +4,13 @@
 use serde_json::Value;
 
 use crate::harness::{Cluster, until};
+use crate::support::output::elements;
+use crate::support::steps::Steps as _;
 
 fn refunds_due(cluster: &Cluster) -> Vec<(String, String)> {
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let due = cluster.json(None, &["refund", "list", "--all"]);
-    due.as_array()
-        .unwrap()
-        .iter()
-        .map(|refund| (text(&refund["payment"]), text(&refund["reason"])))
-        .collect()
+    elements(&due).map(|refund| (text(&refund["payment"]), text(&refund["reason"]))).collect()
 }
 
 #[test]
@@ -30,10 +28,7 @@ fn paid_but_no_quota_payment_and_serials_are_atomic() {
     let cancelled = cluster.place(1);
     cluster.json(None, &["order", "cancel", &cancelled]);
     assert_eq!(
-        cluster.json(
-            None,
-            &["order", "pay", &cancelled, "--gateway", "manual", "--payment-id", "p-2"]
-        )["outcome"],
+        cluster.ok(&format!("order pay {cancelled} --gateway manual --payment-id p-2"))["outcome"],
         "refund_due_order_cancelled"
     );
     assert_eq!(refunds_due(&cluster), [("manual/p-2".to_owned(), "order_cancelled".to_owned())]);
@@ -116,20 +111,9 @@ fn unknown_one_query_lists_payments_without_stamps() {
     cluster.pay_through("midtrans", &voided, "voided");
     cluster.json(None, &["order", "void", &voided, "--yes"]);
     let nobody = "0192f0c1-2345-7abc-8def-0123456789ab";
-    cluster.json(
-        None,
-        &[
-            "order",
-            "pay",
-            nobody,
-            "--gateway",
-            "midtrans",
-            "--payment-id",
-            "stray",
-            "--amount-idr",
-            "10000",
-        ],
-    );
+    cluster.ok(&format!(
+        "order pay {nobody} --gateway midtrans --payment-id stray --amount-idr 10000"
+    ));
     let due = |payment: &str, reason: &str| (format!("midtrans/{payment}"), reason.to_owned());
     let expected = [
         due("twice", "already_paid"),

@@ -1,21 +1,25 @@
 //! Tests of node startup and exit: before `init`, with the wrong data directory or serial key, and
 //! with a failing disk.
 
+use std::process::{Child, ExitStatus, Stdio};
 use std::time::Instant;
 
 use stampede_domain::FeatureLevel;
 use stampede_proto::v1::command::Command as Kind;
 use stampede_proto::v1::command_result::Result as Answer;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use stampede_proto::v1::{Command, PlaceOrderRequest, SubmitBatchRequest};
+use stampede_proto::v1::{Command, SubmitBatchRequest};
+use stampede_test_support::sales::order_request;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::support::output::stderr_of;
+use crate::support::programs::send_signal;
+use crate::support::steps::{Steps as _, until_some};
 
 #[test]
 fn fresh_node_waits_for_init_and_exports_all_documented_metrics() {
     let mut cluster = Cluster::new(3);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
 
     assert_eq!(cluster.http(1, "/livez").unwrap().0, 200, "it lives without a cluster");
     let (code, body) = cluster.http(1, "/readyz?verbose").unwrap();
@@ -60,12 +64,11 @@ fn fresh_node_waits_for_init_and_exports_all_documented_metrics() {
 #[test]
 fn single_node_cluster_serves_and_rejects_second_init() {
     let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     assert!(cluster.stampede(&["init", "--name", "one"]).status.success());
-    until("it is ready", || cluster.http(1, "/readyz").is_some_and(|(code, _)| code == 200));
+    until("it is ready", || cluster.is_ready(1));
     let again = cluster.stampede(&["init", "--name", "one"]);
-    assert_eq!(again.status.code(), Some(5), "{}", String::from_utf8_lossy(&again.stderr));
+    assert_eq!(again.status.code(), Some(5), "{}", stderr_of(&again));
 
     cluster.send_sigterm(1);
     assert_eq!(cluster.wait(1).code(), Some(0), "nobody to hand over to is no reason to fail");
@@ -76,8 +79,7 @@ fn single_node_cluster_serves_and_rejects_second_init() {
 #[test]
 fn foreign_or_locked_data_directory_is_refused() {
     let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     let second = cluster.command(1).status().unwrap();
     assert_eq!(second.code(), Some(22), "the directory is in use");
     cluster.kill(1);
@@ -85,64 +87,45 @@ fn foreign_or_locked_data_directory_is_refused() {
     let members = "cluster.members=[{id=2,client=\"127.0.0.1:1\",peer=\"127.0.0.1:2\"}]";
     let other = cluster.command(1).args(["--set", "node.id=2", "--set", members]).status().unwrap();
     assert_eq!(other.code(), Some(22), "the directory belongs to node 1");
-    assert!(cluster.log(1).contains("belongs to node 1, not to node 2"), "{}", cluster.log(1));
+    cluster.assert_logged(1, "belongs to node 1, not to node 2");
 
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
 }
 
 #[test]
 fn node_exits_when_stdin_closes() {
     let cluster = Cluster::new(1);
-    let node = cluster
-        .command(1)
-        .arg("--exit-with-stdin")
-        .stdin(std::process::Stdio::piped())
-        .spawn()
-        .unwrap();
-    cluster.until_started(1);
+    let node = start_tied_to_stdin(&cluster);
     assert_eq!(ended_after_stdin_closed(node).code(), Some(0));
 }
 
 #[test]
 fn closing_stdin_after_signal_keeps_shutdown_graceful() {
     let cluster = Cluster::new(1);
-    let node = cluster
-        .command(1)
-        .arg("--exit-with-stdin")
-        .stdin(std::process::Stdio::piped())
-        .spawn()
-        .unwrap();
-    cluster.until_started(1);
-    assert!(
-        std::process::Command::new("kill")
-            .args(["-TERM", &node.id().to_string()])
-            .status()
-            .unwrap()
-            .success()
-    );
+    let node = start_tied_to_stdin(&cluster);
+    send_signal(node.id(), "-TERM");
     assert_eq!(ended_after_stdin_closed(node).code(), Some(0), "{}", cluster.log(1));
 }
 
-fn ended_after_stdin_closed(mut node: std::process::Child) -> std::process::ExitStatus {
+fn start_tied_to_stdin(cluster: &Cluster) -> Child {
+    let node = cluster.command(1).arg("--exit-with-stdin").stdin(Stdio::piped()).spawn().unwrap();
+    cluster.until_started(1);
+    node
+}
+
+fn ended_after_stdin_closed(mut node: Child) -> ExitStatus {
     drop(node.stdin.take());
-    let mut status = None;
-    until("it has ended", || {
-        status = node.try_wait().unwrap();
-        status.is_some()
-    });
-    status.unwrap()
+    until_some("it has ended", || node.try_wait().unwrap())
 }
 
 #[test]
 fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
     let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     assert!(cluster.stampede(&["init", "--name", "one"]).status.success());
     until("it leads", || cluster.leader() == Some(1));
     assert!(cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]).status.success());
-    until("it is ready", || cluster.http(1, "/readyz").is_some_and(|(code, _)| code == 200));
+    until("it is ready", || cluster.is_ready(1));
     let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
     let paid = cluster.pay(placed["order_id"].as_str().unwrap());
     cluster.kill(1);
@@ -158,23 +141,16 @@ fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
     });
     until("its log says so", || cluster.log(1).contains("\"event\":\"serial_key_mismatch\""));
     until("`health` says so", || {
-        String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("serials.key_file")
+        stderr_of(&cluster.stampede(&["health"])).contains("serials.key_file")
     });
     // The command's last attempt may fail with a timeout instead.
     until("a genuine code is told to be of another key", || {
-        let verified = cluster.stampede(&[
-            "stamp",
-            "verify",
-            paid["codes"][0].as_str().unwrap(),
-            "--timeout",
-            "1s",
-        ]);
+        let code = paid["codes"][0].as_str().unwrap();
+        let verified = cluster.stampede(&["stamp", "verify", code, "--timeout", "1s"]);
         assert_ne!(verified.status.code(), Some(12), "it is not forged");
-        String::from_utf8_lossy(&verified.stderr).contains("opened with another key")
+        stderr_of(&verified).contains("opened with another key")
     });
-    let stderr =
-        String::from_utf8(cluster.stampede(&["series", "open", "CPQ", "--capacity", "10"]).stderr)
-            .unwrap();
+    let stderr = stderr_of(&cluster.run("series open CPQ --capacity 10"));
     assert!(stderr.contains("OTHER_SERIAL_KEY") && stderr.contains("serials.key_file"), "{stderr}");
 }
 
@@ -199,12 +175,7 @@ fn disk_failure_exits_with_io_code() {
 async fn sell_until_it_fails(address: String) -> String {
     let mut client = Client::connect(format!("http://{address}")).await.unwrap();
     for _ in 0..200 {
-        let order = || PlaceOrderRequest {
-            order_id: uuid::Uuid::now_v7().to_string(),
-            account_id: "load".into(),
-            series_code: "CPN".into(),
-            quantity: 1,
-        };
+        let order = || order_request(&uuid::Uuid::now_v7().to_string(), "load", "CPN", 1);
         let commands =
             (0..100).map(|_| Command { command: Some(Kind::PlaceOrder(order())) }).collect();
         match client
@@ -226,17 +197,11 @@ async fn sell_until_it_fails(address: String) -> String {
 #[test]
 fn init_waits_for_members_to_start() {
     let mut cluster = Cluster::new(3);
-    let waiting = cluster.spawn_command(&[
-        "init",
-        "--wait",
-        "--name",
-        "test",
-        "--timeout",
-        &format!("{}s", WAIT_TIMEOUT.as_secs()),
-    ]);
+    let timeout = format!("{}s", WAIT_TIMEOUT.as_secs());
+    let waiting =
+        cluster.spawn_command(&["init", "--wait", "--name", "test", "--timeout", &timeout]);
     for node in cluster.nodes() {
-        cluster.start(node);
-        cluster.until_started(node);
+        cluster.start_and_wait(node);
     }
     let (code, said) = waiting.wait();
     assert_eq!(code, Some(0), "{said}");
@@ -246,8 +211,7 @@ fn init_waits_for_members_to_start() {
 #[test]
 fn init_raises_the_level_although_another_node_is_elected() {
     let mut cluster = Cluster::new(3);
-    cluster.nodes().into_iter().for_each(|node| cluster.start(node));
-    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
+    cluster.start_all();
     let init = cluster.spawn_command(&["init", "--wait", "--timeout", "60s"]);
 
     // The founder raises the level within milliseconds of its election, so there is no pause here.

@@ -4,10 +4,13 @@
 use std::fs;
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::Command;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, free_port, until};
 use crate::security::secure;
+use crate::support::output::stderr_of;
+use crate::support::programs::{Process, send_signal};
+use crate::support::steps::Steps as _;
 
 struct Systemd {
     folder: tempfile::TempDir,
@@ -45,16 +48,6 @@ fn systemd_is_notified_of_ready_and_stopping() {
     assert!(cluster.wait(1).success());
 }
 
-/// Kills its process when a test fails.
-struct Service(Child);
-
-impl Drop for Service {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 /// Returns the unit's command with the sample's variables, and `folder` for its configuration.
 fn sealer_command(folder: &Path) -> Command {
     let unit = include_str!("../../cluster-config/systemd/stampede-sealer.service");
@@ -80,14 +73,13 @@ fn sealer_of_the_systemd_sample_notifies_reloads_and_stamps() {
     let folder = cluster.path("");
     let run = |line: &str| {
         let output = cluster.client().args(line.split(' ')).current_dir(&folder).output().unwrap();
-        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        assert!(output.status.success(), "{line}: {}", stderr_of(&output));
     };
     run("cert create-client sealer documents --hosts sealer-1.example");
     run("cert signing --name Example --out etc --root-dir root");
     fs::rename(folder.join("certs/sealer-documents"), folder.join("etc/tls")).unwrap();
     run("key create portal shop --file shop.key");
-    let placed =
-        cluster.json(None, &["order", "place", "--series", "CPN", "--account", "shop.buyer"]);
+    let placed = cluster.ok("order place --series CPN --account shop.buyer");
     run(&format!("order pay {} --gateway manual", placed["order_id"].as_str().unwrap()));
 
     let systemd = Systemd::listen();
@@ -97,27 +89,16 @@ fn sealer_of_the_systemd_sample_notifies_reloads_and_stamps() {
         .env("STAMPEDE_SERVER", cluster.client_address(1))
         .env("NOTIFY_SOCKET", systemd.socket());
     command.env("STAMPEDE_SEALER_LISTEN", &listen).env("STAMPEDE_SEALER_METRICS_LISTEN", metrics);
-    let mut sealer = Service(
+    let mut sealer = Process(
         command.stderr(fs::File::create(folder.join("sealer.log")).unwrap()).spawn().unwrap(),
     );
-    let signal = |name: &str| {
-        assert!(
-            Command::new("kill")
-                .args([name, &sealer.0.id().to_string()])
-                .status()
-                .unwrap()
-                .success()
-        )
-    };
+    let signal = |name: &str| send_signal(sealer.0.id(), name);
     assert_eq!(systemd.next_notification(), "READY=1\n");
 
     let renewal = "cert signing --name Example --out etc --overwrite";
     let without_root =
         cluster.client().args(renewal.split(' ')).current_dir(&folder).output().unwrap();
-    assert!(
-        String::from_utf8_lossy(&without_root.stderr).contains("etc has no root.crt"),
-        "{without_root:?}"
-    );
+    assert!(stderr_of(&without_root).contains("etc has no root.crt"), "{without_root:?}");
     run(&format!("{renewal} --root-dir root"));
     signal("-HUP");
     until("it reloads", || {

@@ -26,6 +26,8 @@ use stampede_test_support::http::{Reply, Request};
 use stampede_test_support::receiver::Receiver;
 
 use crate::harness::{CLUSTER_NAME, Cluster, XENDIT_TOKEN, until};
+use crate::support::output::assert_refused;
+use crate::support::steps::{Steps as _, midtrans_keys};
 
 const LEVEL: FeatureLevel = FeatureLevel::FOUR;
 const OVERDUE: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
@@ -73,8 +75,7 @@ fn start_on_old_data(mut cluster: Cluster, more: Vec<Command>) -> Cluster {
         dir.finish(&uuid::Uuid::now_v7().to_string(), CLUSTER_NAME).await.unwrap();
     });
 
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     cluster.json(None, &["init", "--name", CLUSTER_NAME]);
     cluster.until_leader();
     cluster
@@ -89,9 +90,7 @@ fn notify(cluster: &Cluster, status: &str) -> Reply {
 
 #[track_caller]
 fn assert_advises_finalizing(cluster: &Cluster, args: &[&str], code: i32) {
-    let output = cluster.stampede(args);
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(code) && said.contains(FINALIZE), "{output:?}");
+    assert_refused(&cluster.stampede(args), code, FINALIZE);
 }
 
 #[test]
@@ -190,10 +189,9 @@ fn no_refund_webhook_or_poll_starts_until_the_upgrade_is_finalized() {
     let gateways = Gateways::scripted(script);
     let receiver = Receiver::plain(|_| Some(200));
     let mut cluster = Cluster::new(1);
-    let keys = cluster.path("midtrans.keys");
-    std::fs::write(&keys, "server-key").unwrap();
+
     cluster.settings = vec![
-        format!("gateways.midtrans_keys_file={}", keys.display()),
+        midtrans_keys(&cluster, "server-key"),
         format!("gateways.midtrans_status_address={}", gateways.midtrans),
         "gateways.midtrans_polls_per_second=5".to_owned(),
     ];

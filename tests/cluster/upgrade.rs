@@ -1,7 +1,6 @@
 //! Rolling upgrades. A process with a cap on its feature level stands in for the older program.
 
 use std::ffi::OsStr;
-use std::process::Output;
 
 use serde_json::{Value, json};
 use stampede_domain::FeatureLevel;
@@ -9,6 +8,8 @@ use stampede_storage::DataDir;
 
 use crate::harness::{Cluster, until};
 use crate::support::drill_controls::arm_crash_point;
+use crate::support::output::{self, assert_refused, stderr_of};
+use crate::support::steps::{SHORT_LOG, Steps as _};
 
 const CAP: &str = "STAMPEDE_LEVEL_CAP";
 const NEW: u64 = FeatureLevel::LATEST.0 as u64;
@@ -33,28 +34,22 @@ fn cluster_with_old(old: &[u64], settings: &[&str]) -> Cluster {
 }
 
 fn restart(cluster: &mut Cluster, node: u64, start: fn(&mut Cluster, u64)) {
-    cluster.send_sigterm(node);
-    assert!(cluster.wait(node).success());
+    cluster.stop(node);
     start(cluster, node);
     cluster.until_started(node);
     until("every member responds", || column(cluster, "supported_level").iter().all(Value::is_u64));
 }
 
 fn status(cluster: &Cluster) -> Value {
-    cluster.json(None, &["upgrade", "status", "--timeout", "60s"])
+    cluster.ok("upgrade status --timeout 60s")
 }
 
 fn column(cluster: &Cluster, name: &str) -> Vec<Value> {
-    status(cluster)["members"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|member| member[name].clone())
-        .collect()
+    output::column(&status(cluster)["members"], name)
 }
 
 fn finalize(cluster: &Cluster) -> Value {
-    cluster.json(None, &["upgrade", "finalize", "--timeout", "60s"])
+    cluster.ok("upgrade finalize --timeout 60s")
 }
 
 fn format_of(cluster: &Cluster, node: u64) -> u32 {
@@ -62,13 +57,9 @@ fn format_of(cluster: &Cluster, node: u64) -> u32 {
 }
 
 fn assert_finalize_refused(cluster: &Cluster, cause: &str) {
-    let Output { status, stderr, .. } =
-        cluster.stampede(&["upgrade", "finalize", "--timeout", "60s"]);
-    let stderr = String::from_utf8_lossy(&stderr);
-    assert!(
-        status.code() == Some(5) && stderr.contains(cause) && stderr.contains("LEVEL_UNSUPPORTED"),
-        "{status}: {stderr}"
-    );
+    let refused = cluster.stampede(&["upgrade", "finalize", "--timeout", "60s"]);
+    assert_refused(&refused, 5, cause);
+    assert_refused(&refused, 5, "LEVEL_UNSUPPORTED");
     for node in 1..=3 {
         assert_eq!(
             format_of(cluster, node),
@@ -184,10 +175,7 @@ fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback
 #[test]
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
-    let mut cluster = Cluster::running_with(&[
-        "raft.snapshot_after_entries=100",
-        "raft.entries_kept_after_snapshot=0",
-    ]);
+    let mut cluster = Cluster::running_with(&SHORT_LOG);
     assert_eq!(status(&cluster)["level"], NEW);
     let token = cluster.token();
     let by_log = cluster.add();
@@ -195,13 +183,9 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
         cluster
             .start_in(by_log, &[(CAP, OsStr::new(&level)), ("STAMPEDE_JOIN", OsStr::new(&token))]);
         assert_eq!(cluster.wait(by_log).code(), Some(5));
-        let log = cluster.log(by_log);
-        assert!(
-            log.contains(&format!(
-                "supports only feature level {level}, but the cluster is at level {NEW}"
-            )),
-            "{log}"
-        );
+        let refusal =
+            format!("supports only feature level {level}, but the cluster is at level {NEW}");
+        cluster.assert_logged(by_log, &refusal);
     }
     assert_eq!(cluster.members().len(), 3);
 
@@ -238,5 +222,5 @@ fn new_cluster_with_an_old_member_opens_no_series_without_an_origin() {
     assert_eq!(status(&cluster)["level"], OLD, "it starts at the level of its oldest member");
 
     let refused = cluster.stampede_at(1, &["series", "open", "CPN", "--capacity", "9"]);
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("LEVEL_TOO_LOW"), "{refused:?}");
+    assert!(stderr_of(&refused).contains("LEVEL_TOO_LOW"), "{refused:?}");
 }

@@ -6,6 +6,8 @@ use serde_json::Value;
 
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_orders;
+use crate::support::output::{assert_ok, assert_refused, stderr_of};
+use crate::support::steps::{SHORT_LOG, Steps as _};
 
 const PURGED: &str = "stampede_raft_purged_index";
 
@@ -16,25 +18,19 @@ fn head(cluster: &Cluster, node: u64) -> Value {
 
 #[test]
 fn export_resumes_at_another_node_and_verifies_offline() {
-    let mut cluster = Cluster::running_with(&[
-        "raft.snapshot_after_entries=100",
-        "raft.entries_kept_after_snapshot=0",
-    ]);
+    let mut cluster = Cluster::running_with(&SHORT_LOG);
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("audit.jsonl");
     let file = file.to_str().unwrap();
-    let (leader, lagging) = {
-        let leader = cluster.until_leader();
-        (leader, cluster.nodes().into_iter().find(|node| *node != leader).unwrap())
-    };
+    let leader = cluster.until_leader();
+    let lagging = cluster.others(leader)[0];
     cluster.kill(lagging);
     place_orders(cluster.client_address(leader), 300);
     until("the log is purged", || {
         cluster.metric(leader, PURGED).is_some_and(|purged| purged >= 100)
     });
     let first = cluster.stampede_at(leader, &["audit", "export", file, "-o", "json"]);
-    assert!(first.status.success(), "{}", String::from_utf8_lossy(&first.stderr));
-    let noted = serde_json::from_slice::<Value>(&first.stdout).unwrap()["audit_head"].clone();
+    let noted = assert_ok(&first)["audit_head"].as_str().unwrap().to_owned();
 
     // The lagging node catches up from a snapshot, and then the leader dies.
     cluster.start(lagging);
@@ -43,26 +39,17 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     until("a new leader is elected", || cluster.leader().is_some());
     cluster.buy(2);
     let resumed = cluster.stampede_at(lagging, &["audit", "export", file, "-o", "json"]);
-    assert!(resumed.status.success(), "{}", String::from_utf8_lossy(&resumed.stderr));
-    assert_eq!(
-        serde_json::from_slice::<Value>(&resumed.stdout).unwrap()["audit_head"],
-        head(&cluster, lagging)
-    );
+    assert_eq!(assert_ok(&resumed)["audit_head"], head(&cluster, lagging));
 
-    let verify = ["audit", "verify", file, "--known-head", noted.as_str().unwrap()];
+    let verify = ["audit", "verify", file, "--known-head", &noted];
     let verified = cluster.json(None, &verify);
     assert_eq!(
         (&verified["serials_issued"], &verified["received_idr"]),
         (&2.into(), &20_000.into())
     );
     assert_eq!(verified["audit_head"], head(&cluster, lagging));
-    for node in cluster.nodes().into_iter().filter(|node| *node != leader) {
-        let checked = cluster.stampede_at(node, &["check", "invariants"]);
-        assert!(
-            checked.status.success(),
-            "node {node}: {}",
-            String::from_utf8_lossy(&checked.stderr)
-        );
+    for node in cluster.others(leader) {
+        assert_ok(&cluster.stampede_at(node, &["check", "invariants"]));
     }
 
     // A cluster whose log ends at or before the file's last record has a different history, even
@@ -82,15 +69,14 @@ fn export_resumes_at_another_node_and_verifies_offline() {
         )
         .unwrap();
         let foreign = other.stampede_at(1, &["audit", "export", ahead.to_str().unwrap()]);
-        assert_eq!(foreign.status.code(), Some(12), "{}", String::from_utf8_lossy(&foreign.stderr));
+        assert_eq!(foreign.status.code(), Some(12), "{}", stderr_of(&foreign));
     }
 
     // Forge one more stamp than was paid for in an otherwise intact file.
     let lines = fs::read_to_string(file).unwrap();
     fs::write(file, lines.replace("\"stamps\":2", "\"stamps\":3")).unwrap();
     let forged = cluster.stampede(&verify);
-    let stderr = String::from_utf8_lossy(&forged.stderr).into_owned();
-    assert!(forged.status.code() == Some(12) && stderr.contains("was edited"), "{stderr}");
+    assert_refused(&forged, 12, "was edited");
 
     let events = cluster.stampede_at(lagging, &["events", "--limit", "302"]);
     let events = String::from_utf8(events.stdout).unwrap();

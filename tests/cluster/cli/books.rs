@@ -5,14 +5,11 @@ use stampede_base::clock;
 
 use crate::harness::{Cluster, until};
 use crate::support::drill_controls::jump_clocks;
-
-fn run(cluster: &Cluster, line: &str) -> Value {
-    cluster.json(None, &line.split(' ').collect::<Vec<_>>())
-}
+use crate::support::steps::Steps as _;
 
 /// Returns the exit code, the standard output and the standard error.
 fn output(cluster: &Cluster, line: &str) -> (Option<i32>, String, String) {
-    let output = cluster.stampede(&line.split(' ').collect::<Vec<_>>());
+    let output = cluster.run(line);
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
     (output.status.code(), text(output.stdout), text(output.stderr))
 }
@@ -22,7 +19,7 @@ fn end_period(cluster: &Cluster, period: &str, time: &str) {
     let then_ms = chrono::DateTime::parse_from_rfc3339(time).unwrap().timestamp_millis();
     let ahead_ms = then_ms - clock::unix_ms().cast_signed();
     jump_clocks(cluster, ahead_ms);
-    until("the period has ended", || run(cluster, &format!("books {period}"))[0]["ended"] == true);
+    until("the period has ended", || cluster.ok(&format!("books {period}"))[0]["ended"] == true);
 }
 
 /// Returns each line of one book with its amount in one column.
@@ -36,9 +33,9 @@ fn column(books: &Value, name: &str, column: &str) -> Value {
 fn closed_month_stays_as_it_was_signed() {
     let mut cluster = Cluster::running();
     end_period(&cluster, "2099-01-30", "2099-01-31T12:00:00+07:00");
-    let placed = run(&cluster, "order place --series CPN --quantity 2");
+    let placed = cluster.ok("order place --series CPN --quantity 2");
     let order = placed["order_id"].as_str().unwrap();
-    run(&cluster, &format!("order pay {order} --gateway bank --payment-id p-1"));
+    cluster.ok(&format!("order pay {order} --gateway bank --payment-id p-1"));
     let (_, table, warning) = output(&cluster, "books 2099-01");
     assert!(
         table.contains("2099-01-01 to 2099-01-31") && table.contains("Asia/Jakarta"),
@@ -48,7 +45,7 @@ fn closed_month_stays_as_it_was_signed() {
 
     // In UTC it is still January.
     end_period(&cluster, "2099-01", "2099-02-01T01:00:00+07:00");
-    let january = run(&cluster, "books 2099-01");
+    let january = cluster.ok("books 2099-01");
     assert_eq!(
         column(&january, "bank", "balance_idr"),
         json!([["opening", 0], ["sale", 20_000], ["closing", 20_000]])
@@ -58,18 +55,18 @@ fn closed_month_stays_as_it_was_signed() {
         json!([["opening", 1_000_000], ["sale", -2], ["closing", 999_998]])
     );
 
-    run(&cluster, &format!("order void {order} --yes"));
-    run(&cluster, "refund settle bank/p-1 --amount-idr 15000 --reference t-1");
+    cluster.ok(&format!("order void {order} --yes"));
+    cluster.ok("refund settle bank/p-1 --amount-idr 15000 --reference t-1");
     assert_eq!(
-        column(&run(&cluster, "books 2099-02-01"), "bank", "balance_idr"),
+        column(&cluster.ok("books 2099-02-01"), "bank", "balance_idr"),
         json!([["opening", 20_000], ["void", 0], ["payout", -15_000], ["closing", 5_000]])
     );
-    let payouts = run(&cluster, "books 2099-01 --through 2099-02 --records payout --gateway bank");
+    let payouts = cluster.ok("books 2099-01 --through 2099-02 --records payout --gateway bank");
     let shown = ["day", "payment", "order_id", "reference"].map(|key| payouts[0][key].clone());
     assert_eq!(json!(shown), json!(["2099-02-01", "bank/p-1", order, "t-1"]));
-    assert_eq!(run(&cluster, "books 2099-01 --records payout"), json!([]));
-    assert_eq!(run(&cluster, "books 2099-01 --records sale --gateway other"), json!([]));
-    assert_eq!(run(&cluster, "books 2099-01 --records sale --series cpn")[0]["issued"], 2);
+    assert_eq!(cluster.ok("books 2099-01 --records payout"), json!([]));
+    assert_eq!(cluster.ok("books 2099-01 --records sale --gateway other"), json!([]));
+    assert_eq!(cluster.ok("books 2099-01 --records sale --series cpn")[0]["issued"], 2);
 
     let (_, csv, _) = output(&cluster, "books 2099-02 --records payout -o csv");
     assert!(csv.contains("2099-02-01,Asia/Jakarta,2099-02-01T0"), "{csv}");
@@ -86,11 +83,10 @@ fn closed_month_stays_as_it_was_signed() {
     }
 
     cluster.kill(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     cluster.until_leader();
     for node in cluster.nodes() {
         let admin = cluster.admin_address(node);
-        assert_eq!(run(&cluster, &format!("books 2099-01 --admin {admin}")), january);
+        assert_eq!(cluster.ok(&format!("books 2099-01 --admin {admin}")), january);
     }
 }

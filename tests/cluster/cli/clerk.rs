@@ -4,13 +4,12 @@ use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use stampede_proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest, command};
+use stampede_proto::v1::{self, SubmitBatchRequest, command};
+use stampede_test_support::block_on;
+use stampede_test_support::sales::order_request;
 
 use crate::harness::Cluster;
-
-fn stderr_of(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
-}
+use crate::support::output::{assert_refused, stderr_of};
 
 fn payments(cluster: &Cluster) -> usize {
     cluster.json(None, &["payment", "list"]).as_array().unwrap().len()
@@ -33,18 +32,10 @@ fn repeated_manual_payment_counts_once() {
     let from_gateway = ["order", "pay", &order, "--gateway", "midtrans", "--payment-id"];
     cluster.json(None, &[&from_gateway[..], &["p-1"]].concat());
     let slip = cluster.stampede(&["order", "pay", &order, "--gateway", "manual"]);
-    assert!(
-        slip.status.code() == Some(5) && stderr_of(&slip).contains("already paid by midtrans/p-1"),
-        "{}",
-        stderr_of(&slip)
-    );
+    assert_refused(&slip, 5, "already paid by midtrans/p-1");
     for unnamed in [&[][..], &["--gateway", "midtrans"], &["--payment-id", "p-1"]] {
         let unnamed = cluster.stampede(&[&["order", "pay", &order], unnamed].concat());
-        assert!(
-            unnamed.status.code() == Some(2) && stderr_of(&unnamed).contains("--gateway manual"),
-            "{}",
-            stderr_of(&unnamed)
-        );
+        assert_refused(&unnamed, 2, "--gateway manual");
     }
     assert_eq!(payments(&cluster), 2);
     assert_eq!(
@@ -61,11 +52,7 @@ fn repeated_manual_payment_counts_once() {
         [json!("refund_due"), json!(10_000), json!("already_paid")]
     );
     let unknown = cluster.stampede(&["payment", "get", "midtrans", "p-3"]);
-    assert!(
-        unknown.status.code() == Some(7) && stderr_of(&unknown).contains("stampede payment list"),
-        "{}",
-        stderr_of(&unknown)
-    );
+    assert_refused(&unknown, 7, "stampede payment list");
 
     let due = cluster.stampede(&["refund", "list"]);
     let table = String::from_utf8_lossy(&due.stdout).into_owned();
@@ -83,11 +70,7 @@ fn void_shows_the_loss_and_needs_confirmation() {
     let cluster = Cluster::running();
     let order = cluster.place(1);
     let not_paid = cluster.stampede(&["order", "void", &order, "--yes"]);
-    assert!(
-        not_paid.status.code() == Some(1) && stderr_of(&not_paid).contains("ORDER_NOT_ISSUED"),
-        "{}",
-        stderr_of(&not_paid)
-    );
+    assert_refused(&not_paid, 1, "ORDER_NOT_ISSUED");
     cluster.pay(&order);
     let void = ["order", "void", &order];
     let unasked = cluster.stampede(&void);
@@ -116,18 +99,12 @@ fn void_shows_the_loss_and_needs_confirmation() {
 const ORDERS: usize = 2_500;
 
 fn place_many(cluster: &Cluster) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let place = |_| PlaceOrderRequest {
-        order_id: uuid::Uuid::now_v7().to_string(),
-        account_id: "load".to_owned(),
-        series_code: "CPN".to_owned(),
-        quantity: 1,
-    };
+    let place = |_| order_request(&uuid::Uuid::now_v7().to_string(), "load", "CPN", 1);
     let commands: Vec<_> = (0..ORDERS)
         .map(place)
         .map(|order| v1::Command { command: Some(command::Command::PlaceOrder(order)) })
         .collect();
-    runtime.block_on(async {
+    block_on(async {
         let mut client =
             Client::connect(format!("http://{}", cluster.client_address(1))).await.unwrap();
         for commands in commands.chunks(stampede_domain::limits::BATCH_COMMANDS_MAX) {
@@ -208,10 +185,5 @@ fn events_resume_only_in_the_same_history() {
     assert_eq!(next_of(&from(short)), all[2..], "the hash is optional");
     // Use the hash that another cluster, or a restored one, would have at this position.
     let elsewhere = from(&all[1].replace(record, all[0].rsplit_once('.').unwrap().1));
-    assert!(
-        elsewhere.status.code() == Some(12)
-            && stderr_of(&elsewhere).contains("differs from the one that the client resumes"),
-        "{}",
-        stderr_of(&elsewhere)
-    );
+    assert_refused(&elsewhere, 12, "differs from the one that the client resumes");
 }

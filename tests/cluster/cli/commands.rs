@@ -1,6 +1,8 @@
 //! Operator and buyer commands against a three-node cluster.
 
 use crate::harness::{Cluster, until};
+use crate::support::output::{assert_refused, stderr_of};
+use crate::support::steps::Steps as _;
 
 #[test]
 fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
@@ -25,7 +27,7 @@ fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
     let code = paid["codes"][0].as_str().unwrap().to_owned();
     assert_eq!(code.len(), 22);
     let read = cluster.json(Some(3), &["order", "get", order]);
-    assert_eq!((&read["state"], &read["codes"]), (&paid_state(), &paid["codes"]));
+    assert_eq!((&read["state"], &read["codes"]), (&"issued".into(), &paid["codes"]));
 
     let leader = cluster.until_leader();
     cluster.kill(leader);
@@ -35,8 +37,7 @@ fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
         paid["codes"],
         "acknowledged writes survive"
     );
-    let again = cluster
-        .json(None, &["order", "pay", order, "--gateway", "midtrans", "--payment-id", "p-1"]);
+    let again = cluster.ok(&format!("order pay {order} --gateway midtrans --payment-id p-1"));
     assert_eq!(
         (&again["replayed"], &again["codes"]),
         (&true.into(), &paid["codes"]),
@@ -78,25 +79,17 @@ fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
 fn write_without_quorum_times_out_with_no_effect() {
     let mut cluster = Cluster::running();
     let leader = cluster.until_leader();
-    let survivor = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
-    for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
+    let survivor = cluster.others(leader)[0];
+    for node in cluster.others(survivor) {
         cluster.kill(node);
     }
     let address = cluster.client_address(survivor);
     // Retry, because a connection that breaks during the first write leaves its outcome unknown.
     let mut stderr = String::new();
     until("the write times out with no effect", || {
-        let placed = cluster.stampede(&[
-            "order",
-            "place",
-            "--series",
-            "CPN",
-            "--timeout",
-            "1s",
-            "--server",
-            &address,
-        ]);
-        stderr = String::from_utf8_lossy(&placed.stderr).into_owned();
+        let placed =
+            cluster.run(&format!("order place --series CPN --timeout 1s --server {address}"));
+        stderr = stderr_of(&placed);
         placed.status.code() == Some(8)
     });
     assert!(stderr.contains("not done within 1s") && stderr.contains("leader"), "{stderr}");
@@ -105,7 +98,7 @@ fn write_without_quorum_times_out_with_no_effect() {
 
 /// Kills all other nodes, and checks that the survivor reports no leader on every interface.
 fn assert_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
-    for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
+    for node in cluster.others(survivor) {
         cluster.kill(node);
     }
     until("the survivor is not ready", || {
@@ -121,11 +114,7 @@ fn assert_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
     assert!(page.contains("\nstampede_raft_has_leader 0\n"), "{page}");
     until("gRPC health reports not serving", || !cluster.is_serving(survivor));
     let status = cluster.stampede_at(survivor, &["status"]);
-    let stderr = String::from_utf8_lossy(&status.stderr);
-    assert!(
-        status.status.code() == Some(10) && stderr.contains("no node is in contact with a leader"),
-        "{stderr}"
-    );
+    assert_refused(&status, 10, "no node is in contact with a leader");
     assert!(
         !cluster.stampede_at(survivor, &["leader", "show", "--timeout", "1s"]).status.success()
     );
@@ -136,27 +125,18 @@ fn leader_or_follower_without_quorum_is_not_ready() {
     let mut cluster = Cluster::running();
     for survivor_leads in [false, true] {
         let leader = cluster.until_leader();
-        let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+        let follower = cluster.others(leader)[0];
         let survivor = if survivor_leads { leader } else { follower };
-        until("it is ready", || {
-            cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 200)
-        });
+        until("it is ready", || cluster.is_ready(survivor));
         until("gRPC health reports serving", || cluster.is_serving(survivor));
         assert_not_ready_alone(&mut cluster, survivor);
-        for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
+        for node in cluster.others(survivor) {
             cluster.start(node);
         }
         until("all are ready again", || {
-            cluster
-                .nodes()
-                .into_iter()
-                .all(|node| cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200))
+            cluster.nodes().into_iter().all(|node| cluster.is_ready(node))
         });
     }
-}
-
-fn paid_state() -> serde_json::Value {
-    "issued".into()
 }
 
 #[test]
@@ -178,10 +158,7 @@ fn refusals_have_exit_codes_and_next_steps() {
         (&["series", "open", "CPN", "--capacity", "5"], 1, "SERIES_REUSED"),
     ];
     for (args, code, expected) in table {
-        let output = cluster.stampede(args);
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(code), "{args:?}: {stderr}");
-        assert!(stderr.contains(expected), "{args:?}: {stderr}");
+        assert_refused(&cluster.stampede(args), code, expected);
     }
     assert_eq!(cluster.json(None, &["order", "cancel", order])["state"], "cancelled");
     assert_eq!(cluster.json(None, &["order", "get", order])["state"], "cancelled");
@@ -199,8 +176,8 @@ fn stamps_voids_and_settles_a_refund() {
         let placed =
             cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", stamps]);
         let order = placed["order_id"].as_str().unwrap().to_owned();
-        let paid = cluster
-            .json(None, &["order", "pay", &order, "--gateway", "midtrans", "--payment-id", &order]);
+        let paid =
+            cluster.ok(&format!("order pay {order} --gateway midtrans --payment-id {order}"));
         (order, paid["codes"].clone())
     };
     let (order, codes) = buy("2");

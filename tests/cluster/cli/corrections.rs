@@ -8,15 +8,15 @@ use serde_json::json;
 use stampede_test_support::http::Request;
 
 use crate::harness::{Cluster, until};
+use crate::support::steps::Steps as _;
 
 #[test]
 fn follower_that_wakes_does_not_undo_a_correction() {
     let mut cluster = Cluster::new(3);
-    cluster.nodes().into_iter().for_each(|node| cluster.start(node));
-    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
+    cluster.start_all();
     cluster.form();
     let leader = cluster.until_leader();
-    let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let follower = cluster.others(leader)[0];
     let order = cluster.place(2);
     let wrong =
         json!({"gateway": "bank", "payment_id": "p-1", "order_id": order, "amount_idr": 200_000});

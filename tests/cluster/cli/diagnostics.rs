@@ -6,9 +6,12 @@ use std::io::Read as _;
 use serde_json::Value;
 use stampede_proto::admin::GetStatusRequest;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_test_support::block_on;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
 use crate::membership::under_load;
+use crate::support::output::{assert_refused, stderr_of};
+use crate::support::steps::{Steps as _, until_some};
 
 /// Starts a cluster with long election timeouts, so that the leader is stable on a busy machine.
 fn steady() -> Cluster {
@@ -26,18 +29,9 @@ fn lines(cluster: &Cluster, node: u64, event: &str) -> Vec<Value> {
     lines.filter(|line| line["event"] == event).collect()
 }
 
-fn stderr_of(output: &std::process::Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
-}
-
 fn followers(cluster: &Cluster) -> (u64, Vec<u64>) {
-    let mut leader = None;
-    until("a leader", || {
-        leader = cluster.leader();
-        leader.is_some()
-    });
-    let leader = leader.unwrap();
-    (leader, cluster.nodes().into_iter().filter(|node| *node != leader).collect())
+    let leader = cluster.until_leader();
+    (leader, cluster.others(leader))
 }
 
 #[test]
@@ -127,11 +121,7 @@ fn log_level_override_applies_and_expires() {
     let refused = cluster.stampede(&["log-level", "set", "loud"]);
     assert_eq!(refused.status.code(), Some(2), "{}", stderr_of(&refused));
     let too_long = cluster.stampede(&["log-level", "set", "debug", "--for", "2days"]);
-    assert!(
-        too_long.status.code() == Some(2) && stderr_of(&too_long).contains("must be 1s to 1day"),
-        "{}",
-        stderr_of(&too_long)
-    );
+    assert_refused(&too_long, 2, "must be 1s to 1day");
 }
 
 #[test]
@@ -152,20 +142,11 @@ fn health_waits_for_recovery_or_reports_the_problem() {
     assert_eq!((degraded.status.code(), &verdict["verdict"]), (Some(11), &"degraded".into()));
     assert_eq!(cluster.stampede(&["health", "--allow-degraded"]).status.code(), Some(0));
     let late = cluster.stampede(&["health", "--wait", "--timeout", "500ms"]);
-    assert_eq!(late.status.code(), Some(8), "{}", stderr_of(&late));
-    assert!(
-        stderr_of(&late).contains("not healthy within 500ms")
-            && stderr_of(&late).contains("next: "),
-        "{}",
-        stderr_of(&late)
-    );
+    assert_refused(&late, 8, "not healthy within 500ms");
+    assert_refused(&late, 8, "next: ");
 
-    let waiting = cluster.spawn_command(&[
-        "health",
-        "--wait",
-        "--timeout",
-        &format!("{}s", WAIT_TIMEOUT.as_secs()),
-    ]);
+    let timeout = format!("{}s", WAIT_TIMEOUT.as_secs());
+    let waiting = cluster.spawn_command(&["health", "--wait", "--timeout", &timeout]);
     cluster.start(gone);
     let (code, said) = waiting.wait();
     assert_eq!(code, Some(0), "{said}");
@@ -199,12 +180,7 @@ fn status_supports_watch_and_yaml() {
     }
     // The command exits when its reader closes the pipe.
     drop(looks);
-    let mut ended = None;
-    until("the watch ends", || {
-        ended = watch.try_wait().unwrap();
-        ended.is_some()
-    });
-    assert!(ended.unwrap().success());
+    assert!(until_some("the watch ends", || watch.try_wait().unwrap()).success());
 }
 
 #[test]
@@ -258,13 +234,9 @@ fn bundle(
 #[test]
 fn bundle_covers_reachable_nodes_and_is_redacted() {
     let mut cluster = steady();
-    let placed = cluster
-        .json(None, &["order", "place", "--series", "CPN", "--account", "buyer-of-the-test"]);
+    let placed = cluster.ok("order place --series CPN --account buyer-of-the-test");
     let order = placed["order_id"].as_str().unwrap().to_owned();
-    cluster.json(
-        None,
-        &["order", "pay", &order, "--gateway", "midtrans", "--payment-id", "payment-of-the-test"],
-    );
+    cluster.ok(&format!("order pay {order} --gateway midtrans --payment-id payment-of-the-test"));
     let (_, others) = followers(&cluster);
     let gone = others[0];
     cluster.kill(gone);
@@ -275,7 +247,7 @@ fn bundle_covers_reachable_nodes_and_is_redacted() {
         (Some(2), &1.into())
     );
 
-    let answering: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != gone).collect();
+    let answering: Vec<u64> = cluster.others(gone);
     for node in &answering {
         let file = |name: &str| {
             files.get(&format!("node-{node}/{name}")).unwrap_or_else(|| panic!("{name} of {node}"))
@@ -287,38 +259,23 @@ fn bundle_covers_reachable_nodes_and_is_redacted() {
         );
         assert_eq!(status["members"].as_array().map(Vec::len), Some(3));
         assert!(status["raft"]["applied"]["index"].as_u64() > Some(0), "{status}");
-        assert!(
-            file("metrics-1.txt").contains("stampede_raft_term")
-                && file("metrics-2.txt").ends_with("# EOF\n")
-        );
-        assert!(
-            file("config.toml").contains("data_dir = \"<node.data_dir>\""),
-            "{}",
-            file("config.toml")
-        );
-        assert!(file("log.txt").contains("\"event\":\"node_ready\""), "{}", file("log.txt"));
-        assert!(
-            file("rocksdb/log.LOG").contains("Host name (Env):  <machine>"),
-            "{}",
-            file("rocksdb/log.LOG")
-        );
-        assert!(
-            file("rocksdb/log.LOG").contains("RocksDB version")
-                && file("rocksdb/ledger.LOG").contains("RocksDB version")
-        );
-        assert!(
-            file("rocksdb/log.stats.txt").contains("Compaction Stats"),
-            "{}",
-            file("rocksdb/log.stats.txt")
-        );
-        assert!(file("data-dir.txt").contains(" ledger/CURRENT\n"), "{}", file("data-dir.txt"));
-        assert!(
-            file("process/limits.txt").contains("Max open files")
-                && file("process/status.txt").contains("VmRSS")
-        );
-        assert!(
-            file("digests.txt").lines().count() > 1 && file("build.json").contains("\"version\"")
-        );
+        for (name, part) in [
+            ("metrics-1.txt", "stampede_raft_term"),
+            ("config.toml", "data_dir = \"<node.data_dir>\""),
+            ("log.txt", "\"event\":\"node_ready\""),
+            ("rocksdb/log.LOG", "Host name (Env):  <machine>"),
+            ("rocksdb/log.LOG", "RocksDB version"),
+            ("rocksdb/ledger.LOG", "RocksDB version"),
+            ("rocksdb/log.stats.txt", "Compaction Stats"),
+            ("data-dir.txt", " ledger/CURRENT\n"),
+            ("process/limits.txt", "Max open files"),
+            ("process/status.txt", "VmRSS"),
+            ("build.json", "\"version\""),
+        ] {
+            assert!(file(name).contains(part), "no {part:?} in {name}: {}", file(name));
+        }
+        assert!(file("metrics-2.txt").ends_with("# EOF\n"));
+        assert!(file("digests.txt").lines().count() > 1);
     }
     let manifest: Value = serde_json::from_str(&files["MANIFEST.json"]).unwrap();
     assert_eq!(
@@ -361,11 +318,7 @@ fn bundle_never_overwrites_and_needs_a_reachable_node() {
     std::fs::write(&path, "mine").unwrap();
     let path = path.to_str().unwrap();
     let refused = cluster.stampede(&["debug", "bundle", "--metrics-apart", "0s", "--file", path]);
-    assert!(
-        refused.status.code() == Some(1) && stderr_of(&refused).contains("--file"),
-        "{}",
-        stderr_of(&refused)
-    );
+    assert_refused(&refused, 1, "--file");
     assert_eq!(std::fs::read_to_string(path).unwrap(), "mine");
     let nobody = crate::harness::free_port();
     let silent = cluster.stampede(&["debug", "bundle", "--admin", &format!("127.0.0.1:{nobody}")]);
@@ -379,8 +332,7 @@ fn status_indexes_are_ordered_under_load() {
     let cluster = steady();
     let leader = cluster.until_leader();
     under_load(&cluster.client_address(leader), || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(async {
+        block_on(async {
             let mut admin =
                 AdminServiceClient::connect(format!("http://{}", cluster.admin_address(leader)))
                     .await

@@ -13,6 +13,7 @@ use stampede_test_support::http::Request;
 use crate::harness::{Cluster, free_port, until};
 use crate::integrating::sealer::Sealer;
 use crate::security::secure;
+use crate::support::output::column;
 
 const LETTER: &[u8] = include_bytes!("../../../examples/letter.pdf");
 const APPLY: &str = "stamp apply --account shop.buyer-1";
@@ -239,11 +240,7 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
         (" --file cut.pdf", json!([])),
     ] {
         let listed = user.json(0, &format!("stamp list shop.buyer-1{filter}"));
-        assert_eq!(
-            listed.as_array().unwrap().iter().map(|stamp| stamp["code"].clone()).collect::<Value>(),
-            expected,
-            "{filter}"
-        );
+        assert_eq!(json!(column(&listed, "code")), expected, "{filter}");
     }
     for format in ["table", "csv", "yaml"] {
         assert!(

@@ -1,19 +1,17 @@
 //! Refunds in bulk, and the report: from the list, through a spreadsheet, back into the ledger.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::harness::Cluster;
-
-fn column(rows: &Value, name: &str) -> Vec<Value> {
-    rows.as_array().unwrap().iter().map(|row| row[name].clone()).collect()
-}
+use crate::support::output::column;
+use crate::support::steps::Steps as _;
 
 #[test]
 fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     let cluster = Cluster::running();
-    let run = |line: &str| cluster.json(None, &line.split(' ').collect::<Vec<_>>());
+
     let orders = ["-A1", "b", "c"].map(|account| {
-        run(&format!("order place --series CPN --account={account}"))["order_id"].clone()
+        cluster.ok(&format!("order place --series CPN --account={account}"))["order_id"].clone()
     });
     for (order, gateway, id, amount) in [
         (0, "bank", 1, 10_000),
@@ -21,12 +19,12 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
         (1, "wallet", 3, 7_000),
         (2, "bank", 4, 9_000),
     ] {
-        run(&format!(
+        cluster.ok(&format!(
             "order pay {} --gateway {gateway} --payment-id p-{id} --amount-idr {amount}",
             orders[order].as_str().unwrap()
         ));
     }
-    let payments = |line: &str| column(&run(line), "payment");
+    let payments = |line: &str| column(&cluster.ok(line), "payment");
     assert_eq!(
         payments(&format!("payment list --order {}", orders[0].as_str().unwrap())),
         ["bank/p-1", "bank/p-2"]
@@ -36,7 +34,7 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     assert_eq!(payments("refund list --from 2024-09-02 --zone Asia/Jakarta").len(), 3);
     assert_eq!(payments("refund list --until 2024-09-02T14:00+07:00").len(), 0);
     let one_day = "refund list --from 2024-12-31 --until 2024-12-31 --zone WIB";
-    let refused = cluster.stampede(&one_day.split(' ').collect::<Vec<_>>());
+    let refused = cluster.run(one_day);
     crate::backup::assert_refused(&refused, 2, &["is empty", "--until 2025-01-01"]);
     let csv =
         |list| String::from_utf8(cluster.stampede(&[list, "list", "-o", "csv"]).stdout).unwrap();
@@ -68,7 +66,7 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     assert_eq!(payments("refund list"), ["wallet/p-3"]);
 
     let sum = |gateway: &str, name| {
-        column(&run(&format!("report --zone WIB --gateway {gateway}")), name)
+        column(&cluster.ok(&format!("report --zone WIB --gateway {gateway}")), name)
             .iter()
             .map(|idr| idr.as_i64().unwrap())
             .sum::<i64>()
@@ -81,13 +79,13 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
         [sums("bank"), sums("wallet")],
         [[3, 29_000, 10_000, 0, 19_000], [1, 7_000, 0, 7_000, 0]]
     );
-    let recorded_at_ms = run("payment get wallet/p-3")["recorded_at_ms"].as_i64().unwrap();
+    let recorded_at_ms = cluster.ok("payment get wallet/p-3")["recorded_at_ms"].as_i64().unwrap();
     for (zone, hours) in [("+14:00", 14), ("-12:00", -12)] {
         let day = chrono::DateTime::from_timestamp_millis(recorded_at_ms + hours * 3_600_000)
             .unwrap()
             .date_naive();
         assert_eq!(
-            column(&run(&format!("report --zone {zone} --gateway Wallet")), "day"),
+            column(&cluster.ok(&format!("report --zone {zone} --gateway Wallet")), "day"),
             [day.to_string()]
         );
     }
@@ -96,16 +94,15 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
 #[test]
 fn clerk_corrects_reverses_and_voids_for_the_seller() {
     let cluster = Cluster::running();
-    let run = |line: &str| cluster.json(None, &line.split(' ').collect::<Vec<_>>());
-    let exit_code =
-        |line: &str| cluster.stampede(&line.split(' ').collect::<Vec<_>>()).status.code().unwrap();
+
+    let exit_code = |line: &str| cluster.run(line).status.code().unwrap();
     let [first, second] = [(); 2].map(|()| {
-        run("order place --series CPN --quantity 2")["order_id"].as_str().unwrap().to_owned()
+        cluster.ok("order place --series CPN --quantity 2")["order_id"].as_str().unwrap().to_owned()
     });
     let pay = |order: &str, rest: &str| format!("order pay {order} --gateway bank {rest}");
-    run(&pay(&first, "--payment-id p-1 --amount-idr 2000"));
-    run("refund settle bank/p-1 --amount-idr 2000 --reference t-1");
-    let wrong = run("payment get bank/p-1");
+    cluster.ok(&pay(&first, "--payment-id p-1 --amount-idr 2000"));
+    cluster.ok("refund settle bank/p-1 --amount-idr 2000 --reference t-1");
+    let wrong = cluster.ok("payment get bank/p-1");
     let true_payment = pay(&first, "--payment-id p-1 --amount-idr 20141 --fee-idr 141");
     let correct = |key: &str| {
         format!(
@@ -119,37 +116,37 @@ fn clerk_corrects_reverses_and_voids_for_the_seller() {
     );
     assert_eq!(
         [
-            run(&correct("settlement_entry"))["undone"].clone(),
-            run(&correct("entry"))["undone"].clone()
+            cluster.ok(&correct("settlement_entry"))["undone"].clone(),
+            cluster.ok(&correct("entry"))["undone"].clone()
         ],
         ["settlement", "payment"]
     );
-    assert_eq!(run(&true_payment)["outcome"], "applied");
-    assert_eq!(run(&correct("entry"))["replayed"], true, "the true payment stays");
+    assert_eq!(cluster.ok(&true_payment)["outcome"], "applied");
+    assert_eq!(cluster.ok(&correct("entry"))["replayed"], true, "the true payment stays");
 
     let reverse = "payment reverse bank/p-1 --kind chargeback --reference c-1 --amount-idr 15000";
     assert_eq!(exit_code(reverse), 5);
-    let reversed = run(&format!("{reverse} --yes"));
+    let reversed = cluster.ok(&format!("{reverse} --yes"));
     assert_eq!(
         [
             &reversed["stamps_voided"],
             &reversed["loss_idr"],
-            &run(&format!("order get {first}"))["revoked"]
+            &cluster.ok(&format!("order get {first}"))["revoked"]
         ],
         [1, 4_859, 1]
     );
-    assert_eq!(column(&run("payment list --state reversed"), "lost_idr"), [4_859]);
-    assert_eq!(run(&format!("order void {first} --dry-run"))["refund_idr"], 0);
+    assert_eq!(column(&cluster.ok("payment list --state reversed"), "lost_idr"), [4_859]);
+    assert_eq!(cluster.ok(&format!("order void {first} --dry-run"))["refund_idr"], 0);
 
-    run(&pay(&second, "--payment-id p-2 --amount-idr 20141 --fee-idr 141"));
+    cluster.ok(&pay(&second, "--payment-id p-2 --amount-idr 20141 --fee-idr 141"));
     for flag in ["--dry-run", "--yes"] {
         assert_eq!(
-            run(&format!("order void {second} --seller-fault {flag}"))["refund_idr"],
+            cluster.ok(&format!("order void {second} --seller-fault {flag}"))["refund_idr"],
             20_141
         );
     }
-    assert_eq!(column(&run("refund list"), "reason"), ["seller_fault"]);
-    let report = run("report");
+    assert_eq!(column(&cluster.ok("refund list"), "reason"), ["seller_fault"]);
+    let report = cluster.ok("report");
     let sum = |name| column(&report, name).iter().map(|idr| idr.as_i64().unwrap()).sum::<i64>();
     assert_eq!(
         ["received_idr", "kept_idr", "refund_due_idr", "reversed_idr", "fees_idr", "lost_idr"]
@@ -157,7 +154,7 @@ fn clerk_corrects_reverses_and_voids_for_the_seller() {
         [40_282, 5_141, 20_141, 15_000, 282, 4_859]
     );
 
-    run("payment reverse bank/p-2 --kind refund --reference notified --yes");
+    cluster.ok("payment reverse bank/p-2 --kind refund --reference notified --yes");
     std::fs::write(
         cluster.path("payouts.csv"),
         "payment,amount,reference,status\nbank/p-2,20141,rfd-1,paid\n",
@@ -165,5 +162,5 @@ fn clerk_corrects_reverses_and_voids_for_the_seller() {
     .unwrap();
     let settle = format!("refund settle --file {}", cluster.path("payouts.csv").display());
     assert_eq!([exit_code(&settle), exit_code(&format!("{settle} --at-gateway"))], [12, 0]);
-    assert_eq!(run("check invariants")["violations"], json!([]));
+    assert_eq!(cluster.ok("check invariants")["violations"], json!([]));
 }

@@ -3,25 +3,18 @@
 use serde_json::{Value, json};
 use stampede_storage::keys::Table;
 
+use crate::failures::damage::open_ledger;
 use crate::harness::{Cluster, until};
-
-fn stop(cluster: &mut Cluster, node: u64) {
-    cluster.send_sigterm(node);
-    assert!(cluster.wait(node).success());
-}
+use crate::support::output::stderr_of;
+use crate::support::steps::{SHORT_LOG, Steps as _};
 
 fn start(cluster: &mut Cluster, node: u64) {
-    cluster.start(node);
-    cluster.until_started(node);
+    cluster.start_and_wait(node);
     until("it has caught up", || cluster.is_serving(node) && cluster.same_digest());
 }
 
 fn delete_first_keys(cluster: &Cluster, node: u64, tables: &[Table]) {
-    let ledger = cluster.data_dir(node).join("ledger");
-    let generation = std::fs::read_to_string(ledger.join("CURRENT")).unwrap();
-    let mut options = rocksdb::Options::default();
-    options.set_compression_type(rocksdb::DBCompressionType::None);
-    let db = rocksdb::DB::open(&options, ledger.join(generation.trim())).unwrap();
+    let db = open_ledger(cluster, node);
     for &table in tables {
         let (key, _) = db.prefix_iterator(table.start()).next().unwrap().unwrap();
         assert_eq!(key[0], table as u8);
@@ -31,12 +24,9 @@ fn delete_first_keys(cluster: &Cluster, node: u64, tables: &[Table]) {
 
 #[test]
 fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
-    let mut cluster = Cluster::running_with(&[
-        "raft.snapshot_after_entries=100",
-        "raft.entries_kept_after_snapshot=0",
-    ]);
+    let mut cluster = Cluster::running_with(&SHORT_LOG);
     let leader = cluster.until_leader();
-    let node = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let node = cluster.others(leader)[0];
     let run = |cluster: &Cluster, line: &str| {
         cluster.json(Some(node), &line.split(' ').collect::<Vec<_>>())
     };
@@ -49,7 +39,7 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
     let genuine = run(&cluster, &verify)["status"].clone();
     until("all hold the stamp", || cluster.same_digest());
 
-    stop(&mut cluster, node);
+    cluster.stop(node);
     delete_first_keys(&cluster, node, &[Table::Holders, Table::AccountDocuments]);
     start(&mut cluster, node);
     until("the log is purged behind a snapshot of the faulty indexes", || {
@@ -60,7 +50,7 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
         |cluster: &Cluster, node| cluster.stampede_at(node, &["check", "invariants", "-o", "json"]);
     let failed = check(&cluster, node);
     let shown = serde_json::from_slice::<Value>(&failed.stdout).unwrap();
-    let messages = String::from_utf8_lossy(&failed.stderr);
+    let messages = stderr_of(&failed);
     let faults = json!([
         "the index of stamp holders (table 09) lacks entries: it has 0 of 1",
         "the index of stampings by account (table 1b) lacks entries: it has 0 of 1",
@@ -95,7 +85,7 @@ fn all_nodes_rebuild_an_index_that_an_entry_finds_faulty() {
     cluster.pay(order);
     until("all hold the order", || cluster.same_digest());
     for node in cluster.nodes() {
-        stop(&mut cluster, node);
+        cluster.stop(node);
         delete_first_keys(&cluster, node, &[Table::AccountRows]);
         start(&mut cluster, node);
     }

@@ -1,11 +1,14 @@
 //! Operator commands as people type them: twice, with other spellings, and with mistakes.
 
 use crate::harness::{Cluster, until};
+use crate::membership::spawn_replace;
+use crate::support::output::{elements, stderr_of};
+use crate::support::steps::Steps as _;
 
 #[track_caller]
 fn assert_exits(cluster: &Cluster, line: &str, code: i32) -> String {
-    let output = cluster.stampede(&line.split(' ').collect::<Vec<_>>());
-    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    let output = cluster.run(line);
+    let stderr = stderr_of(&output);
     assert_eq!(output.status.code(), Some(code), "{line}: {stderr}");
     stderr
 }
@@ -19,11 +22,7 @@ fn transfer_is_not_repeated_after_leadership_has_moved_and_returned() {
     cluster.kill(absent);
     until("the leader misses the node", || {
         let members = cluster.json(None, &["member", "list"]);
-        members
-            .as_array()
-            .unwrap()
-            .iter()
-            .any(|row| row["node"] == absent && row["reachable"] == false)
+        elements(&members).any(|row| row["node"] == absent && row["reachable"] == false)
     });
 
     let line = format!("leader transfer --to {absent} --timeout 60s");
@@ -93,8 +92,7 @@ fn address_is_recognised_in_another_spelling() {
 
     let fourth = cluster.add();
     let address = by_name(cluster.peer_address(fourth));
-    let replace =
-        cluster.spawn_command(&["member", "replace", "3", "--with", &address, "--confirm", "test"]);
+    let replace = spawn_replace(&cluster, 3, &address);
     cluster.start_joining(fourth, &replace.token());
     let (code, stderr) = replace.wait();
     assert_eq!((code, cluster.voters()), (Some(0), vec![1, 2, 4]), "{stderr}");

@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::harness::{Cluster, free_port};
+use crate::support::output::{elements, stderr_of};
+use crate::support::steps::{Steps as _, one_node};
 
 const ORDER_ID: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
 const HEADER: &str = "payment,amount,reference,status";
@@ -10,33 +12,22 @@ const HEADER: &str = "payment,amount,reference,status";
 /// One node, with Rp20,000 due for each of `payments`. Each names its own unknown order, because
 /// payments of one order at different gateways put each other's refunds in doubt.
 fn start(payments: &[&str]) -> Cluster {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
+    let cluster = one_node();
     for name in payments {
         let (gateway, id) = name.split_once('/').unwrap();
         let order = uuid::Uuid::now_v7();
         let pay = format!("order pay {order} --gateway {gateway} --payment-id {id}");
-        ok(&cluster, &format!("{pay} --amount-idr 20000"));
+        cluster.ok(&format!("{pay} --amount-idr 20000"));
     }
     cluster
 }
 
-fn ok(cluster: &Cluster, line: &str) -> Value {
-    cluster.json(None, &line.split(' ').collect::<Vec<_>>())
-}
-
 fn column(rows: &Value, name: &str) -> Vec<String> {
-    rows.as_array()
-        .unwrap()
-        .iter()
-        .map(|row| row[name].as_str().unwrap_or_default().to_owned())
-        .collect()
+    elements(rows).map(|row| row[name].as_str().unwrap_or_default().to_owned()).collect()
 }
 
 fn due(cluster: &Cluster) -> Vec<String> {
-    let mut payments = column(&ok(cluster, "refund list --all"), "payment");
+    let mut payments = column(&cluster.ok("refund list --all"), "payment");
     payments.sort();
     payments
 }
@@ -71,7 +62,7 @@ fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
     let monday = [HEADER, "bank/a,20000,2912/FTSCY/WS95031,Berhasil", "bank/b,20000,,"];
     settle(&cluster, &monday, &[], 0, &["settled", "not_paid_out"]);
     let by_hand =
-        ok(&cluster, "refund settle bank/a --amount-idr 20000 --reference 2912/FTSCY/WS95031");
+        cluster.ok("refund settle bank/a --amount-idr 20000 --reference 2912/FTSCY/WS95031");
     assert_eq!(by_hand["replayed"], true);
     let unclear = settle(&cluster, &[HEADER, "bank/a,20000,RTR-9,Retur"], &[], 12, &["refused"]);
     assert!(
@@ -86,20 +77,15 @@ fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
         "bank/c,20000,t-3,completed",
         "bank/c,20000,t-3,failed",
     ];
-    settle(
-        &cluster,
-        &tuesday,
-        &[],
-        0,
-        &["bounced", "not_paid_out", "not_paid_out", "not_paid_out"],
-    );
-    settle(
-        &cluster,
-        &tuesday,
-        &[],
-        0,
-        &["already_bounced", "not_paid_out", "not_paid_out", "not_paid_out"],
-    );
+    for first in ["bounced", "already_bounced"] {
+        settle(
+            &cluster,
+            &tuesday,
+            &[],
+            0,
+            &[first, "not_paid_out", "not_paid_out", "not_paid_out"],
+        );
+    }
     let stale = [HEADER, monday[1], "bank/b,20000,t-2,SUCCEEDED", tuesday[3]];
     assert!(
         settle(&cluster, &stale, &[], 12, &["refused"; 3])
@@ -115,9 +101,9 @@ fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
         "bank/a,20000,t-4,reversed",
     ];
     settle(&cluster, &week, &[], 0, &["not_paid_out", "settled", "bounced"]);
-    assert_eq!(ok(&cluster, "payment get bank/a")["reference"], "t-5");
+    assert_eq!(cluster.ok("payment get bank/a")["reference"], "t-5");
     assert_eq!(due(&cluster), ["bank/b", "bank/c"]);
-    assert_eq!(ok(&cluster, "check invariants")["violations"], json!([]));
+    assert_eq!(cluster.ok("check invariants")["violations"], json!([]));
 }
 
 #[test]
@@ -158,7 +144,7 @@ fn payment_is_found_by_any_id_and_in_any_layout() {
         0,
         &["settled"],
     );
-    assert_eq!(ok(&cluster, "payment get midtrans/p-1")["reference"], "disb-7");
+    assert_eq!(cluster.ok("payment get midtrans/p-1")["reference"], "disb-7");
 
     let bank = [
         "Berita;Nominal;No. Ref;Keterangan",
@@ -221,12 +207,10 @@ fn file_that_is_recorded_again_does_not_undo_a_correction() {
     let cluster = start(&["bank/a", "bank/b"]);
     let file = [HEADER, "bank/a,20000,t-1,berhasil", "bank/b,20000,t-2,berhasil"];
     settle(&cluster, &file, &[], 0, &["settled", "settled"]);
-    let payment = ok(&cluster, "payment get bank/a");
+    let payment = cluster.ok("payment get bank/a");
     let entry = payment["settlement_entry"].as_str().unwrap();
-    ok(
-        &cluster,
-        &format!("payment correct bank/a --settlement --reason unpaid --entry {entry} --yes"),
-    );
+    cluster
+        .ok(&format!("payment correct bank/a --settlement --reason unpaid --entry {entry} --yes"));
 
     let printed = settle(&cluster, &file, &[], 12, &["refused", "already_settled"]);
     assert!(printed.contains("a clerk has corrected this entry"), "{printed}");
@@ -236,8 +220,8 @@ fn file_that_is_recorded_again_does_not_undo_a_correction() {
     let unconfirmed = cluster.stampede(&["payment", "allow", "bank/a"]);
     let flags = format!("--entry {entry} --yes");
     assert!(!unconfirmed.status.success());
-    assert!(String::from_utf8_lossy(&unconfirmed.stderr).contains(&flags), "{unconfirmed:?}");
+    assert!(stderr_of(&unconfirmed).contains(&flags), "{unconfirmed:?}");
 
-    ok(&cluster, &format!("payment allow bank/a {flags}"));
+    cluster.ok(&format!("payment allow bank/a {flags}"));
     settle(&cluster, &file, &[], 0, &["settled", "already_settled"]);
 }

@@ -1,8 +1,6 @@
 //! Values as people type them, output as they read it, and text from outside in that output.
 
 use std::fs;
-use std::io::Write as _;
-use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -10,6 +8,8 @@ use stampede_test_support::has_program;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
 use crate::integrating::sealer::document_with_catalog;
+use crate::support::programs::type_at_terminal;
+use crate::support::steps::Steps as _;
 
 /// Returns the exit code, the standard output and the standard error.
 fn run(cluster: &Cluster, args: &[&str]) -> (i32, String, String) {
@@ -23,25 +23,9 @@ fn run(cluster: &Cluster, args: &[&str]) -> (i32, String, String) {
 
 /// Runs a command at a terminal, and types `reply`. Returns the exit code and the screen.
 fn at_terminal(cluster: &Cluster, args: &str, reply: &str) -> (i32, String) {
-    let program = env!("CARGO_BIN_EXE_stampede");
     let server = cluster.client_address(1);
     let admin = cluster.admin_address(1);
-    let mut script = Command::new("script");
-    script.args([
-        "-qec",
-        &format!("'{program}' {args} --server {server} --admin {admin}"),
-        "/dev/null",
-    ]);
-    let mut child = script
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .env("STAMPEDE_CONTEXT", "none")
-        .spawn()
-        .unwrap();
-    let mut keyboard = child.stdin.take().unwrap();
-    keyboard.write_all(reply.as_bytes()).unwrap();
-    let output = child.wait_with_output().unwrap();
-    (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
+    type_at_terminal(&format!("{args} --server {server} --admin {admin}"), reply)
 }
 
 /// Returns the id and the first code of a paid order.
@@ -85,7 +69,7 @@ fn amounts_and_times_are_read_as_typed_and_shown_with_one_meaning() {
     let cluster = Cluster::running();
     let open =
         "series open a10 --capacity 1.000.000 --face-value Rp10.000,- --payment-window 31hari";
-    cluster.json(None, &open.split(' ').collect::<Vec<_>>());
+    cluster.ok(open);
     let series = &cluster.json(None, &["series", "list"])[0];
     assert_eq!(
         json!(
@@ -104,14 +88,8 @@ fn amounts_and_times_are_read_as_typed_and_shown_with_one_meaning() {
     assert!(policy.contains(" 50\n") && policy.contains(" 31days\n"), "{policy}");
 
     let placed = cluster.json(None, &["order", "place", "--series", "alo", "--quantity", "2"]);
-    let pay = [
-        "order",
-        "pay",
-        placed["order_id"].as_str().unwrap(),
-        "--gateway",
-        "manual",
-        "--amount-idr",
-    ];
+    let order = placed["order_id"].as_str().unwrap();
+    let pay = ["order", "pay", order, "--gateway", "manual", "--amount-idr"];
     let (code, _, stderr) = run(&cluster, &[&pay[..], &["20.000.00"]].concat());
     assert!(code == 2 && stderr.contains("must be whole rupiah, such as 20000"), "{stderr}");
     for amount in ["20.000", "Rp20.000", "Rp 20.000,00", "20,000", "IDR 20000", "Rp20.000,-"] {
@@ -245,14 +223,8 @@ fn text_from_outside_stays_text_in_tables_messages_and_the_log() {
     let file = cluster.path("saved.json");
     fs::write(&file, json!({ "gateway": "xendit", "headers": { "x-callback-token": XENDIT_TOKEN }, "body": body }).to_string())
         .unwrap();
-    let replay = [
-        "webhook",
-        "replay",
-        file.to_str().unwrap(),
-        "--webhook",
-        &cluster.webhook_address(1),
-        "-o",
-    ];
+    let address = cluster.webhook_address(1);
+    let replay = ["webhook", "replay", file.to_str().unwrap(), "--webhook", &address, "-o"];
     let [table, json] =
         ["table", "json"].map(|format| run(&cluster, &[&replay[..], &[format]].concat()).1);
     assert_is_text(&table);
@@ -268,19 +240,7 @@ fn text_from_outside_stays_text_in_tables_messages_and_the_log() {
     assert_is_text(&cluster.log(1));
 
     assert_is_text(&run(&cluster, &["audit", "verify", HOSTILE]).2);
-    assert_is_text(
-        &run(
-            &cluster,
-            &[
-                "order",
-                "pay",
-                order.as_str().unwrap(),
-                "--gateway",
-                "bank",
-                "--payment-id",
-                HOSTILE,
-            ],
-        )
-        .2,
-    );
+    let pay =
+        ["order", "pay", order.as_str().unwrap(), "--gateway", "bank", "--payment-id", HOSTILE];
+    assert_is_text(&run(&cluster, &pay).2);
 }

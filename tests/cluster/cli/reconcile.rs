@@ -7,18 +7,16 @@ use stampede_test_support::gateways::Gateways;
 use stampede_test_support::gateways::midtrans::signature;
 use stampede_test_support::gateways::script::Script;
 
-use crate::backup::assert_refused;
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::output::{assert_refused, stderr_of};
+use crate::support::steps::{Steps as _, midtrans_keys};
 
 const KEY: &str = "SB-server-key-of-the-test";
 
 fn start<const N: usize>() -> (Cluster, [String; N]) {
     let mut cluster = Cluster::new(1);
-    std::fs::write(cluster.path("midtrans.keys"), KEY).unwrap();
-    cluster.start_with(
-        1,
-        &[&format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display())],
-    );
+    let keys = midtrans_keys(&cluster, KEY);
+    cluster.start_with(1, &[&keys]);
     cluster.until_started(1);
     cluster.form();
     let place = |()| cluster.place(2);
@@ -61,6 +59,11 @@ fn reconcile(cluster: &Cluster, gateway: &str, statement: impl AsRef<[u8]>, more
             .contains("example.com")
     );
     output
+}
+
+/// Records the missing payments of Xendit's statement, and returns the counts of the summary.
+fn apply_xendit(cluster: &Cluster, statement: &str) -> (i32, Vec<u64>) {
+    counts(&reconcile(cluster, "xendit", statement, "--summary --apply --yes"))
 }
 
 /// Returns the exit code, and the number of payments of each result.
@@ -126,11 +129,7 @@ fn lost_notifications_are_found_and_recorded_once() {
         (&clean, "--apply", 5, "add --yes"),
     ] {
         let output = reconcile(&cluster, "midtrans", saved, flags);
-        assert!(
-            output.status.code() == Some(code)
-                && String::from_utf8_lossy(&output.stderr).contains(cause),
-            "{output:?}"
-        );
+        assert_refused(&output, code, cause);
     }
     assert_eq!(
         cluster.json(None, &["payment", "list"]).as_array().unwrap().len(),
@@ -140,8 +139,7 @@ fn lost_notifications_are_found_and_recorded_once() {
 
     let applied = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
     assert!(
-        String::from_utf8_lossy(&applied.stderr)
-            .contains("1 issued stamps, and 1 left a refund due"),
+        stderr_of(&applied).contains("1 issued stamps, and 1 left a refund due"),
         "{applied:?}"
     );
     let again = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
@@ -178,15 +176,9 @@ fn xendit_reports_match_by_order_and_rows_without_an_id_are_not_recorded() {
         let refunded = format!(
             "{history}6701aa03,REFUND,TRANSACTION,{reference},IDR,20000,DEBIT,2024-09-03T02:00:00.000Z,\n"
         );
-        assert_eq!(
-            counts(&reconcile(&cluster, "xendit", &refunded, "--summary --apply --yes")),
-            (12, vec![1, 1, 0, 0, 0])
-        );
+        assert_eq!(apply_xendit(&cluster, &refunded), (12, vec![1, 1, 0, 0, 0]));
     }
-    assert_eq!(
-        counts(&reconcile(&cluster, "xendit", &history, "--summary --apply --yes")),
-        (0, vec![1, 1, 0, 0, 0])
-    );
+    assert_eq!(apply_xendit(&cluster, &history), (0, vec![1, 1, 0, 0, 0]));
     assert_eq!(
         counts(&reconcile(&cluster, "xendit", &history, "--summary")),
         (0, vec![2, 0, 0, 0, 0])
@@ -198,10 +190,7 @@ fn xendit_reports_match_by_order_and_rows_without_an_id_are_not_recorded() {
          SUCCESSFUL,PAYMENT,IDR,\"20,000\",{account},\"02 Sep 2024, 10:15:09\"\n\
          SUCCESS,REFUND,IDR,-20000,{wallet},\"03 Sep 2024, 10:15:09\"\n"
     );
-    assert_eq!(
-        counts(&reconcile(&cluster, "xendit", &transactions, "--summary --apply --yes")),
-        (12, vec![0, 1, 0, 1, 0])
-    );
+    assert_eq!(apply_xendit(&cluster, &transactions), (12, vec![0, 1, 0, 1, 0]));
     let sums: Value =
         serde_json::from_slice(&reconcile(&cluster, "xendit", &transactions, "--summary").stdout)
             .unwrap();
@@ -229,7 +218,7 @@ fn payment_that_was_recorded_late_is_recognised_by_its_earlier_statement() {
     let flags = "--summary --until 2200-01-01";
     let alone = reconcile(&cluster, "midtrans", &tuesday, flags);
     assert_eq!(counts(&alone), (12, vec![1, 0, 2, 0, 0]));
-    assert!(String::from_utf8_lossy(&alone.stderr).contains("--earlier"), "{alone:?}");
+    assert!(stderr_of(&alone).contains("--earlier"), "{alone:?}");
 
     let file = cluster.path("earlier.csv");
     let flags = format!("{flags} --earlier {}", file.display());
@@ -249,10 +238,7 @@ fn payment_that_was_recorded_late_is_recognised_by_its_earlier_statement() {
 fn refused_payment_does_not_hold_up_the_others() {
     let (cluster, orders) = start::<4>();
     let [mistaken, paid_instead, ..] = &orders;
-    cluster.json(
-        None,
-        &["order", "pay", paid_instead, "--gateway", "midtrans", "--payment-id", mistaken],
-    );
+    cluster.ok(&format!("order pay {paid_instead} --gateway midtrans --payment-id {mistaken}"));
     let rows = [mistaken, &orders[2], &orders[3]]
         .map(|order| format!("{order},20000,settlement,2024-09-02 10:00,Pending\n"));
     let applied = reconcile(
@@ -261,13 +247,8 @@ fn refused_payment_does_not_hold_up_the_others() {
         format!("Order ID,Amount,Transaction status,Transaction time,Status\n{}", rows.concat()),
         "--apply --yes",
     );
-    let said = String::from_utf8_lossy(&applied.stderr);
-    assert!(
-        applied.status.code() == Some(12)
-            && said.contains("PAYMENT_ID_REUSED")
-            && said.contains("2 issued stamps"),
-        "{said}"
-    );
+    assert_refused(&applied, 12, "PAYMENT_ID_REUSED");
+    assert_refused(&applied, 12, "2 issued stamps");
 }
 
 #[test]
@@ -335,10 +316,7 @@ fn second_transaction_is_recorded_once_and_a_won_chargeback_is_found() {
     assert_eq!(counts(&run(&["Settlement"], "--summary --apply --yes")), (0, vec![0, 1, 0, 0, 0]));
     let first = format!("midtrans/{order}");
     let second = format!("midtrans/{TRANSACTION}2");
-    cluster.json(
-        None,
-        &["payment", "reverse", &first, "--kind", "chargeback", "--reference", "d-1", "--yes"],
-    );
+    cluster.ok(&format!("payment reverse {first} --kind chargeback --reference d-1 --yes"));
 
     assert_eq!(
         counts(&run(&["Deny", "Settlement"], "--summary --apply --yes")),
@@ -366,8 +344,7 @@ fn second_transaction_is_recorded_once_and_a_won_chargeback_is_found() {
 fn order_past_its_deadline_is_paid_by_its_status() {
     let mut cluster = Cluster::new(1);
     let gateways = Gateways::scripted(Script::default());
-    std::fs::write(cluster.path("midtrans.keys"), KEY).unwrap();
-    let keys = format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display());
+    let keys = midtrans_keys(&cluster, KEY);
     let address = format!("gateways.midtrans_status_address={}", gateways.midtrans);
     cluster.start_with(1, &[&keys, &address]);
     cluster.until_started(1);
@@ -439,7 +416,7 @@ fn payment_above_the_price_is_recorded_only_if_the_clerk_says_what_it_is() {
     let state = |order: &str| cluster.json(None, &["order", "get", order])["state"].clone();
     let refunds = || cluster.json(None, &["refund", "list"]).as_array().unwrap().len();
 
-    assert_refused(&apply(&with_fee, ""), 12, &["--fee-max-idr 4000"]);
+    assert_refused(&apply(&with_fee, ""), 12, "--fee-max-idr 4000");
     assert_eq!((state(&with_fee), refunds()), (json!("awaiting_payment"), 0));
 
     assert!(apply(&with_fee, "--fee-max-idr 4000").status.success());

@@ -1,26 +1,24 @@
 //! A clerk's commands for refunds: claims, bounces, disputes and the refund policy.
 
 use std::collections::BTreeMap;
-use std::process::Output;
 
 use serde_json::{Value, json};
 
 use crate::harness::{Cluster, free_port};
+use crate::support::output::{assert_refused, stderr_of};
+use crate::support::steps::{Steps as _, one_node};
 
 /// One node with an order that `bank/first` has paid. Each further gateway in `due` gets such an
 /// order too. Each of `due` has paid its gateway's order again.
 fn start(due: &[&str]) -> (Cluster, String) {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
+    let cluster = one_node();
 
     let pay = |order: &str, gateway: &str, id: &str| {
         let names = format!("--gateway {gateway} --payment-id {id}");
-        ok(&cluster, &format!("order pay {order} {names} --method QRIS"));
+        cluster.ok(&format!("order pay {order} {names} --method QRIS"));
     };
     let buy = |gateway: &str| {
-        let placed = ok(&cluster, "order place --series CPN");
+        let placed = cluster.ok("order place --series CPN");
         let order = placed["order_id"].as_str().unwrap().to_owned();
         pay(&order, gateway, "first");
         order
@@ -34,27 +32,13 @@ fn start(due: &[&str]) -> (Cluster, String) {
     (cluster, order)
 }
 
-fn run(cluster: &Cluster, line: &str) -> Output {
-    cluster.stampede(&line.split_whitespace().collect::<Vec<_>>())
-}
-
-fn ok(cluster: &Cluster, line: &str) -> Value {
-    cluster.json(None, &line.split_whitespace().collect::<Vec<_>>())
-}
-
 #[track_caller]
 fn assert_says(cluster: &Cluster, line: &str, code: i32, words: &str) {
-    let output = run(cluster, line);
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        output.status.code() == Some(code) && said.contains(words),
-        "{line}: {}: {said}",
-        output.status
-    );
+    assert_refused(&cluster.run(line), code, words);
 }
 
 fn column(cluster: &Cluster, line: &str, name: &str) -> Value {
-    ok(cluster, line).as_array().unwrap().iter().map(|row| row[name].clone()).collect()
+    cluster.ok(line).as_array().unwrap().iter().map(|row| row[name].clone()).collect()
 }
 
 fn fields(record: &Value, names: &str) -> Value {
@@ -64,7 +48,7 @@ fn fields(record: &Value, names: &str) -> Value {
 #[test]
 fn two_batches_never_get_the_same_refund() {
     let (cluster, _) = start(&["bank/a", "bank/b", "bank/c", "cash/d"]);
-    let csv = String::from_utf8(run(&cluster, "refund list -o csv").stdout).unwrap();
+    let csv = String::from_utf8(cluster.run("refund list -o csv").stdout).unwrap();
     assert!(
         csv.starts_with("payment,order_id,amount_idr,due_at,reason,method,state,obstacle\nbank/a,"),
         "{csv}"
@@ -102,7 +86,7 @@ fn two_batches_never_get_the_same_refund() {
     );
     assert_says(&cluster, "report", 0, "Rp30 000 of what is due back is claimed");
 
-    ok(&cluster, "refund settle bank/a --amount-idr 10000 --reference t-1");
+    cluster.ok("refund settle bank/a --amount-idr 10000 --reference t-1");
     assert_says(&cluster, "refund unclaim --batch monday", 5, "--yes");
     assert_says(&cluster, "refund unclaim bank/c --batch monday --yes", 7, "no such claim");
     assert_eq!(
@@ -130,17 +114,17 @@ fn batch_names_each_account_without_the_client_port() {
     let (cluster, _) = start(&[]);
     let pay = |order: &str, id: &str| {
         let line = format!("order pay {order} --gateway bank --payment-id {id} --amount-idr 7");
-        ok(&cluster, &line);
+        cluster.ok(&line);
     };
     for (account, id) in [("shop.siti", "a"), ("007", "b")] {
-        let order = ok(&cluster, &format!("order place --series CPN --account {account}"));
+        let order = cluster.ok(&format!("order place --series CPN --account {account}"));
         pay(order["order_id"].as_str().unwrap(), id);
     }
     pay(UNKNOWN_ORDER, "c");
 
     let claim = format!("refund claim --batch monday --server 127.0.0.1:{}", free_port());
     assert_eq!(column(&cluster, &claim, "account_id"), json!(["shop.siti", "007"]));
-    let csv = String::from_utf8(run(&cluster, &format!("{claim} -o csv")).stdout).unwrap();
+    let csv = String::from_utf8(cluster.run(&format!("{claim} -o csv")).stdout).unwrap();
     let ends = [",method,batch,doubt,account_id", ",monday,,shop.siti", ",,'007"];
     assert_eq!(csv.lines().count(), ends.len(), "{csv}");
     assert!(csv.lines().zip(ends).all(|(line, end)| line.ends_with(end)), "{csv}");
@@ -150,17 +134,17 @@ fn batch_names_each_account_without_the_client_port() {
 fn refund_of_an_unreachable_buyer_is_parked_and_paid_later() {
     let (cluster, _) = start(&["bank/a", "bank/b"]);
     assert_says(&cluster, "refund claim --batch unreachable", 2, "name the payment");
-    let parked = run(&cluster, "refund claim bank/a --batch unreachable");
-    let advice = String::from_utf8_lossy(&parked.stderr);
+    let parked = cluster.run("refund claim bank/a --batch unreachable");
+    let advice = stderr_of(&parked);
     assert!(advice.contains("Do not pay it now") && !advice.contains("pay them"), "{advice}");
 
     assert_eq!(column(&cluster, "refund claim --batch monday", "payment"), json!(["bank/b"]));
     assert_eq!(column(&cluster, "refund list --all", "batch"), json!(["unreachable", "monday"]));
     assert_says(&cluster, "refund list --all", 0, "total Rp20 000");
 
-    ok(&cluster, "refund unclaim bank/a --yes");
+    cluster.ok("refund unclaim bank/a --yes");
     assert_says(&cluster, "refund claim bank/a", 0, "pay them");
-    ok(&cluster, "refund settle bank/a --amount-idr 10000 --reference t-1");
+    cluster.ok("refund settle bank/a --amount-idr 10000 --reference t-1");
 }
 
 #[test]
@@ -170,12 +154,12 @@ fn bounce_undoes_the_transfer_that_exists_or_fails() {
         format!("refund settle bank/a --amount-idr 10000 --reference {reference}")
     };
     assert_says(&cluster, "refund bounce bank/a", 7, "has no payout");
-    ok(&cluster, &settle("2912/FTSCY/1"));
+    cluster.ok(&settle("2912/FTSCY/1"));
     assert_says(&cluster, "refund bounce bank/a --reference t-2 --yes", 7, "it has 2912-FTSCY-1.");
     assert_says(&cluster, "payment reinstate bank/a", 7, "stampede refund bounce");
     assert_says(&cluster, "refund bounce bank/a", 5, "--yes");
     assert_says(&cluster, "refund bounce bank/a --yes", 2, "--reference");
-    let bounced = ok(&cluster, "refund bounce bank/a --reference 2912/FTSCY/1 --yes");
+    let bounced = cluster.ok("refund bounce bank/a --reference 2912/FTSCY/1 --yes");
     assert_eq!(
         fields(&bounced, "undone made_due_idr replayed"),
         json!(["settlement", 10_000, false])
@@ -185,12 +169,12 @@ fn bounce_undoes_the_transfer_that_exists_or_fails() {
 
     // The mistyped reference was not recorded as failed, and a repeat leaves the new transfer
     // alone.
-    ok(&cluster, &settle("t-2"));
-    assert_eq!(ok(&cluster, "refund bounce bank/a --reference 2912/FTSCY/1")["replayed"], true);
+    cluster.ok(&settle("t-2"));
+    assert_eq!(cluster.ok("refund bounce bank/a --reference 2912/FTSCY/1")["replayed"], true);
     let failed = format!("{} of Rp10 000", bounced["reference"].as_str().unwrap());
     let shown = [
-        ok(&cluster, "payment get bank/a"),
-        ok(&cluster, &format!("order get {order}"))["payments"][1].clone(),
+        cluster.ok("payment get bank/a"),
+        cluster.ok(&format!("order get {order}"))["payments"][1].clone(),
     ];
     for payment in &shown {
         assert_eq!(
@@ -199,10 +183,10 @@ fn bounce_undoes_the_transfer_that_exists_or_fails() {
         );
     }
     assert!(
-        String::from_utf8_lossy(&run(&cluster, &format!("order get {order}")).stdout)
+        String::from_utf8_lossy(&cluster.run(&format!("order get {order}")).stdout)
             .contains(&failed)
     );
-    ok(&cluster, "check invariants");
+    cluster.ok("check invariants");
 }
 
 #[test]
@@ -210,26 +194,26 @@ fn dispute_holds_a_refund_and_a_won_one_gives_the_money_back_to_the_buyer() {
     let (cluster, _) = start(&["bank/a"]);
     for reference in ["d-1", "d-2"] {
         assert_eq!(
-            ok(&cluster, &format!("payment dispute bank/a --reference {reference}"))["open"],
+            cluster.ok(&format!("payment dispute bank/a --reference {reference}"))["open"],
             true
         );
     }
-    let held = ok(&cluster, "payment get bank/a");
+    let held = cluster.ok("payment get bank/a");
     assert_eq!(
         fields(&held, "refund_payer obstacle open_disputes"),
         json!(["nobody", "disputed", ["d-1", "d-2"]])
     );
-    assert_eq!(ok(&cluster, "refund claim"), json!([]));
+    assert_eq!(cluster.ok("refund claim"), json!([]));
     assert_says(&cluster, "refund claim bank/a", 5, "PAYMENT_DISPUTED");
     assert_says(&cluster, "payment reinstate bank/a", 2, "one of d-1, d-2");
-    ok(&cluster, "payment reinstate bank/a --reference d-2 --yes");
+    cluster.ok("payment reinstate bank/a --reference d-2 --yes");
     assert_eq!(
-        fields(&ok(&cluster, "payment reinstate bank/a --reference d-1 --yes"), "reference undone"),
+        fields(&cluster.ok("payment reinstate bank/a --reference d-1 --yes"), "reference undone"),
         json!(["d-1", null])
     );
     assert_says(&cluster, "payment dispute bank/a --reference d-1", 0, "already ended");
 
-    ok(&cluster, "payment reverse bank/first --kind chargeback --reference d-3 --yes");
+    cluster.ok("payment reverse bank/first --kind chargeback --reference d-3 --yes");
     assert_says(
         &cluster,
         "refund bounce bank/first --reference d-3 --yes",
@@ -238,7 +222,7 @@ fn dispute_holds_a_refund_and_a_won_one_gives_the_money_back_to_the_buyer() {
     );
     assert_eq!(
         fields(
-            &ok(&cluster, "payment reinstate bank/first --reference d-3 --yes"),
+            &cluster.ok("payment reinstate bank/first --reference d-3 --yes"),
             "undone made_due_idr"
         ),
         json!(["chargeback", 10_000])
@@ -248,7 +232,7 @@ fn dispute_holds_a_refund_and_a_won_one_gives_the_money_back_to_the_buyer() {
         json!(["already_paid", "reversal_undone"])
     );
 
-    let events = String::from_utf8(run(&cluster, "events --limit 11").stdout).unwrap();
+    let events = String::from_utf8(cluster.run("events --limit 11").stdout).unwrap();
     let names: Vec<_> = events
         .lines()
         .map(|line| serde_json::from_str::<Value>(line).unwrap()["event"].clone())
@@ -259,20 +243,18 @@ fn dispute_holds_a_refund_and_a_won_one_gives_the_money_back_to_the_buyer() {
         names[4..],
         [opened, opened, failed, failed, "payment_reversed", "order_voided", failed]
     );
-    ok(&cluster, "check invariants");
+    cluster.ok("check invariants");
 }
 
 #[test]
 fn turning_automatic_refunds_on_shows_their_sum_and_asks() {
     let (cluster, _) = start(&["xendit/a", "xendit/b", "midtrans/c", "bank/d"]);
-    let order = ok(&cluster, "order place --series CPN")["order_id"].as_str().unwrap().to_owned();
-    ok(
-        &cluster,
-        &format!("order pay {order} --gateway xendit --payment-id large --amount-idr 70000"),
-    );
+    let order = cluster.ok("order place --series CPN")["order_id"].as_str().unwrap().to_owned();
+    cluster
+        .ok(&format!("order pay {order} --gateway xendit --payment-id large --amount-idr 70000"));
     let policy = || {
         fields(
-            &ok(&cluster, "settings get"),
+            &cluster.ok("settings get"),
             "refund_policy_version automatic_refunds daily_refund_cap_idr",
         )
     };
@@ -289,11 +271,11 @@ fn turning_automatic_refunds_on_shows_their_sum_and_asks() {
     assert_says(&cluster, on, 5, "2 refunds of Rp20 000");
     assert_eq!(policy(), json!([0, "off", 0]));
 
-    ok(&cluster, &format!("{on} --refund-dry-run true"));
+    cluster.ok(&format!("{on} --refund-dry-run true"));
     assert_says(&cluster, "refund list", 0, "refunds due: 5,");
     assert_says(&cluster, "settings set --refund-dry-run false --yes", 0, "2 refunds of Rp20 000");
     assert_eq!(
-        (ok(&cluster, on)["replayed"].clone(), policy()),
+        (cluster.ok(on)["replayed"].clone(), policy()),
         (json!(true), json!([2, "xendit", 50_000]))
     );
     assert_eq!(
@@ -306,25 +288,25 @@ fn turning_automatic_refunds_on_shows_their_sum_and_asks() {
     assert_says(&cluster, "refund abandon xendit/a --attempt 1 --yes", 1, "ATTEMPT_STALE");
     assert_says(&cluster, "refund abandon xendit/a --attempt 1 --yes", 1, "may have the money");
 
-    ok(&cluster, "settings set --automatic-refunds off");
+    cluster.ok("settings set --automatic-refunds off");
     assert_says(&cluster, "refund list", 0, "refunds due: 5,");
-    assert_eq!(ok(&cluster, "settings get")["policy_version"], 0, "the void policy is untouched");
+    assert_eq!(cluster.ok("settings get")["policy_version"], 0, "the void policy is untouched");
 }
 
 #[test]
 fn clerk_sees_and_books_a_refund_that_was_paid_twice() {
     let (cluster, _) = start(&["bank/a"]);
-    ok(&cluster, "refund settle bank/a --amount-idr 10000 --reference t-1");
+    cluster.ok("refund settle bank/a --amount-idr 10000 --reference t-1");
     let reverse = "payment reverse bank/a --kind refund --reference r-1 --yes";
     assert_says(&cluster, reverse, 0, "assumes that the gateway's refund r-1");
 
-    let warning = String::from_utf8(run(&cluster, "payment get bank/a").stderr).unwrap();
+    let warning = String::from_utf8(cluster.run("payment get bank/a").stderr).unwrap();
     let (_, advice) = warning.split_once("`stampede ").unwrap();
     let (advice, _) = advice.split_once('`').unwrap();
     assert_says(&cluster, advice, 5, "--yes");
-    assert_eq!(ok(&cluster, &format!("{advice} --yes"))["undone"], "assumed_duplicate");
+    assert_eq!(cluster.ok(&format!("{advice} --yes"))["undone"], "assumed_duplicate");
 
-    let payment = ok(&cluster, "payment get bank/a");
+    let payment = cluster.ok("payment get bank/a");
     let shown = fields(&payment, "refund_state lost_idr assumed_duplicates");
     assert_eq!(shown, json!(["paid", 10_000, []]));
     let booked = column(&cluster, "books today --records gateway_refund", "payment");

@@ -5,6 +5,8 @@ use std::process::Output;
 use rust_xlsxwriter::{ExcelDateTime, Format, Workbook};
 
 use crate::harness::Cluster;
+use crate::support::output::stderr_of;
+use crate::support::steps::one_node;
 
 /// Runs a command whose last argument is the workbook, under an extension that does not fit it.
 fn run(cluster: &Cluster, command: &str, workbook: &mut Workbook) -> Output {
@@ -15,10 +17,7 @@ fn run(cluster: &Cluster, command: &str, workbook: &mut Workbook) -> Output {
 
 #[test]
 fn payment_in_a_workbook_is_recorded_and_refunded() {
-    let mut cluster = Cluster::new(1);
-    cluster.start_with(1, &[]);
-    cluster.until_started(1);
-    cluster.form();
+    let cluster = one_node();
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
     let order = placed["order_id"].as_str().unwrap();
     cluster.json(None, &["order", "cancel", order]);
@@ -41,7 +40,7 @@ fn payment_in_a_workbook_is_recorded_and_refunded() {
     let paid_at = ExcelDateTime::parse_from_str("2024-09-02 10:14:51").unwrap();
     sheet.write_with_format(3, 4, &paid_at, &Format::new().set_num_format("mm/dd/yy")).unwrap();
     let applied = run(&cluster, "reconcile --gateway midtrans --apply --yes", &mut statement);
-    let said = String::from_utf8_lossy(&applied.stderr);
+    let said = stderr_of(&applied);
     assert!(applied.status.success() && !said.contains("example.com"), "{said}");
     assert!(said.contains("reading the statement") && said.contains("03:14:51"), "{said}");
 

@@ -4,12 +4,13 @@ use super::damage::{
     by_role, change_wal, code_of, repairs_of, sell, tear, until_status_says, wal_bytes,
 };
 use crate::harness::{Cluster, until};
+use crate::support::output::{assert_refused, stderr_of};
+use crate::support::steps::Steps as _;
 
 fn assert_not_given_up(cluster: &Cluster, node: u64, phrase: &str) {
     let node = node.to_string();
     let output = cluster.stampede(&["member", "give-up", &node, "--yes", "--timeout", "60s"]);
-    assert_eq!(output.status.code(), Some(5), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stderr).contains(phrase), "{output:?}");
+    assert_refused(&output, 5, phrase);
 }
 
 #[test]
@@ -26,7 +27,7 @@ fn majority_gives_up_the_absent_member_and_keeps_its_sales() {
     let with =
         |flag: &str| cluster.json(None, &["member", "give-up", "3", "--timeout", "60s", flag]);
     until("the two reach each other", || {
-        cluster.stampede(&["member", "give-up", "3", "--dry-run"]).status.success()
+        cluster.run("member give-up 3 --dry-run").status.success()
     });
     assert_not_given_up(&cluster, 2, "responds");
     let unconfirmed = cluster.stampede(&["member", "give-up", "3", "--confirm", "other"]);
@@ -56,13 +57,12 @@ fn member_with_the_only_copy_of_a_sale_is_not_given_up() {
     [holder, victim].into_iter().for_each(|node| cluster.kill(node));
     change_wal(&cluster, victim, |wal| wal.truncate(kept));
     for node in [victim, stale] {
-        cluster.start(node);
-        cluster.until_started(node);
+        cluster.start_and_wait(node);
     }
     until("it refuses, once the two reach each other", || {
         let output = cluster.stampede(&["member", "give-up", &holder.to_string(), "--dry-run"]);
         assert!(!output.status.success(), "{output:?}");
-        String::from_utf8_lossy(&output.stderr).contains("known to lack writes")
+        stderr_of(&output).contains("known to lack writes")
     });
     assert_not_given_up(&cluster, holder, "stampede recover");
     cluster.start(holder);
@@ -75,8 +75,7 @@ fn write_that_is_cut_short_without_a_reboot_waits_for_no_member() {
     let mut cluster = Cluster::running();
     let (order, code) = sell(&cluster);
     // A kill could leave a whole write beyond the mark, after which no real write is torn.
-    cluster.send_sigterm(2);
-    assert!(cluster.wait(2).success(), "{}", cluster.log(2));
+    cluster.stop(2);
     cluster.kill(3);
     change_wal(&cluster, 2, |wal| wal.extend([0x5a; 20]));
     let mark = std::fs::read(cluster.data_dir(2).join("MARK")).unwrap();

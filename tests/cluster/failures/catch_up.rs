@@ -7,17 +7,11 @@ use serde_json::Value;
 use super::divergence::backdate_order;
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_orders;
-
-const SHORT_LOG: [&str; 2] =
-    ["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"];
+use crate::support::steps::{SHORT_LOG, Steps as _, one_node_with};
 
 /// Starts a cluster of one, so that the sender is known.
 fn alone(settings: &[&str]) -> Cluster {
-    let mut cluster = Cluster::with_settings(1, &[&SHORT_LOG, settings].concat());
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
-    cluster
+    one_node_with(&[&SHORT_LOG, settings].concat())
 }
 
 pub(super) fn write_and_purge(cluster: &Cluster, node: u64, orders: u64) {
@@ -65,12 +59,11 @@ fn sender_of_a_wrong_record_exits_and_the_receiver_carries_on() {
     write_and_purge(&cluster, 1, 150);
     cluster.kill(1);
     backdate_order(placed["order_id"].as_str().unwrap(), &cluster, 1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     write_and_purge(&cluster, 1, 300);
     let node = join(&mut cluster);
     assert_eq!(cluster.wait(1).code(), Some(21));
-    assert!(cluster.log(1).contains("the records hash to"), "{}", cluster.log(1));
+    cluster.assert_logged(1, "the records hash to");
     assert!(
         cluster.is_running(node) && !requested_bytes(&cluster, node).is_empty(),
         "{}",

@@ -18,6 +18,8 @@ use stampede_storage::log::integrity;
 use super::damage::{assert_sells_nothing, sell};
 use crate::harness::{CLUSTER_NAME, Cluster, until};
 use crate::support::drill_controls::set_clock;
+use crate::support::output::{assert_ok, stderr_of};
+use crate::support::steps::{Steps as _, one_node};
 
 /// Shift of the wall clock in milliseconds, far longer than any delay on a busy machine.
 const AHEAD_MS: i64 = 60 * 60 * 1000;
@@ -42,7 +44,7 @@ impl Shim {
             .arg("-ldl")
             .output();
         let compiled = compiled.unwrap();
-        assert!(compiled.status.success(), "{}", String::from_utf8_lossy(&compiled.stderr));
+        assert_ok(&compiled);
         shim.set_ahead(AHEAD_MS);
         shim
     }
@@ -209,8 +211,7 @@ fn peers_see_shifted_clock_and_its_correction() {
     let shim = Shim::make();
     let mut cluster = Cluster::new(3);
     for node in [1, 2] {
-        cluster.start(node);
-        cluster.until_started(node);
+        cluster.start_and_wait(node);
     }
     shim.start(&mut cluster, 3);
     cluster.form();
@@ -229,10 +230,7 @@ fn peers_see_shifted_clock_and_its_correction() {
 #[test]
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn slow_clock_does_not_put_the_time_of_an_event_in_the_future() {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
+    let cluster = one_node();
     let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/", receiver.local_addr().unwrap());
     cluster.json(None, &["portal", "webhook", "set", "shop", &url, "--allow-network", "127.0.0.1"]);
@@ -295,8 +293,7 @@ fn with_an_open_order() -> (Cluster, String) {
 fn until_health_says(cluster: &Cluster, code: i32, phrase: &str) {
     until(&format!("`health` says {phrase:?}"), || {
         let output = cluster.stampede(&["health"]);
-        output.status.code() == Some(code)
-            && String::from_utf8_lossy(&output.stderr).contains(phrase)
+        output.status.code() == Some(code) && stderr_of(&output).contains(phrase)
     });
 }
 
@@ -333,7 +330,7 @@ fn long_shutdown_needs_a_confirmation_and_an_ordinary_one_does_not() {
     restart_ahead(&mut cluster, &shim, 0);
     until_health_says(&cluster, 11, "ahead of the clocks");
     let books = cluster.stampede(&["books"]);
-    assert!(String::from_utf8_lossy(&books.stderr).contains("ledger time is ahead"), "{books:?}");
+    assert!(stderr_of(&books).contains("ledger time is ahead"), "{books:?}");
 }
 
 #[test]

@@ -8,8 +8,10 @@ use stampede_storage::proto::{LogEntry, log_entry};
 use stampede_storage::{
     DataDir, LogPosition, LogRecord, LogStore, LogWrite, MemoryBudget, RocksLog,
 };
+use stampede_test_support::block_on;
 
 use crate::harness::{Cluster, until};
+use crate::support::steps::Steps as _;
 
 /// Exit code for corrupt storage.
 const EXIT_CORRUPT: Option<i32> = Some(21);
@@ -17,8 +19,7 @@ const EXIT_CORRUPT: Option<i32> = Some(21);
 /// Starts a single-node cluster that has applied its whole log.
 fn running_alone() -> Cluster {
     let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     assert!(cluster.stampede(&["init", "--name", "one"]).status.success());
     until("it leads", || cluster.leader() == Some(1));
     assert!(cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]).status.success());
@@ -72,16 +73,14 @@ fn undecodable_committed_entry_is_fatal_at_startup() {
 #[test]
 fn undecodable_applied_entry_is_fatal_on_export() {
     let mut cluster = running_alone();
-    cluster.send_sigterm(1);
-    assert!(cluster.wait(1).success());
+    cluster.stop(1);
     with_log(&cluster, |log| {
         let last = log.read_state().unwrap().last.unwrap();
         write(log, LogWrite::Truncate { from_index: last.index });
         write(log, LogWrite::Append(vec![undecodable(last)]));
     });
-    cluster.start(1);
-    cluster.until_started(1);
-    let exported = runtime().block_on(async {
+    cluster.start_and_wait(1);
+    let exported = block_on(async {
         let mut admin = AdminServiceClient::connect(format!("http://{}", cluster.admin_address(1)))
             .await
             .unwrap();
@@ -105,8 +104,4 @@ fn fatal_exit_runs_no_static_destructors() {
     assert_eq!(cluster.wait(1).code(), EXIT_CORRUPT);
     let log = cluster.log(1);
     assert!(log.contains("calling init") && !log.contains("calling fini"), "{log}");
-}
-
-fn runtime() -> tokio::runtime::Runtime {
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap()
 }

@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::until_some;
 
 pub(super) fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
@@ -48,6 +50,15 @@ pub(crate) fn reboot(cluster: &Cluster, node: u64) {
     let copied = mark.with_extension("copy");
     fs::copy(&mark, &copied).unwrap();
     fs::rename(copied, mark).unwrap();
+}
+
+pub(crate) fn open_ledger(cluster: &Cluster, node: u64) -> rocksdb::DB {
+    let ledger = cluster.data_dir(node).join("ledger");
+    let generation = fs::read_to_string(ledger.join("CURRENT")).unwrap();
+    let mut options = rocksdb::Options::default();
+    // Snappy, the default, is not compiled in.
+    options.set_compression_type(rocksdb::DBCompressionType::None);
+    rocksdb::DB::open(&options, ledger.join(generation.trim())).unwrap()
 }
 
 pub(super) fn newest_wal(cluster: &Cluster, node: u64) -> PathBuf {
@@ -116,13 +127,12 @@ pub(super) fn until_repaired(cluster: &Cluster, node: u64, causes: &[&str]) {
 
 /// Waits until `status` fails with a message that has all of `phrases`, and returns it.
 pub(super) fn until_status_says(cluster: &Cluster, phrases: &[&str]) -> String {
-    let mut message = String::new();
-    until(&format!("`status` says {phrases:?}"), || {
+    until_some(&format!("`status` says {phrases:?}"), || {
         let output = cluster.stampede(&["status"]);
-        message = String::from_utf8_lossy(&output.stderr).into_owned();
-        output.status.code() == Some(10) && phrases.iter().all(|phrase| message.contains(phrase))
-    });
-    message
+        let message = stderr_of(&output);
+        let has_phrases = phrases.iter().all(|phrase| message.contains(phrase));
+        (output.status.code() == Some(10) && has_phrases).then_some(message)
+    })
 }
 
 pub(crate) fn assert_sells_nothing(cluster: &Cluster) {

@@ -12,6 +12,7 @@ use tokio::runtime::Runtime;
 
 use super::damage::sell;
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::support::steps::Steps as _;
 
 const OPEN_FILES_MAX: usize = 1_024;
 
@@ -78,7 +79,7 @@ fn leaked_connections_on_all_ports_leave_descriptors_for_storage() {
     drop(leaked);
 
     sell(&cluster);
-    until("the node is ready", || cluster.http(1, "/readyz").is_some_and(|(code, _)| code == 200));
+    until("the node is ready", || cluster.is_ready(1));
     let log = cluster.log(1);
     assert!(!log.contains("Too many open files"));
     assert!(log.contains("the limit on open files is 1024"));

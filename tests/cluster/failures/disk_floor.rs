@@ -3,12 +3,15 @@
 
 use serde_json::Value;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
+use stampede_test_support::block_on;
 use stampede_test_support::sales::order_request;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
 use crate::harness::{Cluster, until};
+use crate::support::output::assert_refused;
 use crate::support::own_disks::{OwnDisk, unshare_options};
+use crate::support::steps::Steps as _;
 
 /// The floor, and election timeouts long enough to prevent spurious elections on a busy machine.
 const SETTINGS: [&str; 4] = [
@@ -38,10 +41,9 @@ fn disk(disks: &[OwnDisk], node: u64) -> &OwnDisk {
 
 /// Places an order of one stamp at this node; returns its id.
 fn place(cluster: &Cluster, node: u64) -> Result<String, Status> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let order_id = uuid::Uuid::now_v7().to_string();
     let request = order_request(&order_id, "portal", "CPN", 1);
-    runtime.block_on(async {
+    block_on(async {
         let mut client =
             Client::connect(format!("http://{}", cluster.client_address(node))).await.unwrap();
         client.place_order(request).await
@@ -74,7 +76,7 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
     let Some(way) = unshare_options() else { return };
     let (cluster, disks) = with_own_disks(way);
     let leader = cluster.until_leader();
-    let low: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != leader).collect();
+    let low: Vec<u64> = cluster.others(leader);
     let unpaid: Vec<String> = low.iter().map(|node| place(&cluster, *node).unwrap()).collect();
 
     disk(&disks, low[0]).fill_until_free(LOW_MIB);
@@ -112,8 +114,7 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
         );
     }
     let output = cluster.stampede(&["status"]);
-    assert_eq!(output.status.code(), Some(10));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("DISK_LOW"), "{output:?}");
+    assert_refused(&output, 10, "DISK_LOW");
     for (node, order) in low.iter().zip(&unpaid) {
         let paid = cluster.json(Some(*node), &["order", "pay", order, "--gateway", "manual"]);
         assert_eq!(paid["codes"].as_array().map(Vec::len), Some(1), "{paid}");
@@ -125,9 +126,7 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
     }
     disk(&disks, low[1]).free_space();
     for node in cluster.nodes() {
-        until("all are ready", || {
-            cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200)
-        });
+        until("all are ready", || cluster.is_ready(node));
     }
     for order in &unpaid {
         assert_eq!(cluster.json(None, &["order", "get", order])["state"], "issued");
@@ -163,6 +162,6 @@ fn leader_with_low_disk_transfers_leadership() {
         assert_eq!(cluster.json(None, &["order", "get", order])["state"], "awaiting_payment");
     }
     disk(&disks, low).free_space();
-    until("it is ready", || cluster.http(low, "/readyz").is_some_and(|(code, _)| code == 200));
+    until("it is ready", || cluster.is_ready(low));
     until("all hold the same", || cluster.same_digest());
 }

@@ -8,19 +8,18 @@ use stampede_storage::keys;
 use stampede_storage::proto::OrderRecord;
 use stampede_test_support::machine;
 
-use super::damage::{assert_sells_nothing, by_role, sell, until_repaired, until_status_says};
+use super::damage::{
+    assert_sells_nothing, by_role, open_ledger, sell, until_repaired, until_status_says,
+};
 use crate::alerts::{Prometheus, has_prometheus};
 use crate::harness::{CLUSTER_NAME, Cluster, until};
+use crate::support::output::{assert_refused, stderr_of};
+use crate::support::steps::Steps as _;
 
 /// Alters an order in the ledger of a stopped node. No index has this field, so only the digests
 /// show the change.
 pub(super) fn backdate_order(order: &str, cluster: &Cluster, node: u64) {
-    let ledger = cluster.data_dir(node).join("ledger");
-    let generation = std::fs::read_to_string(ledger.join("CURRENT")).unwrap();
-    let mut options = rocksdb::Options::default();
-    // Snappy, the default, is not compiled in.
-    options.set_compression_type(rocksdb::DBCompressionType::None);
-    let db = rocksdb::DB::open(&options, ledger.join(generation.trim())).unwrap();
+    let db = open_ledger(cluster, node);
     let key = keys::order(OrderId::from_bytes(*order.parse::<uuid::Uuid>().unwrap().as_bytes()));
     let mut record = OrderRecord::decode(db.get(&key).unwrap().unwrap().as_slice()).unwrap();
     record.placed_at_ms -= 1;
@@ -41,15 +40,12 @@ fn diverged_node_is_identified_and_stops_serving() {
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
     let order = placed["order_id"].as_str().unwrap().to_owned();
     let leader = cluster.until_leader();
-    let odd = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let odd = cluster.others(leader)[0];
     until("all hold the order", || cluster.same_digest());
-    cluster.send_sigterm(odd);
-    assert!(cluster.wait(odd).success());
+    cluster.stop(odd);
     backdate_order(&order, &cluster, odd);
     cluster.start(odd);
-    until("it is ready: nobody has looked at the order", || {
-        cluster.http(odd, "/readyz").is_some_and(|(code, _)| code == 200)
-    });
+    until("it is ready: nobody has looked at the order", || cluster.is_ready(odd));
     // Make it the leader, which is the worst case.
     until("it leads", || {
         cluster.stampede(&["leader", "transfer", "--to", &odd.to_string()]);
@@ -62,17 +58,10 @@ fn diverged_node_is_identified_and_stops_serving() {
     until("another leads", || cluster.leader().is_some_and(|leader| leader != odd));
     // On a busy machine the command may time out before the node has answered.
     until("a read is refused because of the ledger", || {
-        let refused = cluster.stampede(&[
-            "order",
-            "get",
-            &order,
-            "--server",
-            &cluster.client_address(odd),
-            "--timeout",
-            "1s",
-        ]);
+        let server = cluster.client_address(odd);
+        let refused = cluster.run(&format!("order get {order} --server {server} --timeout 1s"));
         assert!(!refused.status.success(), "{refused:?}");
-        String::from_utf8_lossy(&refused.stderr).contains("ledger")
+        stderr_of(&refused).contains("ledger")
     });
     for node in cluster.nodes() {
         let named =
@@ -87,19 +76,14 @@ fn diverged_node_is_identified_and_stops_serving() {
     }
     let output = cluster.stampede(&["status"]);
     let named = format!("degraded: node {odd} has diverged from the majority's ledger");
-    assert!(
-        output.status.code() == Some(11)
-            && String::from_utf8_lossy(&output.stderr).contains(&named),
-        "{output:?}"
-    );
+    assert_refused(&output, 11, &named);
     if let Some(prometheus) = prometheus {
         prometheus
             .until_firing("one differs", &["StampedeInvariantViolated", "StampedeNodeNotReady"]);
         assert_eq!(prometheus.labels("StampedeInvariantViolated", "node"), [odd.to_string()]);
     }
 
-    cluster.send_sigterm(odd);
-    assert!(cluster.wait(odd).success());
+    cluster.stop(odd);
     cluster.start(odd);
     until("it is still out", || {
         cluster.http(odd, "/readyz").is_some() && failing_checks(&cluster, odd) == ["ledger"]
@@ -113,8 +97,7 @@ fn two_voters_that_differ_sell_nothing_until_an_operator_names_the_right_ledger(
     let order = placed["order_id"].as_str().unwrap().to_owned();
     until("all hold the order", || cluster.same_digest());
     let [right, wrong, down] = by_role(&cluster);
-    cluster.send_sigterm(wrong);
-    assert!(cluster.wait(wrong).success());
+    cluster.stop(wrong);
     backdate_order(&order, &cluster, wrong);
     cluster.start(wrong);
     until("it has caught up", || cluster.stampede(&["health"]).status.success());
@@ -127,8 +110,7 @@ fn two_voters_that_differ_sell_nothing_until_an_operator_names_the_right_ledger(
     assert_sells_nothing(&cluster);
 
     [right, wrong].into_iter().for_each(|node| cluster.kill(node));
-    cluster.start(wrong);
-    cluster.until_started(wrong);
+    cluster.start_and_wait(wrong);
     assert!(knows(&cluster, wrong), "it has forgotten");
     cluster.start(right);
     cluster.until_leader();

@@ -7,6 +7,8 @@ use super::damage::{
     revert_in_place, sell, snapshot_disk, tear, until_repaired, until_status_says, wal_bytes,
 };
 use crate::harness::{Cluster, until};
+use crate::support::output::assert_refused;
+use crate::support::steps::{Steps as _, one_node};
 
 /// Three stamps that only the leader and one follower have. All nodes are stopped.
 struct Sales {
@@ -67,8 +69,7 @@ fn node_with_a_lost_tail_waits_for_the_only_copy() {
 fn node_on_a_reverted_disk_waits_for_the_only_copy_however_often_it_restarts() {
     let (mut sales, snapshot) = Sales::on_two_nodes(&[], snapshot_disk);
     revert_disk(&sales.cluster, sales.victim, &snapshot);
-    sales.cluster.start(sales.victim);
-    sales.cluster.until_started(sales.victim);
+    sales.cluster.start_and_wait(sales.victim);
     sales.cluster.kill(sales.victim);
     sales.assert_waits_and_loses_nothing(&["old_copy"]);
 }
@@ -108,11 +109,7 @@ fn cluster_stays_down_when_every_copy_is_lost() {
     sales.cluster.kill(sales.victim);
     let dir = sales.cluster.data_dir(sales.victim).display().to_string();
     let planned = sales.cluster.stampede(&["recover", "plan", "--from", &dir, "--floor", "CPN=1"]);
-    assert!(
-        planned.status.code() == Some(5)
-            && String::from_utf8_lossy(&planned.stderr).contains("had synced"),
-        "{planned:?}"
-    );
+    assert_refused(&planned, 5, "had synced");
 }
 
 /// No running node can recognise this copy, so it is outside the promise.
@@ -136,8 +133,7 @@ fn fork_stops_the_cluster_and_both_histories_can_be_listed() {
     assert_sells_nothing(&cluster);
 
     for node in [holder, victim, stale] {
-        cluster.send_sigterm(node);
-        assert!(cluster.wait(node).success(), "{}", cluster.log(node));
+        cluster.stop(node);
     }
     let [one, other] = [holder, victim].map(|node| cluster.data_dir(node).display().to_string());
     let compared = cluster.stampede(&["recover", "compare", "--from", &one, "--from", &other]);
@@ -206,16 +202,13 @@ fn refusal_of_an_old_copy_survives_a_restart() {
     let (mut cluster, victim) = old_copy_after_an_election(&["repair.automatic=false"]);
     assert_refuses(&mut cluster, victim, 22, "is an older copy");
     // No peer is left to object.
-    cluster.nodes().into_iter().filter(|node| *node != victim).for_each(|node| cluster.kill(node));
+    cluster.others(victim).into_iter().for_each(|node| cluster.kill(node));
     assert_refuses(&mut cluster, victim, 22, "repair.automatic is off");
 }
 
 #[test]
 fn only_voter_refuses_a_log_that_is_truncated_between_two_writes() {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
+    let mut cluster = one_node();
     let kept = wal_bytes(&cluster, 1);
     sell(&cluster);
     cluster.kill(1);

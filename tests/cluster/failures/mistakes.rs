@@ -4,6 +4,7 @@ use std::fs;
 
 use super::damage::{code_of, sell};
 use crate::harness::{Cluster, until};
+use crate::support::steps::{Steps as _, one_node};
 
 #[test]
 fn cluster_resumes_when_its_ledgers_are_put_back() {
@@ -34,13 +35,9 @@ fn cluster_resumes_when_its_ledgers_are_put_back() {
 #[test]
 #[cfg(target_os = "linux")]
 fn volume_that_is_mounted_late_is_left_whole() {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
+    let mut cluster = one_node();
     let (order, code) = sell(&cluster);
-    cluster.send_sigterm(1);
-    assert!(cluster.wait(1).success());
+    cluster.stop(1);
     let dir = cluster.data_dir(1);
     fs::rename(&dir, cluster.path("volume")).unwrap();
 
@@ -51,8 +48,7 @@ fn volume_that_is_mounted_late_is_left_whole() {
     assert!(!dir.exists());
 
     // Without that line, the node cannot know of the volume until it appears.
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     fs::rename(&dir, cluster.path("mount-point")).unwrap();
     fs::rename(cluster.path("volume"), &dir).unwrap();
     assert_eq!(cluster.wait(1).code(), Some(20), "{}", cluster.log(1));

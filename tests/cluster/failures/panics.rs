@@ -2,6 +2,7 @@
 
 use crate::harness::{Cluster, until};
 use crate::support::drill_controls::arm_crash_point;
+use crate::support::steps::Steps as _;
 
 #[test]
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
@@ -22,7 +23,7 @@ fn panic_is_reported_as_a_defect_with_its_message() {
 
         arm_crash_point(&cluster, 1, point);
         until(&format!("the node exits after a panic at {point}"), || {
-            cluster.stampede(&write.split(' ').collect::<Vec<_>>());
+            cluster.run(write);
             !cluster.is_running(1)
         });
 

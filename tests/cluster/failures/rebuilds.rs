@@ -11,6 +11,7 @@ use super::catch_up::write_and_purge;
 use super::damage::{assert_refuses, by_role, copy, sell, snapshot_disk, until_repaired};
 use super::divergence::backdate_order;
 use crate::harness::{Cluster, until};
+use crate::support::steps::{SHORT_LOG, Steps as _};
 
 fn corrupt_ledger(cluster: &mut Cluster, node: u64) {
     cluster.kill(node);
@@ -67,12 +68,7 @@ fn corrupt_node_keeps_its_files_while_there_is_no_majority_without_it() {
     cluster.kill(node);
     cluster.start(node);
     until("it waits again", || cluster.log(node).matches("repair_waiting").count() == 2);
-    assert!(
-        !cluster
-            .stampede(&["order", "place", "--series", "CPN", "--timeout", "2s"])
-            .status
-            .success()
-    );
+    assert!(!cluster.run("order place --series CPN --timeout 2s").status.success());
     assert!(has_damaged_ledger(&cluster, node, "."));
     cluster.start(other);
     until_repaired(&cluster, node, &["corruption"]);
@@ -109,24 +105,19 @@ fn damage_that_only_a_running_node_finds_is_rebuilt() {
 
 #[test]
 fn diverged_node_is_rebuilt_from_a_snapshot() {
-    let mut cluster = Cluster::running_with(&[
-        "raft.snapshot_after_entries=100",
-        "raft.entries_kept_after_snapshot=0",
-    ]);
+    let mut cluster = Cluster::running_with(&SHORT_LOG);
     let [leader, node, _] = by_role(&cluster);
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--account", "buyer"]);
     let order = placed["order_id"].as_str().unwrap();
     until("all hold the order", || cluster.same_digest());
-    cluster.send_sigterm(node);
-    assert!(cluster.wait(node).success());
+    cluster.stop(node);
     backdate_order(order, &cluster, node);
-    cluster.start(node);
-    cluster.until_started(node);
+    cluster.start_and_wait(node);
     write_and_purge(&cluster, leader, 150);
     cluster.json(Some(leader), &["order", "pay", order, "--gateway", "manual"]);
     until_repaired(&cluster, node, &["divergence"]);
     until("all hold the same", || cluster.same_digest());
-    assert!(cluster.log(node).contains("snapshot_receiving"), "{}", cluster.log(node));
+    cluster.assert_logged(node, "snapshot_receiving");
     let repaired = cluster.json(Some(node), &["order", "get", order]);
     let original = cluster.json(Some(leader), &["order", "get", order]);
     assert_eq!(repaired["placed_at_ms"].as_u64().unwrap(), original["placed_at_ms"]);

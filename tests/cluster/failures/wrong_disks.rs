@@ -4,10 +4,12 @@ use std::fs;
 
 use super::damage::copy;
 use crate::harness::{Cluster, until};
+use crate::membership::spawn_replace;
+use crate::support::steps::Steps as _;
 
 fn a_follower(cluster: &Cluster) -> u64 {
     let leader = cluster.until_leader();
-    cluster.nodes().into_iter().find(|node| *node != leader).unwrap()
+    cluster.others(leader)[0]
 }
 
 #[test]
@@ -22,15 +24,7 @@ fn wiped_follower_rejoins_at_same_address_as_new_member() {
     cluster.kill(lost);
 
     let address = cluster.peer_address(lost);
-    let begun = cluster.spawn_command(&[
-        "member",
-        "replace",
-        &lost.to_string(),
-        "--with",
-        &address,
-        "--confirm",
-        "test",
-    ]);
+    let begun = spawn_replace(&cluster, lost, &address);
     let token = begun.token();
     // It can present the token neither under its old id nor with the data that it wrote under that
     // id. Neither attempt uses up an id.
@@ -43,8 +37,7 @@ fn wiped_follower_rejoins_at_same_address_as_new_member() {
     cluster.start_joining(lost, &token);
     let (code, stderr) = begun.wait();
     assert_eq!(code, Some(0), "{stderr}");
-    let mut expected: Vec<u64> = (1..=4).filter(|node| *node != lost).collect();
-    expected.sort_unstable();
+    let expected: Vec<u64> = (1..=4).filter(|node| *node != lost).collect();
     assert_eq!(cluster.voters(), expected);
     until("all hold the same", || cluster.same_digest());
 
@@ -65,13 +58,12 @@ fn copied_disk_is_refused_at_any_address() {
     cluster.kill(original);
     let other = cluster.add();
     copy(&cluster.data_dir(original), &cluster.data_dir(other));
-    cluster.start(original);
-    cluster.until_started(original);
+    cluster.start_and_wait(original);
 
     let id = format!("node.id={original}");
     cluster.start_with(other, &[&id]);
     assert_eq!(cluster.wait(other).code(), Some(22), "{}", cluster.log(other));
-    assert!(cluster.log(other).contains("is already running at"), "{}", cluster.log(other));
+    cluster.assert_logged(other, "is already running at");
 
     // Without `node.id`, it advertises its listen address.
     cluster.start(other);
@@ -81,7 +73,7 @@ fn copied_disk_is_refused_at_any_address() {
         cluster.peer_address(original),
         cluster.peer_address(other)
     );
-    assert!(cluster.log(other).contains(&message), "{}", cluster.log(other));
+    cluster.assert_logged(other, &message);
     assert!(cluster.log(other).contains("stampede member add"));
     assert!(cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
 }
@@ -97,11 +89,11 @@ fn foreign_disk_is_refused_by_members_and_by_token() {
     copy(&theirs.data_dir(node), &ours.data_dir(node));
     ours.start(node);
     assert_eq!(ours.wait(node).code(), Some(22), "{}", ours.log(node));
-    assert!(ours.log(node).contains("but the configured node"), "{}", ours.log(node));
+    ours.assert_logged(node, "but the configured node");
 
     let token = ours.token();
     ours.forget_id(node);
     ours.start_joining(node, &token);
     assert_eq!(ours.wait(node).code(), Some(22), "{}", ours.log(node));
-    assert!(ours.log(node).contains("but the token is for cluster"), "{}", ours.log(node));
+    ours.assert_logged(node, "but the token is for cluster");
 }

@@ -3,22 +3,14 @@
 use std::fs;
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
 use crate::harness::until;
+use crate::support::output::stderr_of;
+use crate::support::programs::{Process, send_signal};
 use crate::support::skip;
-
-/// The nodes exit with the demo, however it ends.
-struct Demo(Child);
-
-impl Drop for Demo {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 /// Three nodes need 25 ports in a row. No other test of this binary uses these.
 fn free_port_base() -> u16 {
@@ -55,12 +47,7 @@ fn assert_qr_leads_to(pdf: &Path, url: &str) {
         return skip("pdftoppm or zxing-cpp");
     }
     let scanned = shell(r#"pdftoppm -png -r 200 "$1" | python3 -c "$0""#);
-    assert_eq!(
-        String::from_utf8_lossy(&scanned.stdout).trim(),
-        url,
-        "{}",
-        String::from_utf8_lossy(&scanned.stderr)
-    );
+    assert_eq!(String::from_utf8_lossy(&scanned.stdout).trim(), url, "{}", stderr_of(&scanned));
 }
 
 #[test]
@@ -74,7 +61,8 @@ fn demo_pays_refunds_and_stamps_its_letter() {
         .args(["demo", "--port-base", &base.to_string()])
         .env("TMPDIR", folder.path())
         .stdin(Stdio::null());
-    let mut demo = Demo(command.stdout(fs::File::create(&path).unwrap()).spawn().unwrap());
+    // The nodes exit with the demo, however it ends.
+    let mut demo = Process(command.stdout(fs::File::create(&path).unwrap()).spawn().unwrap());
     let printed = || fs::read_to_string(&path).unwrap();
     until("the demo's refund is paid", || {
         assert_eq!(demo.0.try_wait().unwrap(), None, "{}", printed());
@@ -94,7 +82,7 @@ fn demo_pays_refunds_and_stamps_its_letter() {
             .args(["--timeout", "90s", "-o", "json"])
             .output()
             .unwrap();
-        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        assert!(output.status.success(), "{line}: {}", stderr_of(&output));
         serde_json::from_slice(&output.stdout).unwrap()
     };
     let limits = &run("portal quota list")[0];
@@ -140,7 +128,7 @@ fn demo_pays_refunds_and_stamps_its_letter() {
         .filter_map(|line| line.strip_prefix("  simulated Midtrans: refunding "))
         .collect();
     assert_eq!(refunds, ["Rp20 000 of midtrans/demo-paid-too-late", "Rp15 000 of midtrans/p-1"]);
-    assert!(Command::new("kill").arg(demo.0.id().to_string()).status().unwrap().success());
+    send_signal(demo.0.id(), "-TERM");
     assert_eq!(demo.0.wait().unwrap().code(), Some(0));
     until("the sealer has exited", || TcpStream::connect(("127.0.0.1", base + 5)).is_err());
 }

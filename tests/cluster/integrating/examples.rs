@@ -4,13 +4,15 @@ use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
 
 use super::sealer::Sealer;
 use crate::harness::{Cluster, free_port, until};
 use crate::security::secure;
+use crate::support::output::stderr_of;
+use crate::support::programs::Process;
 use crate::support::skip;
 
 const PURCHASES: usize = 20;
@@ -42,7 +44,7 @@ fn succeeds(command: &mut Command) -> String {
 #[track_caller]
 fn assert_fails(command: &mut Command, cause: &str) {
     let output = command.output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
+    let said = stderr_of(&output);
     let is_retried = said.lines().any(|line| line.contains(cause) && line.contains("retrying"));
     assert!(!output.status.success() && said.contains(cause) && !is_retried, "{command:?}: {said}");
 }
@@ -128,7 +130,7 @@ impl Python {
 
 /// The Python example in the background. It is killed on drop.
 struct Portal {
-    child: Child,
+    child: Process,
     stdout: PathBuf,
     stderr: PathBuf,
 }
@@ -144,12 +146,12 @@ impl Portal {
         command.args(documents).stdin(Stdio::piped());
         command.stdout(fs::File::create(&stdout).unwrap());
         command.stderr(fs::File::create(&stderr).unwrap());
-        Self { child: command.spawn().unwrap(), stdout, stderr }
+        Self { child: Process(command.spawn().unwrap()), stdout, stderr }
     }
 
     fn resume(&mut self) {
         let letter = fs::read(repository(LETTER)).unwrap();
-        self.child.stdin.take().unwrap().write_all(&letter).unwrap();
+        self.child.0.stdin.take().unwrap().write_all(&letter).unwrap();
     }
 
     fn printed(&self) -> String {
@@ -169,7 +171,7 @@ impl Portal {
     }
 
     fn has_succeeded(&mut self) -> bool {
-        let Some(status) = self.child.try_wait().unwrap() else { return false };
+        let Some(status) = self.child.0.try_wait().unwrap() else { return false };
         assert!(status.success(), "{}", self.errors());
         assert_eq!(self.purchases(), PURCHASES);
         true
@@ -179,13 +181,6 @@ impl Portal {
         until(&format!("the example has made {count} purchases"), || {
             self.has_succeeded() || self.purchases() >= count
         });
-    }
-}
-
-impl Drop for Portal {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -6,43 +6,24 @@ use std::process::{Command, Output};
 use serde_json::{Value, json};
 
 use crate::harness::Cluster;
+use crate::security::rest::bearer;
 use crate::security::secure;
+use crate::support::output::stderr_of;
+use crate::support::programs::{can_run, curl_command};
 use crate::support::skip;
-
-fn one_node(settings: &[&str]) -> Cluster {
-    let mut cluster = Cluster::with_settings(1, settings);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
-    cluster
-}
-
-fn succeeds(program: &str, args: &[&str]) -> bool {
-    Command::new(program).args(args).output().is_ok_and(|output| output.status.success())
-}
+use crate::support::steps::{Steps as _, one_node, one_node_with};
 
 #[track_caller]
 fn stdout_of(output: &Output) -> String {
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(output.status.success(), "{stdout}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{stdout}{}", stderr_of(output));
     stdout
 }
 
 fn download(cluster: &Cluster, path: &str, name: &str) {
     let url = format!("http://{}{path}", cluster.client_address(1));
-    let options = [
-        "--silent",
-        "--show-error",
-        "--fail",
-        "--noproxy",
-        "*",
-        "--max-time",
-        "60",
-        "--output",
-        name,
-        &url,
-    ];
-    stdout_of(&Command::new("curl").args(options).current_dir(cluster.path("")).output().unwrap());
+    let options = ["--fail", "--output", name, &url];
+    stdout_of(&curl_command().args(options).current_dir(cluster.path("")).output().unwrap());
 }
 
 /// Makes each open enum accept only its listed values, because this release must send no others.
@@ -59,27 +40,15 @@ fn close_enums(schema: &mut Value) {
 
 #[test]
 fn node_conforms_to_its_openapi_document() {
-    if !succeeds("schemathesis", &["--version"]) || !succeeds("curl", &["--version"]) {
+    if !can_run("schemathesis", &["--version"]) || !can_run("curl", &["--version"]) {
         return skip("schemathesis and curl");
     }
-    let cluster = one_node(&[]);
+    let cluster = one_node();
     // The document's examples name this order and this payment, so responses have whole records.
     let order = "0191b1c2-7a00-7000-8000-000000000001";
-    cluster.json(
-        None,
-        &[
-            "order",
-            "place",
-            "--series",
-            "CPN",
-            "--quantity",
-            "2",
-            "--order-id",
-            order,
-            "--account",
-            "shop.buyer-1",
-        ],
-    );
+    cluster.ok(&format!(
+        "order place --series CPN --quantity 2 --order-id {order} --account shop.buyer-1"
+    ));
     cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--payment-id", "p-1"]);
     download(&cluster, "/openapi.json", "openapi.json");
     let mut document: Value =
@@ -115,27 +84,10 @@ fn node_conforms_to_its_openapi_document() {
 
     let url = format!("http://{}", cluster.client_address(1));
     let mut run = Command::new("schemathesis");
-    run.args([
-        "--no-color",
-        "run",
-        "openapi.json",
-        "--url",
-        &url,
-        "--header",
-        "Stampede-Timeout-Ms: 60000",
-        "--request-timeout",
-        "60",
-    ]);
-    run.args([
-        "--seed",
-        "1",
-        "--max-examples",
-        "40",
-        "--generation-database",
-        "none",
-        "--suppress-health-check",
-        "too_slow",
-    ]);
+    run.args(["--no-color", "run", "openapi.json", "--url", &url]);
+    run.args(["--header", "Stampede-Timeout-Ms: 60000", "--request-timeout", "60"]);
+    run.args(["--seed", "1", "--max-examples", "40", "--generation-database", "none"]);
+    run.args(["--suppress-health-check", "too_slow"]);
     let report =
         stdout_of(&run.env("NO_PROXY", "*").current_dir(cluster.path("")).output().unwrap());
     assert!(report.contains(&format!("Tested: {routes}\n")), "{report}");
@@ -149,23 +101,13 @@ fn node_conforms_to_its_openapi_document() {
 
 #[test]
 fn client_from_the_schema_buys_and_uses_a_stamp() {
-    if !succeeds("openapi-python-client", &["--version"]) || !succeeds("curl", &["--version"]) {
+    if !can_run("openapi-python-client", &["--version"]) || !can_run("curl", &["--version"]) {
         return skip("openapi-python-client and curl");
     }
     let (cluster, _ca) = secure(1);
     let url = format!("https://{}", cluster.client_address(1));
     for (role, name) in [("portal", "shop"), ("gateway", "bank")] {
-        cluster.json(
-            None,
-            &[
-                "key",
-                "create",
-                role,
-                name,
-                "--file",
-                cluster.path(&format!("{name}.key")).to_str().unwrap(),
-            ],
-        );
+        bearer(&cluster, role, name);
     }
     let run = |program: &str, args: &[&str]| {
         let mut command = Command::new(program);
@@ -204,11 +146,11 @@ fn client_from_the_schema_buys_and_uses_a_stamp() {
 fn qr_image_leads_to_the_verification_page() {
     const READ: &str = "import sys, zxingcpp, PIL.Image; print(*(c.text for c in \
                         zxingcpp.read_barcodes(PIL.Image.open(sys.argv[1]))))";
-    if !succeeds("python3", &["-c", "import zxingcpp, PIL"]) || !succeeds("curl", &["--version"]) {
+    if !can_run("python3", &["-c", "import zxingcpp, PIL"]) || !can_run("curl", &["--version"]) {
         return skip("zxing-cpp and curl");
     }
     for public_url in ["", "https://meterai.example/"] {
-        let cluster = one_node(&[&format!("serials.public_url={public_url}")]);
+        let cluster = one_node_with(&[&format!("serials.public_url={public_url}")]);
         let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
         let paid = cluster.pay(placed["order_id"].as_str().unwrap());
         let code = paid["codes"][0].as_str().unwrap_or_else(|| panic!("{paid}"));

@@ -9,6 +9,8 @@ use stampede_test_support::gateways::script::{Answer, Script};
 use stampede_test_support::http::Request;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, midtrans_keys};
 
 /// Longer than the window of [`open_series`] and its grace period.
 const RESERVATION: Duration = Duration::from_secs(7);
@@ -34,13 +36,11 @@ fn notify(cluster: &Cluster, gateway: &str, body: &Value) -> u16 {
 fn with_midtrans() -> (Cluster, Gateways) {
     let mut cluster = Cluster::new(1);
     let gateways = Gateways::scripted(Script::default());
-    std::fs::write(cluster.path("midtrans.keys"), SERVER_KEY).unwrap();
     cluster.settings = vec![
-        format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display()),
+        midtrans_keys(&cluster, SERVER_KEY),
         format!("gateways.midtrans_status_address={}", gateways.midtrans),
     ];
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     cluster.form();
     open_series(&cluster);
     (cluster, gateways)
@@ -82,7 +82,7 @@ fn outage_across_the_deadline_gives_no_stamps_to_new_buyers() {
     });
     std::thread::sleep(Duration::from_secs(1));
     let newcomer = cluster.stampede(&["order", "place", "--series", "FST"]);
-    assert!(String::from_utf8_lossy(&newcomer.stderr).contains("STOCK_EXHAUSTED"), "{newcomer:?}");
+    assert!(stderr_of(&newcomer).contains("STOCK_EXHAUSTED"), "{newcomer:?}");
 
     assert_eq!(cluster.json(None, &["check", "invariants"])["violations"], json!([]));
 
@@ -100,8 +100,7 @@ fn payment_during_an_outage_is_found_by_a_poll() {
     gateways.script().statuses.insert(order.clone(), settlement(&order));
     std::thread::sleep(RESERVATION);
 
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     until("the order is issued", || state(&cluster, &order) == "issued");
 }
 

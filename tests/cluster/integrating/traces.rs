@@ -11,6 +11,7 @@ use tempfile::NamedTempFile;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, free_port, until};
 use crate::support::skip;
+use crate::support::steps::Steps as _;
 
 const ACCOUNT: &str = "shop.buyer-of-the-trace";
 /// The id of the caller's own span.
@@ -239,8 +240,7 @@ fn trace_collector_that_hangs_blocks_neither_orders_nor_the_exit() {
     for _ in 0..20 {
         send(new_order(&cluster), "01").1.ok();
     }
-    cluster.send_sigterm(1);
-    assert_eq!(cluster.wait(1).code(), Some(0));
+    cluster.stop(1);
 }
 
 #[test]

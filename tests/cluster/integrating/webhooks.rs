@@ -1,13 +1,14 @@
 //! Tests of webhook notifications from payment gateways, which may arrive at any node.
 
-use std::io::Write as _;
-
 use serde_json::{Value, json};
 use stampede_test_support::gateways::midtrans::signature;
 use stampede_test_support::has_program;
 use stampede_test_support::http::Request;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::output::stderr_of;
+use crate::support::programs::type_at_terminal;
+use crate::support::steps::{Steps as _, midtrans_keys};
 
 /// Posts an invoice callback to one node. Returns the command's exit code, the response and the
 /// standard error.
@@ -35,19 +36,9 @@ fn replay(
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), notice.to_string()).unwrap();
     let address = cluster.webhook_address(node);
-    let path = file.path().to_str().unwrap();
-    let sent = cluster.stampede(&[
-        "webhook",
-        "replay",
-        path,
-        "--webhook",
-        &address,
-        "--timeout",
-        timeout,
-        "-o",
-        "json",
-    ]);
-    let stderr = String::from_utf8_lossy(&sent.stderr).into_owned();
+    let command = ["webhook", "replay", file.path().to_str().unwrap(), "--webhook", &address];
+    let sent = cluster.stampede(&[&command[..], &["--timeout", timeout, "-o", "json"]].concat());
+    let stderr = stderr_of(&sent);
     (
         sent.status.code(),
         serde_json::from_slice::<Value>(&sent.stdout).unwrap_or_default()[0].clone(),
@@ -71,7 +62,7 @@ fn notification_at_follower_is_idempotent_across_failover() {
     let mut cluster = Cluster::running();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let leader = cluster.until_leader();
-    let followers: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != leader).collect();
+    let followers: Vec<u64> = cluster.others(leader);
     let (code, row, _) = post(&cluster, followers[0], "60s", &invoice("inv-1", order));
     assert_eq!((code, &row["outcome"]), (Some(0), &json!("recorded")), "{row}");
     let order = order.as_str().unwrap();
@@ -101,7 +92,7 @@ fn gateway_is_asked_to_retry_until_majority_returns() {
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let survivor =
         cluster.nodes().into_iter().find(|node| Some(*node) != cluster.leader()).unwrap();
-    let others: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != survivor).collect();
+    let others: Vec<u64> = cluster.others(survivor);
     for node in &others {
         cluster.kill(*node);
     }
@@ -169,8 +160,7 @@ fn payment_recorded_by_runbook_matches_later_notification() {
 fn replay_goes_on_after_a_stuck_line_and_lists_it() {
     const KEY: &str = "SB-server-key-of-the-test";
     let mut cluster = Cluster::new(1);
-    std::fs::write(cluster.path("midtrans.keys"), format!("\u{feff}{KEY}\r\n")).unwrap();
-    let keys = format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display());
+    let keys = midtrans_keys(&cluster, &format!("\u{feff}{KEY}\r\n"));
     cluster.start_with(
         1,
         &[
@@ -201,7 +191,7 @@ fn replay_goes_on_after_a_stuck_line_and_lists_it() {
         "-ojson",
     ]);
     let rows = serde_json::from_slice::<Value>(&sent.stdout).unwrap();
-    let said = String::from_utf8_lossy(&sent.stderr);
+    let said = stderr_of(&sent);
     assert_eq!([&rows[0]["outcome"], &rows[1]["outcome"]], ["unavailable", "recorded"], "{said}");
     assert!(sent.status.code() == Some(12) && said.contains("first lines: 2)"), "{said}");
 }
@@ -214,28 +204,14 @@ fn terminal_asks_before_recording_money_that_issues_nothing() {
     let cluster = Cluster::running();
     let order = cluster.place(1);
     let pay = |amount: &str, reply: &str| {
-        let program = env!("CARGO_BIN_EXE_stampede");
         let server = cluster.client_address(1);
-        let line = format!(
-            "'{program}' order pay {order} --gateway bank --payment-id p-{amount} --amount-idr \
-             {amount} --server {server}"
-        );
-        let mut script = std::process::Command::new("script");
-        script
-            .args(["-qec", &line, "/dev/null"])
-            .stdin(std::process::Stdio::piped())
-            .stdout(std::process::Stdio::piped());
-        let mut child = script.env("STAMPEDE_CONTEXT", "none").spawn().unwrap();
-        let mut keyboard = child.stdin.take().unwrap();
-        keyboard.write_all(reply.as_bytes()).unwrap();
-        let output = child.wait_with_output().unwrap();
-        (
-            output.status.code(),
-            String::from_utf8_lossy(&output.stdout).contains("the order costs Rp10 000"),
-        )
+        let payment = format!("--gateway bank --payment-id p-{amount} --amount-idr {amount}");
+        let (code, screen) =
+            type_at_terminal(&format!("order pay {order} {payment} --server {server}"), reply);
+        (code, screen.contains("the order costs Rp10 000"))
     };
-    assert_eq!(pay("1000", "\n"), (Some(5), true));
+    assert_eq!(pay("1000", "\n"), (5, true));
     assert_eq!(cluster.json(None, &["payment", "list"]), json!([]));
-    assert_eq!(pay("1000", "y\n"), (Some(0), true));
-    assert_eq!(pay("10000", ""), (Some(0), false));
+    assert_eq!(pay("1000", "y\n"), (0, true));
+    assert_eq!(pay("10000", ""), (0, false));
 }

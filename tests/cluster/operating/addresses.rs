@@ -3,8 +3,10 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
-use super::{proxies, restart_all, stderr, until_healthy, until_reported};
+use super::{proxies, restart_all, until_healthy, until_reported};
 use crate::harness::{Cluster, free_port, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 #[test]
 fn cluster_recovers_when_swapped_addresses_are_corrected() {
@@ -39,10 +41,7 @@ fn cluster_recovers_when_swapped_addresses_are_corrected() {
 
 #[test]
 fn joining_node_requests_admission_at_the_dial_address() {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
+    let mut cluster = one_node();
 
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     silent.set_nonblocking(true).unwrap();
@@ -80,7 +79,7 @@ fn name_that_does_not_resolve_is_reported_as_such() {
     }
     until("the log says so", || cluster.log(1).contains("\"cause\":\"dns\""));
 
-    let message = stderr(&cluster.stampede(&["status", "--admin", NAME]));
+    let message = stderr_of(&cluster.stampede(&["status", "--admin", NAME]));
     assert!(
         message.contains("does not resolve") && message.contains("next: correct the host name"),
         "{message}"
@@ -127,6 +126,6 @@ fn status_shows_a_drained_node_and_the_id_of_a_dead_one() {
         &[&refused, "1 of 3 voters (node 3)", "next: start the node"],
     );
     let rows: serde_json::Value =
-        serde_json::from_slice(&cluster.stampede(&["status", "-o", "json"]).stdout).unwrap();
+        serde_json::from_slice(&cluster.run("status -o json").stdout).unwrap();
     assert_eq!((&rows[2]["node"], &rows[2]["role"]), (&3.into(), &"unreachable".into()));
 }

@@ -6,8 +6,10 @@ use serde_json::json;
 use stampede_test_support::gateways::{Gateways, midtrans};
 use stampede_test_support::http::Request;
 
-use super::{proxies, restart_all, stderr, until_healthy, until_reported};
+use super::{proxies, restart_all, until_healthy, until_reported};
 use crate::harness::{Cluster, free_port, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, midtrans_keys};
 
 const UNFIT: &str = "stampede_unfit{cause=\"network\"}";
 
@@ -57,7 +59,7 @@ fn transfer_says_why_the_only_follower_could_not_win() {
     });
 
     let refused = cluster.stampede(&["leader", "transfer"]);
-    let said = stderr(&refused);
+    let said = stderr_of(&refused);
     assert!(said.contains(&reason) && said.contains("NOT_ELIGIBLE"), "{said}");
     assert_eq!(cluster.leader(), Some(leader));
 }
@@ -66,8 +68,7 @@ fn transfer_says_why_the_only_follower_could_not_win() {
 fn node_without_a_route_to_a_gateway_is_named_and_leaves_its_work_to_the_others() {
     let gateways = Gateways::start();
     let mut cluster = Cluster::new(3);
-    std::fs::write(cluster.path("midtrans.keys"), midtrans::SERVER_KEY).unwrap();
-    let keys = format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display());
+    let keys = midtrans_keys(&cluster, midtrans::SERVER_KEY);
     let closed = format!("127.0.0.1:{}", free_port());
     let open = gateways.midtrans.to_string();
     for (node, address) in [(1, &closed), (2, &open), (3, &open)] {
@@ -75,9 +76,7 @@ fn node_without_a_route_to_a_gateway_is_named_and_leaves_its_work_to_the_others(
         cluster.until_started(node);
     }
     cluster.form();
-    until("node 1 leads", || {
-        cluster.stampede(&["leader", "transfer", "--to", "1"]).status.success()
-    });
+    until("node 1 leads", || cluster.run("leader transfer --to 1").status.success());
 
     let order = cluster.place(1);
     let notification = json!({

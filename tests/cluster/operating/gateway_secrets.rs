@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use super::{stderr, until_healthy, until_reported};
+use super::{until_healthy, until_reported};
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::output::stderr_of;
 
 fn until_differ(cluster: &Cluster, expected: [u64; 2]) {
     let of_node = |node| {
@@ -46,7 +47,7 @@ fn health_names_the_nodes_whose_gateway_secrets_differ_and_follows_reloads() {
     for node in cluster.nodes() {
         until("the node is ready", || cluster.http(node, "/readyz").unwrap().0 == 200);
         until("the difference is logged", || cluster.log(node).contains(wrong));
-        let shown = [cluster.log(node), stderr(&health)].concat();
+        let shown = [cluster.log(node), stderr_of(&health)].concat();
         assert!(!shown.contains("hush") && !shown.contains(XENDIT_TOKEN), "{shown}");
     }
 

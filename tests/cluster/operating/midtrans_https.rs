@@ -14,8 +14,8 @@ use stampede_test_support::gateways::script::{Answer, Script};
 use stampede_test_support::http::Request;
 use stampede_test_support::tls::server_config;
 
-use super::stderr;
 use crate::harness::{Cluster, free_port};
+use crate::support::output::stderr_of;
 
 const SERVER_KEY: &str = "SB-server-key-of-the-test";
 /// An order of another system, whose id must not appear in a log.
@@ -159,9 +159,9 @@ fn unusable_settings_are_reported_by_config_validate() {
             .unwrap();
         assert_eq!(output.status.code(), Some(9), "{settings:?}");
         assert!(
-            stderr(&output).contains(problem) && !stderr(&output).contains("hush"),
+            stderr_of(&output).contains(problem) && !stderr_of(&output).contains("hush"),
             "{}",
-            stderr(&output)
+            stderr_of(&output)
         );
     }
 }

@@ -15,17 +15,14 @@ use std::process::Output;
 use std::time::Duration;
 
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
 use crate::support::proxy::Proxy;
-
-fn stderr(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
-}
 
 /// Waits until the standard error of `command` has all `parts`, and returns that output.
 fn until_reported(cluster: &Cluster, command: &str, parts: &[&str]) -> Output {
     let mut last = None;
     until(&format!("`{command}` reports {parts:?}"), || {
-        let text = stderr(last.insert(cluster.stampede(&[command])));
+        let text = stderr_of(last.insert(cluster.stampede(&[command])));
         parts.iter().all(|part| text.contains(part))
     });
     last.unwrap()

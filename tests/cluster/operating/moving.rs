@@ -6,8 +6,10 @@ use std::process::Output;
 use serde_json::Value;
 use stampede_test_support::files;
 
-use super::{restart_all, stderr, until_healthy};
+use super::{restart_all, until_healthy};
 use crate::harness::{Cluster, free_port, until};
+use crate::support::output::{assert_ok, assert_refused, stderr_of};
+use crate::support::steps::Steps as _;
 
 /// Sells two stamps, and returns the order's id and its first serial number.
 fn sell(cluster: &Cluster) -> (String, u64) {
@@ -18,7 +20,7 @@ fn sell(cluster: &Cluster) -> (String, u64) {
 
 fn followers(cluster: &Cluster) -> Vec<u64> {
     let leader = cluster.until_leader();
-    cluster.nodes().into_iter().filter(|node| *node != leader).collect()
+    cluster.others(leader)
 }
 
 /// Sets the node's configured addresses through the leader.
@@ -26,10 +28,7 @@ fn set_address(cluster: &Cluster, node: u64) -> Value {
     let id = node.to_string();
     let peer = cluster.peer_address(node);
     let client = cluster.client_address(node);
-    cluster.json(
-        None,
-        &["member", "set-address", &id, "--peer", &peer, "--client", &client, "--timeout", "60s"],
-    )
+    cluster.ok(&format!("member set-address {id} --peer {peer} --client {client} --timeout 60s"))
 }
 
 /// Runs the offline command with the arguments of the node.
@@ -43,7 +42,7 @@ fn try_offline(cluster: &Cluster, node: u64, settings: &[&str]) -> Output {
 
 fn set_offline(cluster: &Cluster, node: u64) {
     let output = try_offline(cluster, node, &[]);
-    assert!(output.status.success(), "{}", stderr(&output));
+    assert_ok(&output);
 }
 
 fn until_logged(cluster: &Cluster, node: u64, event: &str) {
@@ -61,16 +60,6 @@ fn assert_at_configured_addresses(cluster: &Cluster) {
         assert_eq!(member["peer"], cluster.peer_address(node));
         assert_eq!(member["client"], cluster.client_address(node));
     }
-}
-
-#[track_caller]
-fn assert_refused(output: &Output, code: i32, part: &str) {
-    assert!(
-        output.status.code() == Some(code) && stderr(output).contains(part),
-        "{}: {}",
-        output.status,
-        stderr(output)
-    );
 }
 
 #[test]
@@ -139,11 +128,7 @@ fn disk_left_at_the_old_address_is_refused() {
     cluster.json(None, &["member", "set-address", &id, "--peer", &elsewhere, "--timeout", "60s"]);
     cluster.start(node);
     assert_eq!(cluster.wait(node).code(), Some(22));
-    assert!(
-        cluster.log(node).contains(&format!("node {node} is a member at {elsewhere}")),
-        "{}",
-        cluster.log(node)
-    );
+    cluster.assert_logged(node, &format!("node {node} is a member at {elsewhere}"));
 
     // That is also how a mistyped address looks, and the same command corrects it.
     set_address(&cluster, node);
@@ -157,8 +142,7 @@ fn copy_that_was_moved_offline_is_refused_while_the_original_runs() {
     cluster.kill(1);
     let copy = cluster.add();
     files::copy(cluster.data_dir(1), cluster.data_dir(copy));
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     let members = format!(
         "cluster.members=[{{ id = 2, client = '{}', peer = '{}' }}]",
         cluster.client_address(2),
@@ -167,17 +151,13 @@ fn copy_that_was_moved_offline_is_refused_while_the_original_runs() {
     assert_refused(&try_offline(&cluster, copy, &[]), 9, "but it advertises");
     let set = try_offline(&cluster, copy, &[&members]);
     assert!(
-        set.status.success() && stderr(&set).contains("node 3 keeps its addresses"),
+        set.status.success() && stderr_of(&set).contains("node 3 keeps its addresses"),
         "{}",
-        stderr(&set)
+        stderr_of(&set)
     );
     cluster.start(copy);
     assert_eq!(cluster.wait(copy).code(), Some(22));
-    assert!(
-        cluster.log(copy).contains(&format!("already running at {}", cluster.peer_address(1))),
-        "{}",
-        cluster.log(copy)
-    );
+    cluster.assert_logged(copy, &format!("already running at {}", cluster.peer_address(1)));
 }
 
 #[test]
@@ -308,11 +288,7 @@ fn offline_command_on_one_node_does_not_move_it_in_a_live_cluster() {
     set_offline(&cluster, node);
     cluster.start(node);
     assert_eq!(cluster.wait(node).code(), Some(22));
-    assert!(
-        cluster.log(node).contains(&format!("stampede member set-address {node} --peer")),
-        "{}",
-        cluster.log(node)
-    );
+    cluster.assert_logged(node, &format!("stampede member set-address {node} --peer"));
     set_address(&cluster, node);
     cluster.start(node);
     assert_at_configured_addresses(&cluster);

@@ -6,6 +6,8 @@ use std::io::{Read as _, Write as _};
 use stampede_test_support::http::Request;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::output::assert_ok;
+use crate::support::steps::Steps as _;
 
 const DROPPED: &str = "stampede_log_lines_dropped_total";
 
@@ -24,7 +26,7 @@ fn node_starts_among_unrelated_and_empty_variables() {
     until("it warns", || cluster.log(1).contains("ignoring unknown variable STAMPEDE_VERSION"));
     let list = format!(" http://{}/ ,\r", cluster.admin_address(1));
     let init = cluster.stampede(&["init", "--admin", &list, "-o", "JSON", "--timeout", "1.5 Min"]);
-    assert!(init.status.success(), "{}", String::from_utf8_lossy(&init.stderr));
+    assert_ok(&init);
 }
 
 /// Whether the node takes a notification with this token as authentic.
@@ -37,8 +39,7 @@ fn accepts(cluster: &Cluster, token: &str) -> bool {
 #[test]
 fn sighup_reloads_gateway_secrets_and_keeps_the_old_ones_if_the_new_are_bad() {
     let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     let accepted = || [XENDIT_TOKEN, "second"].map(|token| accepts(&cluster, token));
     let reload = |text: &str, event: &str| {
         std::fs::write(cluster.path("xendit.tokens"), text).unwrap();
@@ -89,8 +90,7 @@ fn unread_log_blocks_neither_calls_nor_the_exit() {
     cluster.start_as(second, command);
     assert_eq!(cluster.wait(second).code(), Some(22));
 
-    cluster.send_sigterm(1);
-    assert_eq!(cluster.wait(1).code(), Some(0));
+    cluster.stop(1);
 }
 
 #[test]
@@ -102,8 +102,7 @@ fn log_that_is_read_again_gets_the_last_lines() {
         reader.read_to_string(&mut log).unwrap();
         log
     });
-    cluster.send_sigterm(1);
-    assert_eq!(cluster.wait(1).code(), Some(0));
+    cluster.stop(1);
     let log = reading.join().unwrap();
     assert!(log.contains("\"event\":\"stopped\""));
     assert!(

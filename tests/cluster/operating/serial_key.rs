@@ -1,7 +1,9 @@
 //! Tests that a node with another serial key neither forms nor joins a cluster.
 
-use super::{restart_all, stderr, until_reported};
+use super::{restart_all, until_reported};
 use crate::harness::Cluster;
+use crate::support::output::{assert_refused, stderr_of};
+use crate::support::steps::Steps as _;
 
 /// Returns the setting for a key that the other nodes do not have.
 fn other_key(cluster: &Cluster) -> String {
@@ -19,17 +21,16 @@ fn init_refuses_members_with_different_keys() {
     cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
     for node in [1, 2] {
         let init = cluster.stampede_at(node, &["init"]);
-        assert_eq!(init.status.code(), Some(1));
-        assert!(stderr(&init).contains("has a different serial key"), "{}", stderr(&init));
+        assert_refused(&init, 1, "has a different serial key");
     }
     assert!(cluster.statuses().iter().all(|row| row["cluster"] == ""), "no member has joined");
 
     restart_all(&mut cluster, &[]);
     let init = cluster.stampede(&["init"]);
     assert!(
-        init.status.success() && stderr(&init).contains("keep a copy of the serial key"),
+        init.status.success() && stderr_of(&init).contains("keep a copy of the serial key"),
         "{}",
-        stderr(&init)
+        stderr_of(&init)
     );
 
     // No series exists yet that would expose a key that is changed afterwards.
@@ -48,11 +49,7 @@ fn join_with_another_key_is_refused_and_keeps_its_token() {
     command.args(["--join", &token, "--set", &other_key(&cluster)]);
     cluster.start_as(node, command);
     assert_eq!(cluster.wait(node).code(), Some(5));
-    assert!(
-        cluster.log(node).contains("next: copy the cluster's serial key to"),
-        "{}",
-        cluster.log(node)
-    );
+    cluster.assert_logged(node, "next: copy the cluster's serial key to");
     assert_eq!(cluster.members().len(), 3);
 
     cluster.start_joining(node, &token);

@@ -6,14 +6,15 @@ use serde_json::json;
 use stampede_test_support::receiver::Receiver;
 
 use super::departure::until_seen;
-use super::{assert_ok, assert_refused, run_as, secure};
+use super::{run_as, secure};
 use crate::harness::Cluster;
+use crate::support::output::{assert_ok, assert_refused};
 
 fn create_key(cluster: &Cluster, portal: &str, options: &[&str]) -> Output {
     cluster.stampede(&[&["key", "create", "portal", portal], options].concat())
 }
 
-fn set_endpoint(cluster: &Cluster, portal: &str, url: &str, options: &[&str]) -> Output {
+pub(super) fn set_endpoint(cluster: &Cluster, portal: &str, url: &str, options: &[&str]) -> Output {
     let command = ["portal", "webhook", "set", portal, url, "--allow-network", "127.0.0.1"];
     cluster.stampede(&[&command[..], options].concat())
 }
@@ -78,13 +79,9 @@ fn portal_with_a_certificate_has_accounts_too() {
     assert_refused(&endpoint, 5, "those of portal web-shop");
 
     assert_ok(&create_key(&cluster, "site", &["--accounts", "app-"]));
-    let authority = ca.anonymous();
-    let issue = |option: &[&str]| {
-        let command = ["cert", "create-client", "portal", "app-store", "--dir", &authority];
-        cluster.stampede(&[&command[..], option].concat())
-    };
-    assert_refused(&issue(&[]), 5, "the accounts app-store.* overlap those of portal site");
+    let issue = |option: &str| ca.create_client(&cluster, &format!("portal app-store {option}"));
+    assert_refused(&issue(""), 5, "the accounts app-store.* overlap those of portal site");
     assert!(!cluster.path("certs/portal-app-store").exists());
-    assert_ok(&issue(&["--share-accounts"]));
-    assert_ok(&issue(&["--overwrite"]));
+    assert_ok(&issue("--share-accounts"));
+    assert_ok(&issue("--overwrite"));
 }

@@ -12,8 +12,9 @@ use rustls::pki_types::UnixTime;
 use serde_json::json;
 
 use super::rotation::swap;
-use super::{Ca, assert_ok, assert_refused, run_as, secure, watches};
+use super::{Ca, run_as, secure, watches};
 use crate::harness::{Cluster, until};
+use crate::support::output::{assert_ok, assert_refused, stderr_of};
 use crate::support::skip;
 
 const P256: &str = "ec -pkeyopt ec_paramgen_curve:P-256";
@@ -53,7 +54,7 @@ enum ExpectedOutcome {
 fn openssl(folder: &Path, line: &str) {
     let output =
         Command::new("openssl").args(line.split_whitespace()).current_dir(folder).output().unwrap();
-    assert!(output.status.success(), "openssl {line}: {}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "openssl {line}: {}", stderr_of(&output));
 }
 
 fn read(folder: &Path, name: &str) -> String {
@@ -181,6 +182,10 @@ fn folders_by_saving() -> Vec<(Recipe, ExpectedOutcome)> {
     fn other_ca(valid_for_s: i64) -> String {
         authority("other", valid_for_s, None).pem()
     }
+    fn set_key_mode(folder: &Path, mode: u32) {
+        fs::set_permissions(folder.join("tls.key"), fs::Permissions::from_mode(mode)).unwrap();
+    }
+
     fn rewrite_key(folder: &Path, command: &str) {
         openssl(folder, &format!("{command} -in tls.key -out new.key"));
         fs::rename(folder.join("new.key"), folder.join("tls.key")).unwrap();
@@ -225,18 +230,8 @@ fn folders_by_saving() -> Vec<(Recipe, ExpectedOutcome)> {
             }),
             Works,
         ),
-        (
-            saved(|at| {
-                fs::set_permissions(at.join("tls.key"), fs::Permissions::from_mode(0o440)).unwrap()
-            }),
-            Works,
-        ),
-        (
-            saved(|at| {
-                fs::set_permissions(at.join("tls.key"), fs::Permissions::from_mode(0o644)).unwrap()
-            }),
-            Warns("tls.key can be read by every user"),
-        ),
+        (saved(|at| set_key_mode(at, 0o440)), Works),
+        (saved(|at| set_key_mode(at, 0o644)), Warns("tls.key can be read by every user")),
         (
             saved(|at| write(at, "ca.crt", &[&read(at, "ca.crt"), &other_ca(-60)])),
             Warns("is not trusted, because it expired"),
@@ -298,8 +293,7 @@ fn inspect_validate_and_the_node_agree_on_every_folder() {
         for (output, code) in outputs.iter().zip(codes) {
             assert_refused(output, code, said);
             assert!(
-                !said.is_empty()
-                    || !String::from_utf8_lossy(&output.stderr).contains("warning: in"),
+                !said.is_empty() || !stderr_of(output).contains("warning: in"),
                 "{host}: {output:?}"
             );
         }

@@ -4,8 +4,9 @@ use std::process::Output;
 
 use serde_json::{Value, json};
 
-use super::{assert_ok, assert_refused, run_as, secure};
+use super::{run_as, secure};
 use crate::harness::Cluster;
+use crate::support::output::{assert_ok, assert_refused};
 
 const UNKNOWN_ORDER: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
 

@@ -6,8 +6,9 @@ use std::process::{Command, Output};
 
 use serde_json::json;
 
-use super::{assert_ok, assert_refused, configured, repository_file, secure};
+use super::{configured, repository_file, secure};
 use crate::harness::Cluster;
+use crate::support::output::{assert_ok, assert_refused};
 
 /// Runs a command line in the cluster's folder, which also holds the contexts.
 fn run(cluster: &Cluster, line: &str) -> Output {
@@ -18,6 +19,11 @@ fn run(cluster: &Cluster, line: &str) -> Output {
         .env("STAMPEDE_CONTEXTS_FILE", cluster.path("contexts.toml"))
         .output()
         .unwrap()
+}
+
+#[track_caller]
+fn assert_says(cluster: &Cluster, line: &str, code: i32, words: &str) {
+    assert_refused(&run(cluster, line), code, words);
 }
 
 #[test]
@@ -50,7 +56,7 @@ fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
     };
     assert!(keys().iter().all(|key| key.metadata().unwrap().permissions().mode() & 0o777 == 0o600));
     let before = keys().map(|key| fs::read(key).unwrap());
-    lines[..3].iter().for_each(|line| assert_refused(&run(&cluster, line), 5, "already exists"));
+    lines[..3].iter().for_each(|line| assert_says(&cluster, line, 5, "already exists"));
     for (line, code, cause) in [
         ("cert create-node node4.example:7700", 2, "without a scheme or a port"),
         ("cert create-node ../node", 2, "DNS name"),
@@ -61,7 +67,7 @@ fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
         ("cert inspect certs/ca.key", 12, "contains no certificate"),
         ("cert inspect /dev/zero", 12, "not a file of at most"),
     ] {
-        assert_refused(&run(&cluster, line), code, cause);
+        assert_says(&cluster, line, code, cause);
     }
     assert_eq!(keys().map(|key| fs::read(key).unwrap()), before);
 
@@ -71,8 +77,9 @@ fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
     ));
     assert_eq!(renewed[0]["expires_at_ms"], outputs[0][0]["expires_at_ms"], "it ends with its CA");
     fs::write(&keys()[1], &before[1]).unwrap();
-    assert_refused(
-        &run(&cluster, "cert inspect certs/node1.example"),
+    assert_says(
+        &cluster,
+        "cert inspect certs/node1.example",
         12,
         "tls.key is not the key of tls.crt",
     );
@@ -83,7 +90,7 @@ fn context_replaces_all_flags() {
     let (cluster, ca) = secure(1);
     let server = cluster.client_address(1);
     let admin = cluster.admin_address(1);
-    assert_refused(&run(&cluster, "context set prod --tls-dir nowhere"), 4, "nowhere/ca.crt");
+    assert_says(&cluster, "context set prod --tls-dir nowhere", 4, "nowhere/ca.crt");
     assert_ok(&run(
         &cluster,
         &format!(
@@ -95,14 +102,11 @@ fn context_replaces_all_flags() {
         "context set shop --server {server} --admin {admin} --tls-dir certs --api-key-file \
          shop.key"
     );
-    assert_refused(&run(&cluster, &second), 0, "select it with `stampede context use shop`");
-    assert_refused(
-        &run(&cluster, &format!("series list --admin {server}")),
-        1,
-        "call it on the admin port",
-    );
-    assert_refused(
-        &run(&cluster, &format!("order place --series CPN --server {admin}")),
+    assert_says(&cluster, &second, 0, "select it with `stampede context use shop`");
+    assert_says(&cluster, &format!("series list --admin {server}"), 1, "call it on the admin port");
+    assert_says(
+        &cluster,
+        &format!("order place --series CPN --server {admin}"),
         1,
         "call it on the client port",
     );
@@ -119,38 +123,31 @@ fn context_replaces_all_flags() {
     );
     assert_eq!(cluster.data_dir(1).metadata().unwrap().permissions().mode() & 0o777, 0o700);
     assert_ok(&run(&cluster, "order place --series CPN"));
-    assert_refused(&run(&cluster, "order place --series CPN --context shop"), 4, "portal shop may");
+    assert_says(&cluster, "order place --series CPN --context shop", 4, "portal shop may");
     assert_ok(&run(&cluster, "context use shop"));
     assert_ok(&run(&cluster, "order place --series CPN --account shop.1"));
     assert_ok(&run(&cluster, &format!("refund list --tls-dir {}", ca.client("clerk", "desk"))));
-    assert_refused(
-        &run(&cluster, &format!("status --context none --admin {admin}")),
-        4,
-        "requires TLS",
-    );
+    assert_says(&cluster, &format!("status --context none --admin {admin}"), 4, "requires TLS");
     let anonymous =
         run(&cluster, &format!("status --context none --admin {admin} --tls-dir certs"));
     assert_eq!(
         serde_json::from_slice::<serde_json::Value>(&anonymous.stdout).unwrap()[0]["role"],
         "denied"
     );
-    assert_refused(
-        &run(&cluster, &format!("top --looks 1 --context none --admin {admin}")),
+    assert_says(
+        &cluster,
+        &format!("top --looks 1 --context none --admin {admin}"),
         4,
         "requires TLS",
     );
-    assert_refused(&run(&cluster, "status --context prdo"), 7, "no context \"prdo\"");
+    assert_says(&cluster, "status --context prdo", 7, "no context \"prdo\"");
     assert_eq!(assert_ok(&run(&cluster, "context delete shop"))[0]["current"], false);
     fs::write(cluster.path("contexts.toml"), "current = ").unwrap();
-    assert_refused(&run(&cluster, &format!("status --admin {admin}")), 9, "contexts.toml");
+    assert_says(&cluster, &format!("status --admin {admin}"), 9, "contexts.toml");
     assert_ok(&run(&cluster, "version"));
     fs::remove_file(cluster.path("contexts.toml")).unwrap();
     std::os::unix::fs::symlink("contexts.toml", cluster.path("contexts.toml")).unwrap();
-    assert_refused(
-        &run(&cluster, &format!("status --admin {admin}")),
-        9,
-        "cannot read the contexts",
-    );
+    assert_says(&cluster, &format!("status --admin {admin}"), 9, "cannot read the contexts");
 }
 
 #[test]

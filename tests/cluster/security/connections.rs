@@ -8,10 +8,9 @@ use stampede_test_support::block_on;
 use stampede_test_support::http::Request;
 use stampede_transport::security::Dialer;
 
-use super::{
-    Ca, assert_ok, assert_refused, configured, denials, dialer, run_as, secure, start, writes,
-};
+use super::{Ca, configured, denials, dialer, run_as, secure, start, writes};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::support::output::{assert_ok, assert_refused};
 
 const PLACE: [&str; 4] = ["order", "place", "--series", "CPN"];
 const VOTE: &str = "/stampede.raft.v1.PeerService/Vote";

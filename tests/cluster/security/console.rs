@@ -5,6 +5,7 @@ use stampede_test_support::has_program;
 
 use super::rest::{ORDER, bearer, curl};
 use super::secure;
+use crate::support::steps::Steps as _;
 
 #[test]
 fn operator_sees_no_orders_clerk_no_digests_and_auditor_no_codes() {
@@ -13,10 +14,7 @@ fn operator_sees_no_orders_clerk_no_digests_and_auditor_no_codes() {
     }
     let (cluster, ca) = secure(1);
     let digest = "ab".repeat(32);
-    cluster.json(
-        None,
-        &["order", "place", "--series", "CPN", "--account", "shop.ani", "--order-id", ORDER],
-    );
+    cluster.ok(&format!("order place --series CPN --account shop.ani --order-id {ORDER}"));
     cluster.pay(ORDER);
     let stamped =
         cluster.json(None, &["stamp", "apply", ORDER, "--sha256", &digest, "--ref", "INV-7"]);

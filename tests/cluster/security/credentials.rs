@@ -10,9 +10,11 @@ use stampede_test_support::has_program;
 use stampede_transport::security::Certificate;
 
 use super::roles::audit;
-use super::{Ca, assert_ok, assert_refused, configured, denials, dialer, run_as, secure, watches};
+use super::{Ca, configured, denials, dialer, run_as, secure, watches};
 use crate::harness::{Cluster, until};
 use crate::support::drill_controls::{jump_clocks, set_clock};
+use crate::support::output::{assert_ok, assert_refused, elements, stderr_of};
+use crate::support::steps::Steps as _;
 
 const UNKNOWN_ORDER: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
 
@@ -37,18 +39,7 @@ fn run_with(cluster: &Cluster, key: &Key, args: &[&str]) -> Output {
 }
 
 fn row(cluster: &Cluster, key: &Key) -> Value {
-    cluster
-        .json(None, &["key", "list"])
-        .as_array()
-        .unwrap()
-        .iter()
-        .find(|row| row["id"] == key.id)
-        .unwrap()
-        .clone()
-}
-
-fn said(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
+    elements(&cluster.ok("key list")).find(|row| row["id"] == key.id).unwrap().clone()
 }
 
 fn key_hash(folder: &str) -> String {
@@ -114,8 +105,7 @@ fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_bac
     }
 
     cluster.nodes().into_iter().for_each(|node| cluster.kill(node));
-    cluster.start(follower);
-    cluster.until_started(follower);
+    cluster.start_and_wait(follower);
     cluster.json(None, &["backup", "create", &survivor, "--stale", "--admin", &socket]);
     assert!(
         cluster
@@ -124,11 +114,7 @@ fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_bac
             .any(|line| line.contains("export_not_recorded") && line.contains("admin uid-"))
     );
     assert_eq!(cluster.metric(follower, "stampede_exports_not_recorded_total"), Some(1));
-    cluster
-        .nodes()
-        .into_iter()
-        .filter(|node| *node != follower)
-        .for_each(|node| cluster.start(node));
+    cluster.others(follower).into_iter().for_each(|node| cluster.start(node));
     until("the cluster is whole", || cluster.same_digest() && cluster.leader().is_some());
 
     assert_eq!(row(&cluster, &used), last_use);
@@ -210,17 +196,9 @@ fn keys_of_one_name_are_one_person_whom_one_command_revokes() {
         [&first.id, &second.id]
     );
     cluster.json(None, &["settings", "set", "--second-clerk-above-idr", "1"]);
-    let pay = [
-        "order",
-        "pay",
-        UNKNOWN_ORDER,
-        "--gateway",
-        "manual",
-        "--payment-id",
-        "p",
-        "--amount-idr",
-        "5000",
-    ];
+    let pay =
+        format!("order pay {UNKNOWN_ORDER} --gateway manual --payment-id p --amount-idr 5000");
+    let pay: Vec<_> = pay.split(' ').collect();
     assert_ok(&run_with(&cluster, &first, &[&pay[..], &["--approve"]].concat()));
     assert_refused(&run_with(&cluster, &second, &pay), 5, "APPROVAL_REQUIRED");
     assert_ok(&run_as(&cluster, &colleague, &pay));
@@ -240,8 +218,8 @@ fn keys_of_one_name_are_one_person_whom_one_command_revokes() {
     let revoked = revoke("Leaver");
     assert_eq!(assert_ok(&revoked)["keys"].as_array().unwrap().len(), 2);
     assert!(
-        said(&revoked).contains("auditor leaver is another holder")
-            && !said(&revoked).contains("knows no")
+        stderr_of(&revoked).contains("auditor leaver is another holder")
+            && !stderr_of(&revoked).contains("knows no")
     );
     let read = ["refund", "list"];
     let assert_ended = |cluster: &Cluster| {
@@ -257,15 +235,7 @@ fn keys_of_one_name_are_one_person_whom_one_command_revokes() {
     };
     assert_ended(&cluster);
     let kept = key_hash(&certificate);
-    let again = cluster.stampede(&[
-        "cert",
-        "create-client",
-        "clerk",
-        "leaver",
-        "--overwrite",
-        "--dir",
-        &ca.anonymous(),
-    ]);
+    let again = ca.create_client(&cluster, "clerk leaver --overwrite");
     assert_refused(&again, 5, "clerk leaver is revoked");
     assert_eq!(key_hash(&certificate), kept);
     assert_ok(&run_with(&cluster, &create(&cluster, "new.key", &["clerk", "leaver"]), &read));
@@ -275,20 +245,12 @@ fn keys_of_one_name_are_one_person_whom_one_command_revokes() {
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn name_is_usable_again_for_a_certificate_that_is_issued_later() {
     let (mut cluster, ca) = configured(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     set_clock(&cluster, 1, -66 * 60 * 1_000);
     cluster.form();
     cluster.json(None, &["key", "revoke", "--role", "portal", "--name", "shop"]);
     set_clock(&cluster, 1, 0);
-    assert_ok(&cluster.stampede(&[
-        "cert",
-        "create-client",
-        "portal",
-        "shop",
-        "--dir",
-        &ca.anonymous(),
-    ]));
+    assert_ok(&ca.create_client(&cluster, "portal shop"));
     assert_ok(&run_as(&cluster, &ca.folder("portal-shop"), &["series", "list"]));
 }
 
@@ -314,7 +276,7 @@ fn revocation_of_a_folder_takes_all_its_certificates_and_none_of_another_cluster
     fs::copy(Path::new(&twin).join("tls.crt"), &stray).unwrap();
     let revoked = revoke(&folder);
     assert_eq!(assert_ok(&revoked)["files"].as_array().unwrap().len(), 2);
-    assert!(said(&revoked).contains("stray.pem is not revoked"));
+    assert!(stderr_of(&revoked).contains("stray.pem is not revoked"));
     for folder in [&folder, &earlier] {
         assert_refused(&run_as(&cluster, folder, &["refund", "list"]), 4, "is revoked");
     }

@@ -7,9 +7,11 @@ use std::process::Output;
 use serde_json::{Value, json};
 use stampede_test_support::receiver::Receiver;
 
-use super::{assert_ok, assert_refused, configured, repository_file, run_as, secure};
+use super::{configured, repository_file, run_as, secure};
 use crate::harness::{Cluster, until};
 use crate::support::drill_controls::set_clock;
+use crate::support::output::{assert_ok, assert_refused};
+use crate::support::steps::Steps as _;
 
 const READ: [&str; 2] = ["series", "list"];
 
@@ -138,8 +140,7 @@ fn level_five_disables_the_webhook_and_keeps_the_use_of_certificates_for_later()
     cluster.until_started(1);
     cluster.form();
     cluster.kill(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     cluster.until_leader();
 
     let receiver = Receiver::plain(|_| Some(200));

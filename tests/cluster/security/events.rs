@@ -8,10 +8,14 @@ use serde_json::{Value, json};
 use stampede_test_support::has_program;
 use stampede_test_support::receiver::{Delivery, Receiver};
 
+use super::accounts::set_endpoint;
 use super::rest::{bearer, curl};
-use super::{Ca, assert_ok, assert_refused, run_as, secure};
+use super::{Ca, run_as, secure};
 use crate::harness::{Cluster, until};
+use crate::support::output::{assert_ok, assert_refused, elements};
+use crate::support::programs::can_run;
 use crate::support::skip;
+use crate::support::steps::Steps as _;
 
 /// Prints how many of the deliveries in a file verify under a secret.
 const VERIFY: &str = "
@@ -51,13 +55,8 @@ fn webhook(cluster: &Cluster, args: &[&str]) -> Value {
 }
 
 fn endpoint(cluster: &Cluster, portal: &str) -> Value {
-    webhook(cluster, &["list"])
-        .as_array()
-        .unwrap()
-        .iter()
-        .find(|row| row["portal"] == portal)
-        .cloned()
-        .unwrap_or_default()
+    let listed = webhook(cluster, &["list"]);
+    elements(&listed).find(|row| row["portal"] == portal).cloned().unwrap_or_default()
 }
 
 fn secret(cluster: &Cluster) -> String {
@@ -83,11 +82,7 @@ fn portals_read_their_events_and_get_them_as_webhooks() {
     if !has_program("curl") {
         return;
     }
-    if !Command::new("python3")
-        .args(["-c", "import standardwebhooks"])
-        .output()
-        .is_ok_and(|it| it.status.success())
-    {
+    if !can_run("python3", &["-c", "import standardwebhooks"]) {
         return skip("standardwebhooks");
     }
     let (mut cluster, ca) = secure(3);
@@ -138,11 +133,7 @@ fn portals_read_their_events_and_get_them_as_webhooks() {
     webhook(&cluster, &["replay", "shop", "--from", "2024-09-02"]);
     until_all_delivered(&cluster, &live, "shop.", before);
     assert_eq!(webhook(&cluster, &["remove", "shop"])["state"], "removed");
-    assert_refused(
-        &cluster.stampede(&["portal", "webhook", "secret", "shop"]),
-        7,
-        "has no webhook endpoint",
-    );
+    assert_refused(&cluster.run("portal webhook secret shop"), 7, "has no webhook endpoint");
 
     let export = cluster.path("audit.jsonl").display().to_string();
     assert_ok(&cluster.stampede(&["audit", "export", &export]));
@@ -272,7 +263,7 @@ fn feed_shows_each_role_its_part(cluster: &Cluster, ca: &Ca, events: &[Value]) {
 
 fn feed_waits_for_an_event(cluster: &Cluster, ca: &Ca) {
     let leader = cluster.until_leader();
-    let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let follower = cluster.others(leader)[0];
     let revoked = cluster.path("revoked.key");
     let key = cluster
         .json(None, &["key", "create", "portal", "shop", "--file", revoked.to_str().unwrap()]);
@@ -405,10 +396,8 @@ fn redirect_is_not_followed_and_gone_disables(cluster: &Cluster, receiver: &Rece
 fn endpoint_chooses_its_types_and_is_compared_with_the_credentials() {
     let (cluster, ca) = secure(1);
     let receiver = Receiver::plain(|_| Some(200));
-    let set = |portal: &str, options: &[&str]| {
-        let command = ["portal", "webhook", "set", portal, &receiver.url];
-        cluster.stampede(&[&command[..], &["--allow-network", "127.0.0.1"], options].concat())
-    };
+    let set =
+        |portal: &str, options: &[&str]| set_endpoint(&cluster, portal, &receiver.url, options);
     let notes = |output: Output| {
         assert_ok(&output);
         String::from_utf8(output.stderr).unwrap()

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::{assert_ok, run_as, secure};
+use super::{run_as, secure};
+use crate::support::output::{assert_ok, assert_refused};
 
 const ORDERS: [&str; 3] = [
     "0192f8c0-0000-7000-8000-000000000001",
@@ -27,11 +28,7 @@ fn large_rows_wait_for_the_second_clerk_and_the_others_go_on() {
     std::fs::write(&file, format!("Order ID,Amount,Status,Date{}", rows.concat())).unwrap();
     let apply = "reconcile --gateway midtrans --apply --yes";
     let alone = run(&ani, apply);
-    assert!(
-        alone.status.code() == Some(12)
-            && String::from_utf8_lossy(&alone.stderr).contains("--approve"),
-        "{alone:?}"
-    );
+    assert_refused(&alone, 12, "--approve");
     assert_ok(&run(&budi, &format!("{apply} --approve")));
     assert_eq!(recorded(), 2);
     assert_ok(&run(&ani, apply));

@@ -5,12 +5,13 @@ use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
+use super::rest::{ORDER, bearer};
 use super::roles::audit;
-use super::{
-    assert_ok, assert_refused, configured, repository_file, run_as, secure, start, watches,
-};
+use super::{configured, repository_file, run_as, secure, start, watches};
 use crate::harness::{XENDIT_TOKEN, until};
+use crate::support::output::{assert_ok, assert_refused};
 use crate::support::skip;
+use crate::support::steps::Steps as _;
 
 #[test]
 fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
@@ -59,8 +60,7 @@ fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
     );
 
     cluster.kill(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     until("all nodes know the revocations", || cluster.same_digest());
     for (node, flags) in
         cluster.nodes().into_iter().flat_map(|node| credentials.map(|flags| (node, flags)))
@@ -163,10 +163,7 @@ fn grpcurl_connects_as_the_manual_says() {
         return skip("grpcurl");
     }
     let (cluster, ca) = secure(1);
-    cluster.json(
-        None,
-        &["key", "create", "portal", "shop", "--file", cluster.path("shop.key").to_str().unwrap()],
-    );
+    bearer(&cluster, "portal", "shop");
     let manual = repository_file("docs/operate/security.md");
     let example = manual
         .split("```sh\n")
@@ -207,20 +204,10 @@ fn node_that_missed_a_change_of_keys_checks_no_credentials() {
     cluster.json(None, &["key", "revoke", "--certificate", &stolen]);
     cluster.json(None, &["key", "create", "clerk", "new", "--file", &file]);
     [2, 3].into_iter().for_each(|node| cluster.kill(node));
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     let client = cluster.client_address(1);
     let anonymous = ca.anonymous();
-    let read = [
-        "order",
-        "get",
-        "0191b1c2-7a00-7000-8000-000000000001",
-        "--stale",
-        "--server",
-        &client,
-        "--timeout",
-        "3s",
-    ];
+    let read = ["order", "get", ORDER, "--stale", "--server", &client, "--timeout", "3s"];
     let as_both = |cluster: &_| {
         [
             run_as(cluster, &stolen, &read),
@@ -241,15 +228,7 @@ fn renewed_certificate_leaves_its_predecessor_to_revoke() {
     let (cluster, ca) = secure(1);
     let folder = ca.client("clerk", "desk");
     let stolen = super::dialer(&folder);
-    let renewed = cluster.stampede(&[
-        "cert",
-        "create-client",
-        "clerk",
-        "desk",
-        "--overwrite",
-        "--dir",
-        &ca.anonymous(),
-    ]);
+    let renewed = ca.create_client(&cluster, "clerk desk --overwrite");
     let advice = String::from_utf8(renewed.stderr).unwrap();
     cluster.json(
         None,

@@ -13,9 +13,10 @@ use std::process::{Child, Command, Output, Stdio};
 
 use serde_json::{Value, json};
 
-use super::{assert_ok, assert_refused, repository_file};
+use super::repository_file;
 use crate::alerts::has_prometheus;
 use crate::harness::until;
+use crate::support::output::{assert_ok, assert_refused, stderr_of};
 use crate::support::skip;
 
 const HOSTS: &str = "127.0.0.1 localhost\n127.0.0.11 node1.example\n127.0.0.12 \
@@ -131,7 +132,7 @@ impl Site {
     #[track_caller]
     fn text(&self, script: &str) -> String {
         let output = self.run(script);
-        assert!(output.status.success(), "{script}: {}", String::from_utf8_lossy(&output.stderr));
+        assert!(output.status.success(), "{script}: {}", stderr_of(&output));
         String::from_utf8(output.stdout).unwrap().trim().to_owned()
     }
 

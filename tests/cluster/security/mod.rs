@@ -17,7 +17,7 @@ mod machines;
 mod portal_api;
 mod quotas;
 mod removed_nodes;
-mod rest;
+pub(crate) mod rest;
 mod roles;
 mod rotation;
 mod scrapes;
@@ -34,13 +34,16 @@ use http_body_util::Full;
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::Value;
 use stampede_operations::tls_dir;
+use stampede_test_support::block_on;
 use stampede_transport::peers::Fault;
 use stampede_transport::security::{Connector, Dialer};
 use tonic::codegen::Service as _;
-use tonic::transport::Endpoint;
+use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
 use crate::harness::{Cluster, until};
+use crate::support::output::assert_ok;
+use crate::support::steps::Steps as _;
 
 /// A CA in a folder, made with the product's commands.
 pub(crate) struct Ca(PathBuf);
@@ -76,6 +79,12 @@ impl Ca {
         self.folder(&format!("{role}-{name}"))
     }
 
+    /// Runs `cert create-client` as an admin of `cluster`, whose nodes may object.
+    fn create_client(&self, cluster: &Cluster, args: &str) -> Output {
+        let command = ["cert", "create-client", "--dir", &self.anonymous()];
+        cluster.client().args(command).args(args.split_whitespace()).output().unwrap()
+    }
+
     /// A folder that only trusts this CA.
     fn anonymous(&self) -> String {
         self.0.display().to_string()
@@ -103,8 +112,7 @@ fn configured(nodes: usize) -> (Cluster, Ca) {
 }
 
 fn start(cluster: &mut Cluster) {
-    cluster.nodes().into_iter().for_each(|node| cluster.start(node));
-    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
+    cluster.start_all();
     cluster.form();
     until("all nodes have the series", || cluster.same_digest());
 }
@@ -118,22 +126,6 @@ pub(crate) fn secure(nodes: usize) -> (Cluster, Ca) {
 /// Runs a command with the credentials in `folder`.
 fn run_as(cluster: &Cluster, folder: &str, args: &[&str]) -> Output {
     cluster.stampede(&[args, &["--tls-dir", folder, "-o", "json"]].concat())
-}
-
-#[track_caller]
-fn assert_ok(output: &Output) -> Value {
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    serde_json::from_slice(&output.stdout).unwrap_or_default()
-}
-
-#[track_caller]
-fn assert_refused(output: &Output, code: i32, cause: &str) {
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        output.status.code() == Some(code) && said.contains(cause),
-        "expected {code} and {cause:?}, got {}: {said}",
-        output.status
-    );
 }
 
 /// Waits until the leader has recorded so many keys of the members' certificates.
@@ -165,6 +157,12 @@ fn watches(cluster: &Cluster) -> u64 {
         .to_string()
         .parse()
         .unwrap()
+}
+
+/// Connects with the credentials in `folder`.
+async fn connect_as(folder: &str, endpoint: &Endpoint) -> Channel {
+    let connector = Connector::Tcp(HttpConnector::new(), dialer(folder));
+    endpoint.connect_with_connector(connector).await.unwrap()
 }
 
 fn dialer(folder: &str) -> Dialer {
@@ -202,12 +200,9 @@ fn denials_in(
                 .header("content-type", "application/grpc")
                 .body(body)
                 .unwrap();
-            request.headers_mut().extend(
-                drill
-                    .map(|id| ("stampede-drill".parse().unwrap(), id.into()))
-                    .into_iter()
-                    .collect::<hyper::HeaderMap>(),
-            );
+            if let Some(id) = drill {
+                request.headers_mut().insert("stampede-drill", id.into());
+            }
             std::future::poll_fn(|context| channel.poll_ready(context)).await.unwrap();
             let response =
                 channel.call(request).await.map_err(|error| Fault::of_error(&error).to_string())?;
@@ -218,7 +213,7 @@ fn denials_in(
         }
         Ok(denials)
     };
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(calls)
+    block_on(calls)
 }
 
 fn repository_file(path: &str) -> String {

@@ -1,7 +1,6 @@
 //! What the API does by its caller, and what an operator finds of a request, on one secure node.
 
 use std::fs;
-use std::process::Command;
 
 use serde_json::{Value, json};
 use stampede_test_support::has_program;
@@ -9,6 +8,8 @@ use stampede_test_support::has_program;
 use super::rest::{ORDER, bearer, curl};
 use super::{Ca, secure};
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::programs::curl_command;
 
 #[test]
 fn secure_node_serves_portals() {
@@ -50,19 +51,8 @@ fn order(order_id: &str, account_id: &str) -> Value {
 
 fn personal_numbers_are_found_after_each_prefix(cluster: &Cluster, ca: &Ca, shop: &str) {
     let file = cluster.path("mart.key");
-    cluster.json(
-        None,
-        &[
-            "key",
-            "create",
-            "portal",
-            "mart",
-            "--accounts",
-            "m24-",
-            "--file",
-            file.to_str().unwrap(),
-        ],
-    );
+    let create = ["key", "create", "portal", "mart", "--accounts", "m24-"];
+    cluster.json(None, &[&create[..], &["--file", file.to_str().unwrap()]].concat());
     let mart = format!("Authorization: Bearer {}", fs::read_to_string(file).unwrap().trim());
     let rows = [
         (shop, "shop.9901010101900001", 400),
@@ -106,10 +96,7 @@ fn repeats_show_each_role_its_own_part(cluster: &Cluster, ca: &Ca, shop: &str) {
 
     let place =
         ["order", "place", "--series", "CPN", "--account", "shop.buyer", "--order-id", ORDER];
-    assert!(
-        String::from_utf8_lossy(&cluster.stampede(&place).stderr)
-            .contains("no longer awaiting payment")
-    );
+    assert!(stderr_of(&cluster.stampede(&place)).contains("no longer awaiting payment"));
     for command in
         [&place[..], &["order", "pay", ORDER, "--gateway", "bank", "--payment-id", "p-1"]]
     {
@@ -124,20 +111,8 @@ fn repeats_show_each_role_its_own_part(cluster: &Cluster, ca: &Ca, shop: &str) {
 
 /// Returns the status line and the headers, in lower case.
 fn head(ca: &Ca, url: &str, options: &[&str]) -> String {
-    let mut command = Command::new("curl");
-    command.args([
-        "-sS",
-        "--noproxy",
-        "*",
-        "--max-time",
-        "60",
-        "--cacert",
-        &ca.folder("ca.crt"),
-        "-o",
-        "/dev/null",
-        "-D",
-        "-",
-    ]);
+    let mut command = curl_command();
+    command.args(["--cacert", &ca.folder("ca.crt"), "-o", "/dev/null", "-D", "-"]);
     String::from_utf8(command.arg(url).args(options).output().unwrap().stdout)
         .unwrap()
         .to_lowercase()
@@ -164,8 +139,7 @@ fn log_knows_each_request(cluster: &Cluster, ca: &Ca, shop: &str) {
     );
     let denied = line_of(cluster, &head(ca, &url(cluster, "/v1/orders"), &write));
     let read = line_of(cluster, &head(ca, &url(cluster, "/v1/stock"), &["-H", shop]));
-    let in_cli =
-        |args: &[&str]| line_of(cluster, &String::from_utf8_lossy(&cluster.stampede(args).stderr));
+    let in_cli = |args: &[&str]| line_of(cluster, &stderr_of(&cluster.stampede(args)));
     let refused = in_cli(&["order", "cancel", ORDER]);
     let at_admin =
         in_cli(&["refund", "settle", "bank/none", "--amount-idr", "1", "--reference", "t-1"]);

@@ -4,8 +4,9 @@ use serde_json::{Value, json};
 use stampede_test_support::has_program;
 
 use super::rest::{bearer, curl};
-use super::{assert_ok, assert_refused, run_as, secure};
+use super::{run_as, secure};
 use crate::harness::until;
+use crate::support::output::{assert_ok, assert_refused};
 
 #[test]
 fn one_batch_cannot_reserve_the_stock_and_the_refusal_names_the_limit() {

@@ -5,17 +5,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures_util::stream;
-use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::Value;
 use stampede_consensus::proto::peer_service_client::PeerServiceClient;
 use stampede_consensus::proto::{AppendRequest, AppendResponse};
 use stampede_storage::DataDir;
-use stampede_transport::security::Connector;
 use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status, Streaming};
 
-use super::{Ca, assert_refused, configured, denials, dialer, until_keys_recorded};
+use super::{Ca, configured, connect_as, denials, dialer, until_keys_recorded};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::membership::spawn_replace;
+use crate::support::output::assert_refused;
 
 const REFUSED: &str = "belonged to a removed node, or was revoked";
 
@@ -63,10 +63,7 @@ async fn append_as_node_2(
     let endpoint = endpoint
         .http2_keep_alive_interval(Duration::from_millis(200))
         .keep_alive_timeout(2 * WAIT_TIMEOUT);
-    let channel = endpoint
-        .connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer(folder)))
-        .await
-        .unwrap();
+    let channel = connect_as(folder, &endpoint).await;
     let cluster_id = DataDir::identity_at(&cluster.data_dir(1)).unwrap().unwrap().cluster_id;
     let mut request = Request::new(stream::pending::<AppendRequest>());
     for (key, value) in [
@@ -131,15 +128,7 @@ fn removed_nodes_certificates_are_refused_unless_a_member_uses_them() {
     // After a lost disk, node 5 replaces it with the same certificate.
     cluster.kill(3);
     cluster.wipe_disk(3);
-    let replace = cluster.spawn_command(&[
-        "member",
-        "replace",
-        "4",
-        "--with",
-        &cluster.peer_address(3),
-        "--confirm",
-        "test",
-    ]);
+    let replace = spawn_replace(&cluster, 4, &cluster.peer_address(3));
     start(&mut cluster, &ca, 3, Some(&replace.token()));
     let (code, said) = replace.wait();
     assert!(

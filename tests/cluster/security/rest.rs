@@ -6,36 +6,30 @@ use std::process::Command;
 use serde_json::{Value, json};
 use stampede_test_support::has_program;
 
-use super::{Ca, assert_ok, assert_refused, run_as, secure};
+use super::{Ca, run_as, secure};
 use crate::harness::Cluster;
+use crate::support::output::{assert_ok, assert_refused};
+use crate::support::programs::curl_command;
+use crate::support::steps::Steps as _;
 
 pub(super) const ORDER: &str = "0191b1c2-7a00-7000-8000-000000000001";
 
 /// Returns the status and the JSON of a GET, or of a POST if there is a body.
-pub(super) fn curl(ca: &Ca, url: &str, options: &[&str], body: Option<&Value>) -> (u16, Value) {
-    let mut command = Command::new("curl");
-    command.args([
-        "--silent",
-        "--show-error",
-        "--noproxy",
-        "*",
-        "--max-time",
-        "60",
-        "--write-out",
-        "%{http_code}",
-    ]);
+pub(crate) fn curl(ca: &Ca, url: &str, options: &[&str], body: Option<&Value>) -> (u16, Value) {
+    let mut command = curl_command();
+    command.args(["--write-out", "%{http_code}"]);
     command.args(["--cacert", &ca.folder("ca.crt"), url]).args(options);
     if let Some(body) = body {
         command.args(["--header", "Content-Type: application/json", "--data", &body.to_string()]);
     }
     let output = command.output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert_ok(&output);
     let (json, status) = output.stdout.split_at(output.stdout.len() - 3);
     (String::from_utf8_lossy(status).parse().unwrap(), serde_json::from_slice(json).unwrap())
 }
 
 /// Creates a key, and returns its header.
-pub(super) fn bearer(cluster: &Cluster, role: &str, name: &str) -> String {
+pub(crate) fn bearer(cluster: &Cluster, role: &str, name: &str) -> String {
     let file = cluster.path(&format!("{name}.key"));
     cluster.json(None, &["key", "create", role, name, "--file", file.to_str().unwrap()]);
     format!("Authorization: Bearer {}", fs::read_to_string(file).unwrap().trim())
@@ -123,8 +117,7 @@ fn restore_in_place(cluster: &mut Cluster, target: &str) {
         .args(["backup", "restore", target, "--yes", "--hold"])
         .args(cluster.command(1).get_args().skip(1));
     assert_ok(&restore.output().unwrap());
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     cluster.json(None, &["init"]);
     cluster.until_leader();
 }

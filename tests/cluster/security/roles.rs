@@ -4,19 +4,17 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::{Value, json};
 use stampede_domain::Role;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{ListAccountOrdersRequest, ListAccountOrdersResponse};
-use stampede_transport::security::Connector;
+use stampede_test_support::block_on;
 use tonic::transport::Endpoint;
 use tonic::{Code, Status};
 
-use super::{
-    assert_ok, assert_refused, denials_in, dialer, repository_file, run_as, secure, writes,
-};
+use super::{connect_as, denials_in, dialer, repository_file, run_as, secure, writes};
 use crate::harness::{Cluster, XENDIT_TOKEN};
+use crate::support::output::{assert_ok, assert_refused};
 
 /// Returns the request path of every method in the `.proto` files below `path`.
 fn methods(path: &Path) -> BTreeSet<String> {
@@ -164,20 +162,9 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
     let order = placed["order_id"].as_str().unwrap();
 
     let pay = |folder, gateway| {
-        run(
-            folder,
-            &[
-                "order",
-                "pay",
-                order,
-                "--gateway",
-                gateway,
-                "--payment-id",
-                "p-1",
-                "--amount-idr",
-                "20000",
-            ],
-        )
+        let line =
+            format!("order pay {order} --gateway {gateway} --payment-id p-1 --amount-idr 20000");
+        run(folder, &line.split(' ').collect::<Vec<_>>())
     };
     assert_refused(&pay(&shop, "bank"), 4, "portal shop may not call RecordPayment");
     assert_refused(&pay(&bank, "xendit"), 4, "only record payments of the gateway bank");
@@ -229,15 +216,9 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
     let notice =
         json!({"gateway": "xendit", "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body});
     fs::write(cluster.path("notice"), notice.to_string()).unwrap();
-    let replay = [
-        "webhook",
-        "replay",
-        cluster.path("notice").to_str().unwrap(),
-        "--webhook",
-        &cluster.webhook_address(1),
-    ]
-    .map(str::to_owned);
-    assert_ok(&run(&ca.anonymous(), &replay.each_ref().map(String::as_str)));
+    let file = cluster.path("notice").display().to_string();
+    let replay = ["webhook", "replay", &file, "--webhook", &cluster.webhook_address(1)];
+    assert_ok(&run(&ca.anonymous(), &replay));
     cluster.token();
 
     let lines = audit(&cluster, &auditor);
@@ -351,13 +332,10 @@ fn list_at(
     folder: &str,
     request: &ListAccountOrdersRequest,
 ) -> Result<ListAccountOrdersResponse, Status> {
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+    block_on(async {
         let endpoint =
             Endpoint::from_shared(format!("http://{}", cluster.client_address(node))).unwrap();
-        let channel = endpoint
-            .connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer(folder)))
-            .await
-            .unwrap();
+        let channel = connect_as(folder, &endpoint).await;
         Ok(IssuanceServiceClient::new(channel)
             .list_account_orders(request.clone())
             .await?

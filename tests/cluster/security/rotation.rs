@@ -8,8 +8,10 @@ use rcgen::{
     KeyPair, SanType,
 };
 
-use super::{Ca, assert_ok, assert_refused, configured, run_as, secure, start, watches};
+use super::{Ca, configured, run_as, secure, start, watches};
 use crate::harness::{Cluster, until};
+use crate::support::output::{assert_ok, assert_refused};
+use crate::support::steps::Steps as _;
 
 const FAILING: &str = "stampede_reload_failing{files=\"node_certificates\"}";
 
@@ -94,16 +96,14 @@ fn running_cluster_moves_to_tls_node_by_node() {
     for mode in ["accept", "prefer", "require"] {
         cluster.settings = [&tls[..], &[format!("security.tls={mode}")]].concat();
         for node in cluster.nodes() {
-            cluster.send_sigterm(node);
-            assert!(cluster.wait(node).success());
+            cluster.stop(node);
             cluster.buy(1);
-            cluster.start(node);
-            cluster.until_started(node);
+            cluster.start_and_wait(node);
             assert_ok(&cluster.stampede(&["health", "--wait", "--timeout", "60s"]));
         }
         if mode == "prefer" {
             assert_refused(
-                &cluster.stampede(&["key", "create", "admin", "intruder"]),
+                &cluster.run("key create admin intruder"),
                 4,
                 "needs a client certificate",
             );

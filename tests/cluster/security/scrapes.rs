@@ -4,8 +4,9 @@ use std::fs;
 
 use stampede_test_support::http::{Reply, Request};
 
-use super::{assert_refused, configured, start};
+use super::{configured, start};
 use crate::harness::{Cluster, until};
+use crate::support::output::assert_refused;
 
 const TOKEN: &str = "token-of-the-test-scraper";
 

@@ -6,6 +6,7 @@ use stampede_test_support::has_program;
 
 use super::rest::{ORDER, bearer, curl};
 use super::secure;
+use crate::support::steps::Steps as _;
 
 #[test]
 fn each_role_sees_only_its_part_of_a_stamp() {
@@ -24,21 +25,9 @@ fn each_role_sees_only_its_part_of_a_stamp() {
     };
     let get = |key: &str, path: &str| call(&["--header", key], path, None);
     let post = |key: &str, path: &str, body: &Value| call(&["--header", key], path, Some(body));
-    cluster.json(
-        None,
-        &[
-            "order",
-            "place",
-            "--series",
-            "CPN",
-            "--quantity",
-            "2",
-            "--order-id",
-            ORDER,
-            "--account",
-            "shop.ani",
-        ],
-    );
+    cluster.ok(&format!(
+        "order place --series CPN --quantity 2 --order-id {ORDER} --account shop.ani"
+    ));
     cluster.pay(ORDER);
     let stamps = "accounts/shop.ani/stamps";
     let document = "ab".repeat(32);

@@ -3,20 +3,20 @@
 use std::fs;
 
 use futures_util::{StreamExt as _, stream};
-use hyper_util::client::legacy::connect::HttpConnector;
 use stampede_input::metrics_page::MetricsPage;
 use stampede_proto::v1;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_test_support::sales::{order_id, order_request};
 use stampede_transport::limits;
-use stampede_transport::security::Connector;
 use tonic::codegen::Service as _;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 use tonic_types::StatusExt as _;
 
-use super::{dialer, secure};
+use super::{connect_as, secure};
 use crate::harness::until;
+use crate::support::proxy::background_runtime;
+use crate::support::steps::Steps as _;
 
 /// Keeps one order in flight by withholding the end of its message.
 async fn withhold_order(mut channel: Channel, key: String) {
@@ -57,17 +57,10 @@ fn keys_of_one_name_have_one_share_and_one_label() {
             );
             format!("Bearer {}", fs::read_to_string(cluster.path(file)).unwrap().trim())
         });
-    cluster.json(
-        None,
-        &["portal", "quota", "set", "modest", "--portal-limit", "5", "--account-limit", "3"],
-    );
-    let runtime =
-        tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    cluster.ok("portal quota set modest --portal-limit 5 --account-limit 3");
+    let runtime = background_runtime();
     let endpoint = Endpoint::from_shared(format!("http://{}", cluster.client_address(1))).unwrap();
-    let connect = || {
-        let connector = Connector::Tcp(HttpConnector::new(), dialer(&ca.anonymous()));
-        runtime.block_on(endpoint.connect_with_connector(connector)).unwrap()
-    };
+    let connect = || runtime.block_on(connect_as(&ca.anonymous(), &endpoint));
     let flooded = connect();
     let mut client = IssuanceServiceClient::new(connect());
     for _ in 0..limits::NEW_ORDER_CALLS_MAX {

@@ -5,7 +5,9 @@ use std::ffi::OsStr;
 use stampede_domain::FeatureLevel;
 
 use super::roles::audit;
-use super::{assert_ok, assert_refused, configured, run_as};
+use super::{configured, run_as};
+use crate::support::output::{assert_ok, assert_refused};
+use crate::support::steps::Steps as _;
 
 #[test]
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
@@ -16,8 +18,7 @@ fn operator_finalizes_from_every_old_level_and_the_log_holds_only_what_that_leve
         cluster.until_started(1);
         cluster.json(None, &["init", "--name", "test"]);
         cluster.kill(1);
-        cluster.start(1);
-        cluster.until_started(1);
+        cluster.start_and_wait(1);
         cluster.until_leader();
 
         for (command, needed) in [

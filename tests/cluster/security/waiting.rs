@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use super::{assert_refused, run_as, secure};
+use super::{run_as, secure};
 use crate::harness::until;
+use crate::support::output::{assert_refused, stderr_of};
 
 #[test]
 fn node_without_stores_says_why_it_waits_and_hands_its_ports_over() {
@@ -26,7 +27,7 @@ fn node_without_stores_says_why_it_waits_and_hands_its_ports_over() {
     for folder in [ca.anonymous(), ca.client("portal", "shop")] {
         let output = run_as(&cluster, &folder, &["status"]);
         assert_refused(&output, 4, "node 1 is running, but cannot use its stores");
-        assert!(!String::from_utf8_lossy(&output.stderr).contains("CURRENT"));
+        assert!(!stderr_of(&output).contains("CURRENT"));
     }
     assert_eq!(cluster.json(None, &["audit", "head"])["node"], 3, "a call moves on to node 3");
 

@@ -6,10 +6,9 @@ use sha2::{Digest as _, Sha256};
 
 use super::gate::{Gate, Held};
 use super::upload::{self, read_reply};
-use super::{
-    Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, signal, unused,
-};
+use super::{Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, unused};
 use crate::harness::{free_port, until};
+use crate::support::programs::send_signal;
 
 /// The first field of RecordSeal: a code of 22 characters in the series CPN.
 const RECORD_SEAL: &[u8] = b"\x0a\x16CPN";
@@ -101,7 +100,7 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
 
     // The client goes away, and the sealer is told to stop.
     drop(begin_held(&sealer, &second));
-    signal(sealer.child.id(), "-TERM");
+    send_signal(sealer.child.id(), "-TERM");
     sealer.until_not_ready("shutting down");
     gate.release();
     assert!(sealer.wait().success());

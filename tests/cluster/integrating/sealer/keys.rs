@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::process::Command;
 
 use stampede_test_support::has_program;
 use stampede_test_support::http::{Reply, Request};
@@ -10,7 +9,10 @@ use stampede_test_support::http::{Reply, Request};
 use super::upload::read_reply;
 use super::{ACCOUNT, Sealer, cluster_with_stamps, document, path, seals, unused};
 use crate::harness::{Cluster, until};
+use crate::security::rest::bearer;
 use crate::security::secure;
+use crate::support::output::{assert_ok, stderr_of};
+use crate::support::programs::curl_command;
 
 const EXPIRY: &str = r#"certificate_expiry_timestamp_seconds{certificate="signing"}"#;
 
@@ -46,24 +48,9 @@ fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
     for private in ["signing/root.key", "signing/signing.key"] {
         assert_eq!(cluster.path(private).metadata().unwrap().permissions().mode() & 0o777, 0o600);
     }
-    let create = |args: &[&str]| {
-        cluster
-            .stampede(
-                &[
-                    &[
-                        "cert",
-                        "signing",
-                        "--name",
-                        "Test issuer",
-                        "--out",
-                        &path(&cluster, "signing"),
-                    ],
-                    args,
-                ]
-                .concat(),
-            )
-            .status
-    };
+    let folder = path(&cluster, "signing");
+    let signing = ["cert", "signing", "--name", "Test issuer", "--out", &folder];
+    let create = |args: &[&str]| cluster.stampede(&[&signing[..], args].concat()).status;
     assert_eq!((create(&[]).code(), read("signing.key")), (Some(5), key.clone()));
 
     fs::write(cluster.path("signing/signing.key"), &key[..key.len() / 2]).unwrap();
@@ -89,7 +76,7 @@ fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
     ]);
     let refused =
         refused.args(["--signing-key", &path(&cluster, "signing/signing.key")]).output().unwrap();
-    assert_eq!(refused.status.code(), Some(9), "{}", String::from_utf8_lossy(&refused.stderr));
+    assert_eq!(refused.status.code(), Some(9), "{}", stderr_of(&refused));
 
     // This certificate loads, but is too close to its end for a stamp.
     assert!(create(&["--overwrite", "--valid-for", "4m"]).success());
@@ -114,18 +101,8 @@ fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
 
 /// Sends the cluster's `letter.pdf` as a user of curl would.
 fn curl(cluster: &Cluster, url: &str, options: &[&str]) -> Reply {
-    let mut command = Command::new("curl");
-    command.args([
-        "--silent",
-        "--show-error",
-        "--noproxy",
-        "*",
-        "--max-time",
-        "60",
-        "--include",
-        "--header",
-        "Expect:",
-    ]);
+    let mut command = curl_command();
+    command.args(["--include", "--header", "Expect:"]);
     command.args([
         "--cacert",
         &path(cluster, "certs/ca.crt"),
@@ -137,7 +114,7 @@ fn curl(cluster: &Cluster, url: &str, options: &[&str]) -> Reply {
         .args(options)
         .output()
         .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert_ok(&output);
     read_reply(&mut output.stdout.as_slice()).unwrap()
 }
 
@@ -150,15 +127,8 @@ fn caller_has_only_its_own_rights_and_the_sealer_needs_its_role() {
     cluster.buy_for(ACCOUNT, 1);
     fs::write(cluster.path("letter.pdf"), document("letter")).unwrap();
     let [shop, rival, auditor, other_sealer] =
-        [("portal", "shop"), ("portal", "rival"), ("auditor", "any"), ("sealer", "two")].map(
-            |(role, name)| {
-                cluster.json(None, &["key", "create", role, name, "--file", &path(&cluster, name)]);
-                format!(
-                    "Authorization: Bearer {}",
-                    fs::read_to_string(cluster.path(name)).unwrap().trim()
-                )
-            },
-        );
+        [("portal", "shop"), ("portal", "rival"), ("auditor", "any"), ("sealer", "two")]
+            .map(|(role, name)| bearer(&cluster, role, name));
     let issue = |args: &[&str]| {
         cluster.json(
             None,

@@ -12,10 +12,11 @@ use stampede_test_support::http::Reply;
 
 use super::upload::{self, read_reply};
 use super::{
-    PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, signal,
-    stream, unused,
+    PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, stream,
+    unused,
 };
 use crate::harness::until;
+use crate::support::programs::send_signal;
 
 /// Returns the state and the parent of a process.
 fn stat(process: u32) -> Option<(char, u32)> {
@@ -48,7 +49,7 @@ struct Stopped(u32);
 impl Drop for Stopped {
     fn drop(&mut self) {
         if stat(self.0).is_some_and(|(state, _)| state == 'T') {
-            signal(self.0, "-KILL");
+            send_signal(self.0, "-KILL");
         }
     }
 }
@@ -58,10 +59,10 @@ impl Drop for Stopped {
 fn stall_one_request(sealer: &Sealer) -> (Stopped, mpsc::Receiver<Reply>) {
     let all = workers(sealer);
     let stopped = Stopped(all[0]);
-    signal(stopped.0, "-STOP");
+    send_signal(stopped.0, "-STOP");
     until("the worker has stopped", || stat(stopped.0).is_some_and(|(state, _)| state == 'T'));
     for other in &all[1..] {
-        signal(*other, "-KILL");
+        send_signal(*other, "-KILL");
         until("the idle worker has ended", || has_ended(*other));
     }
     let (replied, replies) = mpsc::channel();

@@ -19,6 +19,8 @@ use stampede_input::metrics_page::MetricsPage;
 use stampede_test_support::http::{Reply, Request};
 
 use crate::harness::{Cluster, free_port, until};
+use crate::support::output::elements;
+use crate::support::steps::one_node;
 
 const ACCOUNT: &str = "shop.buyer";
 /// Text in every document of these tests, which no log may repeat.
@@ -46,19 +48,8 @@ impl Sealer {
         let authority = path(cluster, "certs");
         let folder = path(cluster, "certs/sealer-one");
         if !Path::new(&folder).exists() {
-            cluster.json(
-                None,
-                &[
-                    "cert",
-                    "create-client",
-                    "sealer",
-                    "one",
-                    "--hosts",
-                    "localhost",
-                    "--dir",
-                    &authority,
-                ],
-            );
+            let create = ["cert", "create-client", "sealer", "one", "--hosts", "localhost"];
+            cluster.json(None, &[&create[..], &["--dir", &authority]].concat());
         }
         let certificate = format!("{folder}/tls.crt");
         let key = format!("{folder}/tls.key");
@@ -155,20 +146,13 @@ fn path(cluster: &Cluster, name: &str) -> String {
     cluster.path(name).display().to_string()
 }
 
-fn signal(process: u32, signal: &str) {
-    assert!(Command::new("kill").args([signal, &process.to_string()]).status().unwrap().success());
-}
-
 fn request_line(query: &str) -> String {
     format!("POST /v1/accounts/{ACCOUNT}/documents?{query}")
 }
 
 /// Starts a cluster of one node, in which the account has bought stamps. Also returns the order.
 fn cluster_with_stamps(count: u32) -> (Cluster, String) {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
+    let cluster = one_node();
     let order = cluster.buy_for(ACCOUNT, count);
     (cluster, order)
 }
@@ -188,10 +172,7 @@ fn unused(cluster: &Cluster) -> u64 {
 /// Returns the digests of the sealed files, for each stamp on the document.
 fn seals(cluster: &Cluster, document: &[u8]) -> Vec<Vec<String>> {
     let listed = read_account(cluster, &format!("stamps?document_sha256={}", sha256(document)));
-    listed["stamps"]
-        .as_array()
-        .unwrap()
-        .iter()
+    elements(&listed["stamps"])
         .map(|it| serde_json::from_value(it["sealed_sha256"].clone()).unwrap())
         .collect()
 }

@@ -4,8 +4,9 @@ use serde_json::Value;
 use stampede_admin::limits::CONSOLE_REFUNDS_READ_MAX;
 
 use super::money::{money, pair};
-use super::{one_node, pay, place, run, submit};
+use super::{pay, place, submit};
 use crate::harness::{Cluster, until};
+use crate::support::steps::{Steps as _, one_node};
 
 const REFUNDS: u32 = 1_000;
 
@@ -26,8 +27,7 @@ fn count_reads<T>(cluster: &Cluster, work: impl FnOnce() -> T) -> (T, u64) {
 }
 
 fn claim(cluster: &Cluster, flags: &str) -> Vec<Value> {
-    let line = format!("refund claim {flags}");
-    let rows = cluster.json(None, &line.split(' ').collect::<Vec<_>>());
+    let rows = cluster.ok(&format!("refund claim {flags}"));
     let rows = rows.as_array().unwrap();
     assert!(rows.iter().all(|row| row["account_id"].is_string()), "{rows:?}");
     rows.iter().map(|row| row["payment"].clone()).collect()
@@ -45,7 +45,7 @@ fn claim_with_a_limit_does_not_read_the_backlog() {
 fn repeated_batch_finds_its_claim_at_the_end_of_the_backlog() {
     let cluster = start();
     let last = format!("bank/p-{REFUNDS}");
-    run(&cluster, &format!("refund claim {last} --batch monday"));
+    cluster.ok(&format!("refund claim {last} --batch monday"));
 
     assert_eq!(claim(&cluster, "--batch monday --limit 1"), [last.as_str()]);
     assert_eq!(claim(&cluster, "--batch monday --limit 2"), [last.as_str(), "bank/p-1"]);

@@ -2,16 +2,15 @@
 
 use std::process::Command;
 
+use crate::support::output::stderr_of;
+use crate::support::programs::can_run;
 use crate::support::skip;
 
 fn pytest(file: &str) {
-    let succeeds = |program, args: &[&str]| {
-        Command::new(program).args(args).output().is_ok_and(|it| it.status.success())
-    };
     let has_chromium = ["chromium", "chromium-browser"]
         .into_iter()
-        .any(|program| succeeds(program, &["--version"]));
-    if !has_chromium || !succeeds("python3", &["-c", "import playwright, pyhanko, pytest"]) {
+        .any(|program| can_run(program, &["--version"]));
+    if !has_chromium || !can_run("python3", &["-c", "import playwright, pyhanko, pytest"]) {
         return skip("Chromium, or the Python packages of tests/requirements.txt");
     }
     let output = Command::new("python3")
@@ -22,7 +21,7 @@ fn pytest(file: &str) {
         .output()
         .unwrap();
     let report = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success(), "{report}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{report}{}", stderr_of(&output));
     // For example `SKIPPED [1] test_failures.py:92: a smaller disk`.
     for (_, reason) in report
         .lines()

@@ -7,12 +7,14 @@ use stampede_proto::v1;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 
 use super::search::story;
-use super::{call, console, one_node, order_id, pay, place, submit};
+use super::{call, console, order_id, pay, place, submit};
 use crate::harness::Cluster;
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 /// Runs a command that the ledger must refuse.
 fn refuse(cluster: &Cluster, line: &str) {
-    let output = cluster.stampede(&line.split(' ').collect::<Vec<_>>());
+    let output = cluster.run(line);
     assert!(!output.status.success(), "{line}");
 }
 
@@ -72,7 +74,7 @@ fn order_that_no_command_names_leads_to_the_logs() {
     let cluster = one_node();
     let output = cluster.stampede(&["order", "history", &order_id(1)]);
 
-    let advice = String::from_utf8_lossy(&output.stderr);
+    let advice = stderr_of(&output);
     assert!(!output.status.success());
     assert!(advice.contains(&format!("search the nodes' logs for {}", order_id(1))), "{advice}");
 }
@@ -92,5 +94,5 @@ fn flood_of_refusals_hides_no_other_event() {
     assert_eq!(shown.len(), SEARCH_REFUSALS_MAX + 1);
     assert_eq!(shown.last().unwrap(), "order_placed");
     let output = cluster.stampede(&["order", "history", &order_id(1)]);
-    assert!(String::from_utf8_lossy(&output.stderr).contains("too long to show whole"));
+    assert!(stderr_of(&output).contains("too long to show whole"));
 }

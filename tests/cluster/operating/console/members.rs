@@ -8,9 +8,10 @@ use stampede_proto::admin::{
     GetClusterRequest, GetClusterResponse, GetNodesRequest, NodeDetails, NodeRole,
 };
 
+use super::console;
 use super::reports::reports;
-use super::{console, run};
 use crate::harness::{Cluster, until};
+use crate::support::steps::Steps as _;
 
 fn survey(cluster: &Cluster, node: u64) -> GetClusterResponse {
     console(cluster, node, async |client| client.get_cluster(GetClusterRequest {}).await).unwrap()
@@ -115,7 +116,7 @@ fn hung_and_dead_members_are_unreachable_and_no_leader_is_needed() {
     let mut cluster = Cluster::running();
     cluster.signal(3, "-STOP");
     until("the others commit an order", || {
-        cluster.stampede(&["order", "place", "--series", "CPN"]).status.success()
+        cluster.run("order place --series CPN").status.success()
     });
     let seen = survey_when(&cluster, 1, "node 3 lags", |seen| {
         // If node 3 was the leader, its successor does not know its lag.
@@ -168,6 +169,6 @@ fn node_reports_itself_before_init() {
         (0, 1, NodeRole::Uninitialized)
     );
     assert!(report.not_ready.iter().any(|reason| reason.contains("stampede init")), "{report:?}");
-    run(&cluster, "init --name late");
+    cluster.ok("init --name late");
     survey_when(&cluster, 1, "it leads", |seen| seen.leader_id == 1 && seen.cluster_name == "late");
 }

@@ -13,19 +13,20 @@ use stampede_proto::admin::console_service_client::ConsoleServiceClient;
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_test_support::block_on;
 use stampede_test_support::sales::{order_id, order_request, payment_request};
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
 use crate::harness::Cluster;
+use crate::support::steps::Steps as _;
 
 /// Makes one call on a connection of its own.
 fn call<T>(
     address: &str,
     send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>,
 ) -> Result<T, Status> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
+    block_on(async {
         let channel =
             Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
         send(channel).await.map(Response::into_inner)
@@ -40,14 +41,6 @@ fn console<T>(
     call(&cluster.admin_address(node), async |channel| {
         send(&mut ConsoleServiceClient::new(channel)).await
     })
-}
-
-fn one_node() -> Cluster {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
-    cluster
 }
 
 /// Executes commands, all of which must succeed.
@@ -84,11 +77,6 @@ fn pay(name: &str, order: u32, amount_idr: i64) -> Command {
     Command::RecordPayment(payment(name, order, amount_idr))
 }
 
-/// Runs a command line whose arguments have no spaces.
-fn run(cluster: &Cluster, line: &str) {
-    cluster.json(None, &line.split(' ').collect::<Vec<_>>());
-}
-
 /// Undoes the payment's settlement if it has one, or else the payment.
 fn correct(cluster: &Cluster, name: &str, reason: &str) {
     let v1::RecordPaymentRequest { gateway, payment_id, .. } = payment(name, 0, 0);
@@ -97,11 +85,8 @@ fn correct(cluster: &Cluster, name: &str, reason: &str) {
     let found = call(&cluster.client_address(1), send).unwrap().payment.unwrap();
     let entry =
         found.refund.and_then(|refund| refund.settled?.position).or(found.recorded).unwrap();
-    run(
-        cluster,
-        &format!(
-            "payment correct {name} --reason {reason} --entry {}.{} --yes",
-            entry.log_index, entry.offset
-        ),
-    );
+    cluster.ok(&format!(
+        "payment correct {name} --reason {reason} --entry {}.{} --yes",
+        entry.log_index, entry.offset
+    ));
 }

@@ -3,8 +3,9 @@
 use stampede_proto::admin::{DueSum, GetMoneyRequest, GetMoneyResponse};
 use stampede_proto::v1::RefundReason;
 
-use super::{console, correct, one_node, order_id, pay, place, run, submit};
+use super::{console, correct, order_id, pay, place, submit};
 use crate::harness::Cluster;
+use crate::support::steps::{Steps as _, one_node};
 
 pub(super) fn money(cluster: &Cluster) -> GetMoneyResponse {
     console(cluster, 1, async |client| client.get_money(GetMoneyRequest {}).await).unwrap()
@@ -44,10 +45,10 @@ fn refunds_due_are_summed_by_reason_and_age_without_the_settled_ones() {
             pay("bank/returned", 3, 10_000),
         ],
     );
-    run(&cluster, &format!("order void {} --seller-fault --yes", order_id(3)));
-    run(&cluster, "refund settle bank/twice --amount-idr 30000 --reference t-1");
+    cluster.ok(&format!("order void {} --seller-fault --yes", order_id(3)));
+    cluster.ok("refund settle bank/twice --amount-idr 30000 --reference t-1");
     // This one is due again, and keeps its age.
-    run(&cluster, "refund settle bank/short --amount-idr 2000 --reference t-2");
+    cluster.ok("refund settle bank/short --amount-idr 2000 --reference t-2");
     correct(&cluster, "bank/short", "bounced");
 
     let money = money(&cluster);

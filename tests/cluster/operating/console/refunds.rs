@@ -2,16 +2,18 @@
 
 use stampede_proto::admin::refund_service_client::RefundServiceClient;
 use stampede_proto::admin::{
-    ClaimRefundRequest, GetMoneyRequest, RefundPolicy, SetRefundPolicyRequest, TransferRequest,
+    ClaimRefundRequest, RefundPolicy, SetRefundPolicyRequest, TransferRequest,
 };
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::{self, RefundPayer, RefundState};
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
+use super::money::money;
 use super::search::{search, story};
-use super::{call, console, one_node, order_id, pay, payment, place, run, submit};
+use super::{call, order_id, pay, payment, place, submit};
 use crate::harness::{Cluster, until};
+use crate::support::steps::{Steps as _, one_node};
 
 fn step<T>(
     cluster: &Cluster,
@@ -57,8 +59,7 @@ fn only_a_refund_that_waits_for_a_clerk_is_offered_to_one() {
     step(&cluster, async |client| client.claim_refund(claim).await);
     step(&cluster, async |client| client.open_dispute(transfer("bank/disputed", "d-1")).await);
 
-    let money =
-        console(&cluster, 1, async |client| client.get_money(GetMoneyRequest {}).await).unwrap();
+    let money = money(&cluster);
     assert_eq!(
         (ids(&money.oldest_due), ids(&money.oldest_others)),
         (vec!["open"], vec!["automatic", "claimed", "disputed"])
@@ -102,12 +103,10 @@ fn history_keeps_what_failed_transfers_undid() {
     submit(&cluster, [place(1, 2), pay("bank/paid", 1, 20_000)]);
     step(&cluster, async |client| client.open_dispute(transfer("bank/paid", "d-1")).await);
     step(&cluster, async |client| client.fail_transfer(transfer("bank/paid", "d-1")).await);
-    run(
-        &cluster,
-        "payment reverse bank/paid --kind chargeback --reference d-2 --amount-idr 20000 --yes",
-    );
+    cluster
+        .ok("payment reverse bank/paid --kind chargeback --reference d-2 --amount-idr 20000 --yes");
     step(&cluster, async |client| client.fail_transfer(transfer("bank/paid", "d-2")).await);
-    run(&cluster, "refund settle bank/paid --amount-idr 20000 --reference t-1");
+    cluster.ok("refund settle bank/paid --amount-idr 20000 --reference t-1");
     step(&cluster, async |client| client.fail_transfer(transfer("bank/paid", "t-1")).await);
     let expected = [
         "Placed",
@@ -129,14 +128,13 @@ fn each_payout_is_timed_once_on_every_node_across_repeats_and_restarts() {
     let mut cluster = Cluster::running();
     submit(&cluster, [pay("bank/by-hand", 9, 100), pay("bank/at-gateway", 9, 100)]);
     for _ in 0..2 {
-        run(&cluster, "refund settle bank/by-hand --amount-idr 100 --reference t-1");
-        run(
-            &cluster,
+        cluster.ok("refund settle bank/by-hand --amount-idr 100 --reference t-1");
+        cluster.ok(
             "payment reverse bank/at-gateway --kind refund --reference r-1 --amount-idr 100 --yes",
         );
     }
     step(&cluster, async |client| client.fail_transfer(transfer("bank/by-hand", "t-1")).await);
-    run(&cluster, "refund settle bank/by-hand --amount-idr 100 --reference t-2");
+    cluster.ok("refund settle bank/by-hand --amount-idr 100 --reference t-2");
     let leader = cluster.until_leader();
     cluster.kill(leader);
     cluster.start(leader);

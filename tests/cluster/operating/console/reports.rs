@@ -5,15 +5,16 @@ use stampede_proto::admin::{
     FindRequest, FindResponse, GetAccountRequest, GetSalesRequest, GetSalesResponse,
     ListNewestRequest, ListNewestResponse, ListedRecord, MentionKind, Sales, SalesReport,
 };
-use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_test_support::sales::order_request;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
-use super::{call, correct, one_node, order_id, pay, run, submit};
+use super::search::stamp;
+use super::{call, correct, order_id, pay, submit};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 use crate::support::drill_controls::{jump_clocks, set_clock};
+use crate::support::steps::{Steps as _, one_node};
 
 pub(super) fn reports<T>(
     cluster: &Cluster,
@@ -32,14 +33,6 @@ fn unhurried<T>(message: T) -> Request<T> {
 
 fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
     Command::PlaceOrder(order_request(&order_id(order), account, series, quantity))
-}
-
-fn stamp(order: u32, document: u8) -> Command {
-    let request = v1::StampDocumentRequest { order_id: order_id(order), ..Default::default() };
-    Command::StampDocument(v1::StampDocumentRequest {
-        document_sha256: vec![document; 32],
-        ..request
-    })
 }
 
 /// `query` is the list's name, and then its filters as `NAME=VALUE`.
@@ -136,7 +129,7 @@ fn counted(cluster: &Cluster) -> SalesReport {
 
 /// Has something of each kind happen, and compares the sales with the totals after each step.
 fn trade(cluster: &Cluster) {
-    run(cluster, "series open MAX --capacity 100 --face-value 50000 --yes");
+    cluster.ok("series open MAX --capacity 100 --face-value 50000 --yes");
     let first = [
         place(1, "shop.ani", "CPN", 3),
         place(2, "shop.ani-2", "MAX", 2),
@@ -182,7 +175,7 @@ fn trade(cluster: &Cluster) {
         "refund settle bank/stray --amount-idr 9 --reference trf-9".to_owned(),
         format!("order cancel {}", order_id(4)),
     ] {
-        run(cluster, &line);
+        cluster.ok(&line);
         counted(cluster);
     }
 }
@@ -231,7 +224,7 @@ fn assert_search_and_account(cluster: &Cluster) {
         [6, 6, 0, 0, 1]
     );
 
-    run(cluster, "portal quota set --account-limit 50");
+    cluster.ok("portal quota set --account-limit 50");
     let account = |id: &str| {
         let request = GetAccountRequest { account_id: id.to_owned() };
         let found = reports(cluster, async |client| client.get_account(request).await).unwrap();
@@ -288,8 +281,7 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
     submit(&cluster, (100..10_200).map(|order| place(order, &format!("bulk.{order}"), "CPN", 1)));
     submit(&cluster, (0..3_100).map(|nth| pay(&format!("bulk/p-{nth}"), 98, 1)));
     cluster.kill(1);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     until("the node serves reads", || page(&cluster, "orders", 1, "").is_ok());
     let first = sales(&cluster, [""; 3]);
     assert!((1..=10_000).contains(&first.orders_read), "{first:?}");
@@ -353,22 +345,20 @@ fn disputes_and_chargebacks_are_counted_and_listed_until_they_are_won() {
     };
 
     // The first count finds these by its scan, and later ones follow the audit trail.
-    run(&cluster, "payment dispute card/lost --reference d-1");
-    run(&cluster, "payment dispute card/won --reference d-2");
+    cluster.ok("payment dispute card/lost --reference d-1");
+    cluster.ok("payment dispute card/won --reference d-2");
     assert_eq!(sums(), [(2, 30_005), (0, 0)]);
     assert_eq!(listed(), ["won lost", ""]);
 
-    run(&cluster, "payment dispute card/open --reference d-3");
-    run(
-        &cluster,
-        "payment reverse card/lost --kind chargeback --reference d-1 --amount-idr 10000 --yes",
-    );
-    run(&cluster, "payment reinstate card/won --reference d-2 --yes");
+    cluster.ok("payment dispute card/open --reference d-3");
+    cluster
+        .ok("payment reverse card/lost --kind chargeback --reference d-1 --amount-idr 10000 --yes");
+    cluster.ok("payment reinstate card/won --reference d-2 --yes");
     correct(&cluster, "card/won", "mistyped");
     assert_eq!(sums(), [(1, 7), (1, 10_000)]);
     assert_eq!(listed(), ["open", "lost"]);
 
-    run(&cluster, "payment reinstate card/lost --reference d-1 --yes");
+    cluster.ok("payment reinstate card/lost --reference d-1 --yes");
     assert_eq!(sums(), [(1, 7), (0, 0)]);
     assert_eq!(listed(), ["open", ""]);
 }
@@ -398,7 +388,7 @@ fn period_has_whole_jakarta_days_and_a_void_lowers_the_day_of_the_sale() {
             ],
         );
     }
-    run(&cluster, &format!("order void {} --seller-fault --yes", order_id(1)));
+    cluster.ok(&format!("order void {} --seller-fault --yes", order_id(1)));
     for kind in ["orders", "orders account=shop.ani", "payments"] {
         let periods = [
             "to=2035-01-01",

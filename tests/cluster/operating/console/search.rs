@@ -10,8 +10,9 @@ use stampede_proto::v1::{self, SerialStatus};
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
-use super::{call, console, correct, one_node, order_id, pay, payment, place, run, submit};
+use super::{call, console, correct, order_id, pay, payment, place, submit};
 use crate::harness::{Cluster, until};
+use crate::support::steps::{Steps as _, one_node};
 
 fn try_search(cluster: &Cluster, query: &str) -> Result<SearchResponse, Status> {
     console(cluster, 1, async |client| {
@@ -55,7 +56,7 @@ pub(super) fn story(cluster: &Cluster, order: u32) -> Vec<String> {
     events.into_iter().map(|event| tell(event.event.unwrap())).collect()
 }
 
-fn stamp(order: u32, document: u8) -> Command {
+pub(super) fn stamp(order: u32, document: u8) -> Command {
     Command::StampDocument(v1::StampDocumentRequest {
         order_id: order_id(order),
         document_sha256: vec![document; 32],
@@ -69,17 +70,12 @@ fn history_has_every_event_in_the_order_of_the_log() {
     submit(&cluster, [pay("bank/early", 1, 30_000), place(1, 3), pay("bank/typo", 1, 3_000)]);
     correct(&cluster, "bank/typo", "mistyped");
     submit(&cluster, [pay("bank/good", 1, 30_000), stamp(1, 9), stamp(1, 2)]);
-    run(&cluster, "refund settle bank/early --amount-idr 30000 --reference t-1");
+    cluster.ok("refund settle bank/early --amount-idr 30000 --reference t-1");
     correct(&cluster, "bank/early", "bounced");
-    run(
-        &cluster,
-        "payment reverse bank/good --kind chargeback --reference d-1 --amount-idr 10000 --yes",
-    );
-    run(
-        &cluster,
-        "payment reverse bank/early --kind refund --reference r-1 --amount-idr 5000 --yes",
-    );
-    run(&cluster, "refund settle bank/early --amount-idr 25000 --reference t-2");
+    cluster
+        .ok("payment reverse bank/good --kind chargeback --reference d-1 --amount-idr 10000 --yes");
+    cluster.ok("payment reverse bank/early --kind refund --reference r-1 --amount-idr 5000 --yes");
+    cluster.ok("refund settle bank/early --amount-idr 25000 --reference t-2");
     let expected = [
         "payment early 30000",
         "due early 30000",
@@ -115,15 +111,15 @@ fn history_shows_how_an_order_ended() {
     );
     assert_eq!(story(&cluster, 1), ["Placed", "Cancelled", "payment late 10000", "due late 10000"]);
 
-    run(&cluster, &format!("order void {} --seller-fault --yes", order_id(2)));
-    run(&cluster, "refund settle bank/paid --amount-idr 10000 --reference t-1");
+    cluster.ok(&format!("order void {} --seller-fault --yes", order_id(2)));
+    cluster.ok("refund settle bank/paid --amount-idr 10000 --reference t-1");
     correct(&cluster, "bank/paid", "bounced");
     let voided =
         ["Placed", "payment paid 10000", "Issued", "Voided", "due paid 10000", "wrong paid 10000"];
     assert_eq!(story(&cluster, 2), [&voided[..], &["correction paid bounced"]].concat());
 
-    run(&cluster, "series open EXP --capacity 10 --payment-window 1s");
-    run(&cluster, &format!("order place --series EXP --order-id {}", order_id(3)));
+    cluster.ok("series open EXP --capacity 10 --payment-window 1s");
+    cluster.ok(&format!("order place --series EXP --order-id {}", order_id(3)));
     until("the order has expired", || story(&cluster, 3) == ["Placed", "Expired"]);
 
     submit(&cluster, [pay("bank/stray", 4, 500)]);

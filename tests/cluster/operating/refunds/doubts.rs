@@ -7,6 +7,7 @@ use stampede_test_support::gateways::books::Status::{Failed, Pending, Succeeded}
 
 use super::shop::{AMOUNT, DAY, EMAIL, OUTAGE, QRIS, SHORT_LAG, Shop, name_of};
 use crate::harness::until;
+use crate::support::output::stderr_of;
 
 /// Asserts that the first attempt is open, and that no new key, link or clerk pays the refund.
 #[track_caller]
@@ -145,7 +146,7 @@ fn attempt_stays_open_while_its_request_may_not_be_repeated() {
 fn assert_claim_needs_confirmation(shop: &Shop, id: &str, doubt: &str) {
     let name = name_of(id);
     let refused = shop.cluster.stampede(&["refund", "claim", &name]);
-    let said = String::from_utf8_lossy(&refused.stderr);
+    let said = stderr_of(&refused);
     assert_eq!(refused.status.code(), Some(5), "{said}");
     assert!(said.contains(doubt) && !said.contains("pay them"), "{said}");
     assert_eq!(shop.refund(id)["state"], "due");

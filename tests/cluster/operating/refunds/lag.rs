@@ -6,12 +6,12 @@ use std::time::Duration;
 use stampede_test_support::gateways::books::Fate::{Answered, Crashed, Error};
 use stampede_test_support::gateways::books::LinkState::Claimed;
 use stampede_test_support::gateways::books::Status::{Pending, Succeeded};
+use tempfile::TempDir;
 
-use super::shop::{
-    AMOUNT, EMAIL, FAILED, LONG_LAG, NO_LAG, OUTAGE, PRICE, QRIS, Shop, settings, start_all,
-};
+use super::shop::{AMOUNT, EMAIL, FAILED, LONG_LAG, NO_LAG, OUTAGE, PRICE, QRIS, Shop, settings};
 use crate::harness::{Cluster, until};
-use crate::operating::stderr;
+use crate::support::output::assert_ok;
+use crate::support::steps::Steps as _;
 
 #[test]
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
@@ -123,9 +123,7 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
     shop.owe("py-pending", QRIS, &[Answered(FAILED), Answered(Pending)]);
     shop.owe("t-unseen", QRIS, &[]);
     shop.gateways.charge("t-unseen").hold_status();
-    let folder = tempfile::tempdir().unwrap();
-    let target = folder.path().to_str().unwrap();
-    shop.cluster.json(None, &["backup", "create", target]);
+    let backup = back_up(&shop);
 
     shop.turn_on();
     parts.into_iter().for_each(|(id, part)| shop.assert_paid_once(id, part));
@@ -135,7 +133,7 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
         until("the gateway has the refund", || shop.gateways.charge(id).paid() == [AMOUNT]);
     }
     let sent = shop.gateways.books().requests();
-    restore(&mut shop, target);
+    restore(&mut shop, &backup);
 
     // The backup is older than the policy.
     parts.into_iter().for_each(|(id, part)| shop.assert_paid_once(id, part));
@@ -169,12 +167,10 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn rest_of_a_payment_whose_void_was_lost_waits_for_a_clerk() {
     let mut shop = Shop::paying(1, NO_LAG);
-    let folder = tempfile::tempdir().unwrap();
-    let target = folder.path().to_str().unwrap();
-    shop.cluster.json(None, &["backup", "create", target]);
+    let backup = back_up(&shop);
     let part = shop.owe_part("t-voided", QRIS, &[]);
     shop.assert_paid_once("t-voided", part);
-    restore(&mut shop, target);
+    restore(&mut shop, &backup);
 
     // This time the order's other payment arrives first.
     let order = shop.gateways.charge("t-voided").order.clone();
@@ -194,10 +190,8 @@ fn rest_of_a_payment_whose_void_was_lost_waits_for_a_clerk() {
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn swapped_payment_goes_back_whole_unless_its_stamp_is_used() {
     let mut shop = Shop::paying(1, NO_LAG);
-    let folder = tempfile::tempdir().unwrap();
-    let target = folder.path().to_str().unwrap();
-    shop.cluster.json(None, &["backup", "create", target]);
-    restore(&mut shop, target);
+    let backup = back_up(&shop);
+    restore(&mut shop, &backup);
 
     // The payment that the lost history returned as the second one now arrives first.
     for (id, is_used) in [("t-used", true), ("t-unused", false)] {
@@ -237,8 +231,15 @@ fn unpaid_stamp_holds_the_refund_until_a_clerk_decides() {
     shop.assert_paid_once("t-second", PRICE);
 }
 
-/// Replaces the shop's cluster with one that is restored from `target`.
-fn restore(shop: &mut Shop, target: &str) {
+fn back_up(shop: &Shop) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    shop.cluster.json(None, &["backup", "create", folder.path().to_str().unwrap()]);
+    folder
+}
+
+/// Replaces the shop's cluster with one that is restored from `backup`.
+fn restore(shop: &mut Shop, backup: &TempDir) {
+    let target = backup.path().to_str().unwrap();
     shop.cluster.kill(1);
     let mut cluster = Cluster::new(1);
     cluster.settings = settings(&cluster, &shop.gateways, LONG_LAG);
@@ -247,8 +248,8 @@ fn restore(shop: &mut Shop, target: &str) {
         .args(cluster.command(1).get_args().skip(1))
         .output()
         .unwrap();
-    assert!(restored.status.success(), "{}", stderr(&restored));
-    start_all(&mut cluster);
+    assert_ok(&restored);
+    cluster.start_all();
     assert!(cluster.stampede_at(1, &["init"]).status.success());
     shop.cluster = cluster;
 }

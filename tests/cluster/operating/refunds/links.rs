@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::{Value, json};
 use stampede_test_support::gateways::Gateways;
@@ -12,8 +11,10 @@ use stampede_test_support::gateways::books::Status::{self, Failed, Pending, Succ
 use stampede_test_support::gateways::xendit::links::disbursement;
 use stampede_test_support::has_program;
 
-use super::shop::{AMOUNT, EMAIL, LONG_LAG, NO_LAG, SHORT_LAG, Shop, settings, start_all};
+use super::shop::{AMOUNT, EMAIL, LONG_LAG, NO_LAG, SHORT_LAG, Shop, settings};
 use crate::harness::until;
+use crate::security::rest::{bearer, curl};
+use crate::support::steps::Steps as _;
 
 const MISTYPED: &str = "sri.wulandri@buyer.example";
 const BOUNCED: Status = Failed("INVALID_DESTINATION");
@@ -248,7 +249,7 @@ fn link_that_a_chargeback_made_needless_is_voided_by_a_later_leader() {
     assert_ne!(shop.gateways.charge("t-charged-back").links[0].state, Voided);
 
     shop.cluster.kill(1);
-    start_all(&mut shop.cluster);
+    shop.cluster.start_all();
     until("the link is void", || shop.gateways.charge("t-charged-back").links[0].state == Voided);
 }
 
@@ -257,53 +258,29 @@ fn portal_gets_links_only_for_its_own_orders() {
     if !has_program("curl") {
         return;
     }
-    let (mut cluster, _ca) = crate::security::secure(1);
+    let (mut cluster, ca) = crate::security::secure(1);
     let gateways = Gateways::start();
     cluster.kill(1);
     cluster.settings.extend(settings(&cluster, &gateways, NO_LAG));
-    start_all(&mut cluster);
+    cluster.start_all();
     let shop = Shop { cluster, gateways, node: 1 };
     shop.turn_on();
-    let placed =
-        shop.cluster.json(None, &["order", "place", "--series", "CPN", "--account", "shop.buyer"]);
+    let placed = shop.cluster.ok("order place --series CPN --account shop.buyer");
     let order = placed["order_id"].as_str().unwrap();
     shop.charge("py-1", order, AMOUNT, "ALFAMART", &[]);
-    shop.cluster.stampede(&[
-        "order",
-        "pay",
-        order,
-        "--gateway",
-        "xendit",
-        "--payment-id",
-        "py-1",
-        "--amount-idr",
-        "15000",
-    ]);
+    shop.cluster
+        .run(&format!("order pay {order} --gateway xendit --payment-id py-1 --amount-idr 15000"));
     until("it needs a destination", || {
-        shop.cluster.json(None, &["refund", "list", "--all"])[0]["state"] == "needs_destination"
+        shop.cluster.ok("refund list --all")[0]["state"] == "needs_destination"
     });
 
     let ask = |role: &str, name: &str| {
-        let file = shop.cluster.path(&format!("{name}.key"));
-        shop.cluster.json(None, &["key", "create", role, name, "--file", file.to_str().unwrap()]);
-        let mut curl = Command::new("curl");
-        curl.args(["--silent", "--noproxy", "*", "--max-time", "60", "--cacert"])
-            .arg(shop.cluster.path("certs/ca.crt"));
-        curl.args([
-            "--header",
-            &format!("Authorization: Bearer {}", fs::read_to_string(file).unwrap().trim()),
-        ]);
-        curl.args([
-            "--header",
-            "Content-Type: application/json",
-            "--data",
-            &json!({"email": EMAIL}).to_string(),
-        ]);
-        curl.arg(format!(
+        let key = bearer(&shop.cluster, role, name);
+        let url = format!(
             "https://{}/v1/payments/xendit/py-1/payout-link",
             shop.cluster.client_address(1)
-        ));
-        let body: Value = serde_json::from_slice(&curl.output().unwrap().stdout).unwrap();
+        );
+        let (_, body) = curl(&ca, &url, &["--header", &key], Some(&json!({"email": EMAIL})));
         body["url"].as_str().or(body["reason"].as_str()).unwrap().to_owned()
     };
     assert_eq!([ask("portal", "rival"), ask("clerk", "ani")], ["PAYMENT_UNKNOWN", "NOT_PERMITTED"]);

@@ -3,8 +3,9 @@
 use stampede_test_support::gateways::books::Fate::Answered;
 use stampede_test_support::gateways::books::Status::{Pending, Succeeded};
 
-use super::shop::{ACCOUNT, AMOUNT, EMAIL, NO_LAG, QRIS, Shop, start_all};
+use super::shop::{ACCOUNT, AMOUNT, EMAIL, NO_LAG, QRIS, Shop};
 use crate::harness::until;
+use crate::support::steps::Steps as _;
 
 #[test]
 fn failing_look_up_is_shown_and_clears_by_itself() {
@@ -36,14 +37,14 @@ fn failing_look_up_is_shown_and_clears_by_itself() {
     let complete = shop.cluster.settings.clone();
     shop.cluster.kill(1);
     shop.cluster.settings.retain(|setting| !setting.starts_with("gateways."));
-    start_all(&mut shop.cluster);
+    shop.cluster.start_all();
     for id in ids {
         shop.until(id, "/obstacle", "look_up_failing");
         shop.gateways.charge(id).refunds[0].status = Succeeded;
     }
     shop.cluster.kill(1);
     shop.cluster.settings = complete;
-    start_all(&mut shop.cluster);
+    shop.cluster.start_all();
     ids.iter().for_each(|id| shop.assert_paid_once(id, AMOUNT));
 }
 

@@ -8,10 +8,10 @@ use stampede_test_support::gateways::books::Status::{Pending, Succeeded};
 
 use super::shop::{
     AMOUNT, FAILED, NO_LAG, OUTAGE, QRIS, SHORT_LAG, Shop, Timing, name_of, payment_entry,
-    start_all,
 };
 use crate::harness::until;
-use crate::operating::stderr;
+use crate::support::output::stderr_of;
+use crate::support::steps::Steps as _;
 
 /// Makes many refunds due, in batches.
 fn owe_all(shop: &Shop, ids: &[String]) {
@@ -85,7 +85,7 @@ fn open_attempt_blocks_a_clerk_and_is_followed_with_the_policy_off() {
         let settle = ["refund", "settle", &name, "--amount-idr", "15000", "--reference", "TRF-1"];
         let output = shop.cluster.stampede(&settle);
         assert!(!output.status.success());
-        assert!(stderr(&output).contains("may be paying"), "{}", stderr(&output));
+        assert!(stderr_of(&output).contains("may be paying"), "{}", stderr_of(&output));
         assert_eq!(shop.refund(id)["state"], "in_flight");
     }
     shop.turn_off();
@@ -93,7 +93,7 @@ fn open_attempt_blocks_a_clerk_and_is_followed_with_the_policy_off() {
     for id in ids {
         shop.gateways.charge(id).refunds[0].status = Succeeded;
     }
-    start_all(&mut shop.cluster);
+    shop.cluster.start_all();
     ids.iter().for_each(|id| shop.assert_paid_once(id, AMOUNT));
 }
 

@@ -3,7 +3,7 @@
 use stampede_test_support::gateways::books::Status::Succeeded;
 
 use super::shop::{ACCOUNT, EMAIL, NO_LAG, PRICE, QRIS, Shop};
-use crate::operating::stderr;
+use crate::support::output::stderr_of;
 
 /// Has the buyer pay the order at the gateway, which then notifies.
 fn pay(shop: &Shop, id: &str, order: &str, method: &'static str) {
@@ -24,7 +24,7 @@ fn late_notification_of_a_payment_by_hand_is_not_refunded() {
     assert_eq!(shop.clerks_list(), [""; 0]);
     assert_eq!(shop.run("refund claim").as_array().unwrap().len(), 0);
     let by_name = shop.cluster.stampede(&["refund", "claim", "xendit/py-1"]);
-    assert!(!by_name.status.success() && stderr(&by_name).contains("in doubt (same_money)"));
+    assert!(!by_name.status.success() && stderr_of(&by_name).contains("in doubt (same_money)"));
 
     // A true second payment shows that the leader is at work.
     shop.turn_on();
@@ -39,7 +39,7 @@ fn late_notification_of_a_payment_by_hand_is_not_refunded() {
 
     // The clerk finds that this buyer did pay twice.
     let unconfirmed = shop.cluster.stampede(&["refund", "retry", "xendit/py-1"]);
-    assert!(!unconfirmed.status.success() && stderr(&unconfirmed).contains("the same money"));
+    assert!(!unconfirmed.status.success() && stderr_of(&unconfirmed).contains("the same money"));
     shop.run("refund retry xendit/py-1 --yes");
     shop.assert_paid_once("py-1", PRICE);
 

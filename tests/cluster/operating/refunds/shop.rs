@@ -11,6 +11,7 @@ use stampede_test_support::http::Request;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
 use crate::support::drill_controls::jump_clocks;
+use crate::support::steps::{Steps as _, midtrans_keys};
 
 /// The price of an order.
 pub(super) const PRICE: u64 = 10_000;
@@ -68,10 +69,9 @@ pub(super) struct Shop {
 }
 
 pub(super) fn settings(cluster: &Cluster, gateways: &Gateways, timing: Timing) -> Vec<String> {
-    fs::write(cluster.path("midtrans.keys"), midtrans::SERVER_KEY).unwrap();
     fs::write(cluster.path("xendit.key"), xendit::API_KEY).unwrap();
     vec![
-        format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display()),
+        midtrans_keys(cluster, midtrans::SERVER_KEY),
         format!("gateways.midtrans_status_address={}", gateways.midtrans),
         format!("gateways.xendit_api_key_file={}", cluster.path("xendit.key").display()),
         format!("gateways.xendit_api_address={}", gateways.xendit),
@@ -81,11 +81,6 @@ pub(super) fn settings(cluster: &Cluster, gateways: &Gateways, timing: Timing) -
         format!("refunds.per_second={}", timing.per_second),
         "log.level=debug".to_owned(),
     ]
-}
-
-pub(super) fn start_all(cluster: &mut Cluster) {
-    cluster.nodes().into_iter().for_each(|node| cluster.start(node));
-    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
 }
 
 /// Returns the status and the JSON of a GET, or of a POST if there is a body.
@@ -138,7 +133,7 @@ impl Shop {
         let mut cluster = Cluster::new(nodes);
         let gateways = Gateways::start();
         cluster.settings = settings(&cluster, &gateways, timing);
-        start_all(&mut cluster);
+        cluster.start_all();
         cluster.form();
         let leader = cluster.until_leader();
         let node = cluster.nodes().into_iter().find(|node| *node != leader).unwrap_or(leader);
@@ -169,8 +164,7 @@ impl Shop {
 
     /// Runs a command that must succeed.
     pub(super) fn run(&self, line: &str) -> Value {
-        let arguments: Vec<_> = line.split(' ').collect();
-        self.cluster.json(None, &arguments)
+        self.cluster.ok(line)
     }
 
     /// Sets the wall clock of a cluster of one node. No attempt may be starting, because the leader

@@ -14,8 +14,10 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use stampede_test_support::http::Request;
 
-use super::{Ca, assert_ok};
+use super::Ca;
 use crate::harness::{free_port, until};
+use crate::support::output::assert_ok;
+use crate::support::programs::curl_command;
 use crate::support::skip;
 
 const PROGRAMS: [&str; 2] = ["haproxy", "nginx"];
@@ -120,8 +122,8 @@ impl Drop for Balancer {
 
 /// Returns the HTTP status of a request.
 fn status(ca: &Ca, address: &str, path: &str, options: &[&str]) -> u16 {
-    let mut curl = Command::new("curl");
-    curl.args(["--silent", "--noproxy", "*", "--max-time", "60", "--output", "/dev/null"]);
+    let mut curl = curl_command();
+    curl.args(["--output", "/dev/null"]);
     curl.args(["--http1.1", "--write-out", "%{http_code}", "--cacert", &ca.folder("ca.crt")]);
     let output = curl.arg(format!("https://{address}{path}")).args(options).output().unwrap();
     String::from_utf8(output.stdout).unwrap().parse().unwrap()

@@ -15,7 +15,8 @@ use super::{Balancer, Ca, PROGRAMS, has_programs, status};
 use crate::harness::{Cluster, free_port, until};
 use crate::integrating::sealer::Sealer;
 use crate::security::rest::{ORDER, bearer, curl};
-use crate::security::{assert_ok, run_as, secure};
+use crate::security::{run_as, secure};
+use crate::support::output::assert_ok;
 
 fn order() -> Value {
     json!({ "order_id": ORDER, "account_id": "shop.buyer", "series_code": "CPN", "quantity": 1 })

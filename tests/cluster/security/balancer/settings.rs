@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use super::{Ca, command, generate, has_programs};
-use crate::security::{assert_ok, assert_refused};
+use crate::support::output::{assert_ok, assert_refused};
 
 #[test]
 fn folder_follows_the_cluster_and_keeps_the_operators_settings() {
