@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use stampede_test_support::block_on;
 
+use crate::failures::damage::assert_refuses;
 use crate::harness::{BackgroundCommand, Cluster, until};
 use crate::rejoin::place_order;
 use crate::support::drill_controls::arm_crash_point;
@@ -104,9 +105,7 @@ fn node_joins_is_promoted_and_removed_under_load() {
     assert_eq!(cluster.ok("member remove 4 --confirm test")["outcome"], "was done before");
 
     // It comes back, and is told what it is.
-    cluster.start(fourth);
-    assert_eq!(cluster.wait(fourth).code(), Some(24), "{}", cluster.log(fourth));
-    cluster.assert_logged(fourth, "node 4 was removed from cluster");
+    assert_refuses(&mut cluster, fourth, 24, "node 4 was removed from cluster");
     assert!(cluster.log(fourth).contains("stampede member add"));
     // Nor can it come back as another by the token that it had.
     cluster.wipe_disk(fourth);

@@ -247,7 +247,7 @@ fn bundle_covers_reachable_nodes_and_is_redacted() {
         (Some(2), &1.into())
     );
 
-    let answering: Vec<u64> = cluster.others(gone);
+    let answering = cluster.others(gone);
     for node in &answering {
         let file = |name: &str| {
             files.get(&format!("node-{node}/{name}")).unwrap_or_else(|| panic!("{name} of {node}"))

@@ -64,6 +64,12 @@ impl<'a> User<'a> {
         String::from_utf8(output.stdout).unwrap()
     }
 
+    /// Like [`Self::run`], for `stamp apply` from the user's account.
+    #[track_caller]
+    fn apply(&self, code: i32, arguments: &str, messages: &[&str]) -> String {
+        self.run(code, &format!("{APPLY} {arguments}"), messages)
+    }
+
     #[track_caller]
     fn json(&self, code: i32, line: &str) -> Value {
         serde_json::from_str(&self.run(code, &format!("{line} -o json"), &[])).unwrap()
@@ -144,7 +150,7 @@ fn refusals_use_no_stamp_and_write_nothing(user: &User) {
         ("--file cut.pdf --out out.pdf", 1, &["PDF_DAMAGED"]),
         ("--file huge.pdf --out out.pdf", 1, &["FILE_TOO_LARGE"]),
     ] {
-        user.run(code, &format!("{APPLY} {arguments}"), messages);
+        user.apply(code, arguments, messages);
     }
     assert_eq!(
         (files(), user.unused(), user.read("letter.pdf")),
@@ -161,8 +167,8 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
 
     let apply = format!("{APPLY} --file letter.pdf --out out.pdf");
     user.run(0, &format!("{apply} --preview"), &["no stamp was used"]);
-    user.run(5, &format!("{APPLY} --file out.pdf --out other.pdf"), &["PDF_IS_PREVIEW"]);
-    user.run(5, &format!("{APPLY} --file out.pdf"), &["is a preview", "--yes"]);
+    user.apply(5, "--file out.pdf --out other.pdf", &["PDF_IS_PREVIEW"]);
+    user.apply(5, "--file out.pdf", &["is a preview", "--yes"]);
     assert_eq!(
         (user.unused(), user.verdicts(12, &user.read("out.pdf"))),
         (json!(3), vec!["no_stamp".to_owned()])
@@ -181,16 +187,11 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
     assert!(
         user.read("out.pdf") != bytes && user.verdicts(0, &user.read("out.pdf")) == ["valid"; 2]
     );
-    user.run(
-        5,
-        &format!("{APPLY} --file out.pdf --out other.pdf"),
-        &["ALREADY_STAMPED", "--additional"],
-    );
-    user.run(5, &format!("{APPLY} --file out.pdf"), &["already has a stamp", "--yes"]);
+    user.apply(5, "--file out.pdf --out other.pdf", &["ALREADY_STAMPED", "--additional"]);
+    user.apply(5, "--file out.pdf", &["already has a stamp", "--yes"]);
     assert_eq!(user.unused(), 2);
 
-    let by_digest =
-        user.run(0, &format!("{APPLY} --file letter.pdf --ref copy-2 -o json"), &["--out"]);
+    let by_digest = user.apply(0, "--file letter.pdf --ref copy-2 -o json", &["--out"]);
     let by_digest: Value = serde_json::from_str(&by_digest).unwrap();
     let moved = user.read("out.pdf");
     let order = first["order_id"].as_str().unwrap();
@@ -203,9 +204,9 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
     user.run(5, &format!("{apply} --ref copy-3"), &["no stamp was used"]);
     // The admin port stands for nodes that cannot be asked, and for those of an earlier release.
     let admin = cluster.admin_address(1);
-    user.run(
+    user.apply(
         5,
-        &format!("{APPLY} {other} --server {admin}"),
+        &format!("{other} --server {admin}"),
         &[by_digest["code"].as_str().unwrap(), "unchanged"],
     );
     assert_eq!((user.read("out.pdf"), user.unused()), (moved, json!(1)));
@@ -215,19 +216,15 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
         &["no further stamp"],
     );
     for page in ["", " --x 10%"] {
-        user.run(
+        user.apply(
             0,
-            &format!("{APPLY} --file letter.pdf --out copy.pdf --ref copy-2{page}"),
+            &format!("--file letter.pdf --out copy.pdf --ref copy-2{page}"),
             &["no further stamp"],
         );
     }
-    user.run(
-        1,
-        &format!("{APPLY} --file notes.txt --ref copy-2"),
-        &["DOCUMENT_REF_REUSED", "--ref"],
-    );
+    user.apply(1, "--file notes.txt --ref copy-2", &["DOCUMENT_REF_REUSED", "--ref"]);
     user.write("null.txt", b"null");
-    user.run(5, &format!("{APPLY} --file null.txt"), &["placeholder", "--yes"]);
+    user.apply(5, "--file null.txt", &["placeholder", "--yes"]);
     let last = user.json(0, &format!("{APPLY} --file null.txt --yes"));
 
     let [first, second, last] = [first, by_digest, last].map(|stamp| stamp["code"].clone());
@@ -266,12 +263,8 @@ fn file_is_valid_only_as_it_was_stamped() {
     let (_, twice) = stamp(&once, "twice.pdf");
     let appended = |file: &[u8]| [file, b"\n"].concat();
     user.write("gap.pdf", &appended(&once));
-    user.run(5, &format!("{APPLY} --file gap.pdf --out other.pdf"), &["EARLIER_STAMP_BROKEN"]);
-    user.run(
-        1,
-        &format!("{APPLY} --file gap.pdf --out other.pdf --additional"),
-        &["EARLIER_STAMP_BROKEN"],
-    );
+    user.apply(5, "--file gap.pdf --out other.pdf", &["EARLIER_STAMP_BROKEN"]);
+    user.apply(1, "--file gap.pdf --out other.pdf --additional", &["EARLIER_STAMP_BROKEN"]);
     let code_of_gap =
         user.json(0, &format!("{APPLY} --file gap.pdf --yes"))["code"].as_str().unwrap().to_owned();
     let with_gap = sealed_by_hand(&cluster, &appended(&once), &code_of_gap);
@@ -332,7 +325,7 @@ fn context_reaches_a_sealer_over_tls_and_verification_needs_only_the_ca() {
     let contexts = cluster.path("contexts.toml");
     admin.run(0, &format!("key create portal shop --file {}", key.display()), &[]);
     until("the node knows the key", || cluster.same_digest());
-    admin.run(4, &format!("{APPLY} --file letter.pdf --out out.pdf"), &["--api-key-file"]);
+    admin.apply(4, "--file letter.pdf --out out.pdf", &["--api-key-file"]);
 
     let user = User::new(|| alone(&contexts));
     let nodes = format!("--server {} --tls-dir {}", cluster.client_address(1), certs.display());
@@ -446,10 +439,10 @@ fn upload_is_retried_by_its_effect_and_its_result_is_checked() {
     ] {
         let user = User::new(|| alone(&folder.path().join("none.toml")));
         let (sealer, server) = scripted(responses);
-        user.run(
+        user.apply(
             code,
             &format!(
-                "{APPLY} --file letter.pdf --out out.pdf --ref a/1 --sealer {sealer} --timeout \
+                "--file letter.pdf --out out.pdf --ref a/1 --sealer {sealer} --timeout \
                  {timeout}"
             ),
             &[message],

@@ -9,7 +9,6 @@ use crate::support::steps::Steps as _;
 #[test]
 fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     let cluster = Cluster::running();
-
     let orders = ["-A1", "b", "c"].map(|account| {
         cluster.ok(&format!("order place --series CPN --account={account}"))["order_id"].clone()
     });
@@ -94,7 +93,6 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
 #[test]
 fn clerk_corrects_reverses_and_voids_for_the_seller() {
     let cluster = Cluster::running();
-
     let exit_code = |line: &str| cluster.run(line).status.code().unwrap();
     let [first, second] = [(); 2].map(|()| {
         cluster.ok("order place --series CPN --quantity 2")["order_id"].as_str().unwrap().to_owned()

@@ -8,6 +8,7 @@ use stampede_test_support::has_program;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
 use crate::integrating::sealer::document_with_catalog;
+use crate::support::notifications;
 use crate::support::programs::type_at_terminal;
 use crate::support::steps::Steps as _;
 
@@ -220,13 +221,11 @@ fn text_from_outside_stays_text_in_tables_messages_and_the_log() {
     let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"].clone();
     let body = json!({ "id": "inv-1", "external_id": order, "status": HOSTILE, "amount": 10_000 })
         .to_string();
-    let file = cluster.path("saved.json");
-    fs::write(&file, json!({ "gateway": "xendit", "headers": { "x-callback-token": XENDIT_TOKEN }, "body": body }).to_string())
-        .unwrap();
-    let address = cluster.webhook_address(1);
-    let replay = ["webhook", "replay", file.to_str().unwrap(), "--webhook", &address, "-o"];
+    let headers = json!({ "x-callback-token": XENDIT_TOKEN });
+    let saved = json!({ "gateway": "xendit", "headers": headers, "body": body }).to_string();
+    let replay = |flags| notifications::replay(&cluster, 1, &saved, flags).stdout;
     let [table, json] =
-        ["table", "json"].map(|format| run(&cluster, &[&replay[..], &[format]].concat()).1);
+        ["-o table", "-o json"].map(|flags| String::from_utf8(replay(flags)).unwrap());
     assert_is_text(&table);
     assert_is_text(&json);
     assert!(

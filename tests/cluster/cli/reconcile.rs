@@ -4,11 +4,11 @@ use std::process::Output;
 
 use serde_json::{Value, json};
 use stampede_test_support::gateways::Gateways;
-use stampede_test_support::gateways::midtrans::signature;
 use stampede_test_support::gateways::script::Script;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
-use crate::support::output::{assert_refused, stderr_of};
+use crate::support::notifications;
+use crate::support::output::{assert_ok, assert_refused, stderr_of};
 use crate::support::steps::{Steps as _, midtrans_keys};
 
 const KEY: &str = "SB-server-key-of-the-test";
@@ -25,26 +25,14 @@ fn start<const N: usize>() -> (Cluster, [String; N]) {
 }
 
 fn notify(cluster: &Cluster, gateway: &str, body: &Value) -> Value {
-    let file = cluster.path("notice");
-    std::fs::write(
-        &file,
-        json!({"gateway": gateway, "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body})
-            .to_string(),
-    )
-    .unwrap();
-    cluster.json(
-        None,
-        &["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(1)],
-    )[0]["outcome"]
+    let saved =
+        json!({"gateway": gateway, "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body});
+    assert_ok(&notifications::replay(cluster, 1, &saved.to_string(), "-o json"))[0]["outcome"]
         .clone()
 }
 
 fn settlement(cluster: &Cluster, id: &str) -> Value {
-    let signature = signature(id, "200", "20000.00", KEY);
-    let body = json!({
-        "order_id": id, "status_code": "200", "gross_amount": "20000.00", "signature_key": signature, "transaction_status": "settlement",
-    });
-    notify(cluster, "midtrans", &body)
+    notify(cluster, "midtrans", &notifications::settlement(id, "20000.00", KEY))
 }
 
 fn reconcile(cluster: &Cluster, gateway: &str, statement: impl AsRef<[u8]>, more: &str) -> Output {

@@ -141,7 +141,7 @@ pub(crate) fn assert_sells_nothing(cluster: &Cluster) {
 }
 
 /// Starts the node, which must exit with `code` and say `phrase` once more.
-pub(super) fn assert_refuses(cluster: &mut Cluster, node: u64, code: i32, phrase: &str) {
+pub(crate) fn assert_refuses(cluster: &mut Cluster, node: u64, code: i32, phrase: &str) {
     let before = cluster.log(node).matches(phrase).count();
     cluster.start(node);
     assert_eq!(cluster.wait(node).code(), Some(code), "{}", cluster.log(node));

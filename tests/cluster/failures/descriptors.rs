@@ -11,8 +11,8 @@ use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use tokio::runtime::Runtime;
 
 use super::damage::sell;
-use crate::harness::{Cluster, WAIT_TIMEOUT, until};
-use crate::support::steps::Steps as _;
+use crate::harness::{Cluster, until};
+use crate::support::steps::{Steps as _, unhurried};
 
 const OPEN_FILES_MAX: usize = 1_024;
 
@@ -29,23 +29,16 @@ fn limited_node() -> (Cluster, u32) {
     (cluster, pid)
 }
 
-/// The default deadline is too short for a snapshot on a busy machine.
-fn snapshot_request() -> tonic::Request<TriggerSnapshotRequest> {
-    let mut request = tonic::Request::new(TriggerSnapshotRequest {});
-    request.set_timeout(WAIT_TIMEOUT);
-    request
-}
-
 /// Connects to the node now. The returned function builds a snapshot, and says whether that worked.
 fn snapshot_builder(cluster: &Cluster) -> impl FnOnce() -> bool + use<> {
     let runtime = Runtime::new().unwrap();
     let address = format!("http://{}", cluster.admin_address(1));
     let mut admin = runtime.block_on(AdminServiceClient::connect(address)).unwrap();
-    runtime.block_on(admin.trigger_snapshot(snapshot_request())).unwrap();
+    runtime.block_on(admin.trigger_snapshot(unhurried(TriggerSnapshotRequest {}))).unwrap();
 
     // The next snapshot must have something to write.
     sell(cluster);
-    move || runtime.block_on(admin.trigger_snapshot(snapshot_request())).is_ok()
+    move || runtime.block_on(admin.trigger_snapshot(unhurried(TriggerSnapshotRequest {}))).is_ok()
 }
 
 /// Opens as many connections as the node may have files, or until the port accepts no more.

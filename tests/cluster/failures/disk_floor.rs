@@ -76,7 +76,7 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
     let Some(way) = unshare_options() else { return };
     let (cluster, disks) = with_own_disks(way);
     let leader = cluster.until_leader();
-    let low: Vec<u64> = cluster.others(leader);
+    let low = cluster.others(leader);
     let unpaid: Vec<String> = low.iter().map(|node| place(&cluster, *node).unwrap()).collect();
 
     disk(&disks, low[0]).fill_until_free(LOW_MIB);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::damage::copy;
+use super::damage::{assert_refuses, copy};
 use crate::harness::{Cluster, until};
 use crate::membership::spawn_replace;
 use crate::support::steps::Steps as _;
@@ -66,14 +66,12 @@ fn copied_disk_is_refused_at_any_address() {
     cluster.assert_logged(other, "is already running at");
 
     // Without `node.id`, it advertises its listen address.
-    cluster.start(other);
-    assert_eq!(cluster.wait(other).code(), Some(22), "{}", cluster.log(other));
     let message = format!(
         "node {original} is a member at {}, not at {}",
         cluster.peer_address(original),
         cluster.peer_address(other)
     );
-    cluster.assert_logged(other, &message);
+    assert_refuses(&mut cluster, other, 22, &message);
     assert!(cluster.log(other).contains("stampede member add"));
     assert!(cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
 }
@@ -87,9 +85,7 @@ fn foreign_disk_is_refused_by_members_and_by_token() {
     theirs.kill(node);
     fs::rename(ours.data_dir(node), ours.data_dir(9)).unwrap();
     copy(&theirs.data_dir(node), &ours.data_dir(node));
-    ours.start(node);
-    assert_eq!(ours.wait(node).code(), Some(22), "{}", ours.log(node));
-    ours.assert_logged(node, "but the configured node");
+    assert_refuses(&mut ours, node, 22, "but the configured node");
 
     let token = ours.token();
     ours.forget_id(node);

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use stampede_test_support::gateways::Gateways;
-use stampede_test_support::gateways::midtrans::{SERVER_KEY, signature};
+use stampede_test_support::gateways::midtrans::SERVER_KEY;
 use stampede_test_support::gateways::script::{Answer, Script};
 use stampede_test_support::http::Request;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::notifications::settlement;
 use crate::support::output::stderr_of;
 use crate::support::steps::{Steps as _, midtrans_keys};
 
@@ -44,14 +45,6 @@ fn with_midtrans() -> (Cluster, Gateways) {
     cluster.form();
     open_series(&cluster);
     (cluster, gateways)
-}
-
-fn settlement(order: &str) -> Value {
-    json!({
-        "order_id": order, "status_code": "200", "gross_amount": "10000.00",
-        "transaction_status": "settlement",
-        "signature_key": signature(order, "200", "10000.00", SERVER_KEY),
-    })
 }
 
 #[test]
@@ -97,7 +90,7 @@ fn payment_during_an_outage_is_found_by_a_poll() {
     let (mut cluster, gateways) = with_midtrans();
     let order = place(&cluster);
     cluster.kill(1);
-    gateways.script().statuses.insert(order.clone(), settlement(&order));
+    gateways.script().statuses.insert(order.clone(), settlement(&order, "10000.00", SERVER_KEY));
     std::thread::sleep(RESERVATION);
 
     cluster.start_and_wait(1);
@@ -112,14 +105,14 @@ fn throttled_status_api_only_delays_the_stamps_and_holds_no_unpaid_order() {
     let unpaid = place(&cluster);
     // No poll finds a charge with a suffix, so only the remembered notification can.
     let charge = format!("{paid}-2");
-    assert_eq!(notify(&cluster, "midtrans", &settlement(&charge)), 503);
+    assert_eq!(notify(&cluster, "midtrans", &settlement(&charge, "10000.00", SERVER_KEY)), 503);
 
     until("the unpaid order has expired", || state(&cluster, &unpaid) == "expired");
     assert_eq!(state(&cluster, &paid), "awaiting_payment");
     let calls = gateways.script().requests.len();
     assert!(calls <= 8, "{calls} calls show no backoff");
 
-    gateways.script().statuses.insert(charge.clone(), settlement(&charge));
+    gateways.script().statuses.insert(charge.clone(), settlement(&charge, "10000.00", SERVER_KEY));
     gateways.script().answer = None;
     until("the paid order is issued", || state(&cluster, &paid) == "issued");
 }

@@ -1,11 +1,11 @@
 //! Tests of webhook notifications from payment gateways, which may arrive at any node.
 
 use serde_json::{Value, json};
-use stampede_test_support::gateways::midtrans::signature;
 use stampede_test_support::has_program;
 use stampede_test_support::http::Request;
 
 use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::support::notifications::{self, settlement};
 use crate::support::output::stderr_of;
 use crate::support::programs::type_at_terminal;
 use crate::support::steps::{Steps as _, midtrans_keys};
@@ -33,11 +33,8 @@ fn replay(
     timeout: &str,
     notice: &Value,
 ) -> (Option<i32>, Value, String) {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(file.path(), notice.to_string()).unwrap();
-    let address = cluster.webhook_address(node);
-    let command = ["webhook", "replay", file.path().to_str().unwrap(), "--webhook", &address];
-    let sent = cluster.stampede(&[&command[..], &["--timeout", timeout, "-o", "json"]].concat());
+    let flags = format!("--timeout {timeout} -o json");
+    let sent = notifications::replay(cluster, node, &notice.to_string(), &flags);
     let stderr = stderr_of(&sent);
     (
         sent.status.code(),
@@ -62,7 +59,7 @@ fn notification_at_follower_is_idempotent_across_failover() {
     let mut cluster = Cluster::running();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let leader = cluster.until_leader();
-    let followers: Vec<u64> = cluster.others(leader);
+    let followers = cluster.others(leader);
     let (code, row, _) = post(&cluster, followers[0], "60s", &invoice("inv-1", order));
     assert_eq!((code, &row["outcome"]), (Some(0), &json!("recorded")), "{row}");
     let order = order.as_str().unwrap();
@@ -92,7 +89,7 @@ fn gateway_is_asked_to_retry_until_majority_returns() {
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
     let survivor =
         cluster.nodes().into_iter().find(|node| Some(*node) != cluster.leader()).unwrap();
-    let others: Vec<u64> = cluster.others(survivor);
+    let others = cluster.others(survivor);
     for node in &others {
         cluster.kill(*node);
     }
@@ -121,11 +118,8 @@ fn payment_recorded_by_runbook_matches_later_notification() {
         Cluster::running_with(&[&format!("gateways.midtrans_keys_file={}", keys.path().display())]);
     let order = cluster.place(1);
     let tell = |fraud_status: &str| {
-        let signature = signature(&order, "200", "10000.00", KEY);
-        let body = json!({
-            "order_id": order, "status_code": "200", "gross_amount": "10000.00", "signature_key": signature,
-            "transaction_status": "settlement", "fraud_status": fraud_status,
-        });
+        let mut body = settlement(&order, "10000.00", KEY);
+        body["fraud_status"] = fraud_status.into();
         replay(&cluster, 1, "60s", &json!({ "gateway": "midtrans", "body": body.to_string() })).1
             ["outcome"]
             .clone()
@@ -171,25 +165,13 @@ fn replay_goes_on_after_a_stuck_line_and_lists_it() {
     cluster.until_started(1);
     cluster.form();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
-    let stuck = json!({
-        "order_id": "shop-1", "status_code": "200", "gross_amount": "10000.00", "transaction_status": "settlement",
-        "signature_key": signature("shop-1", "200", "10000.00", KEY),
-    });
+    let stuck = settlement("shop-1", "10000.00", KEY);
     let saved = json!([
         {"gateway": "midtrans", "body": stuck},
         {"gateway": "xendit", "headers": {"X-Callback-Token": [XENDIT_TOKEN]}, "body": invoice("inv-1", order)},
     ]);
-    let file = cluster.path("saved.json");
-    std::fs::write(&file, format!("\u{feff}{saved:#}")).unwrap();
-    let sent = cluster.stampede(&[
-        "webhook",
-        "replay",
-        file.to_str().unwrap(),
-        "--webhook",
-        &cluster.webhook_address(1),
-        "--timeout=1s",
-        "-ojson",
-    ]);
+    let saved = format!("\u{feff}{saved:#}");
+    let sent = notifications::replay(&cluster, 1, &saved, "--timeout=1s -ojson");
     let rows = serde_json::from_slice::<Value>(&sent.stdout).unwrap();
     let said = stderr_of(&sent);
     assert_eq!([&rows[0]["outcome"], &rows[1]["outcome"]], ["unavailable", "recorded"], "{said}");

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use serde_json::json;
 use stampede_test_support::gateways::{Gateways, midtrans};
 use stampede_test_support::http::Request;
 
 use super::{proxies, restart_all, until_healthy, until_reported};
 use crate::harness::{Cluster, free_port, until};
+use crate::support::notifications::settlement;
 use crate::support::output::stderr_of;
 use crate::support::steps::{Steps as _, midtrans_keys};
 
@@ -79,13 +79,7 @@ fn node_without_a_route_to_a_gateway_is_named_and_leaves_its_work_to_the_others(
     until("node 1 leads", || cluster.run("leader transfer --to 1").status.success());
 
     let order = cluster.place(1);
-    let notification = json!({
-        "order_id": order,
-        "status_code": "200",
-        "gross_amount": "10000.00",
-        "transaction_status": "settlement",
-        "signature_key": midtrans::signature(&order, "200", "10000.00", midtrans::SERVER_KEY),
-    });
+    let notification = settlement(&order, "10000.00", midtrans::SERVER_KEY);
     let request = Request::post(&cluster.webhook_address(1), "/v1/webhooks/midtrans");
     assert_eq!(request.json(&notification).send().unwrap().status, 503);
 

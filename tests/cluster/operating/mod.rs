@@ -17,15 +17,15 @@ use std::time::Duration;
 use crate::harness::{Cluster, until};
 use crate::support::output::stderr_of;
 use crate::support::proxy::Proxy;
+use crate::support::steps::until_some;
 
 /// Waits until the standard error of `command` has all `parts`, and returns that output.
 fn until_reported(cluster: &Cluster, command: &str, parts: &[&str]) -> Output {
-    let mut last = None;
-    until(&format!("`{command}` reports {parts:?}"), || {
-        let text = stderr_of(last.insert(cluster.stampede(&[command])));
-        parts.iter().all(|part| text.contains(part))
-    });
-    last.unwrap()
+    until_some(&format!("`{command}` reports {parts:?}"), || {
+        let output = cluster.stampede(&[command]);
+        let text = stderr_of(&output);
+        parts.iter().all(|part| text.contains(part)).then_some(output)
+    })
 }
 
 fn until_healthy(cluster: &Cluster) {

@@ -7,6 +7,7 @@ use serde_json::Value;
 use stampede_test_support::files;
 
 use super::{restart_all, until_healthy};
+use crate::failures::damage::assert_refuses;
 use crate::harness::{Cluster, free_port, until};
 use crate::support::output::{assert_ok, assert_refused, stderr_of};
 use crate::support::steps::Steps as _;
@@ -95,8 +96,8 @@ fn node_moves_before_or_after_the_command_without_an_election() {
 
 #[test]
 fn member_that_missed_the_move_follows_the_moved_node() {
-    let mut cluster = Cluster::with_settings(5, &[]);
-    restart_all(&mut cluster, &[]);
+    let mut cluster = Cluster::new(5);
+    cluster.start_all();
     cluster.form();
     until("all hold the same", || cluster.same_digest());
     let moved = 4;
@@ -126,9 +127,7 @@ fn disk_left_at_the_old_address_is_refused() {
     let id = node.to_string();
     let elsewhere = format!("127.0.0.1:{}", free_port());
     cluster.json(None, &["member", "set-address", &id, "--peer", &elsewhere, "--timeout", "60s"]);
-    cluster.start(node);
-    assert_eq!(cluster.wait(node).code(), Some(22));
-    cluster.assert_logged(node, &format!("node {node} is a member at {elsewhere}"));
+    assert_refuses(&mut cluster, node, 22, &format!("node {node} is a member at {elsewhere}"));
 
     // That is also how a mistyped address looks, and the same command corrects it.
     set_address(&cluster, node);
@@ -155,9 +154,8 @@ fn copy_that_was_moved_offline_is_refused_while_the_original_runs() {
         "{}",
         stderr_of(&set)
     );
-    cluster.start(copy);
-    assert_eq!(cluster.wait(copy).code(), Some(22));
-    cluster.assert_logged(copy, &format!("already running at {}", cluster.peer_address(1)));
+    let refusal = format!("already running at {}", cluster.peer_address(1));
+    assert_refuses(&mut cluster, copy, 22, &refusal);
 }
 
 #[test]
@@ -191,8 +189,8 @@ fn all_nodes_move_offline_and_continue_the_serials() {
 
 #[test]
 fn late_node_drops_offline_addresses_that_have_changed_again() {
-    let mut cluster = Cluster::with_settings(5, &[]);
-    restart_all(&mut cluster, &[]);
+    let mut cluster = Cluster::new(5);
+    cluster.start_all();
     cluster.form();
     until("all hold the same", || cluster.same_digest());
     for node in cluster.nodes() {
@@ -286,9 +284,7 @@ fn offline_command_on_one_node_does_not_move_it_in_a_live_cluster() {
     cluster.kill(node);
     cluster.move_node(node);
     set_offline(&cluster, node);
-    cluster.start(node);
-    assert_eq!(cluster.wait(node).code(), Some(22));
-    cluster.assert_logged(node, &format!("stampede member set-address {node} --peer"));
+    assert_refuses(&mut cluster, node, 22, &format!("stampede member set-address {node} --peer"));
     set_address(&cluster, node);
     cluster.start(node);
     assert_at_configured_addresses(&cluster);

@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 
 use serde_json::json;
 
-use super::{configured, repository_file, secure};
+use super::{configured, manual_block, secure};
 use crate::harness::Cluster;
 use crate::support::output::{assert_ok, assert_refused};
 
@@ -29,16 +29,8 @@ fn assert_says(cluster: &Cluster, line: &str, code: i32, words: &str) {
 #[test]
 fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
     let cluster = Cluster::new(1);
-    let manual = repository_file("docs/operate/security.md");
-    let block =
-        manual.split("```sh\n").find(|block| block.starts_with("stampede cert create-ca")).unwrap();
-    let lines: Vec<_> = block
-        .split("```")
-        .next()
-        .unwrap()
-        .lines()
-        .filter_map(|line| line.strip_prefix("stampede "))
-        .collect();
+    let block = manual_block("stampede cert create-ca");
+    let lines: Vec<_> = block.lines().filter_map(|line| line.strip_prefix("stampede ")).collect();
     let outputs: Vec<_> = lines.iter().map(|line| assert_ok(&run(&cluster, line))).collect();
     assert_eq!(
         outputs[3][0]["admin"],

@@ -33,19 +33,14 @@ fn wrong_certificates_are_refused_by_name() {
     let brief = dialer(&ca.folder("admin-brief"));
     let other_ca = Ca::new(cluster.path("other"), "test");
     let foreign = other_ca.client("admin", "ops");
-    assert_refused(&run_as(&cluster, "", &PLACE), 4, "this port requires TLS");
-    assert_refused(
-        &run_as(&cluster, &ca.anonymous(), &PLACE),
-        4,
-        "needs a client certificate or an API key",
-    );
-    assert_refused(&run_as(&cluster, &foreign, &PLACE), 3, "was not issued by a CA in our ca.crt");
-    assert_refused(&run_as(&cluster, &ca.trusted_by(foreign), &PLACE), 3, "does not trust its CA");
-    assert_refused(
-        &run_as(&cluster, &ca.folder("localhost"), &PLACE),
-        4,
-        "a node's certificate has no role",
-    );
+    let assert_denied = |folder: &str, code, cause: &str| {
+        assert_refused(&run_as(&cluster, folder, &PLACE), code, cause)
+    };
+    assert_denied("", 4, "this port requires TLS");
+    assert_denied(&ca.anonymous(), 4, "needs a client certificate or an API key");
+    assert_denied(&foreign, 3, "was not issued by a CA in our ca.crt");
+    assert_denied(&ca.trusted_by(foreign), 3, "does not trust its CA");
+    assert_denied(&ca.folder("localhost"), 4, "a node's certificate has no role");
 
     for (dialer, cause) in [
         (Dialer::Plaintext, "this port requires TLS"),
@@ -61,7 +56,7 @@ fn wrong_certificates_are_refused_by_name() {
             .is_err_and(|why| why.contains("which has expired"))
     };
     until("the node refuses the expired certificate", expired);
-    assert_refused(&run_as(&cluster, &ca.folder("admin-brief"), &PLACE), 4, "tls.crt expired");
+    assert_denied(&ca.folder("admin-brief"), 4, "tls.crt expired");
     let health = run_as(&cluster, &ca.folder("admin-brief"), &["health"]);
     assert_refused(&health, 4, "stampede cert create-client admin brief --overwrite");
     assert_eq!(writes(&cluster), before);

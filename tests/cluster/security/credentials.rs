@@ -51,7 +51,7 @@ fn of_cluster<'a>(lines: &'a [Value], command: &'a str) -> impl Iterator<Item = 
     lines.iter().map(|line| &line["cluster"]).filter(move |fields| fields["command"] == command)
 }
 
-fn copy_folder(cluster: &Cluster, from: &str, name: &str) -> String {
+pub(super) fn copy_folder(cluster: &Cluster, from: &str, name: &str) -> String {
     fs::create_dir(cluster.path(name)).unwrap();
     for file in tls_dir::FILES {
         fs::copy(Path::new(from).join(file), cluster.path(name).join(file)).unwrap();

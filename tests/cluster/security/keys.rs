@@ -7,7 +7,7 @@ use std::process::Command;
 
 use super::rest::{ORDER, bearer};
 use super::roles::audit;
-use super::{configured, repository_file, run_as, secure, start, watches};
+use super::{configured, manual_block, run_as, secure, start, watches};
 use crate::harness::{XENDIT_TOKEN, until};
 use crate::support::output::{assert_ok, assert_refused};
 use crate::support::skip;
@@ -164,15 +164,8 @@ fn grpcurl_connects_as_the_manual_says() {
     }
     let (cluster, ca) = secure(1);
     bearer(&cluster, "portal", "shop");
-    let manual = repository_file("docs/operate/security.md");
-    let example = manual
-        .split("```sh\n")
-        .find(|block| block.starts_with("grpcurl"))
-        .unwrap()
-        .split("```")
-        .next()
-        .unwrap();
-    let with_key = example.replace("node1.example:7700", &cluster.client_address(1));
+    let with_key =
+        manual_block("grpcurl").replace("node1.example:7700", &cluster.client_address(1));
     let header = r#"-H "authorization: Bearer $(cat shop.key)""#;
     let folder = ca.client("portal", "shop");
     let run = |script: &str| {

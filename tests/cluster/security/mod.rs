@@ -219,3 +219,10 @@ fn denials_in(
 fn repository_file(path: &str) -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
 }
+
+/// Returns the shell block of the page on security that starts with `start`.
+fn manual_block(start: &str) -> String {
+    let manual = repository_file("docs/operate/security.md");
+    let rest = manual.split("```sh\n").find(|rest| rest.starts_with(start)).unwrap();
+    rest.split("```").next().unwrap().to_owned()
+}

@@ -12,6 +12,7 @@ use stampede_storage::DataDir;
 use tonic::transport::Endpoint;
 use tonic::{Code, Request, Status, Streaming};
 
+use super::credentials::copy_folder;
 use super::{Ca, configured, connect_as, denials, dialer, until_keys_recorded};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 use crate::membership::spawn_replace;
@@ -30,13 +31,9 @@ fn start(cluster: &mut Cluster, ca: &Ca, node: u64, token: Option<&str>) {
 /// Renews a node's certificate, and returns a folder with the previous one.
 fn renew(cluster: &Cluster, ca: &Ca, node: u64) -> String {
     let name = format!("n{node}");
-    let copy = cluster.path(&uuid::Uuid::now_v7().to_string());
-    fs::create_dir(&copy).unwrap();
-    for file in ["ca.crt", "tls.crt", "tls.key"] {
-        fs::copy(Path::new(&ca.folder(&name)).join(file), copy.join(file)).unwrap();
-    }
+    let copy = copy_folder(cluster, &ca.folder(&name), &uuid::Uuid::now_v7().to_string());
     ca.cert(&["create-node", &name, "--overwrite"]);
-    copy.display().to_string()
+    copy
 }
 
 /// Whether the node's peer port refuses the certificate in `folder`, for calls of every kind.

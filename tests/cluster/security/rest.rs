@@ -35,6 +35,11 @@ pub(crate) fn bearer(cluster: &Cluster, role: &str, name: &str) -> String {
     format!("Authorization: Bearer {}", fs::read_to_string(file).unwrap().trim())
 }
 
+#[track_caller]
+fn assert_problem((status, problem): (u16, Value), expected: u16, reason: &str) {
+    assert!(status == expected && problem["reason"] == reason, "{status}: {problem}");
+}
+
 #[test]
 fn rest_has_the_roles_of_grpc() {
     if !has_program("curl") {
@@ -42,9 +47,6 @@ fn rest_has_the_roles_of_grpc() {
     }
     let (cluster, ca) = secure(1);
     let url = |path: &str| format!("https://{}{path}", cluster.client_address(1));
-    let refusal = |(status, problem): (u16, Value)| {
-        (status, problem["reason"].as_str().unwrap_or_default().to_owned())
-    };
     let shop = bearer(&cluster, "portal", "shop");
     let rival = bearer(&cluster, "portal", "rival");
     let drill = bearer(&cluster, "drill", "weekly");
@@ -56,22 +58,17 @@ fn rest_has_the_roles_of_grpc() {
         json!({ "gateway": "bank", "payment_id": "p-1", "order_id": ORDER, "amount_idr": 10_000 });
 
     let place = |options: &[&str]| curl(&ca, &url("/v1/orders"), options, Some(&order));
-    assert_eq!(refusal(place(&[])), (401, "CREDENTIALS_INVALID".into()));
-    assert_eq!(refusal(place(&rival)), (403, "NOT_PERMITTED".into()));
-    assert_eq!(refusal(place(&["--header", &drill])), (403, "NOT_PERMITTED".into()));
-    assert_eq!(
-        refusal(place(&["--header", &drill, "--header", "stampede-drill: 7"])),
-        (404, "SERIES_UNKNOWN".into())
+    assert_problem(place(&[]), 401, "CREDENTIALS_INVALID");
+    assert_problem(place(&rival), 403, "NOT_PERMITTED");
+    assert_problem(place(&["--header", &drill]), 403, "NOT_PERMITTED");
+    assert_problem(
+        place(&["--header", &drill, "--header", "stampede-drill: 7"]),
+        404,
+        "SERIES_UNKNOWN",
     );
-    assert_eq!(
-        refusal(curl(&ca, &url("/v1/orders"), &[], Some(&json!("credentials come first")))).0,
-        401
-    );
+    assert_eq!(curl(&ca, &url("/v1/orders"), &[], Some(&json!("credentials come first"))).0, 401);
     assert_eq!(place(&shop).0, 200);
-    assert_eq!(
-        refusal(curl(&ca, &url("/v1/payments"), &shop, Some(&payment))),
-        (403, "NOT_PERMITTED".into())
-    );
+    assert_problem(curl(&ca, &url("/v1/payments"), &shop, Some(&payment)), 403, "NOT_PERMITTED");
     for version in ["--http1.1", "--http2"] {
         let certificate =
             [version, "--cert", &format!("{bank}/tls.crt"), "--key", &format!("{bank}/tls.key")];
@@ -84,10 +81,10 @@ fn rest_has_the_roles_of_grpc() {
     }
 
     let read = |options: &[&str]| curl(&ca, &url(&format!("/v1/orders/{ORDER}")), options, None);
-    assert_eq!(refusal(read(&rival)), (404, "ORDER_UNKNOWN".into()));
+    assert_problem(read(&rival), 404, "ORDER_UNKNOWN");
     let code = read(&shop).1["order"]["serials"]["codes"][0].as_str().unwrap().to_owned();
     for path in [format!("/v1/stamps/{code}"), format!("/v1/stamps/{code}/qr")] {
-        assert_eq!(refusal(curl(&ca, &url(&path), &[], None)).0, 401, "{path}");
+        assert_eq!(curl(&ca, &url(&path), &[], None).0, 401, "{path}");
     }
     for options in [&[][..], &shop] {
         let (status, checked) = curl(&ca, &url(&format!("/verify/api/{code}")), options, None);
@@ -101,9 +98,10 @@ fn rest_has_the_roles_of_grpc() {
         format!("/v1/orders/{ORDER}"),
         "/v1/openapi.json".to_owned(),
     ] {
-        assert_eq!(
-            refusal(curl(&ca, &url(&path).replace("https:", "http:"), &[], None)),
-            (403, "TLS_REQUIRED".into())
+        assert_problem(
+            curl(&ca, &url(&path).replace("https:", "http:"), &[], None),
+            403,
+            "TLS_REQUIRED",
         );
     }
 }
@@ -150,10 +148,7 @@ fn portal_redeems_only_its_own_genuine_receipts_and_each_step_has_its_role() {
     let receipt = stamped["recovery_receipt"].as_str().unwrap();
     restore_in_place(&mut cluster, &target);
 
-    let refusal = |key: &str, body: Value| {
-        let (status, problem) = post(key, "receipts", body);
-        (status, problem["reason"].as_str().unwrap_or_default().to_owned())
-    };
+    let redeem = |key: &str, body: Value| post(key, "receipts", body);
     let altered = format!(
         "{}{}{}",
         &receipt[..20],
@@ -161,27 +156,21 @@ fn portal_redeems_only_its_own_genuine_receipts_and_each_step_has_its_role() {
         &receipt[21..]
     );
     for text in [&altered, &receipt[..receipt.len() - 4], ""] {
-        assert_eq!(
-            refusal(&shop, json!({ "recovery_receipt": text })),
-            (400, "INVALID_FIELD".into()),
-            "{text}"
-        );
+        assert_problem(redeem(&shop, json!({ "recovery_receipt": text })), 400, "INVALID_FIELD");
     }
-    assert_eq!(
-        refusal(&rival, json!({ "recovery_receipt": receipt })),
-        (403, "NOT_PERMITTED".into())
-    );
-    assert_eq!(
-        refusal(&rival, json!({ "recovery_receipt": sale, "account_id": "shop.buyer" })),
-        (403, "NOT_PERMITTED".into())
+    assert_problem(redeem(&rival, json!({ "recovery_receipt": receipt })), 403, "NOT_PERMITTED");
+    assert_problem(
+        redeem(&rival, json!({ "recovery_receipt": sale, "account_id": "shop.buyer" })),
+        403,
+        "NOT_PERMITTED",
     );
     assert_refused(&cluster.stampede(&["order", "get", ORDER]), 7, "ORDER_UNKNOWN");
-    let (status, redeemed) = post(&shop, "receipts", json!({ "recovery_receipt": receipt }));
+    let (status, redeemed) = redeem(&shop, json!({ "recovery_receipt": receipt }));
     assert_eq!(
         json!([status, redeemed["code"], redeemed["receipt"]["replayed"]]),
         json!([200, stamped["code"], false])
     );
-    assert_eq!(refusal(&rival, json!({ "recovery_receipt": sale })), (404, "ORDER_UNKNOWN".into()));
+    assert_problem(redeem(&rival, json!({ "recovery_receipt": sale })), 404, "ORDER_UNKNOWN");
     cluster.json(
         None,
         &["stamp", "verify", stamped["code"].as_str().unwrap(), "--sha256", &"ab".repeat(32)],

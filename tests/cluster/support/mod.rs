@@ -1,6 +1,7 @@
 //! Helpers that only the cluster tests need.
 
 pub(crate) mod drill_controls;
+pub(crate) mod notifications;
 pub(crate) mod output;
 #[cfg(target_os = "linux")]
 pub(crate) mod own_disks;

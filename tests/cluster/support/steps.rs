@@ -4,7 +4,7 @@ use std::process::Output;
 
 use serde_json::Value;
 
-use crate::harness::{Cluster, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 
 /// Settings with which a node purges its log after as few entries as the configuration allows.
 pub(crate) const SHORT_LOG: [&str; 2] =
@@ -27,6 +27,13 @@ pub(crate) fn midtrans_keys(cluster: &Cluster, keys: &str) -> String {
     let file = cluster.path("midtrans.keys");
     std::fs::write(&file, keys).unwrap();
     format!("gateways.midtrans_keys_file={}", file.display())
+}
+
+/// Gives a call more time than the default deadline, which is too short on a busy machine.
+pub(crate) fn unhurried<T>(message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    request.set_timeout(WAIT_TIMEOUT);
+    request
 }
 
 /// Waits until `look` finds a value, and returns it.

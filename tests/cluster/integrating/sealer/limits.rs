@@ -139,7 +139,7 @@ fn hostile_file_or_lost_worker_fails_only_its_own_request() {
 fn assert_load_is_shed(sealer: &Sealer, scan: &[u8]) {
     let announce = || {
         let headers = [&format!("Content-Length: {}", scan.len()), "Expect: 100-continue"];
-        let mut client = upload::open(&sealer.address, &request_line("preview"), &headers).unwrap();
+        let mut client = sealer.open("preview", &headers);
         (read_reply(&mut client).unwrap(), client)
     };
     until("earlier requests have ended", || sealer.metric("in_flight") == 0);

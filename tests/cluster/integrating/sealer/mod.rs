@@ -10,6 +10,7 @@ mod room;
 mod upload;
 
 use std::fs;
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
@@ -119,7 +120,16 @@ impl Sealer {
 
     /// Sends a document to the account's route.
     fn post(&self, query: &str, document: &[u8]) -> Reply {
-        upload::send(&self.address, &request_line(query), &[], document).unwrap()
+        self.post_with(query, &[], document)
+    }
+
+    fn post_with(&self, query: &str, headers: &[&str], document: &[u8]) -> Reply {
+        upload::send(&self.address, &request_line(query), headers, document).unwrap()
+    }
+
+    /// Sends only the head of a request to the account's route.
+    fn open(&self, query: &str, headers: &[&str]) -> TcpStream {
+        upload::open(&self.address, &request_line(query), headers).unwrap()
     }
 
     fn log(&self) -> String {

@@ -8,8 +8,8 @@ use stampede_test_support::http::Request;
 
 use super::upload::{self, read_reply};
 use super::{
-    PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, seals,
-    sha256, stream, unused,
+    PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, seals, sha256, stream,
+    unused,
 };
 use crate::harness::until;
 
@@ -76,9 +76,7 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
         sealer.post("page=&x=&y=&width=&additional=&max_bytes=&document_ref=", &letter).pdf().body
             == first.body
     );
-    let compressed =
-        upload::send(&sealer.address, &request_line(""), &["Content-Encoding: gzip"], &letter)
-            .unwrap();
+    let compressed = sealer.post_with("", &["Content-Encoding: gzip"], &letter);
     assert_eq!(compressed.json()["request_id"], compressed.header("x-request-id"));
     assert!(
         compressed.header("accept-encoding") == "identity"
@@ -102,13 +100,7 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
     let twice = sealer.post("additional=true", &first.body).pdf();
     assert!(twice.body.starts_with(&first.body) && twice.header("stampede-code") != code);
     let by_reference = |document: &[u8]| {
-        upload::send(
-            &sealer.address,
-            &request_line("document_ref=contract/7"),
-            &["Idempotency-Key: any"],
-            document,
-        )
-        .unwrap()
+        sealer.post_with("document_ref=contract/7", &["Idempotency-Key: any"], document)
     };
     let referenced = by_reference(&letter).pdf();
     assert!(
@@ -196,29 +188,16 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
         ("Stampede-Drill: 7", &letter, 400, "INVALID_FIELD", "real stamps"),
     ];
     for (header, body, status, reason, detail) in table {
-        upload::send(&sealer.address, &request_line(""), &[header], body)
-            .unwrap()
-            .assert_problem(status, reason, detail);
+        sealer.post_with("", &[header], body).assert_problem(status, reason, detail);
     }
-    let mut waiting = upload::open(
-        &sealer.address,
-        &request_line(""),
-        &["Content-Length: 65537", "Expect: 100-continue"],
-    )
-    .unwrap();
+    let mut waiting = sealer.open("", &["Content-Length: 65537", "Expect: 100-continue"]);
     read_reply(&mut waiting).unwrap().assert_problem(413, "FILE_TOO_LARGE", "");
-    let mut chunked =
-        upload::open(&sealer.address, &request_line(""), &["Transfer-Encoding: chunked"]).unwrap();
+    let mut chunked = sealer.open("", &["Transfer-Encoding: chunked"]);
     chunked
         .write_all(&[format!("{:x}\r\n", huge.len()).as_bytes(), &huge, b"\r\n0\r\n\r\n"].concat())
         .unwrap();
     read_reply(&mut chunked).unwrap().assert_problem(413, "FILE_TOO_LARGE", "");
-    let mut cut = upload::open(
-        &sealer.address,
-        &request_line(""),
-        &[&format!("Content-Length: {}", letter.len() + 1)],
-    )
-    .unwrap();
+    let mut cut = sealer.open("", &[&format!("Content-Length: {}", letter.len() + 1)]);
     cut.write_all(&letter).unwrap();
     cut.shutdown(std::net::Shutdown::Write).unwrap();
     read_reply(&mut cut).unwrap().assert_problem(400, "MALFORMED_REQUEST", "broke off");

@@ -19,7 +19,7 @@ use tonic::transport::Channel;
 use tonic::{Response, Status};
 
 use crate::harness::Cluster;
-use crate::support::steps::Steps as _;
+use crate::support::steps::{Steps as _, unhurried};
 
 /// Makes one call on a connection of its own.
 fn call<T>(
@@ -48,11 +48,7 @@ fn submit(cluster: &Cluster, commands: impl IntoIterator<Item = Command>) {
     let commands: Vec<_> =
         commands.into_iter().map(|command| v1::Command { command: Some(command) }).collect();
     for commands in commands.chunks(1_000) {
-        let mut batch = tonic::Request::new(v1::SubmitBatchRequest {
-            batch_id: 0,
-            commands: commands.to_vec(),
-        });
-        batch.set_timeout(crate::harness::WAIT_TIMEOUT);
+        let batch = unhurried(v1::SubmitBatchRequest { batch_id: 0, commands: commands.to_vec() });
         let send = async |channel| IssuanceServiceClient::new(channel).submit_batch(batch).await;
         for result in call(&cluster.client_address(1), send).unwrap().results {
             assert!(

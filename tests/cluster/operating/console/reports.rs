@@ -8,13 +8,13 @@ use stampede_proto::admin::{
 use stampede_proto::v1::command::Command;
 use stampede_test_support::sales::order_request;
 use tonic::transport::Channel;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Code, Response, Status};
 
 use super::search::stamp;
 use super::{call, correct, order_id, pay, submit};
-use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::harness::{Cluster, until};
 use crate::support::drill_controls::{jump_clocks, set_clock};
-use crate::support::steps::{Steps as _, one_node};
+use crate::support::steps::{Steps as _, one_node, unhurried};
 
 pub(super) fn reports<T>(
     cluster: &Cluster,
@@ -23,12 +23,6 @@ pub(super) fn reports<T>(
     call(&cluster.admin_address(1), async |channel| {
         send(&mut ReportServiceClient::new(channel)).await
     })
-}
-
-fn unhurried<T>(message: T) -> Request<T> {
-    let mut request = Request::new(message);
-    request.set_timeout(WAIT_TIMEOUT);
-    request
 }
 
 fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
