@@ -9,12 +9,16 @@
 
 use std::sync::Arc;
 
-use stampede_domain::{Command, DrillId, LedgerTime, OrderId, Outcome, PaymentName, Place, Reply};
+use stampede_domain::{
+    Command, DrillId, LedgerTime, OrderId, Outcome, PaymentName, Place, Reply, SettlementReference,
+};
 
 use super::books::backfill::flushed_view;
 use super::buffer::WriteBuffer;
 use super::flush::flush;
 use super::generation::Generation;
+use super::indexes::cross_check::require;
+use super::indexes::references::reference_key;
 use super::source::{ReadSource as _, Records};
 use super::view::RocksView;
 use crate::codec::{AuditOutline, corrupt, decode_audit_record};
@@ -121,6 +125,37 @@ pub(super) fn complete(
 }
 
 impl RocksView {
+    /// Returns up to `size` commands with this reference, newest first, starting at or before
+    /// `from`. Also returns the next page's `from`, if there is one.
+    ///
+    /// # Errors
+    /// An entry or an audit record could not be read.
+    pub fn commands_with_reference(
+        &self,
+        reference: &SettlementReference,
+        from: Place,
+        size: usize,
+    ) -> Result<(Vec<TrailCommand>, Option<Place>), StorageError> {
+        let start = keys::reference(reference, from);
+        let end = keys::successor(&keys::reference(reference, keys::FIRST_PLACE));
+        let mut cursor = Records::real(self.state()).range(start, end);
+        let mut commands = Vec::new();
+        cursor.seek_to_first();
+        while let Some(key) = cursor.key() {
+            let place = keys::decode_reference(key)?;
+            if commands.len() == size {
+                return Ok((commands, Some(place)));
+            }
+            let found = self.trail_command(place)?;
+            let is_listed = reference_key(&found.command, &found.reply).as_deref() == Some(key);
+            require(is_listed, "index")?;
+            commands.push(found);
+            cursor.next();
+        }
+        cursor.status().map_err(rocks("list the ledger"))?;
+        Ok((commands, None))
+    }
+
     /// Returns the first `limit` commands of a list, oldest first. Each costs a read of one audit
     /// record.
     ///

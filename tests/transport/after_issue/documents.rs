@@ -293,13 +293,13 @@ async fn stamps_are_listed_in_stable_pages_and_found_by_digest_or_reference() {
 }
 
 #[tokio::test]
-async fn page_ends_after_a_bounded_number_of_orders_without_stamps() {
+async fn first_page_has_the_stamps_behind_many_orders_without_any() {
     let mut node = start_with_series().await;
     node.open_series("BBB", 1_000_000).await;
     let unpaid = (1..=LIST_RECORDS_EXAMINED_MAX as u32).map(|order| place(order, "ani", "BBB", 1));
     let used = buy(0, "ani", "AAA", 1).into_iter().chain([Command::StampDocument(stamp(0, 1))]);
     node.submit_all(used.chain(unpaid)).await;
-    assert_eq!(pages(&node, list(0)).await, [&[][..], &[1]]);
+    assert_eq!(pages(&node, list(0)).await, [[1]]);
     assert_eq!(
         pages(&node, ListAccountStampsRequest { document_sha256: vec![1; 32], ..list(0) }).await,
         [[1]]

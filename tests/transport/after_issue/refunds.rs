@@ -254,16 +254,16 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
     node.client.record_payment(payment_request("bank", "by-hand", &id(3), 5_000)).await.unwrap();
     let first = ok(node.admin.list_refunds_due(ListRefundsDueRequest::default()).await);
     assert!(first.refunds.is_empty() && first.refunds_skipped < SKIPPED, "{first:?}");
-    let rest = ListRefundsDueRequest {
-        page_size: 0,
-        page_token: first.next_page_token,
-        ..Default::default()
-    };
-    let rest = ok(node.admin.list_refunds_due(rest).await);
-    assert_eq!(
-        (ids(&rest.refunds), first.refunds_skipped + rest.refunds_skipped),
-        (vec!["by-hand"], SKIPPED)
-    );
+
+    // A page also ends by time, so the number of pages depends on the machine.
+    let mut skipped = first.refunds_skipped;
+    let mut page = first;
+    while page.refunds.is_empty() && !page.next_page_token.is_empty() {
+        let next = ListRefundsDueRequest { page_token: page.next_page_token, ..Default::default() };
+        page = ok(node.admin.list_refunds_due(next).await);
+        skipped += page.refunds_skipped;
+    }
+    assert_eq!((ids(&page.refunds), skipped), (vec!["by-hand"], SKIPPED));
     node.stop().await;
 }
 

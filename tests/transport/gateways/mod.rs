@@ -578,7 +578,7 @@ async fn replay_keeps_the_order_of_its_rows_and_of_each_orders_notifications() {
     }
     let invoices: Vec<_> = orders
         .iter()
-        .flat_map(|order| ["a", "b"].map(|nth| (order, format!("{nth}-{order}"))))
+        .flat_map(|order| ["a", "b"].map(|nth| (order, format!("{order}-{nth}"))))
         .map(|(order, id)| invoice(&id, order, "PAID").to_string())
         .collect();
     let notices: Vec<_> = invoices.iter().map(|body| ("xendit", body.as_str())).collect();

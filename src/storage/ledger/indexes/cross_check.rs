@@ -20,7 +20,7 @@ pub(in crate::ledger) fn is_enabled() -> bool {
     !DiskBug::SkipIndexCheck.is_active() && !planted::disables_repair()
 }
 
-pub(super) fn require(holds: bool, index: &str) -> Result<(), StorageError> {
+pub(in crate::ledger) fn require(holds: bool, index: &str) -> Result<(), StorageError> {
     if holds || !is_enabled() {
         return Ok(());
     }
