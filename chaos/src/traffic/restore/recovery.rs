@@ -26,7 +26,6 @@ use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::sleep;
 
 use super::{ClientRecords, Payout};
-use crate::incidents::get_payment;
 use crate::retry::RetryableCall;
 use crate::{Workload, limits, run_concurrently};
 
@@ -253,7 +252,9 @@ async fn await_early_payments(workload: &Workload, records: &ClientRecords) -> a
         };
         let is_unpaid = |answer| matches!(answer, ReadAnswer::Order(seen) if seen.state == OrderState::AwaitingPayment);
         while !until.has_passed()
-            && is_waiting(read(get_payment(&payment)).await?)
+            && is_waiting(
+                read(Request::GetPayment { payment: payment.clone(), consistency }).await?,
+            )
             && is_unpaid(read(Request::GetOrder { order, consistency }).await?)
         {
             sleep(limits::REFUND_INTERVAL).await;
