@@ -184,8 +184,8 @@ def test_large_results_are_folded_and_partial_sums_are_marked(new_cluster: Calla
 
     page = tabs.open(cluster.url("admin", "/console/#money"))
     rows = region(page, "Refunds due by age").get_by_role("row")
-    expect(rows.nth(-2)).to_have_text("Under 1 hourat least10,000at leastRp20,000")
-    expect(rows.last).to_have_text("Not grouped1,000Rp2,000")
+    expect(rows.last).to_have_text("Under 1 hour11,000Rp22,000")
+    expect(region(page, "Refunds due by age")).to_contain_text("Later changes are not included.")
     expect(region(page, "Refunds due")).to_contain_text("Rp22,00011,000 refunds")
     picture(page, "money-many")
     search(page, "p-10-999")

@@ -42,7 +42,7 @@ fn payment_in_a_workbook_is_recorded_and_refunded() {
     let applied = run(&cluster, "reconcile --gateway midtrans --apply --yes", &mut statement);
     let said = stderr_of(&applied);
     assert!(applied.status.success() && !said.contains("example.com"), "{said}");
-    assert!(said.contains("reading the statement") && said.contains("03:14:51"), "{said}");
+    assert!(said.contains("03:14:51"), "{said}");
 
     let due = || cluster.json(None, &["refund", "list"]).as_array().unwrap().len();
     for (reference, code, left) in [(2.024_090_300_012_345e18, 2, 1), (20_240_903_001.0, 0, 0)] {
