@@ -136,15 +136,13 @@ mod tests {
     use stampede_consensus::limits::MEMBER_CONTACT_TIMEOUT;
 
     use super::*;
-    use crate::directed::{A_WHILE, leader_and_term, run_scenario};
+    use crate::directed::{A_WHILE, leader_and_term, run_with_defaults};
     use crate::net::Cut;
-    use crate::swarm::{NetworkFaults, Swarm};
-
-    fn nothing(_: &mut Swarm) {}
+    use crate::swarm::NetworkFaults;
 
     #[test]
     fn promise_needs_a_connected_majority_with_disk_space() {
-        run_scenario(0, nothing, |cluster, _workload| async move {
+        run_with_defaults(0, |cluster, _workload| async move {
             cluster.crash(3);
             assert!(is_promised(&cluster));
             cluster.set_disk_low(2, true);
@@ -159,7 +157,7 @@ mod tests {
 
     #[test]
     fn low_leader_that_is_cut_off_from_one_follower_hands_over_to_the_other() {
-        run_scenario(0, nothing, |cluster, workload| async move {
+        run_with_defaults(0, |cluster, workload| async move {
             workload.open().await;
             let (low, _) = leader_and_term(&cluster);
             let away = low % 3 + 1;
@@ -175,7 +173,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "Unavailable")]
     fn majority_that_elects_no_leader_is_detected() {
-        run_scenario(0, nothing, |cluster, workload| async move {
+        run_with_defaults(0, |cluster, workload| async move {
             workload.open().await;
             let faults = NetworkFaults { loses: Some("vote"), ..cluster.swarm.network.clone() };
             cluster.network.set_faults(faults);

@@ -13,7 +13,7 @@ use stampede_testkit::runtime::{SimRuntime, run_seeded};
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX, NODES, SPARE, SimNode};
 use crate::net::{Cut, Direction};
 use crate::oracle::Answer;
-use crate::swarm::{DiskFaults, NetworkFaults, Swarm};
+use crate::swarm::{DiskFaults, Swarm};
 use crate::workload::Workload;
 use crate::world::{World, elapsed, sleep};
 
@@ -59,6 +59,28 @@ where
     result
 }
 
+/// Like [`run_scenario`], with the settings that the seed draws.
+pub fn run_with_defaults<T, F>(seed: u64, script: impl FnOnce(Cluster, Workload) -> F) -> T
+where
+    T: Send + 'static,
+    F: Future<Output = T> + Send,
+{
+    run_scenario(seed, |_| (), script)
+}
+
+/// Calls [`run_with_defaults`] for each of the [`SEEDS`], and passes the seed to `script`.
+pub fn for_each_seed<F: Future<Output = ()> + Send>(script: impl Fn(u64, Cluster, Workload) -> F) {
+    for seed in 0..SEEDS {
+        run_with_defaults(seed, |cluster, workload| script(seed, cluster, workload));
+    }
+}
+
+/// Purges the log so early that a node needs a snapshot after a few missed entries.
+pub fn purges_early(swarm: &mut Swarm) {
+    swarm.snapshot_after_entries = 4;
+    swarm.entries_kept_after_snapshot = 1;
+}
+
 /// Whether a command submitted at this node is committed and applied.
 pub async fn is_served(workload: &Workload, node_id: u64, within: Duration) -> bool {
     let command = Command::CancelOrder { order: OrderId::from_bytes([0; 16]) };
@@ -88,9 +110,7 @@ pub fn from(node_id: u64) -> BTreeSet<Direction> {
 #[test]
 fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
     for seed in 0..SEEDS {
-        let loses = |swarm: &mut Swarm| {
-            swarm.network = NetworkFaults { loses: Some("transfer"), ..swarm.network.clone() }
-        };
+        let loses = |swarm: &mut Swarm| swarm.network.loses = Some("transfer");
         let stalled = run_scenario(seed, loses, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let (node, _) = cluster.node(leader).expect("it runs");
@@ -144,8 +164,7 @@ fn partitioned_follower_rejoins_without_an_election() {
 
 #[test]
 fn isolated_node_reports_no_leader_until_it_reconnects() {
-    let nothing = |_: &mut Swarm| ();
-    run_scenario(1, nothing, |cluster, workload| async move {
+    run_with_defaults(1, |cluster, workload| async move {
         let hearing = || -> Vec<u64> {
             cluster
                 .statuses()
@@ -198,8 +217,7 @@ async fn rejects_immediately(cluster: &Cluster, node_id: u64) -> bool {
 #[test]
 fn leader_or_follower_is_replaced_and_the_new_node_serves() {
     for (seed, leads) in (0..SEEDS).zip([true, false].into_iter().cycle()) {
-        let nothing = |_: &mut Swarm| ();
-        run_scenario(seed, nothing, |cluster, workload| async move {
+        run_with_defaults(seed, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let old = if leads { leader } else { others(leader)[0] };
             crate::members::replace(&cluster, old).await;
@@ -232,8 +250,7 @@ fn leader_or_follower_is_replaced_and_the_new_node_serves() {
 
 #[test]
 fn former_leader_waits_for_the_next_leader() {
-    let nothing = |_: &mut Swarm| ();
-    run_scenario(1, nothing, |cluster, workload| async move {
+    run_with_defaults(1, |cluster, workload| async move {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
         let (node, _) = cluster.node(leader).expect("it runs");
@@ -244,8 +261,7 @@ fn former_leader_waits_for_the_next_leader() {
 
 #[test]
 fn leader_that_regains_its_quorum_clears_its_isolation() {
-    let nothing = |_: &mut Swarm| ();
-    run_scenario(1, nothing, |cluster, workload| async move {
+    run_with_defaults(1, |cluster, workload| async move {
         let (leader, term) = leader_and_term(&cluster);
         // Every link is cut, so no election can succeed.
         let links = [leader, others(leader)[0]]
@@ -265,8 +281,7 @@ fn leader_that_regains_its_quorum_clears_its_isolation() {
 
 #[test]
 fn reads_over_the_limit_are_shed_immediately() {
-    let nothing = |_: &mut Swarm| ();
-    let ends = run_scenario(1, nothing, |cluster, _workload| async move {
+    let ends = run_with_defaults(1, |cluster, _workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         let alone = others(leader)[0];
         cluster.cut(&from(alone).union(&towards(alone)).copied().collect(), Cut::BlackHole);
@@ -294,8 +309,7 @@ fn reads_over_the_limit_are_shed_immediately() {
 #[test]
 fn waiting_requests_fail_before_their_deadline_on_isolation() {
     for cuts_leader in [false, true] {
-        let nothing = |_: &mut Swarm| ();
-        let waited = run_scenario(1, nothing, |cluster, _workload| async move {
+        let waited = run_with_defaults(1, |cluster, _workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let cut = if cuts_leader { leader } else { others(leader)[0] };
             cluster.cut(&from(cut).union(&towards(cut)).copied().collect(), Cut::BlackHole);
@@ -308,8 +322,7 @@ fn waiting_requests_fail_before_their_deadline_on_isolation() {
 #[test]
 fn repeated_partition_from_the_same_leader_is_detected_sooner() {
     let is_sooner = |joined_for: Duration, hands_over: bool| {
-        let nothing = |_: &mut Swarm| ();
-        let waited = run_scenario(1, nothing, move |cluster, workload| async move {
+        let waited = run_with_defaults(1, move |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let [flaps, third] = others(leader)[..] else { unreachable!("three nodes") };
             let links = from(flaps).union(&towards(flaps)).copied().collect();
@@ -337,8 +350,7 @@ fn repeated_partition_from_the_same_leader_is_detected_sooner() {
 
 #[test]
 fn follower_behind_a_flapping_link_is_held_down() {
-    let nothing = |_: &mut Swarm| ();
-    run_scenario(1, nothing, |cluster, workload| async move {
+    run_with_defaults(1, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         let flaps = others(leader)[0];
         let links = from(flaps).union(&towards(flaps)).copied().collect();
@@ -360,8 +372,7 @@ fn follower_behind_a_flapping_link_is_held_down() {
 #[test]
 fn consecutive_short_silences_count_as_one_partition() {
     let is_cut_off = |joined_for: Duration| {
-        let nothing = |_: &mut Swarm| ();
-        run_scenario(1, nothing, move |cluster, workload| async move {
+        run_with_defaults(1, move |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let flaps = others(leader)[0];
             let links = from(flaps).union(&towards(flaps)).copied().collect();
@@ -404,8 +415,7 @@ async fn time_until_rejected(cluster: &Cluster, node_id: u64) -> Duration {
 #[test]
 fn one_way_partitioned_node_rejects_requests_until_healed() {
     for (seed, led) in (0..SEEDS).zip([false, true].into_iter().cycle()) {
-        let nothing = |_: &mut Swarm| ();
-        run_scenario(seed, nothing, |cluster, workload| async move {
+        run_with_defaults(seed, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let mute = if led { leader } else { others(leader)[0] };
             cluster.cut(&from(mute), Cut::BlackHole);
@@ -431,8 +441,7 @@ fn one_way_partitioned_node_rejects_requests_until_healed() {
 
 #[test]
 fn follower_of_a_leader_without_quorum_rejects_requests() {
-    let nothing = |_: &mut Swarm| ();
-    run_scenario(1, nothing, |cluster, workload| async move {
+    run_with_defaults(1, |cluster, workload| async move {
         // Only two of the four nodes can reach each other.
         crate::members::add(&cluster).await;
         let (leader, _) = leader_and_term(&cluster);
@@ -453,8 +462,7 @@ fn follower_of_a_leader_without_quorum_rejects_requests() {
 #[test]
 fn read_waiting_for_apply_fails_before_its_deadline_on_isolation() {
     const STALL: Duration = Duration::from_secs(10);
-    let nothing = |_: &mut Swarm| ();
-    run_scenario(1, nothing, |cluster, workload| async move {
+    run_with_defaults(1, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         let behind = others(leader)[0];
         cluster.ledger(behind).set_faults(stalled_disk(&cluster, STALL));
@@ -512,8 +520,7 @@ fn leader_that_receives_nothing_is_replaced() {
 
 #[test]
 fn leader_that_retries_unanswered_appends_is_replaced() {
-    let nothing = |_: &mut Swarm| ();
-    run_scenario(1, nothing, |cluster, workload| async move {
+    run_with_defaults(1, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         cluster.cut(&towards(leader), Cut::Refused);
         assert!(!is_served(&workload, leader, ELECTION_TIMEOUT_MAX).await);
@@ -534,9 +541,8 @@ pub fn stalled_disk(cluster: &Cluster, stall: Duration) -> DiskFaults {
 /// Returns whether the node still follows during the stall, and so keeps requests waiting.
 fn stalls_a_leader(seed: u64, set_faults: fn(&Cluster, u64, DiskFaults)) -> bool {
     const STALL: Duration = Duration::from_secs(10);
-    let nothing = |_: &mut Swarm| ();
     let (others_serve_after, follows, old, new, stepped_down) =
-        run_scenario(seed, nothing, |cluster, workload| async move {
+        run_with_defaults(seed, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             set_faults(&cluster, leader, stalled_disk(&cluster, STALL));
             let begun = elapsed();
@@ -592,8 +598,7 @@ fn a_leader_whose_disk_stalls_steps_down() {
 
 #[test]
 fn failed_log_sync_stops_the_leader_and_acknowledges_nothing() {
-    let nothing = |_: &mut Swarm| ();
-    let (is_served, fatal) = run_scenario(1, nothing, |cluster, workload| async move {
+    let (is_served, fatal) = run_with_defaults(1, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
         let (node, _) = cluster.node(leader).expect("it runs");
         for node_id in NODES {

@@ -9,9 +9,11 @@ use stampede_domain::{Command, OrderId};
 use stampede_storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, NODES, SPARE};
-use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
+use crate::directed::{
+    A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, others, run_scenario,
+    run_with_defaults,
+};
 use crate::members::{at_leader, joins};
-use crate::swarm::Swarm;
 use crate::world::{elapsed, sleep};
 
 /// Time for one round of digest comparison to start and finish.
@@ -53,47 +55,41 @@ fn found(cluster: &Cluster) -> Vec<(Vec<u64>, bool)> {
     cluster.statuses().iter().map(diverged).collect()
 }
 
-fn nothing(_: &mut Swarm) {}
-
 #[test]
 fn diverged_leader_steps_down_and_still_counts_for_the_quorum() {
-    for seed in 0..SEEDS {
-        run_scenario(seed, nothing, |cluster, _workload| async move {
-            let (diverged, _) = leader_and_term(&cluster);
-            cluster.ledger(diverged).diverge("something");
-            sleep(NOTICED_WITHIN + NEW_LEADER_WITHIN).await;
-            assert_eq!(found(&cluster), vec![(vec![diverged], false); 3], "seed {seed}");
-            let (leader, _) = leader_and_term(&cluster);
-            assert_ne!(leader, diverged, "seed {seed}");
-            assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
-            for node_id in others(diverged) {
-                assert!(serves(&cluster, node_id).await, "seed {seed}: node {node_id}");
-            }
-            // The last healthy node needs the diverged node's vote and its acknowledgements.
-            sleep(A_WHILE).await;
-            cluster.crash(leader);
-            let last = others(diverged)
-                .into_iter()
-                .find(|node_id| *node_id != leader)
-                .expect("three nodes");
-            let begun = elapsed();
-            while !serves(&cluster, last).await {
-                assert!(
-                    elapsed() < begun + 3 * NEW_LEADER_WITHIN,
-                    "seed {seed}: two of three are there"
-                );
-                sleep(limits::DISK_POLL_INTERVAL).await;
-            }
-            assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
-        });
-    }
+    for_each_seed(|seed, cluster, _workload| async move {
+        let (diverged, _) = leader_and_term(&cluster);
+        cluster.ledger(diverged).diverge("something");
+        sleep(NOTICED_WITHIN + NEW_LEADER_WITHIN).await;
+        assert_eq!(found(&cluster), vec![(vec![diverged], false); 3], "seed {seed}");
+        let (leader, _) = leader_and_term(&cluster);
+        assert_ne!(leader, diverged, "seed {seed}");
+        assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
+        for node_id in others(diverged) {
+            assert!(serves(&cluster, node_id).await, "seed {seed}: node {node_id}");
+        }
+        // The last healthy node needs the diverged node's vote and its acknowledgements.
+        sleep(A_WHILE).await;
+        cluster.crash(leader);
+        let last =
+            others(diverged).into_iter().find(|node_id| *node_id != leader).expect("three nodes");
+        let begun = elapsed();
+        while !serves(&cluster, last).await {
+            assert!(
+                elapsed() < begun + 3 * NEW_LEADER_WITHIN,
+                "seed {seed}: two of three are there"
+            );
+            sleep(limits::DISK_POLL_INTERVAL).await;
+        }
+        assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
+    });
 }
 
 /// The diverged node cannot call one peer, so its own comparisons never find a majority.
 #[test]
 fn diverged_node_is_informed_and_not_elected_even_with_the_longest_log() {
     for seed in 0..3 {
-        run_scenario(seed, nothing, |cluster, _workload| async move {
+        run_with_defaults(seed, |cluster, _workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let [diverged, behind] = others(leader)[..] else { unreachable!("three nodes") };
             cluster.network.slow_calls(&[(diverged, behind)].into(), 60 * A_WHILE);
@@ -119,7 +115,7 @@ fn diverged_node_is_informed_and_not_elected_even_with_the_longest_log() {
 
 #[test]
 fn without_an_agreeing_majority_no_node_serves_even_after_a_restart() {
-    run_scenario(1, nothing, |cluster, _workload| async move {
+    run_with_defaults(1, |cluster, _workload| async move {
         cluster.ledger(NODES[0]).diverge("something");
         cluster.ledger(NODES[1]).diverge("something else");
         sleep(NOTICED_WITHIN).await;
@@ -150,7 +146,7 @@ async fn two_that_disagree(cluster: &Cluster, is_leader_wrong: bool) -> [u64; 3]
 
 #[test]
 fn third_voter_decides_between_two_ledgers() {
-    run_scenario(0, nothing, |cluster, _workload| async move {
+    run_with_defaults(0, |cluster, _workload| async move {
         let [wrong, right, third] = two_that_disagree(&cluster, true).await;
 
         cluster.start(third).await;
@@ -164,7 +160,7 @@ fn third_voter_decides_between_two_ledgers() {
 #[test]
 fn operator_decides_between_two_ledgers() {
     for is_leader_wrong in [false, true] {
-        run_scenario(0, nothing, |cluster, _workload| async move {
+        run_with_defaults(0, |cluster, _workload| async move {
             let [leader, follower, _] = two_that_disagree(&cluster, is_leader_wrong).await;
             let [right, wrong] =
                 if is_leader_wrong { [follower, leader] } else { [leader, follower] };
@@ -183,11 +179,8 @@ fn operator_decides_between_two_ledgers() {
 /// with a copy of the leader's would outvote the only correct ledger.
 #[test]
 fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
-    let purges = |swarm: &mut Swarm| {
-        (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1)
-    };
     for seed in 0..3 {
-        run_scenario(seed, purges, |cluster, _workload| async move {
+        run_scenario(seed, purges_early, |cluster, _workload| async move {
             let (wrong, _) = leader_and_term(&cluster);
             let [right, lost] = others(wrong)[..] else { unreachable!("three nodes") };
             sleep(A_WHILE).await;
@@ -243,10 +236,7 @@ fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
 /// It answers heartbeats, but a quorum that depends on it would never commit again.
 #[test]
 fn removal_never_depends_on_a_voter_whose_snapshot_is_withheld() {
-    let purges = |swarm: &mut Swarm| {
-        (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1)
-    };
-    run_scenario(0, purges, |cluster, _workload| async move {
+    run_scenario(0, purges_early, |cluster, _workload| async move {
         let (right, _) = leader_and_term(&cluster);
         let [wrong, late] = others(right)[..] else { unreachable!("three nodes") };
         cluster.crash(late);

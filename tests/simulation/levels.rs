@@ -9,7 +9,9 @@ use stampede_domain::{Command, FeatureLevel, LevelTooLow, OrderId};
 use stampede_storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, NODES, SPARE, SimNode};
-use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, leader_and_term, others, run_scenario};
+use crate::directed::{
+    A_WHILE, NEW_LEADER_WITHIN, leader_and_term, others, run_scenario, run_with_defaults,
+};
 use crate::divergence::serves;
 use crate::members::{admit, at_leader, issue_token};
 use crate::swarm::Swarm;
@@ -59,14 +61,10 @@ async fn finalize(cluster: &Cluster) {
 
 #[test]
 fn new_cluster_starts_at_the_newest_level() {
-    run_scenario(
-        1,
-        |_| (),
-        |cluster, _workload| async move {
-            sleep(A_WHILE).await;
-            assert_eq!(levels(&cluster), [NEW; 3]);
-        },
-    );
+    run_with_defaults(1, |cluster, _workload| async move {
+        sleep(A_WHILE).await;
+        assert_eq!(levels(&cluster), [NEW; 3]);
+    });
 }
 
 #[test]

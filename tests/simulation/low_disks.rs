@@ -9,8 +9,7 @@ use stampede_domain::{
 };
 
 use crate::cluster::{Cluster, NODES};
-use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
-use crate::swarm::Swarm;
+use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, others};
 use crate::world::{elapsed, sleep};
 
 /// Time for a disk's state to reach the leader and its decision to reach all nodes: a heartbeat
@@ -63,129 +62,118 @@ async fn accepts_payment(cluster: &Cluster, node_id: u64, commands: Vec<Command>
     )
 }
 
-fn nothing(_: &mut Swarm) {}
-
 #[test]
 fn majority_of_low_disks_rejects_new_orders_but_accepts_payments() {
-    for seed in 0..SEEDS {
-        run_scenario(seed, nothing, |cluster, workload| async move {
-            workload.open().await;
-            let (leader, _) = leader_and_term(&cluster);
-            let followers = others(leader);
-            let mut ids = 1..;
-            for low in [
-                followers.clone(),
-                vec![leader, followers[0]],
-                vec![leader, followers[0], followers[1]],
-            ] {
-                let unpaid: Vec<u32> = ids.by_ref().take(6).collect();
-                for id in &unpaid {
-                    assert!(accepts_orders(&cluster, leader, *id).await, "seed {seed}");
-                }
-                // The leader goes last: while two others have space, it would transfer leadership.
-                for node_id in low.iter().rev() {
-                    cluster.set_disk_low(*node_id, true);
-                    sleep(NOTICED_WITHIN).await;
-                }
-                for (node_id, unpaid) in NODES.into_iter().zip(unpaid.chunks(2)) {
-                    let id = ids.next().expect("no end");
-                    assert!(
-                        !accepts_orders(&cluster, node_id, id).await,
-                        "seed {seed}: node {node_id}, low {low:?}"
-                    );
-                    let batch = vec![Command::CancelOrder { order: order(id) }, place(id)];
-                    assert_eq!(
-                        submit(&cluster, node_id, batch).await,
-                        Err(RetryReason::DiskLow),
-                        "seed {seed}"
-                    );
-                    assert!(
-                        accepts_payment(&cluster, node_id, vec![pay(unpaid[0])]).await,
-                        "seed {seed}: node {node_id}"
-                    );
-                    // An order that comes with a payment is admitted with it.
-                    assert!(
-                        accepts_payment(&cluster, node_id, vec![place(unpaid[1]), pay(unpaid[1])])
-                            .await,
-                        "seed {seed}"
-                    );
-                }
-                assert_eq!(
-                    leader_and_term(&cluster).0,
-                    leader,
-                    "seed {seed}: there is no better leader"
-                );
-                for node_id in &low {
-                    cluster.set_disk_low(*node_id, false);
-                }
-                sleep(NOTICED_WITHIN).await;
-                for node_id in NODES {
-                    assert!(
-                        accepts_orders(&cluster, node_id, ids.next().expect("no end")).await,
-                        "seed {seed}: {node_id}, {low:?}"
-                    );
-                }
+    for_each_seed(|seed, cluster, workload| async move {
+        workload.open().await;
+        let (leader, _) = leader_and_term(&cluster);
+        let followers = others(leader);
+        let mut ids = 1..;
+        for low in [
+            followers.clone(),
+            vec![leader, followers[0]],
+            vec![leader, followers[0], followers[1]],
+        ] {
+            let unpaid: Vec<u32> = ids.by_ref().take(6).collect();
+            for id in &unpaid {
+                assert!(accepts_orders(&cluster, leader, *id).await, "seed {seed}");
             }
-        });
-    }
+            // The leader goes last: while two others have space, it would transfer leadership.
+            for node_id in low.iter().rev() {
+                cluster.set_disk_low(*node_id, true);
+                sleep(NOTICED_WITHIN).await;
+            }
+            for (node_id, unpaid) in NODES.into_iter().zip(unpaid.chunks(2)) {
+                let id = ids.next().expect("no end");
+                assert!(
+                    !accepts_orders(&cluster, node_id, id).await,
+                    "seed {seed}: node {node_id}, low {low:?}"
+                );
+                let batch = vec![Command::CancelOrder { order: order(id) }, place(id)];
+                assert_eq!(
+                    submit(&cluster, node_id, batch).await,
+                    Err(RetryReason::DiskLow),
+                    "seed {seed}"
+                );
+                assert!(
+                    accepts_payment(&cluster, node_id, vec![pay(unpaid[0])]).await,
+                    "seed {seed}: node {node_id}"
+                );
+                // An order that comes with a payment is admitted with it.
+                assert!(
+                    accepts_payment(&cluster, node_id, vec![place(unpaid[1]), pay(unpaid[1])])
+                        .await,
+                    "seed {seed}"
+                );
+            }
+            assert_eq!(
+                leader_and_term(&cluster).0,
+                leader,
+                "seed {seed}: there is no better leader"
+            );
+            for node_id in &low {
+                cluster.set_disk_low(*node_id, false);
+            }
+            sleep(NOTICED_WITHIN).await;
+            for node_id in NODES {
+                assert!(
+                    accepts_orders(&cluster, node_id, ids.next().expect("no end")).await,
+                    "seed {seed}: {node_id}, {low:?}"
+                );
+            }
+        }
+    });
 }
 
 #[test]
 fn low_disk_leader_transfers_leadership_without_rejecting_orders() {
-    for seed in 0..SEEDS {
-        run_scenario(seed, nothing, |cluster, workload| async move {
-            workload.open().await;
-            let (low, _) = leader_and_term(&cluster);
-            let (node, _) = cluster.node(low).expect("it runs");
-            let mut ids = 1..;
-            cluster.set_disk_low(low, true);
-            let begun = elapsed();
-            while cluster.leader().is_none_or(|leader| leader == low) {
-                let id = ids.next().expect("no end");
-                assert!(
-                    accepts_orders(&cluster, others(low)[0], id).await,
-                    "seed {seed}: low {low}"
-                );
-                assert!(
-                    elapsed() < begun + NOTICED_WITHIN + NEW_LEADER_WITHIN,
-                    "seed {seed}: still the leader with a low disk"
-                );
-            }
-            sleep(2 * limits::DISK_LOW_TRANSFER_INTERVAL).await;
-            for (node_id, id) in NODES.into_iter().zip(ids) {
-                assert!(
-                    accepts_orders(&cluster, node_id, id).await,
-                    "seed {seed}: node {node_id}, low {low}"
-                );
-            }
-            assert_ne!(leader_and_term(&cluster).0, low, "seed {seed}");
-            assert_eq!(node.metrics().disk_low_step_downs.get(), 1, "seed {seed}");
-            assert!(node.status().disk_low && !node.status().refuses_new_orders, "seed {seed}");
-        });
-    }
+    for_each_seed(|seed, cluster, workload| async move {
+        workload.open().await;
+        let (low, _) = leader_and_term(&cluster);
+        let (node, _) = cluster.node(low).expect("it runs");
+        let mut ids = 1..;
+        cluster.set_disk_low(low, true);
+        let begun = elapsed();
+        while cluster.leader().is_none_or(|leader| leader == low) {
+            let id = ids.next().expect("no end");
+            assert!(accepts_orders(&cluster, others(low)[0], id).await, "seed {seed}: low {low}");
+            assert!(
+                elapsed() < begun + NOTICED_WITHIN + NEW_LEADER_WITHIN,
+                "seed {seed}: still the leader with a low disk"
+            );
+        }
+        sleep(2 * limits::DISK_LOW_TRANSFER_INTERVAL).await;
+        for (node_id, id) in NODES.into_iter().zip(ids) {
+            assert!(
+                accepts_orders(&cluster, node_id, id).await,
+                "seed {seed}: node {node_id}, low {low}"
+            );
+        }
+        assert_ne!(leader_and_term(&cluster).0, low, "seed {seed}");
+        assert_eq!(node.metrics().disk_low_step_downs.get(), 1, "seed {seed}");
+        assert!(node.status().disk_low && !node.status().refuses_new_orders, "seed {seed}");
+    });
 }
 
 #[test]
 fn unreachable_node_does_not_count_as_having_space() {
-    for seed in 0..SEEDS {
-        run_scenario(seed, nothing, |cluster, workload| async move {
-            workload.open().await;
-            let (leader, _) = leader_and_term(&cluster);
-            let [low, away] = others(leader)[..] else { unreachable!("three nodes") };
-            cluster.set_disk_low(low, true);
-            sleep(NOTICED_WITHIN).await;
-            assert!(accepts_orders(&cluster, low, 1).await, "seed {seed}: two nodes have space");
-            cluster.crash(away);
-            sleep(limits::MEMBER_CONTACT_TIMEOUT + NOTICED_WITHIN).await;
-            for node_id in [leader, low] {
-                assert!(!accepts_orders(&cluster, node_id, 2).await, "seed {seed}: node {node_id}");
-            }
-            assert!(accepts_payment(&cluster, low, vec![pay(1)]).await, "seed {seed}");
-            cluster.start(away).await;
-            sleep(A_WHILE).await;
-            for (id, node_id) in (3..).zip(NODES) {
-                assert!(accepts_orders(&cluster, node_id, id).await, "seed {seed}: node {node_id}");
-            }
-        });
-    }
+    for_each_seed(|seed, cluster, workload| async move {
+        workload.open().await;
+        let (leader, _) = leader_and_term(&cluster);
+        let [low, away] = others(leader)[..] else { unreachable!("three nodes") };
+        cluster.set_disk_low(low, true);
+        sleep(NOTICED_WITHIN).await;
+        assert!(accepts_orders(&cluster, low, 1).await, "seed {seed}: two nodes have space");
+        cluster.crash(away);
+        sleep(limits::MEMBER_CONTACT_TIMEOUT + NOTICED_WITHIN).await;
+        for node_id in [leader, low] {
+            assert!(!accepts_orders(&cluster, node_id, 2).await, "seed {seed}: node {node_id}");
+        }
+        assert!(accepts_payment(&cluster, low, vec![pay(1)]).await, "seed {seed}");
+        cluster.start(away).await;
+        sleep(A_WHILE).await;
+        for (id, node_id) in (3..).zip(NODES) {
+            assert!(accepts_orders(&cluster, node_id, id).await, "seed {seed}: node {node_id}");
+        }
+    });
 }

@@ -17,7 +17,9 @@ use stampede_storage::proto::MemberNode;
 use stampede_testkit::runtime::SimRuntime;
 
 use crate::cluster::{Cluster, SPARE, SimNode};
-use crate::directed::{A_WHILE, SEEDS, is_served, leader_and_term, others, run_scenario};
+use crate::directed::{
+    A_WHILE, for_each_seed, is_served, leader_and_term, others, run_with_defaults,
+};
 use crate::disk::give_up;
 use crate::world::{RngStream, elapsed, sleep, trace};
 
@@ -190,54 +192,43 @@ where
 
 #[test]
 fn second_concurrent_change_is_rejected_as_in_progress() {
-    run_scenario(
-        1,
-        |_| (),
-        |cluster, _workload| async move {
-            sleep(A_WHILE).await;
-            let (leader, _) = leader_and_term(&cluster);
-            let (node, _) = cluster.node(leader).expect("it runs");
-            let remove =
-                |node_id| node.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
-            let results =
-                futures_util::future::join_all(others(leader).into_iter().map(remove)).await;
-            assert!(matches!(results[..], [Ok(_), Err(MemberError::InProgress(_))]), "{results:?}");
-            assert_eq!(node.status().members.iter().filter(|member| member.voter).count(), 2);
-        },
-    );
+    run_with_defaults(1, |cluster, _workload| async move {
+        sleep(A_WHILE).await;
+        let (leader, _) = leader_and_term(&cluster);
+        let (node, _) = cluster.node(leader).expect("it runs");
+        let remove =
+            |node_id| node.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
+        let results = futures_util::future::join_all(others(leader).into_iter().map(remove)).await;
+        assert!(matches!(results[..], [Ok(_), Err(MemberError::InProgress(_))]), "{results:?}");
+        assert_eq!(node.status().members.iter().filter(|member| member.voter).count(), 2);
+    });
 }
 
 /// The replaced node is alive in half of the runs, and may then become the leader.
 #[test]
 fn next_leader_finishes_an_interrupted_change() {
-    for seed in 0..SEEDS {
-        run_scenario(
-            seed,
-            |_| (),
-            |cluster, workload| async move {
-                let (leader, _) = leader_and_term(&cluster);
-                let [old, stays] = others(leader)[..] else { unreachable!("three nodes") };
-                assert!(joins(&cluster).await);
-                sleep(A_WHILE).await;
-                if seed % 2 == 0 {
-                    cluster.retire(old);
-                }
+    for_each_seed(|seed, cluster, workload| async move {
+        let (leader, _) = leader_and_term(&cluster);
+        let [old, stays] = others(leader)[..] else { unreachable!("three nodes") };
+        assert!(joins(&cluster).await);
+        sleep(A_WHILE).await;
+        if seed % 2 == 0 {
+            cluster.retire(old);
+        }
 
-                // A leader proposes the final configuration only once it has applied the joint one.
-                cluster.ledger(leader).set_faults(crate::directed::stalled_disk(&cluster, A_WHILE));
-                let (node, _) = cluster.node(leader).unwrap();
-                swap(node, MemberChange::Replace { old, new: SPARE }).await.unwrap_err();
-                assert!(cluster.statuses().iter().all(|status| status.joint), "seed {seed}");
-                cluster.kill(leader);
-                cluster.heal_all().await;
-                sleep(2 * A_WHILE).await;
+        // A leader proposes the final configuration only once it has applied the joint one.
+        cluster.ledger(leader).set_faults(crate::directed::stalled_disk(&cluster, A_WHILE));
+        let (node, _) = cluster.node(leader).unwrap();
+        swap(node, MemberChange::Replace { old, new: SPARE }).await.unwrap_err();
+        assert!(cluster.statuses().iter().all(|status| status.joint), "seed {seed}");
+        cluster.kill(leader);
+        cluster.heal_all().await;
+        sleep(2 * A_WHILE).await;
 
-                cluster.retire(old);
-                cluster.crash(stays);
-                sleep(A_WHILE).await;
-                assert!(cluster.statuses().iter().all(|status| !status.joint), "seed {seed}");
-                assert!(is_served(&workload, SPARE, A_WHILE).await, "seed {seed}");
-            },
-        );
-    }
+        cluster.retire(old);
+        cluster.crash(stays);
+        sleep(A_WHILE).await;
+        assert!(cluster.statuses().iter().all(|status| !status.joint), "seed {seed}");
+        assert!(is_served(&workload, SPARE, A_WHILE).await, "seed {seed}");
+    });
 }

@@ -7,7 +7,7 @@ use stampede_storage::{LedgerStore as _, LogStore as _};
 
 use super::repairs::{SEEDS, crash, isolate, lose_calls, report, settled, start, with_voters};
 use crate::cluster::Cluster;
-use crate::directed::{A_WHILE, leader_and_term, run_scenario};
+use crate::directed::{A_WHILE, leader_and_term, purges_early, run_scenario};
 use crate::swarm::Swarm;
 use crate::world::sleep;
 
@@ -146,8 +146,7 @@ fn fork_within_one_term_is_found() {
 fn snapshot_of_another_history_is_not_installed() {
     let purges = |swarm: &mut Swarm| {
         with_voters(3)(swarm);
-        swarm.snapshot_after_entries = 4;
-        swarm.entries_kept_after_snapshot = 1;
+        purges_early(swarm);
     };
     run_scenario(0, purges, |cluster, _workload| async move {
         let holder = fork(&cluster, 30, false).await;

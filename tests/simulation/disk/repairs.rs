@@ -12,7 +12,7 @@ use stampede_storage::{LedgerStore as _, RepairPolicy, Vote};
 use super::losses::Evidence;
 use crate::availability::assert_sells;
 use crate::cluster::Cluster;
-use crate::directed::{A_WHILE, is_served, leader_and_term, run_scenario};
+use crate::directed::{A_WHILE, is_served, leader_and_term, purges_early, run_scenario};
 use crate::net::Cut;
 use crate::run::settle;
 use crate::swarm::{NetworkFaults, REPAIRS, Swarm};
@@ -469,8 +469,7 @@ fn corrupt_node_keeps_its_stores_until_a_majority_has_its_entries() {
 fn diverged_nodes_are_rebuilt_one_at_a_time() {
     let purges = |swarm: &mut Swarm| {
         with_voters(5)(swarm);
-        swarm.snapshot_after_entries = 4;
-        swarm.entries_kept_after_snapshot = 1;
+        purges_early(swarm);
     };
     run_scenario(0, purges, |cluster, workload| async move {
         let nodes = settled(&cluster).await;

@@ -1,7 +1,9 @@
 //! Leadership transfer scenarios with drained and dead nodes.
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX, NODES, SimNode};
-use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, SEEDS, leader_and_term, others, run_scenario};
+use crate::directed::{
+    A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, others, run_with_defaults,
+};
 use crate::world::sleep;
 
 fn node(cluster: &Cluster, node_id: u64) -> SimNode {
@@ -11,20 +13,14 @@ fn node(cluster: &Cluster, node_id: u64) -> SimNode {
 /// Runs `script` on an idle cluster for every seed. It receives the leader, then the followers in
 /// either order.
 fn when_idle<F: Future<Output = ()> + Send>(script: impl Fn(Cluster, [u64; 3]) -> F + Sync) {
-    for seed in 0..SEEDS {
-        let script = &script;
-        run_scenario(
-            seed,
-            |_| (),
-            |cluster, _workload| async move {
-                sleep(A_WHILE).await;
-                let (leader, _) = leader_and_term(&cluster);
-                let followers = others(leader);
-                let first = seed as usize % 2;
-                script(cluster, [leader, followers[first], followers[1 - first]]).await;
-            },
-        );
-    }
+    let script = &script;
+    for_each_seed(|seed, cluster, _workload| async move {
+        sleep(A_WHILE).await;
+        let (leader, _) = leader_and_term(&cluster);
+        let followers = others(leader);
+        let first = seed as usize % 2;
+        script(cluster, [leader, followers[first], followers[1 - first]]).await;
+    });
 }
 
 #[test]
@@ -122,5 +118,5 @@ fn drain_by_a_drill_expires_within_five_minutes_and_an_operators_does_not() {
         sleep(A_WHILE * 100).await;
         assert_eq!(nodes.map(|node| node.status().draining), [false, true]);
     };
-    run_scenario(0, |_| (), script);
+    run_with_defaults(0, script);
 }
