@@ -281,6 +281,11 @@ impl Cluster {
         }
     }
 
+    /// Returns a node that must be running.
+    pub fn expect_node(&self, node_id: u64) -> SimNode {
+        self.node(node_id).expect("it runs").0
+    }
+
     /// Whether this incarnation of the node is still running.
     pub fn is_alive(&self, node_id: u64, life: u64) -> bool {
         self.node(node_id).is_some_and(|(_, now)| now == life)

@@ -6,7 +6,7 @@ use stampede_consensus::LogBudget;
 use stampede_storage::LogStore as _;
 
 use crate::cluster::{Cluster, NODES};
-use crate::directed::{A_WHILE, is_served, leader_and_term, others, run_scenario};
+use crate::directed::{A_WHILE, is_served, leader_and_term, others, roles, run_scenario};
 use crate::swarm::Swarm;
 use crate::workload::Workload;
 use crate::world::sleep;
@@ -50,8 +50,7 @@ fn installs(cluster: &Cluster) -> u64 {
 /// Starts a follower that needs a snapshot, which takes four seconds to send. Returns the leader
 /// and that follower.
 async fn begin_slow_catch_up(cluster: &Cluster, workload: &Workload) -> (u64, u64) {
-    let (leader, _) = leader_and_term(cluster);
-    let follower = others(leader)[0];
+    let [leader, follower, _] = roles(cluster);
     cluster.network.set_snapshot_time(4 * A_WHILE);
     cluster.crash(follower);
     write(workload, leader, 200).await;
@@ -81,8 +80,7 @@ fn log_is_bounded_in_bytes_on_a_node_that_keeps_restarting() {
 #[test]
 fn low_disk_snapshots_and_purges_a_log_that_was_measured_by_samples() {
     run_scenario(1, only_bytes(32 * LIMIT, 0), |cluster, workload| async move {
-        let (leader, _) = leader_and_term(&cluster);
-        let low = others(leader)[0];
+        let [leader, low, _] = roles(&cluster);
         write(&workload, leader, 600).await;
         cluster.crash(low);
         cluster.start(low).await;

@@ -81,18 +81,26 @@ pub fn purges_early(swarm: &mut Swarm) {
     swarm.entries_kept_after_snapshot = 1;
 }
 
+/// A command that goes through the log and changes no order, because its order does not exist.
+pub fn no_op() -> Command {
+    Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }
+}
+
 /// Whether a command submitted at this node is committed and applied.
 pub async fn is_served(workload: &Workload, node_id: u64, within: Duration) -> bool {
-    let command = Command::CancelOrder { order: OrderId::from_bytes([0; 16]) };
-    matches!(workload.call(node_id, vec![command], within).await.as_slice(), [Answer::Replied(_)])
+    matches!(workload.call(node_id, vec![no_op()], within).await.as_slice(), [Answer::Replied(_)])
 }
 
 pub fn leader_and_term(cluster: &Cluster) -> (u64, u64) {
-    let leading = cluster.statuses().into_iter().filter(stampede_consensus::NodeStatus::leads);
-    leading
-        .map(|status| (status.node_id, status.term))
-        .max_by_key(|(_, term)| *term)
-        .expect("there is a leader")
+    let leader = cluster.leader().expect("there is a leader");
+    (leader, cluster.expect_node(leader).status().term)
+}
+
+/// Returns the leader of three nodes, then the followers in the order of their ids.
+pub fn roles(cluster: &Cluster) -> [u64; 3] {
+    let (leader, _) = leader_and_term(cluster);
+    let followers = others(leader);
+    [leader, followers[0], followers[1]]
 }
 
 pub fn others(node_id: u64) -> Vec<u64> {
@@ -107,13 +115,21 @@ pub fn from(node_id: u64) -> BTreeSet<Direction> {
     others(node_id).into_iter().map(|other| (node_id, other)).collect()
 }
 
+pub fn links_of(node_id: u64) -> BTreeSet<Direction> {
+    &from(node_id) | &towards(node_id)
+}
+
+pub fn all_links() -> BTreeSet<Direction> {
+    NODES.into_iter().flat_map(from).collect()
+}
+
 #[test]
 fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
     for seed in 0..SEEDS {
         let loses = |swarm: &mut Swarm| swarm.network.loses = Some("transfer");
         let stalled = run_scenario(seed, loses, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
-            let (node, _) = cluster.node(leader).expect("it runs");
+            let node = cluster.expect_node(leader);
             SimRuntime::spawn(async move { drop(node.transfer_leader(None, A_WHILE).await) });
             let begun = elapsed();
             let mut longest = Duration::ZERO;
@@ -144,7 +160,7 @@ fn leader_around_a_partition(without: Option<Safeguard>) -> [(u64, u64); 2] {
         |cluster, _workload| async move {
             let before = leader_and_term(&cluster);
             let follower = others(before.0)[0];
-            let links = from(follower).union(&towards(follower)).copied().collect();
+            let links = links_of(follower);
             cluster.cut(&links, Cut::BlackHole);
             sleep(A_WHILE).await;
             cluster.heal(&links);
@@ -177,7 +193,7 @@ fn isolated_node_reports_no_leader_until_it_reconnects() {
             let (leader, _) = leader_and_term(&cluster);
             let cut = if cuts_leader { leader } else { others(leader)[0] };
             assert_eq!(hearing(), NODES);
-            let links = from(cut).union(&towards(cut)).copied().collect();
+            let links = links_of(cut);
             cluster.cut(&links, Cut::BlackHole);
             sleep(A_WHILE).await;
             assert!(is_served(&workload, others(cut)[0], A_WHILE).await);
@@ -193,23 +209,23 @@ fn isolated_node_reports_no_leader_until_it_reconnects() {
         }
         // No node has a quorum, and the old leader still reports itself as the leader.
         let (leader, term) = leader_and_term(&cluster);
-        let links = NODES.into_iter().flat_map(from).collect();
-        cluster.cut(&links, Cut::BlackHole);
+        cluster.cut(&all_links(), Cut::BlackHole);
         sleep(A_WHILE).await;
         assert_eq!((hearing(), leader_and_term(&cluster)), (Vec::new(), (leader, term)));
     });
 }
 
+fn found_no_leader(read: &Result<(), ReadError>) -> bool {
+    matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. }))
+}
+
 /// Whether a read and a write both fail immediately with `NoLeader`.
 async fn rejects_immediately(cluster: &Cluster, node_id: u64) -> bool {
-    let (node, _) = cluster.node(node_id).expect("it runs");
+    let node = cluster.expect_node(node_id);
     let begun = elapsed();
     let read = node.read(Consistency::Linearizable, A_WHILE).await.map(|_| ());
-    let write = node
-        .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], A_WHILE)
-        .await
-        .map(|_| ());
-    matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. }))
+    let write = node.submit(vec![no_op()], A_WHILE).await.map(|_| ());
+    found_no_leader(&read)
         && matches!(write, Err(SubmitError::Retry { reason: RetryReason::NoLeader, .. }))
         && elapsed() == begun
 }
@@ -227,11 +243,7 @@ fn leader_or_follower_is_replaced_and_the_new_node_serves() {
             cluster.crash(stays);
             sleep(A_WHILE).await;
             assert!(is_served(&workload, SPARE, A_WHILE).await, "seed {seed}");
-            let status = cluster
-                .statuses()
-                .into_iter()
-                .find(|status| status.node_id == SPARE)
-                .expect("it runs");
+            let status = cluster.expect_node(SPARE).status();
             let voters: Vec<u64> = status
                 .members
                 .iter()
@@ -253,7 +265,7 @@ fn former_leader_waits_for_the_next_leader() {
     run_with_defaults(1, |cluster, workload| async move {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
-        let (node, _) = cluster.node(leader).expect("it runs");
+        let node = cluster.expect_node(leader);
         node.transfer_leader(None, A_WHILE).await.expect("the others are there");
         assert!(is_served(&workload, leader, A_WHILE).await, "a former leader is not isolated");
     });
@@ -264,16 +276,13 @@ fn leader_that_regains_its_quorum_clears_its_isolation() {
     run_with_defaults(1, |cluster, workload| async move {
         let (leader, term) = leader_and_term(&cluster);
         // Every link is cut, so no election can succeed.
-        let links = [leader, others(leader)[0]]
-            .into_iter()
-            .flat_map(|node| from(node).into_iter().chain(towards(node)))
-            .collect();
+        let links = [leader, others(leader)[0]].into_iter().flat_map(links_of).collect();
         cluster.cut(&links, Cut::BlackHole);
         time_until_rejected(&cluster, leader).await;
         cluster.heal(&links);
         sleep(limits::CALL_DEADLINE_DEFAULT / 4).await;
         assert_eq!(leader_and_term(&cluster), (leader, term), "it leads as before");
-        let (node, _) = cluster.node(leader).expect("it runs");
+        let node = cluster.expect_node(leader);
         node.transfer_leader(None, A_WHILE).await.expect("all hear each other");
         assert!(is_served(&workload, leader, A_WHILE).await);
     });
@@ -282,10 +291,9 @@ fn leader_that_regains_its_quorum_clears_its_isolation() {
 #[test]
 fn reads_over_the_limit_are_shed_immediately() {
     let ends = run_with_defaults(1, |cluster, _workload| async move {
-        let (leader, _) = leader_and_term(&cluster);
-        let alone = others(leader)[0];
-        cluster.cut(&from(alone).union(&towards(alone)).copied().collect(), Cut::BlackHole);
-        let (node, _) = cluster.node(alone).expect("it runs");
+        let [_, alone, _] = roles(&cluster);
+        cluster.cut(&links_of(alone), Cut::BlackHole);
+        let node = cluster.expect_node(alone);
         let begun = elapsed();
         let read = |node: SimNode| async move {
             let ended = node.read(Consistency::Linearizable, A_WHILE).await.map(|_| ());
@@ -312,7 +320,7 @@ fn waiting_requests_fail_before_their_deadline_on_isolation() {
         let waited = run_with_defaults(1, |cluster, _workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let cut = if cuts_leader { leader } else { others(leader)[0] };
-            cluster.cut(&from(cut).union(&towards(cut)).copied().collect(), Cut::BlackHole);
+            cluster.cut(&links_of(cut), Cut::BlackHole);
             time_until_rejected(&cluster, cut).await
         });
         assert!(waited <= ISOLATED_WITHIN, "{waited:?}");
@@ -323,14 +331,13 @@ fn waiting_requests_fail_before_their_deadline_on_isolation() {
 fn repeated_partition_from_the_same_leader_is_detected_sooner() {
     let is_sooner = |joined_for: Duration, hands_over: bool| {
         let waited = run_with_defaults(1, move |cluster, workload| async move {
-            let (leader, _) = leader_and_term(&cluster);
-            let [flaps, third] = others(leader)[..] else { unreachable!("three nodes") };
-            let links = from(flaps).union(&towards(flaps)).copied().collect();
+            let [leader, flaps, third] = roles(&cluster);
+            let links = links_of(flaps);
             cluster.cut(&links, Cut::BlackHole);
             time_until_rejected(&cluster, flaps).await;
             cluster.heal(&links);
             if hands_over {
-                let (node, _) = cluster.node(leader).expect("it runs");
+                let node = cluster.expect_node(leader);
                 node.transfer_leader(Some(third), A_WHILE).await.expect("it is there");
             }
             sleep(joined_for).await;
@@ -351,14 +358,13 @@ fn repeated_partition_from_the_same_leader_is_detected_sooner() {
 #[test]
 fn follower_behind_a_flapping_link_is_held_down() {
     run_with_defaults(1, |cluster, workload| async move {
-        let (leader, _) = leader_and_term(&cluster);
-        let flaps = others(leader)[0];
-        let links = from(flaps).union(&towards(flaps)).copied().collect();
+        let [_, flaps, _] = roles(&cluster);
+        let links = links_of(flaps);
         cluster.cut(&links, Cut::BlackHole);
         time_until_rejected(&cluster, flaps).await;
         cluster.heal(&links);
         sleep(3 * ELECTION_TIMEOUT_MAX).await;
-        let (node, _) = cluster.node(flaps).expect("it runs");
+        let node = cluster.expect_node(flaps);
         assert!(
             node.read(Consistency::Linearizable, A_WHILE).await.is_err(),
             "it has only just regained contact"
@@ -373,15 +379,14 @@ fn follower_behind_a_flapping_link_is_held_down() {
 fn consecutive_short_silences_count_as_one_partition() {
     let is_cut_off = |joined_for: Duration| {
         run_with_defaults(1, move |cluster, workload| async move {
-            let (leader, _) = leader_and_term(&cluster);
-            let flaps = others(leader)[0];
-            let links = from(flaps).union(&towards(flaps)).copied().collect();
+            let [_, flaps, _] = roles(&cluster);
+            let links = links_of(flaps);
             cluster.cut(&links, Cut::BlackHole);
             sleep(ELECTION_TIMEOUT_MAX * 5 / 2).await;
             assert!(!is_served(&workload, flaps, ELECTION_TIMEOUT_MAX / 10).await);
             cluster.heal(&links);
             sleep(joined_for).await;
-            let (node, _) = cluster.node(flaps).expect("it runs");
+            let node = cluster.expect_node(flaps);
             node.read(Consistency::Linearizable, A_WHILE)
                 .await
                 .expect("one short silence is not isolation");
@@ -396,19 +401,15 @@ fn consecutive_short_silences_count_as_one_partition() {
 /// Measures how long a read and a write with long deadlines wait at a newly partitioned node.
 async fn time_until_rejected(cluster: &Cluster, node_id: u64) -> Duration {
     const LONG_DEADLINE: Duration = Duration::from_secs(30);
-    let (node, _) = cluster.node(node_id).expect("it runs");
+    let node = cluster.expect_node(node_id);
     let begun = elapsed();
-    let write = node
-        .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], LONG_DEADLINE);
+    let write = node.submit(vec![no_op()], LONG_DEADLINE);
     let read = node.read(Consistency::Linearizable, LONG_DEADLINE);
     let (write, read) = futures_util::future::join(write, read).await;
     // The write was in flight when the links were cut: proposed on the leader, or forwarded to it.
     assert!(matches!(write, Err(SubmitError::Unknown { .. })), "{write:?}");
     let read = read.map(|_| ());
-    assert!(
-        matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. })),
-        "{read:?}"
-    );
+    assert!(found_no_leader(&read), "{read:?}");
     elapsed() - begun
 }
 
@@ -444,10 +445,7 @@ fn follower_of_a_leader_without_quorum_rejects_requests() {
     run_with_defaults(1, |cluster, workload| async move {
         // Only two of the four nodes can reach each other.
         crate::members::add(&cluster).await;
-        let (leader, _) = leader_and_term(&cluster);
-        let [follower, away] = others(leader)[..] else {
-            unreachable!("three nodes and a spare one")
-        };
+        let [leader, follower, away] = roles(&cluster);
         cluster.crash(away);
         cluster.crash(SPARE);
         let waited = time_until_rejected(&cluster, follower).await;
@@ -463,24 +461,20 @@ fn follower_of_a_leader_without_quorum_rejects_requests() {
 fn read_waiting_for_apply_fails_before_its_deadline_on_isolation() {
     const STALL: Duration = Duration::from_secs(10);
     run_with_defaults(1, |cluster, workload| async move {
-        let (leader, _) = leader_and_term(&cluster);
-        let behind = others(leader)[0];
+        let [leader, behind, _] = roles(&cluster);
         cluster.ledger(behind).set_faults(stalled_disk(&cluster, STALL));
         assert!(is_served(&workload, leader, A_WHILE).await);
-        let (node, _) = cluster.node(behind).expect("it runs");
+        let node = cluster.expect_node(behind);
         let begun = elapsed();
         let cut = async {
             // The read has obtained its read index by then.
             sleep(ELECTION_TIMEOUT_MAX).await;
-            cluster.cut(&from(behind).union(&towards(behind)).copied().collect(), Cut::BlackHole);
+            cluster.cut(&links_of(behind), Cut::BlackHole);
         };
         let (read, ()) =
             futures_util::future::join(node.read(Consistency::Linearizable, STALL), cut).await;
         let read = read.map(|_| ());
-        assert!(
-            matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. })),
-            "{read:?}"
-        );
+        assert!(found_no_leader(&read), "{read:?}");
         let waited = elapsed() - begun;
         assert!(waited <= ELECTION_TIMEOUT_MAX + ISOLATED_WITHIN, "{waited:?}");
     });
@@ -541,43 +535,31 @@ pub fn stalled_disk(cluster: &Cluster, stall: Duration) -> DiskFaults {
 /// Returns whether the node still follows during the stall, and so keeps requests waiting.
 fn stalls_a_leader(seed: u64, set_faults: fn(&Cluster, u64, DiskFaults)) -> bool {
     const STALL: Duration = Duration::from_secs(10);
-    let (others_serve_after, follows, old, new, stepped_down) =
-        run_with_defaults(seed, |cluster, workload| async move {
-            let (leader, _) = leader_and_term(&cluster);
-            set_faults(&cluster, leader, stalled_disk(&cluster, STALL));
-            let begun = elapsed();
-            let (node, _) = cluster.node(leader).expect("it runs");
-            while leader_and_term(&cluster).0 == leader {
-                is_served(&workload, others(leader)[0], ELECTION_TIMEOUT_MAX).await;
-                assert!(
-                    elapsed() < begun + STALL,
-                    "seed {seed}: still the leader with a stalled disk"
-                );
-                sleep(CALL_PAUSE).await;
-            }
-            while !is_served(&workload, leader_and_term(&cluster).0, ELECTION_TIMEOUT_MAX).await {}
-            let after = elapsed() - begun;
-            sleep(A_WHILE).await;
-            rejects_immediately(&cluster, leader).await;
-            let follows = !rejects_immediately(&cluster, leader).await;
-            set_faults(&cluster, leader, cluster.swarm.disk.calm());
-            sleep(STALL).await;
-            assert!(is_served(&workload, leader, A_WHILE).await, "seed {seed}: it follows");
-            (
-                after,
-                follows,
-                leader,
-                leader_and_term(&cluster).0,
-                node.metrics().disk_stall_step_downs.get(),
-            )
-        });
-    assert!(
-        others_serve_after <= limits::DISK_STALL_MAX + NEW_LEADER_WITHIN,
-        "seed {seed}: {others_serve_after:?}"
-    );
-    assert_ne!(old, new, "seed {seed}");
-    assert_eq!(stepped_down, 1, "seed {seed}");
-    follows
+
+    run_with_defaults(seed, |cluster, workload| async move {
+        let (leader, _) = leader_and_term(&cluster);
+        set_faults(&cluster, leader, stalled_disk(&cluster, STALL));
+        let begun = elapsed();
+        let node = cluster.expect_node(leader);
+        while leader_and_term(&cluster).0 == leader {
+            is_served(&workload, others(leader)[0], ELECTION_TIMEOUT_MAX).await;
+            assert!(elapsed() < begun + STALL, "seed {seed}: still the leader with a stalled disk");
+            sleep(CALL_PAUSE).await;
+        }
+        while !is_served(&workload, leader_and_term(&cluster).0, ELECTION_TIMEOUT_MAX).await {}
+        let after = elapsed() - begun;
+        sleep(A_WHILE).await;
+        rejects_immediately(&cluster, leader).await;
+        let follows = !rejects_immediately(&cluster, leader).await;
+        set_faults(&cluster, leader, cluster.swarm.disk.calm());
+        sleep(STALL).await;
+        assert!(is_served(&workload, leader, A_WHILE).await, "seed {seed}: it follows");
+
+        assert!(after <= limits::DISK_STALL_MAX + NEW_LEADER_WITHIN, "seed {seed}: {after:?}");
+        assert_ne!(leader, leader_and_term(&cluster).0, "seed {seed}");
+        assert_eq!(node.metrics().disk_stall_step_downs.get(), 1, "seed {seed}");
+        follows
+    })
 }
 
 #[test]
@@ -600,7 +582,7 @@ fn a_leader_whose_disk_stalls_steps_down() {
 fn failed_log_sync_stops_the_leader_and_acknowledges_nothing() {
     let (is_served, fatal) = run_with_defaults(1, |cluster, workload| async move {
         let (leader, _) = leader_and_term(&cluster);
-        let (node, _) = cluster.node(leader).expect("it runs");
+        let node = cluster.expect_node(leader);
         for node_id in NODES {
             cluster
                 .log(node_id)

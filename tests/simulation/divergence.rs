@@ -5,12 +5,11 @@ use std::time::Duration;
 use stampede_consensus::{
     Consistency, MemberChange, MemberError, ReadError, RetryReason, SubmitError, limits,
 };
-use stampede_domain::{Command, OrderId};
 use stampede_storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, NODES, SPARE};
 use crate::directed::{
-    A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, others, run_scenario,
+    A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, no_op, others, roles, run_scenario,
     run_with_defaults,
 };
 use crate::members::{at_leader, joins};
@@ -21,10 +20,8 @@ const NOTICED_WITHIN: Duration = limits::DIGEST_INTERVAL.saturating_add(limits::
 
 /// Submits a command and makes a read.
 async fn ask(cluster: &Cluster, node_id: u64) -> (Result<(), SubmitError>, Result<(), ReadError>) {
-    let (node, _) = cluster.node(node_id).expect("it runs");
-    let written = node
-        .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], A_WHILE)
-        .await;
+    let node = cluster.expect_node(node_id);
+    let written = node.submit(vec![no_op()], A_WHILE).await;
     let read = node.read(Consistency::Linearizable, A_WHILE).await;
     (written.map(drop), read.map(drop))
 }
@@ -90,8 +87,7 @@ fn diverged_leader_steps_down_and_still_counts_for_the_quorum() {
 fn diverged_node_is_informed_and_not_elected_even_with_the_longest_log() {
     for seed in 0..3 {
         run_with_defaults(seed, |cluster, _workload| async move {
-            let (leader, _) = leader_and_term(&cluster);
-            let [diverged, behind] = others(leader)[..] else { unreachable!("three nodes") };
+            let [leader, diverged, behind] = roles(&cluster);
             cluster.network.slow_calls(&[(diverged, behind)].into(), 60 * A_WHILE);
             cluster.ledger(diverged).diverge("something");
             sleep(NOTICED_WITHIN).await;
@@ -133,8 +129,7 @@ fn without_an_agreeing_majority_no_node_serves_even_after_a_restart() {
 
 /// Two voters differ, and the third is down. Returns the leader, its follower and the third.
 async fn two_that_disagree(cluster: &Cluster, is_leader_wrong: bool) -> [u64; 3] {
-    let (leader, _) = leader_and_term(cluster);
-    let [follower, down] = others(leader)[..] else { unreachable!("three nodes") };
+    let [leader, follower, down] = roles(cluster);
     cluster.crash(down);
     cluster.ledger(if is_leader_wrong { leader } else { follower }).diverge_consistently();
     sleep(NOTICED_WITHIN).await;
@@ -165,7 +160,7 @@ fn operator_decides_between_two_ledgers() {
             let [right, wrong] =
                 if is_leader_wrong { [follower, leader] } else { [leader, follower] };
 
-            let (node, _) = cluster.node(leader).expect("it runs");
+            let node = cluster.expect_node(leader);
             assert_eq!(node.choose_ledger(right, false).await, Ok(Some([wrong].into())));
             sleep(2 * NOTICED_WITHIN + NEW_LEADER_WITHIN).await;
 
@@ -181,8 +176,7 @@ fn operator_decides_between_two_ledgers() {
 fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
     for seed in 0..3 {
         run_scenario(seed, purges_early, |cluster, _workload| async move {
-            let (wrong, _) = leader_and_term(&cluster);
-            let [right, lost] = others(wrong)[..] else { unreachable!("three nodes") };
+            let [wrong, right, lost] = roles(&cluster);
             sleep(A_WHILE).await;
             cluster.retire(lost);
             for _ in 0..20 {
@@ -191,7 +185,7 @@ fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
             cluster.ledger(wrong).diverge_consistently();
             sleep(NOTICED_WITHIN).await;
             assert_eq!(found(&cluster), vec![(Vec::new(), true); 2], "seed {seed}");
-            let (leader, _) = cluster.node(wrong).expect("it runs");
+            let leader = cluster.expect_node(wrong);
             assert!(
                 leader.status().leads() && leader.status().purged.is_some(),
                 "seed {seed}: a new node needs a snapshot"
@@ -203,7 +197,7 @@ fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
                 .change_members(MemberChange::Replace { old: lost, new: SPARE }, false, A_WHILE)
                 .await;
             sleep(NOTICED_WITHIN).await;
-            let (right_node, _) = cluster.node(right).expect("it runs");
+            let right_node = cluster.expect_node(right);
             assert_eq!(right_node.status().ledger_differs(), None, "seed {seed}: it was outvoted");
             assert_eq!(replaced, Err(MemberError::LedgersDisagree), "seed {seed}");
             assert_eq!(
@@ -237,8 +231,7 @@ fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
 #[test]
 fn removal_never_depends_on_a_voter_whose_snapshot_is_withheld() {
     run_scenario(0, purges_early, |cluster, _workload| async move {
-        let (right, _) = leader_and_term(&cluster);
-        let [wrong, late] = others(right)[..] else { unreachable!("three nodes") };
+        let [right, wrong, late] = roles(&cluster);
         cluster.crash(late);
         for _ in 0..20 {
             assert!(serves(&cluster, right).await);
@@ -248,7 +241,7 @@ fn removal_never_depends_on_a_voter_whose_snapshot_is_withheld() {
         cluster.start(late).await;
         sleep(NOTICED_WITHIN).await;
 
-        let (leader, _) = cluster.node(right).expect("it runs");
+        let leader = cluster.expect_node(right);
         let remove =
             |node_id| leader.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
         let refusal =

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use futures_util::future::join;
 use stampede_consensus::{MemberChange, MemberError, RetryReason, StreamOrder, SubmitError};
-use stampede_domain::{Command, FeatureLevel, LevelTooLow, OrderId};
+use stampede_domain::{FeatureLevel, LevelTooLow};
 use stampede_storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, NODES, SPARE, SimNode};
 use crate::directed::{
-    A_WHILE, NEW_LEADER_WITHIN, leader_and_term, others, run_scenario, run_with_defaults,
+    A_WHILE, NEW_LEADER_WITHIN, leader_and_term, no_op, others, run_scenario, run_with_defaults,
 };
 use crate::divergence::serves;
 use crate::members::{admit, at_leader, issue_token};
@@ -45,7 +45,7 @@ async fn upgrade_all(cluster: &Cluster) -> SimNode {
     }
     sleep(2 * NEW_LEADER_WITHIN).await;
     assert_eq!(levels(cluster), [OLD; 3], "only finalize raises the level of an existing cluster");
-    cluster.node(leader_and_term(cluster).0).expect("it runs").0
+    cluster.expect_node(leader_and_term(cluster).0)
 }
 
 fn levels(cluster: &Cluster) -> Vec<FeatureLevel> {
@@ -186,7 +186,7 @@ fn learner_that_was_rolled_back_after_its_admission_is_not_promoted() {
     };
     run_scenario(1, withheld, |cluster, _workload| async move {
         sleep(A_WHILE).await;
-        let (leader, _) = cluster.node(leader_and_term(&cluster).0).expect("it runs");
+        let leader = cluster.expect_node(leader_and_term(&cluster).0);
         assert!(issue_token(&cluster).await);
         assert_eq!(admit(leader.clone(), NEW).await, Ok(SPARE));
         cluster.join(SPARE);
@@ -222,9 +222,9 @@ fn writes_are_refused_below_the_selling_level_but_not_by_a_follower_that_only_la
             assert!(restart_on(&cluster, node_id, NEW).await);
         }
         sleep(2 * NEW_LEADER_WITHIN).await;
-        let (leader, _) = cluster.node(leader_and_term(&cluster).0).expect("it runs");
+        let leader = cluster.expect_node(leader_and_term(&cluster).0);
         let (follower, _) = cluster.node(others(leader.status().node_id)[0]).expect("it runs");
-        let write = || vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }];
+        let write = || vec![no_op()];
         let retry = |reason| Some(SubmitError::Retry { leader: None, reason });
 
         let last_index = leader.status().last_log_index;

@@ -9,7 +9,7 @@ use stampede_domain::{
 };
 
 use crate::cluster::{Cluster, NODES};
-use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, others};
+use crate::directed::{A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, others, roles};
 use crate::world::{elapsed, sleep};
 
 /// Time for a disk's state to reach the leader and its decision to reach all nodes: a heartbeat
@@ -38,7 +38,7 @@ async fn submit(
     node_id: u64,
     commands: Vec<Command>,
 ) -> Result<Outcome, RetryReason> {
-    let (node, _) = cluster.node(node_id).expect("it runs");
+    let node = cluster.expect_node(node_id);
     match node.submit(commands, A_WHILE).await {
         Ok(mut submitted) => Ok(submitted.replies.pop().expect("a reply to each").outcome),
         Err(SubmitError::Retry { reason, .. }) => Err(reason),
@@ -130,7 +130,7 @@ fn low_disk_leader_transfers_leadership_without_rejecting_orders() {
     for_each_seed(|seed, cluster, workload| async move {
         workload.open().await;
         let (low, _) = leader_and_term(&cluster);
-        let (node, _) = cluster.node(low).expect("it runs");
+        let node = cluster.expect_node(low);
         let mut ids = 1..;
         cluster.set_disk_low(low, true);
         let begun = elapsed();
@@ -159,8 +159,7 @@ fn low_disk_leader_transfers_leadership_without_rejecting_orders() {
 fn unreachable_node_does_not_count_as_having_space() {
     for_each_seed(|seed, cluster, workload| async move {
         workload.open().await;
-        let (leader, _) = leader_and_term(&cluster);
-        let [low, away] = others(leader)[..] else { unreachable!("three nodes") };
+        let [leader, low, away] = roles(&cluster);
         cluster.set_disk_low(low, true);
         sleep(NOTICED_WITHIN).await;
         assert!(accepts_orders(&cluster, low, 1).await, "seed {seed}: two nodes have space");

@@ -18,7 +18,8 @@ use stampede_testkit::runtime::SimRuntime;
 
 use crate::cluster::{Cluster, SPARE, SimNode};
 use crate::directed::{
-    A_WHILE, for_each_seed, is_served, leader_and_term, others, run_with_defaults,
+    A_WHILE, for_each_seed, is_served, leader_and_term, others, roles, run_with_defaults,
+    stalled_disk,
 };
 use crate::disk::give_up;
 use crate::world::{RngStream, elapsed, sleep, trace};
@@ -195,7 +196,7 @@ fn second_concurrent_change_is_rejected_as_in_progress() {
     run_with_defaults(1, |cluster, _workload| async move {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
-        let (node, _) = cluster.node(leader).expect("it runs");
+        let node = cluster.expect_node(leader);
         let remove =
             |node_id| node.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
         let results = futures_util::future::join_all(others(leader).into_iter().map(remove)).await;
@@ -208,8 +209,7 @@ fn second_concurrent_change_is_rejected_as_in_progress() {
 #[test]
 fn next_leader_finishes_an_interrupted_change() {
     for_each_seed(|seed, cluster, workload| async move {
-        let (leader, _) = leader_and_term(&cluster);
-        let [old, stays] = others(leader)[..] else { unreachable!("three nodes") };
+        let [leader, old, stays] = roles(&cluster);
         assert!(joins(&cluster).await);
         sleep(A_WHILE).await;
         if seed % 2 == 0 {
@@ -217,8 +217,8 @@ fn next_leader_finishes_an_interrupted_change() {
         }
 
         // A leader proposes the final configuration only once it has applied the joint one.
-        cluster.ledger(leader).set_faults(crate::directed::stalled_disk(&cluster, A_WHILE));
-        let (node, _) = cluster.node(leader).unwrap();
+        cluster.ledger(leader).set_faults(stalled_disk(&cluster, A_WHILE));
+        let node = cluster.expect_node(leader);
         swap(node, MemberChange::Replace { old, new: SPARE }).await.unwrap_err();
         assert!(cluster.statuses().iter().all(|status| status.joint), "seed {seed}");
         cluster.kill(leader);

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use stampede_consensus::node::repair::testing::Repairs as _;
-use stampede_domain::{Command, OrderId};
 use stampede_testkit::runtime::{SimRuntime, run_seeded};
 
 use crate::cluster::Cluster;
+use crate::directed::is_served;
 use crate::swarm::Swarm;
 use crate::workload::Workload;
 use crate::world::{Violation, World, elapsed, sleep};
@@ -110,9 +110,7 @@ async fn simulate(cluster: Cluster) -> (usize, Duration) {
 pub async fn settle(cluster: &Cluster, workload: &Workload) {
     let deadline = elapsed() + CONVERGES_WITHIN;
     for node_id in cluster.members() {
-        let fresh = Command::CancelOrder { order: OrderId::from_bytes([0; 16]) };
-        let timeout = Duration::from_secs(1);
-        while !answered(&workload.call(node_id, vec![fresh.clone()], timeout).await) {
+        while !is_served(workload, node_id, Duration::from_secs(1)).await {
             if cluster.world.is_violated() || is_over(cluster, deadline, "NotServing", node_id) {
                 return;
             }
@@ -146,10 +144,6 @@ pub async fn settle(cluster: &Cluster, workload: &Workload) {
         sleep(POLL_INTERVAL).await;
     }
     scan(cluster, workload);
-}
-
-fn answered(answers: &[crate::oracle::Answer]) -> bool {
-    matches!(answers, [crate::oracle::Answer::Replied(_)])
 }
 
 fn is_over(cluster: &Cluster, deadline: Duration, name: &'static str, node_id: u64) -> bool {

@@ -65,7 +65,7 @@ fn damaged_append_is_refused_and_sent_again() {
         assert!(members::joins(&cluster).await);
         let nodes = settled_with_a_sale(&cluster, &workload).await;
         for receiver in [nodes[1], SPARE] {
-            let (node, _) = cluster.node(receiver).expect("it runs");
+            let node = cluster.expect_node(receiver);
             for damage in DAMAGES {
                 let before = node.metrics().appends_damaged.get();
                 cluster.network.damage_next_append(receiver, damage);
@@ -87,7 +87,7 @@ fn leader_with_a_damaged_entry_stops_alone() {
         crash(&cluster, &nodes[..2]);
         start(&cluster, &nodes[..2]).await;
         let leader = settled(&cluster).await[0];
-        let (node, _) = cluster.node(leader).expect("it runs");
+        let node = cluster.expect_node(leader);
         flip_last_stored_order(&cluster.log(leader));
         cluster.start(nodes[2]).await;
         wait_until("the leader stops", || node.status().fatal.is_some()).await;

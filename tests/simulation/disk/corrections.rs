@@ -11,7 +11,7 @@ use super::losses::Evidence;
 use super::mistakes::Mistake;
 use super::repairs::{
     assert_never_repaired, assert_no_leader, assert_recovers, assert_sells_with_nothing_lost,
-    causes, crash, current, settled_with_a_sale, start, wait_until, with_voters,
+    causes, crash, current, settled_with_a_sale, start, three, wait_until, with_voters,
     write_on_a_bare_majority,
 };
 use crate::availability::assert_sells;
@@ -63,9 +63,7 @@ fn cluster_sells_once_the_folders_of_a_majority_are_back() {
 #[test]
 fn one_missing_folder_is_rebuilt_only_if_the_permit_arrives() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let [leader, late, missing] = settled_with_a_sale(&cluster, &workload).await[..] else {
-            unreachable!("three nodes")
-        };
+        let [leader, late, missing] = three(settled_with_a_sale(&cluster, &workload).await);
         let writes = cluster.log(leader).writes();
         cluster.cut(&BTreeSet::from([(leader, late)]), Cut::Refused);
         cluster.make_mistake(late, Mistake::MissingFolder);
@@ -102,7 +100,7 @@ fn majority_needs_no_absent_voter_after_its_disks_were_full() {
 
 /// Takes a snapshot on a running node, and waits until its log is purged up to it.
 async fn purge_log(cluster: &Cluster, node_id: u64) {
-    let (node, _) = cluster.node(node_id).expect("it runs");
+    let node = cluster.expect_node(node_id);
     let index = node.trigger_snapshot(A_WHILE).await.unwrap();
     wait_until("the log is purged", || node.status().purged.is_some_and(|at| at.index >= index))
         .await;

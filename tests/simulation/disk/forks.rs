@@ -5,15 +5,17 @@ use stampede_consensus::Consistency;
 use stampede_domain::{Command, OrderId};
 use stampede_storage::{LedgerStore as _, LogStore as _};
 
-use super::repairs::{SEEDS, crash, isolate, lose_calls, report, settled, start, with_voters};
+use super::repairs::{
+    SEEDS, crash, isolate, lose_calls, report, settled, start, three, with_voters,
+};
 use crate::cluster::Cluster;
-use crate::directed::{A_WHILE, leader_and_term, purges_early, run_scenario};
+use crate::directed::{A_WHILE, leader_and_term, others, purges_early, run_scenario};
 use crate::swarm::Swarm;
 use crate::world::sleep;
 
 /// Submits past the oracle, which would report the fork.
 pub async fn write(cluster: &Cluster, node_id: u64, count: u8) -> bool {
-    let (node, _) = cluster.node(node_id).expect("it runs");
+    let node = cluster.expect_node(node_id);
     for id in 0..count {
         if node
             .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([id; 16]) }], A_WHILE)
@@ -29,15 +31,13 @@ pub async fn write(cluster: &Cluster, node_id: u64, count: u8) -> bool {
 /// Makes the other two nodes commit `writes` entries in place of those of the returned node, which
 /// is stopped. With `in_same_term`, both histories have a leader in the same new term.
 async fn fork(cluster: &Cluster, writes: u8, in_same_term: bool) -> u64 {
-    let [mut holder, mut victim, stale] = settled(cluster).await[..] else {
-        unreachable!("three nodes")
-    };
+    let [mut holder, mut victim, stale] = three(settled(cluster).await);
     cluster.members().into_iter().for_each(|node_id| cluster.ledger(node_id).exempt_from_checks());
     cluster.crash(stale);
     let mut copy = cluster.copy_disk(victim);
     if in_same_term {
         let other_copy = cluster.copy_disk(holder);
-        cluster.node(holder).unwrap().0.transfer_leader(Some(victim), A_WHILE).await.unwrap();
+        cluster.expect_node(holder).transfer_leader(Some(victim), A_WHILE).await.unwrap();
         (holder, victim, copy) = (victim, holder, other_copy);
     }
     assert!(write(cluster, holder, 3).await);
@@ -63,7 +63,7 @@ async fn assert_stops(cluster: &Cluster, holder: u64, inspections: bool) {
     isolate(cluster, holder);
     cluster.start(holder).await;
     // This waits for the replay of its log.
-    cluster.node(holder).unwrap().0.read(Consistency::Stale, A_WHILE).await.unwrap();
+    cluster.expect_node(holder).read(Consistency::Stale, A_WHILE).await.unwrap();
     let before = stored();
     lose_calls(cluster, (!inspections).then_some("inspect"));
     cluster.network.heal_all();
@@ -94,7 +94,7 @@ async fn assert_stops(cluster: &Cluster, holder: u64, inspections: bool) {
             assert!(stored() == before, "the true history is intact");
             crash(cluster, &cluster.members());
             // The others remember the fork without the node that found it.
-            start(cluster, &crate::directed::others(holder)).await;
+            start(cluster, &others(holder)).await;
         }
     }
 }
@@ -165,11 +165,7 @@ fn corrupt_node_with_the_true_history_keeps_its_stores() {
             sleep(3 * A_WHILE).await;
             assert!(cluster.log(holder).must_set_aside());
             assert!(
-                crate::directed::others(holder).into_iter().all(|node_id| report(
-                    &cluster, node_id
-                )
-                .fork
-                .is_some())
+                others(holder).into_iter().all(|node_id| report(&cluster, node_id).fork.is_some())
             );
         });
     }

@@ -13,7 +13,7 @@ use super::forks::write;
 use super::losses::Evidence;
 use super::repairs::{
     assert_no_leader, assert_recovers, assert_sells_with_nothing_lost, crash, current, isolate,
-    lose_calls, report, settled, settled_with_a_sale, start, wait_until, with_voters,
+    lose_calls, report, settled, settled_with_a_sale, start, three, wait_until, with_voters,
     write_on_a_bare_majority,
 };
 use crate::availability::assert_sells;
@@ -75,7 +75,7 @@ async fn assert_refused(cluster: &Cluster, absent: &[u64], refusal: GiveUpError)
 /// Checks that the rest remove `leaving` with no further command, and have lost nothing.
 async fn assert_goes_on_without(cluster: &Cluster, workload: &Workload, leaving: &[u64]) {
     for node_id in all_but(cluster, leaving) {
-        let (node, _) = cluster.node(node_id).expect("it runs");
+        let node = cluster.expect_node(node_id);
         let are_removed = || leaving.iter().all(|member| node.was_removed(*member));
         wait_until("the members are removed", are_removed).await;
     }
@@ -123,7 +123,7 @@ fn joint_configuration_needs_a_majority_of_both_halves_and_is_finished() {
         let [leader, late, old] = nodes[..] else { unreachable!("three nodes") };
         assert!(members::joins(&cluster).await);
         settled(&cluster).await;
-        let (node, _) = cluster.node(leader).expect("it runs");
+        let node = cluster.expect_node(leader);
         // The leader has not noticed yet that the new half has no majority.
         crash(&cluster, &[late]);
         cluster.log(SPARE).set_faults(stalled_disk(&cluster, 10 * A_WHILE));
@@ -179,9 +179,7 @@ fn crash_after_the_command_needs_no_second_one() {
 #[test]
 fn sale_with_a_member_that_returns_while_one_node_has_the_fence_is_kept() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let [absent, torn, _] = settled_with_a_sale(&cluster, &workload).await[..] else {
-            unreachable!("three nodes")
-        };
+        let [absent, torn, _] = three(settled_with_a_sale(&cluster, &workload).await);
         cut_power(&cluster, &[torn], &[absent]).await;
         give_up(&cluster, &[absent]).await;
         assert_eq!(report(&cluster, torn).given_up, [absent]);
@@ -197,9 +195,7 @@ fn sale_with_a_member_that_returns_while_one_node_has_the_fence_is_kept() {
 #[test]
 fn fenced_leader_that_returns_with_lost_entries_neither_commits_nor_halts_the_rest() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let [leader, torn, stale] = settled_with_a_sale(&cluster, &workload).await[..] else {
-            unreachable!("three nodes")
-        };
+        let [leader, torn, stale] = three(settled_with_a_sale(&cluster, &workload).await);
         cluster.ledger(leader).exempt_from_checks();
         cluster.ledger(torn).exempt_from_checks();
         cluster.crash(stale);
@@ -234,9 +230,7 @@ fn fenced_leader_that_returns_with_lost_entries_neither_commits_nor_halts_the_re
 #[test]
 fn refusals_change_nothing() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let [torn, late, absent] = settled_with_a_sale(&cluster, &workload).await[..] else {
-            unreachable!("three nodes")
-        };
+        let [torn, late, absent] = three(settled_with_a_sale(&cluster, &workload).await);
         assert!(members::joins(&cluster).await);
         settled(&cluster).await;
         assert_refused(&cluster, &[9], GiveUpError::Unknown(9)).await;
@@ -274,7 +268,7 @@ fn fences_that_leave_no_majority_are_reported_as_a_wait() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
         settled_with_a_sale(&cluster, &workload).await;
         cut_power(&cluster, &[1], &[2, 3]).await;
-        let (node, _) = cluster.node(1).expect("it runs");
+        let node = cluster.expect_node(1);
         for member in [2, 3] {
             let fence = InspectRequest { give_up: Some(member), ..InspectRequest::default() };
             node.on_inspect(fence).await.unwrap();

@@ -42,6 +42,10 @@ pub async fn settled_with_a_sale(cluster: &Cluster, workload: &Workload) -> Vec<
     settled(cluster).await
 }
 
+pub fn three(nodes: Vec<u64>) -> [u64; 3] {
+    nodes.try_into().expect("three nodes")
+}
+
 /// Checks that the cluster sells, and that every member has all that was acknowledged.
 pub async fn assert_sells_with_nothing_lost(cluster: &Cluster, workload: &Workload) {
     assert_sells(cluster, workload).await;
@@ -94,7 +98,7 @@ pub fn lose_calls(cluster: &Cluster, name: Option<&'static str>) {
 }
 
 pub fn report(cluster: &Cluster, node_id: u64) -> RepairReport {
-    cluster.node(node_id).expect("it runs").0.repairs()
+    cluster.expect_node(node_id).repairs()
 }
 
 pub fn current(cluster: &Cluster, node_id: u64) -> CurrentRepair {
@@ -177,9 +181,7 @@ fn node_that_lost_its_tail_waits_for_the_only_copy() {
 #[test]
 fn torn_write_needs_the_absent_voter_only_if_the_mark_is_not_exact() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let [absent, torn, intact] = settled_with_a_sale(&cluster, &workload).await[..] else {
-            unreachable!("three nodes")
-        };
+        let [absent, torn, intact] = three(settled_with_a_sale(&cluster, &workload).await);
         cluster.crash(absent);
         cluster.kill(torn);
         cluster.lose_tail(torn, cluster.log(torn).writes(), Evidence::ExactMark);
@@ -258,7 +260,7 @@ fn forgotten_vote_that_is_still_in_flight_elects_no_one() {
         let [leader, candidate, victim, third, _] = settled(&cluster).await[..] else {
             unreachable!("five nodes")
         };
-        let status = cluster.node(leader).unwrap().0.status();
+        let status = cluster.expect_node(leader).status();
         let vote = Some(Vote { term: status.term + 1, node_id: candidate, committed: false });
         let request = VoteRequest {
             vote,
@@ -269,7 +271,7 @@ fn forgotten_vote_that_is_still_in_flight_elects_no_one() {
         crash(&cluster, &[candidate]);
         isolate(&cluster, victim);
         let kept = cluster.log(victim).writes();
-        assert!(cluster.node(victim).unwrap().0.on_vote(request).await.unwrap().granted);
+        assert!(cluster.expect_node(victim).on_vote(request).await.unwrap().granted);
         cluster.crash(victim);
         cluster.lose_tail(victim, kept, Evidence::BadTail);
         cluster.network.heal_all();
@@ -279,7 +281,7 @@ fn forgotten_vote_that_is_still_in_flight_elects_no_one() {
             (report(&cluster, victim).current, leader_and_term(&cluster)),
             (None, (leader, status.term))
         );
-        assert!(!cluster.node(third).unwrap().0.on_vote(request).await.unwrap().granted);
+        assert!(!cluster.expect_node(third).on_vote(request).await.unwrap().granted);
         cluster.start(candidate).await;
         assert_recovers(&cluster, &workload).await;
     });
@@ -367,9 +369,7 @@ fn old_copy_is_noticed_after_an_election() {
 #[test]
 fn old_copy_is_noticed_by_a_start_that_it_lacks() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let [leader, victim, stale] = settled(&cluster).await[..] else {
-            unreachable!("three nodes")
-        };
+        let [leader, victim, stale] = three(settled(&cluster).await);
         cluster.crash(victim);
         let copy = cluster.copy_disk(victim);
         cluster.start(victim).await;
@@ -439,7 +439,7 @@ fn every_node_doubts_the_history_once_a_majority_has_rebooted() {
         }
 
         let (leader, _) = leader_and_term(&cluster);
-        cluster.node(leader).expect("it runs").0.trust_history().await.unwrap();
+        cluster.expect_node(leader).trust_history().await.unwrap();
         sleep(A_WHILE).await;
         assert_eq!(doubting(), 0, "the followers take over the leader's trust");
         cluster.running().iter().for_each(|(_, node, _)| node.hold_proposals(false));

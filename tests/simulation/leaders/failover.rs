@@ -9,10 +9,11 @@ use stampede_consensus::Consistency;
 use stampede_consensus::node::repair::testing::Repairs as _;
 use stampede_testkit::runtime::SimRuntime;
 
+use super::slow_ledger;
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX};
 use crate::directed::{
-    A_WHILE, SEEDS, for_each_seed, from, is_served, leader_and_term, others, run_with_defaults,
-    stalled_disk, towards,
+    A_WHILE, SEEDS, for_each_seed, from, is_served, leader_and_term, others, roles,
+    run_with_defaults, towards,
 };
 use crate::net::Cut;
 use crate::world::{elapsed, sleep};
@@ -20,7 +21,7 @@ use crate::world::{elapsed, sleep};
 const MOMENT: Duration = Duration::from_millis(1);
 
 fn applied(cluster: &Cluster, node_id: u64) -> u64 {
-    cluster.node(node_id).unwrap().0.status().applied.map_or(0, |applied| applied.index)
+    cluster.expect_node(node_id).status().applied.map_or(0, |applied| applied.index)
 }
 
 #[test]
@@ -47,9 +48,8 @@ fn dead_leader_is_replaced_in_one_election_before_its_lease_ends() {
 #[test]
 fn follower_with_unapplied_entries_lets_the_other_lead() {
     for_each_seed(|seed, cluster, workload| async move {
-        let (leader, _) = leader_and_term(&cluster);
-        let [slow, next] = others(leader)[..] else { unreachable!("three nodes") };
-        cluster.ledger(slow).set_faults(stalled_disk(&cluster, 10 * A_WHILE));
+        let [leader, slow, next] = roles(&cluster);
+        slow_ledger(&cluster, slow, 10 * A_WHILE);
         for _ in 0..20 {
             assert!(is_served(&workload, leader, A_WHILE).await);
         }
@@ -97,7 +97,7 @@ fn late_response_does_not_confirm_a_deposed_leader() {
             sleep(MOMENT).await;
         }
         let (new, _) = leader_and_term(&cluster);
-        let node = cluster.node(old).unwrap().0;
+        let node = cluster.expect_node(old);
         let acknowledged = applied(&cluster, new);
         let read = SimRuntime::spawn(async move {
             node.read(Consistency::Linearizable, A_WHILE).await.map(|read| read.index)
@@ -118,8 +118,7 @@ fn late_response_does_not_confirm_a_deposed_leader() {
 fn node_votes_and_appends_while_it_replays_but_shows_no_older_state() {
     let replays = (0..SEEDS).filter(|seed| {
         run_with_defaults(*seed, |cluster, workload| async move {
-            let (leader, _) = leader_and_term(&cluster);
-            let [slow, next] = others(leader)[..] else { unreachable!("three nodes") };
+            let [leader, slow, next] = roles(&cluster);
             for _ in 0..20 {
                 assert!(is_served(&workload, leader, A_WHILE).await);
             }
@@ -129,7 +128,7 @@ fn node_votes_and_appends_while_it_replays_but_shows_no_older_state() {
             assert!(is_served(&workload, leader, A_WHILE).await);
             sleep(A_WHILE).await;
             cluster.crash(slow);
-            cluster.ledger(slow).set_faults(stalled_disk(&cluster, 2 * A_WHILE));
+            slow_ledger(&cluster, slow, 2 * A_WHILE);
             cluster.start(slow).await;
             if applied(&cluster, slow) >= shown {
                 return false;
@@ -139,7 +138,7 @@ fn node_votes_and_appends_while_it_replays_but_shows_no_older_state() {
             assert!(is_served(&workload, next, A_WHILE).await);
             assert!(applied(&cluster, slow) < shown && cluster.leader() == Some(next));
             cluster.crash(next);
-            let read = cluster.node(slow).unwrap().0.read(Consistency::Stale, 10 * A_WHILE).await;
+            let read = cluster.expect_node(slow).read(Consistency::Stale, 10 * A_WHILE).await;
             assert!(read.unwrap().index >= shown, "it finishes without a leader");
             true
         })

@@ -6,51 +6,24 @@ use std::time::Duration;
 use stampede_consensus::Consistency;
 use stampede_consensus::fitness::{Step, Throttle};
 use stampede_consensus::proto::VoteRequest;
-use stampede_domain::{Command, OrderId};
 use stampede_operations::config::Profile;
 use stampede_storage::Vote;
 
+use super::{FOREVER, ms, ready, slow_ledger, zone};
 use crate::cluster::{Cluster, NODES};
 use crate::directed::{
-    A_WHILE, from, is_served, leader_and_term, others, run_scenario, stalled_disk, towards,
+    A_WHILE, all_links, from, is_served, leader_and_term, links_of, no_op, others, run_scenario,
+    stalled_disk, towards,
 };
-use crate::net::{Cut, Direction};
-use crate::swarm::Swarm;
+use crate::net::Cut;
 use crate::workload::Workload;
 use crate::world::{elapsed, sleep};
 
 const SEEDS: u64 = 3;
 /// Leaves a load balancer a second of the promised five.
 const NOTICED_WITHIN: Duration = Duration::from_secs(4);
-const FOREVER: Duration = Duration::from_secs(3_600);
 
 type Fault = fn(&Cluster, u64);
-
-const fn ms(millis: u64) -> Duration {
-    Duration::from_millis(millis)
-}
-
-fn zone(swarm: &mut Swarm) {
-    swarm.profile = Profile::Zone;
-}
-
-fn links_of(node_id: u64) -> BTreeSet<Direction> {
-    &from(node_id) | &towards(node_id)
-}
-
-fn all_links() -> BTreeSet<Direction> {
-    NODES.into_iter().flat_map(from).collect()
-}
-
-fn slow_ledger(cluster: &Cluster, node_id: u64, delay: Duration) {
-    cluster.ledger(node_id).set_faults(stalled_disk(cluster, delay));
-}
-
-fn ready(cluster: &Cluster) -> Vec<u64> {
-    let mut nodes = cluster.running();
-    nodes.retain(|(_, node, _)| node.hears_leader() && !node.fitness().status().is_withdrawn);
-    nodes.into_iter().map(|(node_id, ..)| node_id).collect()
-}
 
 /// Keeps writing at the leader for `duration`, and calls `between` after each write.
 async fn load(cluster: &Cluster, workload: &Workload, duration: Duration, between: impl Fn()) {
@@ -73,7 +46,7 @@ fn half_failed_node_withdraws_and_the_others_serve() {
         ("slow ledger", |cluster, id| slow_ledger(cluster, id, ms(800))),
         ("hung ledger", |cluster, id| slow_ledger(cluster, id, FOREVER)),
         ("slow log", |cluster, id| cluster.log(id).set_faults(stalled_disk(cluster, ms(800)))),
-        ("hung reads", |cluster, id| cluster.node(id).unwrap().0.fitness().begin(Step::Ledger)),
+        ("hung reads", |cluster, id| cluster.expect_node(id).fitness().begin(Step::Ledger)),
     ];
     for (name, fault) in faults {
         for (seed, leads) in (0..SEEDS).flat_map(|seed| [(seed, true), (seed, false)]) {
@@ -103,7 +76,7 @@ fn leader_that_completes_no_write_hands_over() {
     run_scenario(0, zone, |cluster, workload| async move {
         sleep(A_WHILE).await;
         let (leader, term) = leader_and_term(&cluster);
-        cluster.node(leader).unwrap().0.hold_proposals(true);
+        cluster.expect_node(leader).hold_proposals(true);
 
         let writes = others(leader).into_iter().map(|id| is_served(&workload, id, NOTICED_WITHIN));
         futures_util::future::join_all(writes).await;
@@ -170,7 +143,7 @@ fn leadership_moves_only_to_a_node_that_can_write_to_the_backup_target() {
         // The nodes try in turn, so they notice each change at different times.
         let attempt = async |able: Vec<u64>| {
             for node_id in NODES.repeat(4) {
-                let (node, _) = cluster.node(node_id).unwrap();
+                let node = cluster.expect_node(node_id);
                 node.fitness().record_target_write(Some(able.contains(&node_id)), Duration::ZERO);
                 sleep(A_WHILE).await;
                 assert_eq!(ready(&cluster), NODES);
@@ -184,7 +157,7 @@ fn leadership_moves_only_to_a_node_that_can_write_to_the_backup_target() {
 
         let [able, unable] = others(leader)[..] else { unreachable!("three nodes") };
         attempt(vec![leader, able]).await;
-        assert!(cluster.node(unable).unwrap().0.fitness().status().lacks_target);
+        assert!(cluster.expect_node(unable).fitness().status().lacks_target);
 
         attempt(vec![able]).await;
         assert_eq!(leader_and_term(&cluster), (able, term + 1));
@@ -223,7 +196,7 @@ fn silence_towards_one_follower_at_a_time_costs_no_follower_its_lease() {
 
             // A node that had given up the lease would refuse with an error instead.
             for follower in others(before.0) {
-                let (node, _) = cluster.node(follower).unwrap();
+                let node = cluster.expect_node(follower);
                 let vote =
                     Vote { term: before.1 + 1, node_id: 6 - before.0 - follower, committed: false };
                 let request = VoteRequest {
@@ -251,7 +224,7 @@ fn long_round_trips_cause_no_election_and_fail_no_read() {
 
             assert_eq!(leader_and_term(&cluster), before);
             assert_eq!(ready(&cluster), others(down));
-            let (node, _) = cluster.node(follower).unwrap();
+            let node = cluster.expect_node(follower);
             node.read(Consistency::Linearizable, 2 * A_WHILE).await.map(drop).unwrap();
         });
     }
@@ -262,8 +235,8 @@ fn stalled_follower_slows_batches_for_a_while_and_nothing_else() {
     run_scenario(0, zone, |cluster, workload| async move {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
-        let throttle = || cluster.node(leader).unwrap().0.fitness().status().throttle;
-        let batch = vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }; 1_000];
+        let throttle = || cluster.expect_node(leader).fitness().status().throttle;
+        let batch = vec![no_op(); 1_000];
         let time_of_batch = async || {
             let begun = elapsed();
             workload.call(leader, batch.clone(), 2 * A_WHILE).await;

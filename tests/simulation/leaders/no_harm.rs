@@ -5,10 +5,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use rand::RngExt as _;
 use stampede_consensus::TransferError;
-use stampede_operations::config::Profile;
 
+use super::{FOREVER, ms, ready, slow_ledger, zone};
 use crate::cluster::{Cluster, NODES};
-use crate::directed::{A_WHILE, is_served, leader_and_term, others, run_scenario, stalled_disk};
+use crate::directed::{
+    A_WHILE, is_served, leader_and_term, others, roles, run_scenario, stalled_disk,
+};
 use crate::swarm::Swarm;
 use crate::workload::Workload;
 use crate::world::{RngStream, World, sleep};
@@ -16,18 +18,9 @@ use crate::world::{RngStream, World, sleep};
 const SEEDS: u64 = 16;
 /// Each of these once ended far worse with the rules than without them.
 const KEPT_SEEDS: [u64; 4] = [72, 85, 118, 146];
-const FOREVER: Duration = Duration::from_secs(3_600);
 /// The default deadline of a client's call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 const WRITES_PER_SECOND: u32 = 4;
-
-const fn ms(millis: u64) -> Duration {
-    Duration::from_millis(millis)
-}
-
-fn zone(swarm: &mut Swarm) {
-    swarm.profile = Profile::Zone;
-}
 
 /// A lasting fault of one node.
 #[derive(Debug, Clone, Copy)]
@@ -59,9 +52,7 @@ impl Fault {
         match self {
             Self::Dead => cluster.crash(node_id),
             Self::SlowLog(sync) => cluster.log(node_id).set_faults(stalled_disk(cluster, sync)),
-            Self::SlowLedger(delay) => {
-                cluster.ledger(node_id).set_faults(stalled_disk(cluster, delay));
-            }
+            Self::SlowLedger(delay) => slow_ledger(cluster, node_id, delay),
             Self::SlowCallsIn(delay) => {
                 cluster.network.add_slow_calls(peers.map(|peer| (peer, node_id)), delay);
             }
@@ -70,12 +61,6 @@ impl Fault {
             }
         }
     }
-}
-
-fn ready(cluster: &Cluster) -> Vec<u64> {
-    let mut nodes = cluster.running();
-    nodes.retain(|(_, node, _)| node.hears_leader() && !node.fitness().status().is_withdrawn);
-    nodes.into_iter().map(|(node_id, ..)| node_id).collect()
 }
 
 /// Sends writes at a steady rate to the ready nodes in turn, and returns the percentage served.
@@ -157,7 +142,7 @@ fn transfer_is_refused_if_the_successor_cannot_win() {
             sleep(A_WHILE).await;
             let (leader, term) = leader_and_term(&cluster);
             let [dead, follower] = others(leader)[..] else { unreachable!("three nodes") };
-            let (node, _) = cluster.node(leader).unwrap();
+            let node = cluster.expect_node(leader);
             cluster.crash(dead);
             fault.inject(&cluster, leader);
 
@@ -183,7 +168,7 @@ fn node_that_has_just_died_is_not_made_the_successor() {
     run_scenario(0, zone, |cluster, _| async move {
         sleep(A_WHILE).await;
         let before = leader_and_term(&cluster);
-        let (node, _) = cluster.node(before.0).unwrap();
+        let node = cluster.expect_node(before.0);
         let dead = others(before.0)[0];
 
         cluster.crash(dead);
@@ -198,15 +183,14 @@ fn with_one_node_dead_a_slow_leader_does_not_make_the_follower_unready() {
     for fault in faults {
         run_scenario(0, zone, |cluster, workload| async move {
             sleep(A_WHILE).await;
-            let (leader, _) = leader_and_term(&cluster);
-            let [dead, sound] = others(leader)[..] else { unreachable!("three nodes") };
+            let [leader, dead, sound] = roles(&cluster);
             cluster.crash(dead);
             fault.inject(&cluster, leader);
 
             let watch = async {
                 for _ in 0..200 {
                     sleep(ms(100)).await;
-                    let status = cluster.node(sound).unwrap().0.fitness().status();
+                    let status = cluster.expect_node(sound).fitness().status();
                     assert_eq!(status.slow, None, "{fault:?}");
                 }
             };
@@ -222,10 +206,10 @@ fn leadership_moves_only_to_a_node_with_more_routes() {
         // Each pair is a node and a route that it lacks.
         let probe = async |lacking: Vec<(u64, &'static str)>| {
             for (node_id, route) in &lacking {
-                cluster.node(*node_id).unwrap().0.fitness().suspect_route((*route).to_owned());
+                cluster.expect_node(*node_id).fitness().suspect_route((*route).to_owned());
             }
             for node_id in NODES.repeat(8) {
-                let (node, _) = cluster.node(node_id).unwrap();
+                let node = cluster.expect_node(node_id);
                 let routes = node.fitness().routes_to_probe();
                 for route in routes {
                     let connected = !lacking.contains(&(node_id, route.as_str()));
@@ -246,7 +230,7 @@ fn leadership_moves_only_to_a_node_with_more_routes() {
 
         probe(vec![(leader, "portal a"), (first, "portal a")]).await;
         assert_eq!(leader_and_term(&cluster), (second, term + 1));
-        let status = cluster.node(leader).unwrap().0.fitness().status();
+        let status = cluster.expect_node(leader).fitness().status();
         assert!(status.lacks_route && !status.leaves_gateways_to_peers, "{status:?}");
     });
 }

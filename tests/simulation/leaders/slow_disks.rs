@@ -7,20 +7,15 @@ use stampede_consensus::{Consistency, MemberChange};
 use stampede_operations::config::Profile;
 use stampede_storage::Vote;
 
+use super::{ms, slow_ledger, zone};
 use crate::availability::assert_sells;
 use crate::cluster::{Cluster, NODES};
-use crate::directed::{A_WHILE, is_served, leader_and_term, others, run_scenario, stalled_disk};
+use crate::directed::{
+    A_WHILE, is_served, leader_and_term, others, roles, run_scenario, stalled_disk,
+};
 use crate::swarm::Swarm;
 use crate::workload::Workload;
 use crate::world::{elapsed, sleep};
-
-const fn ms(millis: u64) -> Duration {
-    Duration::from_millis(millis)
-}
-
-fn zone(swarm: &mut Swarm) {
-    swarm.profile = Profile::Zone;
-}
 
 fn slow_logs(cluster: &Cluster, nodes: &[u64], sync: Duration) {
     for node_id in nodes {
@@ -38,7 +33,7 @@ async fn write_steadily(workload: &Workload, node_id: u64, seconds: u32) {
 }
 
 fn is_in_doubt(cluster: &Cluster, leader: u64) -> bool {
-    cluster.node(leader).unwrap().0.fitness().status().is_election_in_doubt
+    cluster.expect_node(leader).fitness().status().is_election_in_doubt
 }
 
 #[test]
@@ -75,8 +70,8 @@ fn leader_reports_a_doubtful_election_and_keeps_its_lead_until_the_disks_recover
             assert!(is_in_doubt(&cluster, leader), "{profile:?}");
 
             // Neither an operator nor a hang makes it give up.
-            cluster.node(leader).unwrap().0.set_drained(true);
-            cluster.ledger(leader).set_faults(stalled_disk(&cluster, 8 * A_WHILE));
+            cluster.expect_node(leader).set_drained(true);
+            slow_ledger(&cluster, leader, 8 * A_WHILE);
             write_steadily(&workload, leader, 8).await;
             cluster.ledger(leader).set_faults(cluster.swarm.disk.calm());
             sleep(20 * A_WHILE).await;
@@ -95,9 +90,8 @@ fn leader_reports_a_doubtful_election_and_keeps_its_lead_until_the_disks_recover
 fn follower_whose_log_hangs_cannot_stand_in_for_another() {
     run_scenario(0, zone, |cluster, workload| async move {
         sleep(A_WHILE).await;
-        let (leader, _) = leader_and_term(&cluster);
-        let [hung, sound] = others(leader)[..] else { unreachable!("three nodes") };
-        let (node, _) = cluster.node(leader).unwrap();
+        let [leader, hung, sound] = roles(&cluster);
+        let node = cluster.expect_node(leader);
         slow_logs(&cluster, &[hung], 3_600 * A_WHILE);
         write_steadily(&workload, leader, 2).await;
 
@@ -143,7 +137,7 @@ fn follower_reads_without_waiting_for_slow_syncs() {
         run_scenario(seed, zone, |cluster, workload| async move {
             sleep(A_WHILE).await;
             let (leader, _) = leader_and_term(&cluster);
-            let (follower, _) = cluster.node(others(leader)[0]).unwrap();
+            let follower = cluster.expect_node(others(leader)[0]);
             slow_logs(&cluster, &NODES, SYNC);
 
             let read = async |nth: u32| {
