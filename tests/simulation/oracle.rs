@@ -8,6 +8,7 @@
 //! - A serial number belongs to the same order wherever it is seen.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use stampede_domain::invariants::Tables as _;
@@ -288,28 +289,19 @@ impl Oracle {
                 found.extend(state.sighted(order.id, range));
             }
             if !state.could_be(&Id::Order(order.id), |body| is_body_of_order(body, order)) {
-                found.push((
-                    "PhantomOrder",
-                    format!("n{node_id}: no client can have placed {order:?}"),
-                ));
+                found.push(phantom("PhantomOrder", node_id, "placed", order));
             }
             if matches!(order.state, OrderState::Cancelled { .. })
-                && !state.could_be(&Id::Cancel(order.id), |_| true)
+                && !state.could_be_sent(&Id::Cancel(order.id))
             {
-                found.push((
-                    "PhantomCancel",
-                    format!("n{node_id}: no client can have cancelled {order:?}"),
-                ));
+                found.push(phantom("PhantomCancel", node_id, "cancelled", order));
             }
         }
         for payment in ledger.all_payments() {
             if !state.could_be(&Id::Payment(payment.name.clone()), |body| {
                 is_body_of_payment(body, payment)
             }) {
-                found.push((
-                    "PhantomPayment",
-                    format!("n{node_id}: no client can have sent {payment:?}"),
-                ));
+                found.push(phantom("PhantomPayment", node_id, "sent", payment));
             }
         }
         found.extend(state.phantoms_after_issue(node_id, ledger));
@@ -328,16 +320,9 @@ impl Oracle {
         self.report(found);
     }
 
-    /// Counts the acknowledged commands, and the ids whose outcome is unknown.
-    pub fn tally(&self) -> (usize, usize) {
-        let state = self.lock();
-        let acknowledged =
-            state.attempts.values().filter(|attempts| attempts.acknowledged.is_some()).count();
-        let unknown = state
-            .attempts
-            .values()
-            .filter(|attempts| attempts.acknowledged.is_none() && !attempts.possible.is_empty());
-        (acknowledged, unknown.count())
+    /// Counts the acknowledged commands.
+    pub fn acknowledged(&self) -> usize {
+        self.lock().attempts.values().filter(|attempts| attempts.acknowledged.is_some()).count()
     }
 
     /// Number of calls that have not returned yet.
@@ -361,6 +346,11 @@ impl Oracle {
 }
 
 type Found = (&'static str, String);
+
+/// Describes a record that no request explains.
+fn phantom(name: &'static str, node_id: u64, done: &str, record: &impl Debug) -> Found {
+    (name, format!("n{node_id}: no client can have {done} {record:?}"))
+}
 
 impl Attempts {
     fn remember(&mut self, command: &Command) {
@@ -491,15 +481,12 @@ impl State {
         for order in ledger.all_orders() {
             // The domain's invariants tie revoked stamps to reversals and corrections.
             let is_requested =
-                [Id::Void, Id::SellerVoid].iter().any(|id| self.could_be(&id(order.id), |_| true));
+                [Id::Void, Id::SellerVoid].iter().any(|id| self.could_be_sent(&id(order.id)));
             if matches!(order.state, OrderState::Voided { .. })
                 && !is_requested
                 && order.revoked_stamps() < order.quantity.get()
             {
-                found.push((
-                    "PhantomVoid",
-                    format!("n{node_id}: no client can have voided {order:?}"),
-                ));
+                found.push(phantom("PhantomVoid", node_id, "voided", order));
             }
         }
         for stamping in ledger.all_stampings() {
@@ -513,13 +500,10 @@ impl State {
                 None => by_account
                     .iter()
                     .chain([&Id::Stamp(stamping.order, stamping.document)])
-                    .any(|id| self.could_be(id, |_| true)),
+                    .any(|id| self.could_be_sent(id)),
             };
             if !is_requested {
-                found.push((
-                    "PhantomStamp",
-                    format!("n{node_id}: no client can have asked for {stamping:?}"),
-                ));
+                found.push(phantom("PhantomStamp", node_id, "asked for", stamping));
             }
             found.extend(self.stamped(
                 stamping.order,
@@ -529,13 +513,12 @@ impl State {
             ));
         }
         for seals in ledger.seals_by_stamp().flatten() {
-            if !seals.files.iter().all(|seal| {
-                self.could_be(&Id::Seal(seals.series, seals.number, seal.file), |_| true)
-            }) {
-                found.push((
-                    "PhantomSeal",
-                    format!("n{node_id}: no client can have recorded all of {seals:?}"),
-                ));
+            if !seals
+                .files
+                .iter()
+                .all(|seal| self.could_be_sent(&Id::Seal(seals.series, seals.number, seal.file)))
+            {
+                found.push(phantom("PhantomSeal", node_id, "recorded all of", &seals));
             }
         }
         for refund in ledger.all_refunds() {
@@ -544,48 +527,37 @@ impl State {
                 matches!(command, Command::SettleRefund { amount, reference, .. }
                 if (*amount, reference) == (refund.amount, &settled.reference))
             };
-            let is_by_reversal = self
-                .could_be(&Id::Reverse(refund.payment.clone(), settled.reference.clone()), |_| {
-                    true
-                });
+            let is_by_reversal =
+                self.could_be_sent(&Id::Reverse(refund.payment.clone(), settled.reference.clone()));
             if !is_by_reversal && !self.could_be(&Id::Settle(refund.payment.clone()), is_body) {
-                found.push((
-                    "PhantomSettlement",
-                    format!("n{node_id}: no client can have settled {refund:?}"),
-                ));
+                found.push(phantom("PhantomSettlement", node_id, "settled", refund));
             }
         }
         for (payment, reversal) in ledger
             .all_payments()
             .flat_map(|payment| payment.reversals.iter().map(move |it| (payment, it)))
         {
-            if !self
-                .could_be(&Id::Reverse(payment.name.clone(), reversal.reference.clone()), |_| true)
-            {
-                found.push((
-                    "PhantomReversal",
-                    format!("n{node_id}: no client can have sent {reversal:?}"),
-                ));
+            if !self.could_be_sent(&Id::Reverse(payment.name.clone(), reversal.reference.clone())) {
+                found.push(phantom("PhantomReversal", node_id, "sent", reversal));
             }
         }
         for correction in ledger.all_corrections() {
-            if !self.could_be(&Id::Correct(correction.entry), |_| true) {
-                found.push((
-                    "PhantomCorrection",
-                    format!("n{node_id}: no client can have sent {correction:?}"),
-                ));
+            if !self.could_be_sent(&Id::Correct(correction.entry)) {
+                found.push(phantom("PhantomCorrection", node_id, "sent", correction));
             }
         }
         for policy in ledger.all_policies() {
             let is_body = |command: &Command| matches!(command, Command::SetPolicy(terms) if *terms == policy.terms);
             if !self.could_be(&Id::Policy(policy.terms.version()), is_body) {
-                found.push((
-                    "PhantomPolicy",
-                    format!("n{node_id}: no client can have set {policy:?}"),
-                ));
+                found.push(phantom("PhantomPolicy", node_id, "set", policy));
             }
         }
         found
+    }
+
+    /// Whether a request with this id may have taken effect, whatever its body.
+    fn could_be_sent(&self, id: &Id) -> bool {
+        self.could_be(id, |_| true)
     }
 
     fn could_be(&self, id: &Id, is_body: impl Fn(&Command) -> bool) -> bool {
@@ -732,6 +704,13 @@ mod tests {
         world.violations().into_iter().map(|violation| violation.name).collect()
     }
 
+    /// Returns the names of the violations in these calls, which run one after another.
+    fn violations_of(calls: &[(Command, Answer)]) -> Vec<&'static str> {
+        violations(|oracle| {
+            calls.iter().for_each(|(command, answer)| tell(oracle, command, answer))
+        })
+    }
+
     fn series() -> SeriesCode {
         SeriesCode::new("A24").expect("plain")
     }
@@ -746,14 +725,16 @@ mod tests {
         }
     }
 
-    fn pay(order: OrderId) -> Command {
-        let payment_id = stampede_domain::PaymentId::new(&format!("p-{order}")).expect("plain");
-        let gateway = stampede_domain::Gateway::new("midtrans").expect("plain");
-        Command::RecordPayment {
-            payment: PaymentName { gateway, payment_id },
-            order,
-            amount: Rupiah::from_idr(10_000),
+    fn payment_name(payment_id: &str) -> PaymentName {
+        PaymentName {
+            gateway: stampede_domain::Gateway::new("midtrans").expect("plain"),
+            payment_id: stampede_domain::PaymentId::new(payment_id).expect("plain"),
         }
+    }
+
+    fn pay(order: OrderId) -> Command {
+        let payment = payment_name(&format!("p-{order}"));
+        Command::RecordPayment { payment, order, amount: Rupiah::from_idr(10_000) }
     }
 
     fn reply(log_index: u64, outcome: Outcome) -> Answer {
@@ -842,10 +823,10 @@ mod tests {
 
     #[test]
     fn serial_issued_to_two_orders_is_detected() {
-        let found = violations(|oracle| {
-            tell(oracle, &pay(ORDER), &issued(5, 1));
-            tell(oracle, &pay(OrderId::from_bytes([2; 16])), &issued(6, 1));
-        });
+        let found = violations_of(&[
+            (pay(ORDER), issued(5, 1)),
+            (pay(OrderId::from_bytes([2; 16])), issued(6, 1)),
+        ]);
         assert_eq!(found, ["DuplicateSerial"]);
     }
 
@@ -859,10 +840,7 @@ mod tests {
             let number = StampNumber::new(1).expect("in range");
             reply(log_index, Outcome::DocumentStamped { series: series(), number })
         };
-        let found = violations(|oracle| {
-            tell(oracle, &stamp(1), &stamped(5));
-            tell(oracle, &stamp(2), &stamped(6));
-        });
+        let found = violations_of(&[(stamp(1), stamped(5)), (stamp(2), stamped(6))]);
         assert_eq!(found, ["StampUsedTwice"]);
     }
 
@@ -913,11 +891,7 @@ mod tests {
             tell(oracle, &place(1), &placed(5));
             let mut order = ledger_with_the_order(5).peek_order(ORDER).expect("there").clone();
             let at = LedgerTime(1);
-            let payment_id = stampede_domain::PaymentId::new("p-1").expect("plain");
-            let paid_by = PaymentName {
-                gateway: stampede_domain::Gateway::new("midtrans").expect("plain"),
-                payment_id,
-            };
+            let paid_by = payment_name("p-1");
             let place = Place { log_index: 6, offset: 0 };
             let issue = stampede_domain::Issue {
                 first: StampNumber::new(1).expect("in range"),
@@ -934,33 +908,24 @@ mod tests {
 
     #[test]
     fn changed_response_to_the_same_request_is_detected() {
-        let changed = violations(|oracle| {
-            tell(oracle, &place(1), &placed(5));
-            tell(oracle, &place(1), &placed(6));
-        });
+        let changed = violations_of(&[(place(1), placed(5)), (place(1), placed(6))]);
         assert_eq!(changed, ["AnswerChanged"]);
-        let refused = violations(|oracle| {
-            tell(oracle, &place(1), &placed(5));
-            tell(oracle, &place(1), &reply(6, Outcome::Refused(Refusal::StockExhausted)));
-        });
+        let refused = violations_of(&[
+            (place(1), placed(5)),
+            (place(1), reply(6, Outcome::Refused(Refusal::StockExhausted))),
+        ]);
         assert_eq!(refused, ["AnswerChanged"]);
     }
 
     #[test]
     fn two_bodies_accepted_under_one_id_are_detected() {
-        let found = violations(|oracle| {
-            tell(oracle, &place(1), &placed(5));
-            tell(oracle, &place(2), &placed(6));
-        });
+        let found = violations_of(&[(place(1), placed(5)), (place(2), placed(6))]);
         assert_eq!(found, ["IdReusedAccepted"]);
     }
 
     #[test]
     fn execution_before_an_acknowledged_command_is_detected() {
-        let found = violations(|oracle| {
-            tell(oracle, &pay(ORDER), &issued(9, 1));
-            tell(oracle, &place(1), &placed(5));
-        });
+        let found = violations_of(&[(pay(ORDER), issued(9, 1)), (place(1), placed(5))]);
         assert_eq!(found, ["OutOfOrder"]);
     }
 

@@ -102,7 +102,7 @@ async fn simulate(cluster: Cluster) -> (usize, Duration) {
         replacement.finish(&cluster, elapsed() + CONVERGES_WITHIN).await;
         settle(&cluster, &workload).await;
     }
-    (workload.oracle.tally().0, elapsed())
+    (workload.oracle.acknowledged(), elapsed())
 }
 
 /// Checks after the heal that the cluster serves, every unknown outcome is resolved, and all
