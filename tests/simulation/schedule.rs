@@ -15,7 +15,7 @@ use crate::disk::SlowSync;
 use crate::disk::losses::{DiskCopy, Evidence};
 use crate::disk::mistakes::Mistake;
 use crate::net::{Cut, Direction};
-use crate::swarm::FaultKind;
+use crate::swarm::{FaultKind, Micros};
 use crate::workload::Workload;
 use crate::world::{RngStream, elapsed, sleep};
 
@@ -85,10 +85,7 @@ fn inject(cluster: &Cluster, kind: FaultKind, copies: &BTreeMap<u64, DiskCopy>) 
         FaultKind::CrashFollower => crash(cluster, &[follower]),
         FaultKind::CrashTwo => crash(cluster, &[leader, follower]),
         FaultKind::CrashAll => crash(cluster, &members),
-        FaultKind::Isolate => cut(
-            cluster,
-            towards(&members, anyone).union(&from(&members, anyone)).copied().collect(),
-        ),
+        FaultKind::Isolate => cut(cluster, &towards(&members, anyone) | &from(&members, anyone)),
         FaultKind::Deafen => {
             let hears = cluster.world.chance(RngStream::Schedule, 500_000);
             cut(cluster, if hears { from(&members, leader) } else { towards(&members, leader) });
@@ -172,12 +169,7 @@ fn make_mistake(cluster: &Cluster, nodes: Vec<u64>) {
     let mistake = cluster.world.draw(RngStream::Schedule, |rng| *Mistake::ALL.choose(rng).unwrap());
     for node_id in nodes {
         cluster.make_mistake(node_id, mistake);
-        let lasts = cluster.world.micros(RngStream::Schedule, MISTAKE_LASTS);
-        let cluster = cluster.clone();
-        SimRuntime::spawn(async move {
-            cluster.hold.outlast(lasts).await;
-            cluster.log(node_id).undo_mistake();
-        });
+        undo_after(cluster, MISTAKE_LASTS, move |cluster| cluster.log(node_id).undo_mistake());
     }
 }
 
@@ -193,11 +185,18 @@ fn slow_one_sync(cluster: &Cluster, nodes: Vec<u64>) {
 fn make_disks_low(cluster: &Cluster, nodes: Vec<u64>) {
     cluster.world.count("times that disks were low");
     nodes.iter().for_each(|node_id| cluster.set_disk_low(*node_id, true));
-    let lasts = cluster.world.micros(RngStream::Schedule, LOW_LASTS);
+    undo_after(cluster, LOW_LASTS, move |cluster| {
+        nodes.iter().for_each(|node_id| cluster.set_disk_low(*node_id, false))
+    });
+}
+
+/// Ends a fault after a drawn time, or after the availability check that is running then.
+fn undo_after(cluster: &Cluster, lasts: Micros, undo: impl FnOnce(&Cluster) + Send + 'static) {
+    let lasts = cluster.world.micros(RngStream::Schedule, lasts);
     let cluster = cluster.clone();
     SimRuntime::spawn(async move {
         cluster.hold.outlast(lasts).await;
-        nodes.iter().for_each(|node_id| cluster.set_disk_low(*node_id, false));
+        undo(&cluster);
     });
 }
 
@@ -249,10 +248,5 @@ fn cut(cluster: &Cluster, directions: BTreeSet<Direction>) {
     let is_refused = cluster.world.chance(RngStream::Schedule, REFUSED_PPM);
     cluster.world.count("cuts");
     cluster.cut(&directions, if is_refused { Cut::Refused } else { Cut::BlackHole });
-    let lasts = cluster.world.micros(RngStream::Schedule, CUT_LASTS);
-    let cluster = cluster.clone();
-    SimRuntime::spawn(async move {
-        cluster.hold.outlast(lasts).await;
-        cluster.heal(&directions);
-    });
+    undo_after(cluster, CUT_LASTS, move |cluster| cluster.heal(&directions));
 }

@@ -129,6 +129,7 @@ pub struct SlowSync {
     pub waits_for_vote: bool,
 }
 
+#[derive(Default)]
 struct Disk {
     stored: Stored,
     /// Writes that are not synced yet, oldest first.
@@ -170,23 +171,13 @@ pub struct SimLog {
 impl SimLog {
     /// Creates an empty disk, and returns the first incarnation's handle to it.
     pub fn new(world: World, node_id: u64, faults: DiskFaults, policy: RepairPolicy) -> Self {
-        let disk = Disk {
-            stored: Stored::default(),
-            queued: VecDeque::new(),
-            is_syncing: false,
-            slow_sync: None,
-            sync_time: SyncTime::default(),
-            incarnation: 0,
-            mistake: None,
-            has_failed: false,
-        };
         Self {
             world,
             node_id,
             incarnation: 0,
             policy,
             faults: Arc::new(Mutex::new(faults)),
-            disk: Arc::new(Mutex::new(disk)),
+            disk: Arc::default(),
         }
     }
 
@@ -211,18 +202,15 @@ impl SimLog {
     /// Simulates a power cut. Invalidates all handles, and returns the next incarnation's. With
     /// `sees_tears`, a torn write leaves a bad tail, which makes the node repair itself.
     pub fn crash(&self, sees_tears: bool) -> Self {
-        let is_writable = !self.lock().refuses_writes();
+        let mut disk = self.lock();
+        let is_writable = !disk.refuses_writes();
         let survives = is_writable && self.world.chance(RngStream::Disk, self.faults().torn_chance);
-        let incarnation;
-        let lost = {
-            let mut disk = self.lock();
-            let lost = std::mem::take(&mut disk.queued);
-            disk.is_syncing = false;
-            disk.has_failed = false;
-            disk.incarnation += 1;
-            incarnation = disk.incarnation;
-            lost
-        };
+        let lost = std::mem::take(&mut disk.queued);
+        disk.is_syncing = false;
+        disk.has_failed = false;
+        disk.incarnation += 1;
+        let incarnation = disk.incarnation;
+
         let (mut writes, dropped_callbacks): (Vec<_>, Vec<_>) = lost.into_iter().unzip();
         let queued = writes.len();
         if survives {
@@ -240,7 +228,6 @@ impl SimLog {
         if writes.len() < queued {
             self.world.count("unsynced writes lost");
         }
-        let mut disk = self.lock();
         writes.into_iter().for_each(|write| disk.stored.write(write));
         if sees_tears && survives && queued > 0 {
             self.world.count("torn writes");
@@ -286,6 +273,12 @@ impl SimLog {
         disk.incarnation != self.incarnation
     }
 
+    /// Returns the disk, unless this handle's incarnation has crashed.
+    fn alive(&self) -> Result<MutexGuard<'_, Disk>, StorageError> {
+        let disk = self.lock();
+        if self.is_dead(&disk) { Err(dead()) } else { Ok(disk) }
+    }
+
     /// Syncs the queued writes in groups until the queue is empty.
     async fn sync_queued(self) {
         loop {
@@ -304,10 +297,7 @@ impl SimLog {
             let takes = slow.map_or(usual, |slow| slow.takes);
             sleep(takes).await;
 
-            let mut disk = self.lock();
-            if self.is_dead(&disk) {
-                return;
-            }
+            let Ok(mut disk) = self.alive() else { return };
             disk.sync_time.record(takes);
             let (mut writes, callbacks): (Vec<_>, Vec<_>) = disk.queued.drain(..covered).unzip();
             let fails = faults.fails || disk.refuses_writes();
@@ -355,10 +345,7 @@ impl LogStore for SimLog {
     }
 
     async fn state(&self) -> Result<LogState, StorageError> {
-        let mut disk = self.lock();
-        if self.is_dead(&disk) {
-            return Err(dead());
-        }
+        let mut disk = self.alive()?;
         if disk.mistake == Some(Mistake::UnreadableFolder) {
             disk.has_failed = true;
             return Err(StorageError::Io {
@@ -371,10 +358,7 @@ impl LogStore for SimLog {
 
     async fn read(&self, range: Range<u64>) -> Result<Vec<LogRecord>, StorageError> {
         sleep(self.world.micros(RngStream::Disk, READ)).await;
-        let disk = self.lock();
-        if self.is_dead(&disk) {
-            return Err(dead());
-        }
+        let disk = self.alive()?;
         Ok(disk.stored.durable.records.range(range).map(|(_, record)| record.clone()).collect())
     }
 
@@ -395,10 +379,7 @@ impl LogStore for SimLog {
         change: impl FnOnce(&mut Integrity) + Send + 'static,
     ) -> Result<(), StorageError> {
         sleep(self.world.micros(RngStream::Disk, self.faults().sync)).await;
-        let mut disk = self.lock();
-        if self.is_dead(&disk) {
-            return Err(dead());
-        }
+        let mut disk = self.alive()?;
         if disk.refuses_writes() {
             disk.has_failed = true;
             return Err(broken());
@@ -412,8 +393,7 @@ impl LogStore for SimLog {
     }
 
     fn save_progress_records(&self, members: Vec<MemberMark>) {
-        let mut disk = self.lock();
-        if !self.is_dead(&disk) {
+        if let Ok(mut disk) = self.alive() {
             disk.stored.marks = members;
         }
     }

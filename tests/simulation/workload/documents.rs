@@ -1,11 +1,9 @@
 //! The part of the workload that needs feature level 2: document references and seals.
 
-use openraft::AsyncRuntime;
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{Command, DocumentDigest, OrderId, Outcome, Reply};
-use stampede_testkit::runtime::SimRuntime;
 
 use super::{Workload, reseller_of};
 
@@ -26,9 +24,7 @@ impl Workload {
                 })
             };
             if self.one_in(3) {
-                let workload = self.clone();
-                let other = request(copy);
-                SimRuntime::spawn(async move { workload.call_with_retries(other).await });
+                self.spawn_call(request(copy));
             }
             let Some(Reply {
                 outcome:
@@ -41,11 +37,10 @@ impl Workload {
             };
             // Two sealers race, sometimes with the same file.
             for byte in [1, 1 + u8::from(self.one_in(2))] {
-                let workload = self.clone();
                 let file = DocumentDigest::from_bytes([byte; 32]);
                 let seal =
                     DocumentCommand::RecordSeal(SealedFile { series, number, document, file });
-                SimRuntime::spawn(async move { workload.call_with_retries(seal.into()).await });
+                self.spawn_call(seal.into());
             }
             if self.one_in(2) {
                 self.call_with_retries(request(document)).await;

@@ -153,12 +153,7 @@ impl Workload {
         if !matches!(placed.as_slice(), [Answer::Replied(_)]) {
             return false;
         }
-        let pay = Command::RecordPayment {
-            payment: payment_of(order, "p"),
-            order,
-            amount: Rupiah::from_idr(FACE_VALUE_IDR),
-        };
-        let paid = self.call(node_id, vec![pay], within).await;
+        let paid = self.call(node_id, vec![pay(order, FACE_VALUE_IDR)], within).await;
         let [Answer::Replied(reply)] = paid.as_slice() else { return false };
         matches!(reply.outcome, Outcome::PaymentRecorded(PaymentOutcome::Applied(_)))
     }
@@ -176,9 +171,7 @@ impl Workload {
         };
         if self.one_in(20) {
             // A concurrent request with the same id and another body. At most one may be accepted.
-            let workload = self.clone();
-            let other = place(quantity + 1);
-            SimRuntime::spawn(async move { workload.call_with_retries(other).await });
+            self.spawn_call(place(quantity + 1));
         }
         let placed = self.call_with_retries(place(quantity)).await;
         if self.one_in(3) {
@@ -215,10 +208,7 @@ impl Workload {
                 self.call_with_retries(Command::CancelOrder { order }).await;
             }
             Intent::CancelAndPay => {
-                let workload = self.clone();
-                SimRuntime::spawn(async move {
-                    workload.call_with_retries(Command::CancelOrder { order }).await
-                });
+                self.spawn_call(Command::CancelOrder { order });
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Forget => {}
@@ -254,9 +244,7 @@ impl Workload {
             amount: Rupiah::payment(i64::try_from(amount_idr).expect("small")).expect("in range"),
         };
         if self.one_in(25) {
-            let workload = self.clone();
-            let other = notice(amount_idr + FACE_VALUE_IDR);
-            SimRuntime::spawn(async move { workload.call_with_retries(other).await });
+            self.spawn_call(notice(amount_idr + FACE_VALUE_IDR));
         }
         let repeats = self.world.draw(RngStream::Workload, |rng| rng.random_range(0..3));
         for _ in 0..repeats {
@@ -331,9 +319,7 @@ impl Workload {
             reference: SettlementReference::new(reference).expect("plain"),
         };
         if self.one_in(8) {
-            let workload = self.clone();
-            let other = settle("t2", amount_idr);
-            SimRuntime::spawn(async move { workload.call_with_retries(other).await });
+            self.spawn_call(settle("t2", amount_idr));
         }
         if self.one_in(8) {
             self.call_with_retries(settle("t1", amount_idr + 1)).await;
@@ -361,6 +347,12 @@ impl Workload {
             sleep(self.world.micros(RngStream::Workload, TRY_AGAIN_AFTER)).await;
         }
         None
+    }
+
+    /// Sends the request in the background, so that it races with the caller's next one.
+    fn spawn_call(&self, command: Command) {
+        let workload = self.clone();
+        SimRuntime::spawn(async move { workload.call_with_retries(command).await });
     }
 
     /// Makes one call to one node. `answers[i]` is the result of `commands[i]`.
@@ -505,6 +497,12 @@ impl Workload {
 /// One order in four belongs to a reseller, which also stamps without naming an order.
 fn reseller_of(order: OrderId) -> Option<AccountId> {
     order.as_bytes()[0].is_multiple_of(4).then(|| AccountId::new("reseller").expect("plain"))
+}
+
+/// The first payment of an order.
+fn pay(order: OrderId, amount_idr: u64) -> Command {
+    let amount = Rupiah::from_idr(amount_idr);
+    Command::RecordPayment { payment: payment_of(order, "p"), order, amount }
 }
 
 fn payment_of(order: OrderId, which: &str) -> PaymentName {

@@ -9,7 +9,7 @@ use stampede_domain::{
 };
 use stampede_testkit::runtime::SimRuntime;
 
-use super::{FACE_VALUE_IDR, Workload, payment_of};
+use super::{FACE_VALUE_IDR, Workload, pay, payment_of};
 use crate::oracle::Answer;
 
 const FEE_IDR: u64 = 141;
@@ -58,8 +58,7 @@ impl Workload {
     pub(super) async fn refund_twice(&self, order: OrderId, price_idr: u64) {
         let payment = payment_of(order, "p");
         let amount = Rupiah::from_idr(price_idr / 10);
-        let pay = Command::RecordPayment { payment: payment.clone(), order, amount };
-        self.call_with_retries(pay).await;
+        self.call_with_retries(pay(order, amount.as_idr())).await;
 
         let reference = SettlementReference::new("t1").expect("plain");
         let settle = Command::SettleRefund { payment: payment.clone(), amount, reference };
@@ -82,11 +81,7 @@ impl Workload {
 
     pub(super) async fn pay_after_correction(&self, order: OrderId, price_idr: u64) {
         let payment = payment_of(order, "p");
-        let mistyped = Command::RecordPayment {
-            payment: payment.clone(),
-            order,
-            amount: Rupiah::from_idr(price_idr / 10),
-        };
+        let mistyped = pay(order, price_idr / 10);
         let member = self.random_member();
         let answers = self.call(member, vec![mistyped.clone()], Duration::from_secs(1)).await;
         let [Answer::Replied(wrong)] = answers.as_slice() else { return };
