@@ -13,8 +13,8 @@ use super::forks::write;
 use super::losses::Evidence;
 use super::repairs::{
     assert_no_leader, assert_recovers, assert_sells_with_nothing_lost, crash, current, isolate,
-    lose_calls, report, settled, settled_with_a_sale, start, three, wait_until, with_voters,
-    write_on_a_bare_majority,
+    lose_acknowledged_tail, lose_calls, report, settled, settled_with_a_sale, start, three,
+    wait_until, with_voters,
 };
 use crate::availability::assert_sells;
 use crate::cluster::{Cluster, SPARE};
@@ -250,11 +250,8 @@ fn refusals_change_nothing() {
 #[test]
 fn member_that_is_known_to_hold_the_only_copy_is_not_given_up() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let note = |victim| (cluster.log(victim).writes(), cluster.copy_disk(victim));
-        let ((kept, copy), victim, holders, stale) =
-            write_on_a_bare_majority(&cluster, &workload, note).await;
-        cluster.revert_ledger(victim, copy);
-        cluster.lose_tail(victim, kept, Evidence::Mark);
+        let (victim, holders, stale) =
+            lose_acknowledged_tail(&cluster, &workload, Evidence::Mark).await;
         start(&cluster, &[stale[0], victim]).await;
         assert_no_leader(&cluster).await;
         assert_refused(&cluster, &holders, GiveUpError::HistoryLost).await;

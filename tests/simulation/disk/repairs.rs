@@ -146,6 +146,20 @@ pub async fn write_on_a_bare_majority<T>(
     (noted, *victim, holders.to_vec(), stale.to_vec())
 }
 
+/// Like [`write_on_a_bare_majority`], and the follower then loses those writes.
+pub async fn lose_acknowledged_tail(
+    cluster: &Cluster,
+    workload: &Workload,
+    evidence: Evidence,
+) -> (u64, Vec<u64>, Vec<u64>) {
+    let note = |victim| (cluster.log(victim).writes(), cluster.copy_disk(victim));
+    let ((kept, copy), victim, holders, stale) =
+        write_on_a_bare_majority(cluster, workload, note).await;
+    cluster.revert_ledger(victim, copy);
+    cluster.lose_tail(victim, kept, evidence);
+    (victim, holders, stale)
+}
+
 /// Bugs 19, 20, 22 and 24.
 #[test]
 fn node_that_lost_its_tail_waits_for_the_only_copy() {
@@ -158,13 +172,8 @@ fn node_that_lost_its_tail_waits_for_the_only_copy() {
     ];
     for (seed, (voters, evidence)) in (0..).zip(cases) {
         run_scenario(seed, with_voters(voters), |cluster, workload| async move {
-            let (kept, victim, holders, stale) =
-                write_on_a_bare_majority(&cluster, &workload, |victim| {
-                    (cluster.log(victim).writes(), cluster.copy_disk(victim))
-                })
-                .await;
-            cluster.revert_ledger(victim, kept.1);
-            cluster.lose_tail(victim, kept.0, evidence);
+            let (victim, holders, stale) =
+                lose_acknowledged_tail(&cluster, &workload, evidence).await;
             start(&cluster, &[&stale[..], &[victim]].concat()).await;
             assert_no_leader(&cluster).await;
             let CurrentRepair { is_waiting, waits_for, .. } = current(&cluster, victim);
@@ -233,13 +242,8 @@ fn node_that_lost_its_vote_does_not_follow_the_deposed_leader() {
 fn node_with_a_floor_votes_for_no_shorter_log() {
     for seed in 0..SEEDS {
         run_scenario(seed, with_voters(3), |cluster, workload| async move {
-            let (kept, victim, holders, _) =
-                write_on_a_bare_majority(&cluster, &workload, |victim| {
-                    (cluster.log(victim).writes(), cluster.copy_disk(victim))
-                })
-                .await;
-            cluster.revert_ledger(victim, kept.1);
-            cluster.lose_tail(victim, kept.0, Evidence::Mark);
+            let (victim, holders, _) =
+                lose_acknowledged_tail(&cluster, &workload, Evidence::Mark).await;
             lose_calls(&cluster, Some("pre-vote"));
             start(&cluster, &cluster.members()).await;
             sleep(A_WHILE).await;
