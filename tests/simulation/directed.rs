@@ -445,7 +445,7 @@ fn follower_of_a_leader_without_quorum_rejects_requests() {
     run_with_defaults(1, |cluster, workload| async move {
         // Only two of the four nodes can reach each other.
         crate::members::add(&cluster).await;
-        let [leader, follower, away] = roles(&cluster);
+        let [_, follower, away] = roles(&cluster);
         cluster.crash(away);
         cluster.crash(SPARE);
         let waited = time_until_rejected(&cluster, follower).await;

@@ -9,8 +9,8 @@ use stampede_storage::LedgerStore as _;
 
 use crate::cluster::{Cluster, NODES, SPARE};
 use crate::directed::{
-    A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, no_op, others, roles, run_scenario,
-    run_with_defaults,
+    A_WHILE, NEW_LEADER_WITHIN, for_each_seed, leader_and_term, no_op, others, purges_early, roles,
+    run_scenario, run_with_defaults,
 };
 use crate::members::{at_leader, joins};
 use crate::world::{elapsed, sleep};

@@ -202,7 +202,7 @@ fn learner_that_was_rolled_back_after_its_admission_is_not_promoted() {
 fn feature_is_refused_below_its_level_and_available_everywhere_after_finalize() {
     run_scenario(1, old_programs, |cluster, _workload| async move {
         let leader = upgrade_all(&cluster).await;
-        let (follower, _) = cluster.node(others(leader.status().node_id)[0]).expect("it runs");
+        let follower = cluster.expect_node(others(leader.status().node_id)[0]);
         let too_low = SubmitError::LevelTooLow(LevelTooLow { needed: NEW, in_force: OLD });
         assert!(too_low.to_string().ends_with("run `stampede upgrade finalize`"));
         assert_eq!(follower.require_level(NEW, A_WHILE).await, Err(too_low));
@@ -223,7 +223,7 @@ fn writes_are_refused_below_the_selling_level_but_not_by_a_follower_that_only_la
         }
         sleep(2 * NEW_LEADER_WITHIN).await;
         let leader = cluster.expect_node(leader_and_term(&cluster).0);
-        let (follower, _) = cluster.node(others(leader.status().node_id)[0]).expect("it runs");
+        let follower = cluster.expect_node(others(leader.status().node_id)[0]);
         let write = || vec![no_op()];
         let retry = |reason| Some(SubmitError::Retry { leader: None, reason });
 

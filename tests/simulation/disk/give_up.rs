@@ -120,7 +120,7 @@ fn voters_go_on_without_a_dead_learner() {
 fn joint_configuration_needs_a_majority_of_both_halves_and_is_finished() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
         let nodes = settled_with_a_sale(&cluster, &workload).await;
-        let [leader, late, old] = nodes[..] else { unreachable!("three nodes") };
+        let [leader, late, old] = three(nodes);
         assert!(members::joins(&cluster).await);
         settled(&cluster).await;
         let node = cluster.expect_node(leader);
