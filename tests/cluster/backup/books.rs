@@ -4,10 +4,11 @@ use stampede_base::clock;
 use stampede_domain::LedgerTime;
 use stampede_input::typed::time::Zone;
 
-use super::Folder;
-use super::restored::NewCluster;
+use super::backed_up;
+use super::restored::restored_from;
 use crate::harness::{Cluster, until};
 use crate::support::drill_controls::set_clock;
+use crate::support::steps::Steps as _;
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
@@ -22,15 +23,13 @@ fn restore_is_booked_on_its_own_day_and_keeps_the_recovery_point() {
     // Noon in Jakarta, some days ago.
     let last_sale_ms = (clock::unix_ms().cast_signed() / DAY_MS - 4) * DAY_MS + 5 * HOUR_MS;
     let day = Zone::JAKARTA.day_of(last_sale_ms).to_string();
-    let books = |cluster: &Cluster| cluster.json(None, &["books", &day]);
+    let books = |cluster: &Cluster| cluster.ok(&format!("books {day}"));
     let mut old = Cluster::new(1);
-    old.start(1);
-    old.until_started(1);
+    old.start_and_wait(1);
     set_time(&old, last_sale_ms);
     old.form();
     old.buy(2);
-    let folder = Folder::new();
-    folder.json(&old, "create", &[]);
+    let folder = backed_up(&old);
 
     set_time(&old, last_sale_ms + DAY_MS);
     until("the day has ended", || books(&old)[0]["ended"] == true);
@@ -38,16 +37,13 @@ fn restore_is_booked_on_its_own_day_and_keeps_the_recovery_point() {
     assert_eq!(closed.as_array().unwrap().last().unwrap()["stock"], 999_998);
     old.kill(1);
 
-    let mut new = NewCluster::of(1);
-    new.json(&["backup", "restore", folder.arg()]);
-    new.start();
-    let new = new.init();
+    let new = restored_from(&folder, &[]);
 
     assert_eq!(books(&new), closed);
     let recent = ["books", "yesterday", "--through", "today", "--records", "serials_skipped"];
     assert_eq!(new.json(None, &recent)[0]["stock"], -999_998);
 
-    let status = new.json(None, &["recover", "status"]);
+    let status = new.ok("recover status");
     let recovery_point_ms = status["recovery_point_at_ms"].as_i64().unwrap();
     assert!((recovery_point_ms - last_sale_ms).abs() < HOUR_MS, "{status}");
 }

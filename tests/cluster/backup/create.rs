@@ -7,10 +7,13 @@ use serde_json::{Value, json};
 use stampede_proto::admin::backup_service_client::BackupServiceClient;
 use stampede_proto::admin::read_backup_request::Request;
 use stampede_proto::admin::{BackupRange, OpenBackup, ReadBackupRequest};
+use stampede_test_support::block_on;
 
-use super::{Folder, assert_refused, id_of, one_node};
+use super::{Folder, assert_refused, fields, id_of};
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_orders;
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 fn until_unpinned(cluster: &Cluster) {
     until("the node removes its checkpoint", || {
@@ -23,7 +26,7 @@ fn follower_backs_up_every_acknowledged_order_under_load() {
     let mut cluster = Cluster::running();
     let target = Folder::new();
     let leader = cluster.until_leader();
-    let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let follower = cluster.others(leader)[0];
     let address = cluster.client_address(leader);
     let admin = cluster.admin_address(follower);
     cluster.buy(2);
@@ -32,23 +35,15 @@ fn follower_backs_up_every_acknowledged_order_under_load() {
         scope.spawn(|| place_orders(address, 150));
         target.json(&cluster, "create", &["--admin", &admin])
     });
-    assert_eq!((&created["node"], &created["cluster_name"]), (&json!(follower), &json!("test")));
+    assert_eq!(fields(&created, &["node", "cluster_name"]), json!([follower, "test"]));
     let state = target.manifest(id_of(&created)).state;
     assert_eq!((state.voter_sets, state.members.len()), (vec![vec![1, 2, 3]], 3));
 
     // A survivor without a majority is backed up only on request.
     until("all nodes have every order", || cluster.same_digest());
     let digest = cluster.statuses()[0]["digest"].clone();
-    cluster
-        .nodes()
-        .into_iter()
-        .filter(|node| *node != follower)
-        .for_each(|node| cluster.kill(node));
-    assert_refused(
-        &target.run(&cluster, "create", &["--timeout", "1s"]),
-        8,
-        &["starting the backup"],
-    );
+    cluster.others(follower).into_iter().for_each(|node| cluster.kill(node));
+    target.refuses(&cluster, "create", &["--timeout", "1s"], 8, &["starting the backup"]);
     let last = target.json(&cluster, "create", &["--stale"]);
     assert!(
         last["digest"].as_str().unwrap().starts_with(digest.as_str().unwrap()),
@@ -82,7 +77,7 @@ fn second_backup_sends_only_new_files_and_no_key() {
     let target = Folder::new();
     place_orders(cluster.client_address(1), 600);
     let output = target.run(&cluster, "create", &["-o", "json"]);
-    assert_eq!(String::from_utf8_lossy(&output.stderr), "", "a small backup shows no progress");
+    assert_eq!(stderr_of(&output), "", "a small backup shows no progress");
     let first: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(first["sent_bytes"], first["size_bytes"]);
     let (_, table) = target.newest_table(id_of(&first));
@@ -111,11 +106,7 @@ fn second_backup_sends_only_new_files_and_no_key() {
         );
     }
     cluster.write_key("08");
-    assert_refused(
-        &target.run(&cluster, "verify", &with_key),
-        12,
-        &["does not hold the serial key"],
-    );
+    target.refuses(&cluster, "verify", &with_key, 12, &["does not hold the serial key"]);
 }
 
 #[test]
@@ -128,7 +119,7 @@ fn killed_backup_counts_for_nothing_and_can_be_repeated() {
     until("a file is stored", || !target.names("files").is_empty());
     drop(running);
     assert_eq!(target.ids(&cluster), [""; 0]);
-    assert_refused(&target.run(&cluster, "verify", &[]), 7, &["has no backup"]);
+    target.refuses(&cluster, "verify", &[], 7, &["has no backup"]);
     until_unpinned(&cluster);
 
     let running = target.start_slow_backup(&cluster, "10B");
@@ -165,12 +156,12 @@ fn another_clusters_target_and_backup_are_refused_by_name() {
     let foreign = their_target.json(&theirs, "create", &[]);
     let clusters = [&own, &foreign].map(|backup| backup["cluster_id"].as_str().unwrap());
     let before = target.contents();
-    assert_refused(&target.run(&theirs, "create", &[]), 5, &clusters);
+    target.refuses(&theirs, "create", &[], 5, &clusters);
     fs::remove_file(target.path("cluster.json")).unwrap();
-    assert_refused(&target.run(&theirs, "create", &[]), 5, &clusters);
+    target.refuses(&theirs, "create", &[], 5, &clusters);
     fs::write(target.path("cluster.json"), &before["cluster.json"]).unwrap();
     assert!(target.contents() == before);
-    assert_refused(&target.run(&ours, "verify", &["--cluster-id", clusters[1]]), 12, &clusters);
+    target.refuses(&ours, "verify", &["--cluster-id", clusters[1]], 12, &clusters);
 
     for (key, content) in
         their_target.contents().into_iter().filter(|(key, _)| key != "cluster.json")
@@ -178,9 +169,9 @@ fn another_clusters_target_and_backup_are_refused_by_name() {
         fs::write(target.path(&key), content).unwrap();
     }
     let named = ["is foreign", id_of(&foreign), clusters[1]];
-    assert_refused(&target.run(&ours, "verify", &[id_of(&foreign)]), 12, &named);
-    assert_refused(&target.run(&ours, "verify", &[]), 12, &named);
-    assert_refused(&target.run(&ours, "prune", &["--keep-last", "1"]), 12, &named);
+    target.refuses(&ours, "verify", &[id_of(&foreign)], 12, &named);
+    target.refuses(&ours, "verify", &[], 12, &named);
+    target.refuses(&ours, "prune", &["--keep-last", "1"], 12, &named);
     target.json(&ours, "verify", &[id_of(&own), "--cluster-id", clusters[0]]);
 }
 
@@ -217,10 +208,10 @@ fn bad_arguments_name_their_cause() {
         &["cannot create", unmounted],
     );
     assert_refused(&cluster.stampede(&["backup", "list", unmounted]), 7, &["there is no folder"]);
-    assert_refused(&target.run(&cluster, "create", &["--max-rate", "fast"]), 2, &["such as 32MiB"]);
-    assert_refused(&target.run(&cluster, "list", &[]), 7, &["is not a backup target"]);
-    assert_refused(&target.run(&cluster, "prune", &[]), 2, &["--keep-last"]);
-    assert_refused(&target.run(&cluster, "prune", &["--keep-last", "0"]), 2, &["--keep-last"]);
+    target.refuses(&cluster, "create", &["--max-rate", "fast"], 2, &["such as 32MiB"]);
+    target.refuses(&cluster, "list", &[], 7, &["is not a backup target"]);
+    target.refuses(&cluster, "prune", &[], 2, &["--keep-last"]);
+    target.refuses(&cluster, "prune", &["--keep-last", "0"], 2, &["--keep-last"]);
     assert_eq!(target.names(""), [""; 0]);
 }
 
@@ -242,19 +233,12 @@ fn read_outside_the_pinned_files_is_invalid() {
         .map(|request| vec![open.clone(), request])
         .into_iter()
         .chain([vec![read("CURRENT", 0, 1)], vec![]]);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let address = format!("http://{}", cluster.admin_address(1));
     for requests in calls {
-        let sent = tokio_stream::iter(
-            requests
-                .clone()
-                .into_iter()
-                .map(|request| ReadBackupRequest { request: Some(request) }),
-        );
-        let ended = runtime.block_on(async {
-            let mut client =
-                BackupServiceClient::connect(format!("http://{}", cluster.admin_address(1)))
-                    .await
-                    .unwrap();
+        let wrap = |request| ReadBackupRequest { request: Some(request) };
+        let sent = tokio_stream::iter(requests.clone().into_iter().map(wrap));
+        let ended = block_on(async {
+            let mut client = BackupServiceClient::connect(address.clone()).await.unwrap();
             let mut responses = client.read_backup(sent).await?.into_inner();
             while responses.message().await?.is_some() {}
             Ok::<_, tonic::Status>(())

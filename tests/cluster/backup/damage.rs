@@ -9,9 +9,11 @@ use stampede_backup::target::Target;
 use stampede_backup::{catalog, verify};
 use stampede_storage::codec::{decode_meta, encode_meta};
 use stampede_storage::keys::{META, Table};
+use stampede_test_support::block_on;
 
 use super::restored::NewCluster;
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
+use super::{Folder, backed_up, flip_a_bit, id_of, truncate};
+use crate::support::steps::one_node;
 
 /// Stores a manifest under the id that fits it, as a faulty writer would.
 fn store(target: &Folder, manifest: &Manifest) -> String {
@@ -45,11 +47,7 @@ fn damaged_file_or_manifest_is_refused_and_can_be_repaired() {
         let intact = fs::read(path).unwrap();
         damage(path);
         let before = target.contents();
-        assert_refused(
-            &target.run(&cluster, "verify", &["--work-dir", work.arg()]),
-            12,
-            &[id, what, how],
-        );
+        target.refuses(&cluster, "verify", &["--work-dir", work.arg()], 12, &[id, what, how]);
         assert_eq!(target.json(&cluster, "list", &[])[0]["state"], listed, "{what} {how}");
         assert!(target.contents() == before && work.names("").is_empty());
         fs::write(path, intact).unwrap();
@@ -83,7 +81,7 @@ fn manifest_that_contradicts_its_files_is_refused() {
         let mut manifest = genuine.clone();
         edit(&mut manifest);
         let id = store(&target, &manifest);
-        assert_refused(&target.run(&cluster, "verify", &[&id]), code, &[&id, cause]);
+        target.refuses(&cluster, "verify", &[&id], code, &[&id, cause]);
     }
 }
 
@@ -91,8 +89,7 @@ fn manifest_that_contradicts_its_files_is_refused() {
 /// hashes.
 fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: bool) -> String {
     let dir = tempfile::tempdir().unwrap();
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let mut manifest = runtime.block_on(async {
+    let mut manifest = block_on(async {
         let opened = Target::open(&Location::Folder(target.path(""))).unwrap();
         let backup = catalog::find(&opened, None).await.unwrap();
         verify::fetch(&opened, &backup, dir.path(), &()).await.unwrap();
@@ -102,11 +99,8 @@ fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: boo
     options.set_compression_type(rocksdb::DBCompressionType::None);
     let db = rocksdb::DB::open(&options, dir.path()).unwrap();
     let from = table.start();
-    let (key, value) = db
-        .iterator(rocksdb::IteratorMode::From(&from, rocksdb::Direction::Forward))
-        .next()
-        .unwrap()
-        .unwrap();
+    let mode = rocksdb::IteratorMode::From(&from, rocksdb::Direction::Forward);
+    let (key, value) = db.iterator(mode).next().unwrap().unwrap();
     db.delete(&key).unwrap();
     if is_digest_adjusted {
         let mut meta = decode_meta(&db.get(META).unwrap().unwrap()).unwrap();
@@ -135,9 +129,8 @@ fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: boo
 #[test]
 fn wrong_ledger_with_correct_hashes_is_refused() {
     let mut cluster = one_node();
-    let target = Folder::new();
     cluster.buy(2);
-    target.json(&cluster, "create", &[]);
+    let target = backed_up(&cluster);
     cluster.kill(1);
     for (table, is_digest_adjusted, cause) in [
         (Table::Payments, false, "its records hash to"),
@@ -145,12 +138,8 @@ fn wrong_ledger_with_correct_hashes_is_refused() {
         (Table::Payments, true, "differ from the replay"),
     ] {
         let id = store_without_a_record(&target, table, is_digest_adjusted);
-        assert_refused(&target.run(&cluster, "verify", &[&id]), 12, &[&id, cause]);
-        assert_refused(
-            &NewCluster::of(1).run(&["backup", "restore", target.arg(), &id]),
-            12,
-            &[&id, cause],
-        );
+        target.refuses(&cluster, "verify", &[&id], 12, &[&id, cause]);
+        NewCluster::of(1).refuses(&["backup", "restore", target.arg(), &id], 12, &[&id, cause]);
         fs::remove_file(target.manifest_path(&id)).unwrap();
     }
 }

@@ -5,10 +5,12 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use serde_json::{Value, json};
 
-use super::restored::{NewCluster, serial_status, sold};
+use super::restored::{NewCluster, restore, serial_status, sold, started};
 use super::schedule::{scheduled_with, sell_and_archive};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
+use super::{Folder, assert_refused, backed_up, fields, flip_a_bit, id_of, json_of};
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 const ACCOUNT: &str = "account-in-the-clear";
 /// Compression may hide the account, but every table has this text in its uncompressed properties.
@@ -38,11 +40,8 @@ fn encrypted_backup_is_incremental_and_needs_an_identity() {
     let target = Folder::new();
     let [ours, escrow, other] = ["ours", "escrow", "other"].map(|name| keygen(&cluster, name, &[]));
     cluster.place_for(ACCOUNT, 1);
-    let first = target.json(
-        &cluster,
-        "create",
-        &["--recipient", &ours.recipient, "--recipient", &escrow.recipient],
-    );
+    let to_both = ["--recipient", &ours.recipient, "--recipient", &escrow.recipient];
+    let first = target.json(&cluster, "create", &to_both);
     cluster.buy(2);
     let second = target.json(
         &cluster,
@@ -52,21 +51,22 @@ fn encrypted_backup_is_incremental_and_needs_an_identity() {
     assert!(second["files_sent"].as_u64() < second["files"].as_u64(), "{second}");
     assert!(!shows(&target, ACCOUNT));
     assert!(!shows(&target, TABLE_PROPERTY));
-    let plain = Folder::new();
-    plain.json(&cluster, "create", &[]);
+    let plain = backed_up(&cluster);
     assert!(shows(&plain, TABLE_PROPERTY), "the search sees an unencrypted backup");
     let listed = &target.json(&cluster, "list", &[])[1];
-    assert_eq!((&listed["encrypted"], &listed["state"]), (&json!(true), &json!("complete")));
+    assert_eq!(fields(listed, &["encrypted", "state"]), json!([true, "complete"]));
     // A release without encryption refuses any other version than 1.
     let owner: Value = serde_json::from_slice(&target.contents()["cluster.json"]).unwrap();
     assert_eq!((&owner["version"], target.manifest(id_of(&first)).version), (&json!(2), 2));
 
     let before = target.contents();
-    assert_refused(&target.run(&cluster, "create", &[]), 5, &["is encrypted", "--recipient"]);
+    target.refuses(&cluster, "create", &[], 5, &["is encrypted", "--recipient"]);
     for (command, flags) in [("verify", &[][..]), ("prune", &["--keep-last", "1"])] {
-        assert_refused(&target.run(&cluster, command, flags), 4, &["is encrypted", "--identity"]);
-        assert_refused(
-            &target.run(&cluster, command, &[flags, &["--identity", &other.file]].concat()),
+        target.refuses(&cluster, command, flags, 4, &["is encrypted", "--identity"]);
+        target.refuses(
+            &cluster,
+            command,
+            &[flags, &["--identity", &other.file]].concat(),
             4,
             &["other keys"],
         );
@@ -74,21 +74,10 @@ fn encrypted_backup_is_incremental_and_needs_an_identity() {
     assert!(target.contents() == before);
 
     let hash = target.manifest(id_of(&second)).files.pop().unwrap().blake3;
-    flip_a_bit(
-        &target
-            .path("files")
-            .join(target.names("files").into_iter().find(|name| name.starts_with(&hash)).unwrap()),
-    );
-    assert_refused(
-        &target.run(&cluster, "verify", &["--identity", &ours.file]),
-        12,
-        &["is altered"],
-    );
-    target.json(
-        &cluster,
-        "create",
-        &["--full", "--recipient", &ours.recipient, "--recipient", &escrow.recipient],
-    );
+    let stored = target.names("files").into_iter().find(|name| name.starts_with(&hash)).unwrap();
+    flip_a_bit(&target.path("files").join(stored));
+    target.refuses(&cluster, "verify", &["--identity", &ours.file], 12, &["is altered"]);
+    target.json(&cluster, "create", &[&["--full"], &to_both[..]].concat());
     target.json(&cluster, "prune", &["--keep-last", "2", "--identity", &escrow.file]);
     assert_eq!(
         target.json(&cluster, "verify", &[id_of(&second), "--identity", &ours.file])["orders"],
@@ -112,11 +101,10 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
         cluster.place_for(ACCOUNT, 1);
         let is_restorable = || {
             let output = target.run(&cluster, "verify", &["--identity", &key.file, "-o", "json"]);
-            serde_json::from_slice::<Value>(&output.stdout)
-                .is_ok_and(|it| it["orders"] == orders && it["encrypted"] == true)
+            fields(&json_of(&output), &["orders", "encrypted"]) == json!([orders, true])
         };
         until("the new identity alone restores every order", is_restorable);
-        assert_refused(&target.run(&cluster, "verify", &[]), 4, &["is encrypted"]);
+        target.refuses(&cluster, "verify", &[], 4, &["is encrypted"]);
 
         // The node finds and repairs damage without a key.
         let hash =
@@ -142,8 +130,7 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
     cluster.until_leader();
     cluster.place_for(ACCOUNT, 1);
     until("a node without recipients says so", || {
-        String::from_utf8_lossy(&cluster.stampede(&["status"]).stderr)
-            .contains("is encrypted, but no recipient is given")
+        stderr_of(&cluster.run("status")).contains("is encrypted, but no recipient is given")
     });
     assert!(target.contents() == before);
 }
@@ -151,7 +138,7 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
 #[test]
 fn encrypted_backup_and_archive_are_restored_with_an_identity() {
     let target = Folder::new();
-    let mut new = NewCluster::of(1);
+    let new = NewCluster::of(1);
     let key = keygen(&new.cluster, "key", &[]);
     let other = keygen(&new.cluster, "other", &[]);
     let mut old =
@@ -160,26 +147,16 @@ fn encrypted_backup_and_archive_are_restored_with_an_identity() {
     let order = sold(&old, "CPN");
     old.place_for(ACCOUNT, 1);
     sell_and_archive(&old);
-    assert_refused(
-        &Folder::new().run(&old, "create", &[]),
-        5,
-        &["encrypts its backups", "--recipient"],
-    );
+    Folder::new().refuses(&old, "create", &[], 5, &["encrypts its backups", "--recipient"]);
     old.kill(1);
     assert!(!shows(&target, ACCOUNT));
     assert!(!shows(&target, TABLE_PROPERTY));
 
-    let restore = ["backup", "restore", target.arg()];
-    assert_refused(&new.run(&restore), 4, &["is encrypted", "--identity"]);
-    assert_refused(
-        &new.run(&[&restore[..], &["--identity", &other.file]].concat()),
-        4,
-        &["other keys"],
-    );
+    new.refuses(&restore(&target, &[]), 4, &["is encrypted", "--identity"]);
+    new.refuses(&restore(&target, &["--identity", &other.file]), 4, &["other keys"]);
     target.json(&old, "verify", &["--identity", &key.file]);
-    new.json(&[&restore[..], &["--identity", &other.file, "--identity", &key.file]].concat());
-    new.start();
-    assert_eq!(serial_status(&new.init(), &order), "issued");
+    new.json(&restore(&target, &["--identity", &other.file, "--identity", &key.file]));
+    assert_eq!(serial_status(&started(new), &order), "issued");
 }
 
 #[test]
@@ -199,7 +176,7 @@ fn keys_are_read_as_people_save_them_and_never_shown() {
     let secret = saved.lines().last().unwrap();
     let assert_discreet = |output: std::process::Output, code, cause| {
         assert_refused(&output, code, &[cause]);
-        assert!(!String::from_utf8_lossy(&output.stderr).contains(&secret[20..40]));
+        assert!(!stderr_of(&output).contains(&secret[20..40]));
     };
 
     let mixed = format!("{},{}", key.recipient, quantum.recipient);

@@ -23,16 +23,13 @@ use stampede_storage::{
 };
 use stampede_test_support::files::copy;
 
-use super::restored::{NewCluster, code_of, serial_status, sold};
-use super::{assert_refused, flip_a_bit, one_node};
+use super::restored::{NewCluster, code_of, serial_status, sold, started};
+use super::{assert_refused, dir_of, fields, flip_a_bit, stdout_of, text};
 use crate::harness::Cluster;
+use crate::support::output::{elements, stderr_of};
+use crate::support::steps::{Steps as _, one_node};
 
 const HINT: &str = "start them instead";
-
-fn stop(cluster: &mut Cluster) {
-    cluster.send_sigterm(1);
-    assert!(cluster.wait(1).success());
-}
 
 /// Copies the data directory of the stopped node.
 fn save(cluster: &Cluster, name: &str) -> String {
@@ -52,14 +49,14 @@ fn branch<T>(
     cluster.start(1);
     cluster.until_leader();
     let result = work(cluster);
-    stop(cluster);
+    cluster.stop(1);
     (save(cluster, name), result)
 }
 
 /// Returns a stopped node with an open series, and copies of its directory.
 fn copies<const N: usize>() -> (Cluster, [String; N]) {
     let mut cluster = one_node();
-    stop(&mut cluster);
+    cluster.stop(1);
     let dirs = std::array::from_fn(|nth| save(&cluster, &format!("copy-{nth}")));
     (cluster, dirs)
 }
@@ -130,34 +127,26 @@ fn plan(cluster: &Cluster, args: &[&str]) -> Output {
 
 fn has_hint(output: &Output) -> bool {
     assert_refused(output, 0, &[]);
-    String::from_utf8_lossy(&output.stderr).contains(HINT)
+    stderr_of(output).contains(HINT)
 }
 
 /// Returns some columns of each row.
 fn columns(rows: &Value, names: &[&str]) -> Value {
-    rows.as_array()
-        .unwrap()
-        .iter()
-        .map(|row| names.iter().map(|name| row[name].clone()).collect::<Value>())
-        .collect()
+    elements(rows).map(|row| fields(row, names)).collect()
 }
 
 #[test]
 fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
     let mut old = one_node();
     let before = sold(&old, "CPN");
-    stop(&mut old);
+    old.stop(1);
     let base = save(&old, "base");
     let (short, kept) = branch(&mut old, &base, "short", |old| sold(old, "CPN"));
     let (long, (first, second)) = branch(&mut old, &base, "long", |old| {
         let [first, second] = [sold(old, "CPN"), sold(old, "CPN")];
-        old.json(
-            None,
-            &["stamp", "apply", first["order_id"].as_str().unwrap(), "--sha256", &"ab".repeat(32)],
-        );
-        let voided =
-            old.json(None, &["order", "void", before["order_id"].as_str().unwrap(), "--yes"]);
-        let name = before["paid_by"].as_str().unwrap();
+        old.json(None, &["stamp", "apply", text(&first, "order_id"), "--sha256", &"ab".repeat(32)]);
+        let voided = old.json(None, &["order", "void", text(&before, "order_id"), "--yes"]);
+        let name = text(&before, "paid_by");
         let amount = voided["refund_idr"].to_string();
         old.json(None, &["refund", "settle", name, "--amount-idr", &amount, "--reference", "t-1"]);
         (first, second)
@@ -172,19 +161,10 @@ fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
     let events = &found["events"];
     let [before_id, kept_id, first_id, second_id] =
         [&before, &kept, &first, &second].map(|order| &order["order_id"]);
+    let names =
+        ["history", "event", "order_id", "first_number", "stamps", "sold_twice", "other_orders"];
     assert_eq!(
-        columns(
-            events,
-            &[
-                "history",
-                "event",
-                "order_id",
-                "first_number",
-                "stamps",
-                "sold_twice",
-                "other_orders"
-            ]
-        ),
+        columns(events, &names),
         json!([
             [1, "order_placed", first_id, null, null, [], []],
             [1, "order_paid", first_id, 2, 2, ["CPN:2-3"], [kept_id]],
@@ -204,7 +184,7 @@ fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
     );
     assert_eq!(found["common_index"], events[0]["log_index"].as_u64().unwrap() - 1);
     assert_eq!(events[8]["payment"], kept["paid_by"]);
-    let table = String::from_utf8(compare_as(&old, "table", &[&short, &long]).stdout).unwrap();
+    let table = stdout_of(&compare_as(&old, "table", &[&short, &long]));
     assert!(table.contains("--floor CPN=6") && table.matches("CPN:2-3").count() == 2, "{table}");
 
     assert_refused(
@@ -214,19 +194,15 @@ fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
     );
     let source = ["--from", &short, "--discard", &long];
     assert!(!has_hint(&plan(&old, &source)));
-    let mut new = NewCluster::of(1);
+    let new = NewCluster::of(1);
     let apply = |floor| {
         [&["recover", "apply", "--confirm", "test", "--floor", floor], &source[..]].concat()
     };
-    assert_refused(&new.run(&apply("CPN=5")), 5, &["too low", "below 6"]);
+    new.refuses(&apply("CPN=5"), 5, &["too low", "below 6"]);
     assert!(!new.data_dir().exists());
     let recovered = new.json(&apply("CPN=6"));
-    assert_eq!(
-        (&recovered["discarded_payments"], &recovered["discarded_entries"]),
-        (&json!(2), &json!(7))
-    );
-    new.start();
-    let new = new.init();
+    assert_eq!(fields(&recovered, &["discarded_payments", "discarded_entries"]), json!([2, 7]));
+    let new = started(new);
     assert_eq!([&kept, &second].map(|order| serial_status(&new, order)), ["issued", "gap"]);
     assert_eq!(new.json(None, &["stamp", "get", code_of(&sold(&new, "CPN"))])["number"], 6);
 }
@@ -272,7 +248,7 @@ fn long_histories_are_listed_in_every_format_and_shared_payments_count_once() {
     );
     let csv = compare_as(&old, "csv", &dirs);
     assert_refused(&csv, 12, &[&format!("{one} has history 3")]);
-    let csv = String::from_utf8(csv.stdout).unwrap();
+    let csv = stdout_of(&csv);
     assert!(
         csv.lines().count() == 1 + events.len()
             && csv.lines().skip(1).all(|line| line.contains(",'007,"))
@@ -347,11 +323,10 @@ fn uncommitted_entry_is_a_fork_only_if_its_term_has_another() {
 #[test]
 fn same_entries_with_other_outcomes_are_divergence_until_an_entry_differs() {
     let mut old = one_node();
-    let placed = old.json(None, &["order", "place", "--series", "CPN"]);
-    let order = OrderId::from_bytes(
-        *placed["order_id"].as_str().unwrap().parse::<uuid::Uuid>().unwrap().as_bytes(),
-    );
-    stop(&mut old);
+    let placed = old.ok("order place --series CPN");
+    let order =
+        OrderId::from_bytes(*text(&placed, "order_id").parse::<uuid::Uuid>().unwrap().as_bytes());
+    old.stop(1);
     let [intact, damaged] = ["intact", "damaged"].map(|name| save(&old, name));
     let ledger = Path::new(&damaged).join("ledger");
     let mut options = rocksdb::Options::default();
@@ -432,18 +407,9 @@ fn discarded_series_of_a_replaced_key_does_not_prevent_the_recovery() {
     let key_file = old.path("new.key");
     fs::write(&key_file, "08".repeat(32)).unwrap();
     let keys = format!("serials.more_key_files={}", key_file.display());
-    let apply = [
-        "recover",
-        "apply",
-        "--from",
-        &kept,
-        "--discard",
-        &other,
-        "--confirm",
-        "test",
-        "--set",
-        &keys,
-    ];
+    let source = ["--from", &kept, "--discard", &other];
+    let apply =
+        [&["recover", "apply"], &source[..], &["--confirm", "test", "--set", &keys]].concat();
     assert_eq!(columns(&NewCluster::of(1).json(&apply)["gaps"], &["series"]), json!([["CPN"]]));
 }
 
@@ -451,7 +417,7 @@ fn discarded_series_of_a_replaced_key_does_not_prevent_the_recovery() {
 fn directories_that_cannot_be_compared_are_refused() {
     let (old, [one, damaged]) = copies();
     let mut foreign = one_node();
-    let foreign_dir = foreign.data_dir(1).to_str().unwrap().to_owned();
+    let foreign_dir = dir_of(&foreign, 1);
     let refused = |dirs: &[&str], code, words: &[&str]| {
         let output = compare_as(&old, "table", dirs);
         assert_refused(&output, code, words);
@@ -460,7 +426,7 @@ fn directories_that_cannot_be_compared_are_refused() {
     refused(&[&one], 2, &["at least two"]);
     refused(&[&one, &format!("{one}/.")], 2, &["at least two"]);
     refused(&[&one, &foreign_dir], 5, &["in use", "stop the node"]);
-    stop(&mut foreign);
+    foreign.stop(1);
     refused(&[&one, &foreign_dir], 5, &["different clusters"]);
     assert_refused(
         &plan(&old, &["--from", &one, "--discard", &foreign_dir]),

@@ -4,8 +4,10 @@ use std::fs;
 
 use super::prune::make_old;
 use super::schedule::{ARCHIVED_AT, BACKUP_AT, scheduled_with, sell_and_archive};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
+use super::{Folder, assert_refused, flip_a_bit, json_of, stdout_of, text, truncate};
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 const OFTEN: &str = "backup.check_interval=200ms";
 const PROBLEM: &str = "stampede_backup_target_problem";
@@ -18,8 +20,8 @@ fn is_green(cluster: &Cluster, node: u64) -> bool {
 /// Waits until `health` names a problem, and the node's metrics show it.
 fn until_reported(cluster: &Cluster, node: u64, words: &[&str]) {
     until(&format!("health says {words:?}"), || {
-        let output = cluster.stampede(&["health"]);
-        let said = String::from_utf8_lossy(&output.stdout);
+        let output = cluster.run("health");
+        let said = stdout_of(&output);
         output.status.code() == Some(11) && words.iter().all(|word| said.contains(word))
     });
     until("the metrics show the problem", || {
@@ -28,12 +30,10 @@ fn until_reported(cluster: &Cluster, node: u64, words: &[&str]) {
     });
 }
 
-fn until_restorable(cluster: &Cluster, target: &str, more: &[&str], orders: u64) {
+fn until_restorable(cluster: &Cluster, target: &str, orders: u64) {
     until("a restore would have every order", || {
-        let output =
-            cluster.stampede(&[&["backup", "verify", target, "-o", "json"], more].concat());
-        serde_json::from_slice::<serde_json::Value>(&output.stdout)
-            .is_ok_and(|verified| verified["orders"] == orders)
+        let output = cluster.stampede(&["backup", "verify", target, "-o", "json"]);
+        json_of(&output)["orders"] == orders
     });
     until("the metrics are fresh", || is_green(cluster, 1));
 }
@@ -56,7 +56,7 @@ fn leader_repairs_lost_and_damaged_files_and_an_emptied_target() {
     ];
     for damage in damages {
         damage();
-        until_restorable(&cluster, target.arg(), &[], 1);
+        until_restorable(&cluster, target.arg(), 1);
     }
     assert!(cluster.log(1).contains("backup_object_damaged"));
 }
@@ -71,10 +71,10 @@ fn leader_archives_lost_and_damaged_segments_again() {
     let [first, last] = [0, target.names("audit").len() - 1]
         .map(|nth| target.path("audit").join(&target.names("audit")[nth]));
     fs::remove_file(&last).unwrap();
-    until_restorable(&cluster, target.arg(), &[], 3);
+    until_restorable(&cluster, target.arg(), 3);
     for segment in [&first, &last] {
         flip_a_bit(segment);
-        until_restorable(&cluster, target.arg(), &[], 3);
+        until_restorable(&cluster, target.arg(), 3);
     }
 
     cluster.kill(1);
@@ -87,7 +87,7 @@ fn leader_archives_lost_and_damaged_segments_again() {
         "{listed}"
     );
     cluster.start(1);
-    until_restorable(&cluster, target.arg(), &[], 3);
+    until_restorable(&cluster, target.arg(), 3);
     assert!(target.json(&cluster, "list", &[])[0]["archive_gap"].is_null());
     assert_eq!(target.ids(&cluster), backups, "no backup was needed");
 }
@@ -105,14 +105,14 @@ fn damage_that_cannot_be_repaired_is_reported_until_it_is_gone() {
     cluster.signal(1, "-CONT");
     until_reported(&cluster, 1, &["audit"]);
     fs::remove_file(target.path("audit")).unwrap();
-    until_restorable(&cluster, target.arg(), &[], 1);
+    until_restorable(&cluster, target.arg(), 1);
 
     let id = target.ids(&cluster).remove(0);
     truncate(&target.manifest_path(&id));
     until_reported(&cluster, 1, &["a restore from", "would fail", &id]);
-    assert_refused(&cluster.stampede(&["status"]), 11, &[&format!("remove backups/{id}.json")]);
+    assert_refused(&cluster.run("status"), 11, &[&format!("remove backups/{id}.json")]);
     fs::remove_file(target.manifest_path(&id)).unwrap();
-    until_restorable(&cluster, target.arg(), &[], 1);
+    until_restorable(&cluster, target.arg(), 1);
 }
 
 #[test]
@@ -122,28 +122,20 @@ fn another_clusters_target_degrades_a_healthy_cluster() {
     let theirs = target.json(&old, "create", &[]);
     let before = target.contents();
     let mut cluster = Cluster::running();
-    let setting = format!("backup.target={}", target.arg());
+    let setting = target.setting();
     for node in cluster.nodes() {
         cluster.kill(node);
         cluster.start_with(node, &[&setting, OFTEN, "backup.archive_interval=100ms"]);
     }
     until("only the backups have a problem", || {
-        let health = cluster.stampede(&["health"]);
-        String::from_utf8_lossy(&health.stderr).contains("error: backups on node")
+        let health = cluster.run("health");
+        stderr_of(&health).contains("error: backups on node")
     });
     for node in cluster.nodes() {
-        until_reported(&cluster, node, &["holds cluster", theirs["cluster_id"].as_str().unwrap()]);
+        until_reported(&cluster, node, &["holds cluster", text(&theirs, "cluster_id")]);
     }
-    assert_refused(
-        &cluster.stampede(&["status"]),
-        11,
-        &["give each cluster its own folder or prefix"],
-    );
-    assert_refused(
-        &cluster.stampede(&["health", "--allow-degraded"]),
-        0,
-        &["warning: backups on node"],
-    );
+    assert_refused(&cluster.run("status"), 11, &["give each cluster its own folder or prefix"]);
+    assert_refused(&cluster.run("health --allow-degraded"), 0, &["warning: backups on node"]);
     assert!(target.contents() == before);
 }
 
@@ -165,7 +157,7 @@ fn node_makes_no_new_target_under_a_bare_mount_point() {
     assert_eq!(machine.names("mnt"), [""; 0]);
 
     fs::rename(&disk, &point).unwrap();
-    until_restorable(&cluster, folder.to_str().unwrap(), &[], 2);
+    until_restorable(&cluster, folder.to_str().unwrap(), 2);
 
     // The operator gives up a lost volume by taking a backup by hand.
     cluster.kill(1);
@@ -173,7 +165,7 @@ fn node_makes_no_new_target_under_a_bare_mount_point() {
     cluster.start(1);
     until_reported(&cluster, 1, &["may not be mounted"]);
     cluster.json(None, &["backup", "create", folder.to_str().unwrap()]);
-    until_restorable(&cluster, folder.to_str().unwrap(), &[], 2);
+    until_restorable(&cluster, folder.to_str().unwrap(), 2);
 }
 
 #[test]
@@ -193,7 +185,7 @@ fn damaged_record_of_the_folder_does_not_hide_a_bare_mount_point() {
     fs::create_dir(&point).unwrap();
     cluster.start(1);
     until_reported(&cluster, 1, &["BACKUP_FOLDER is damaged"]);
-    assert_refused(&cluster.stampede(&["status"]), 11, &["mount the volume"]);
+    assert_refused(&cluster.run("status"), 11, &["mount the volume"]);
     assert_eq!(machine.names("mnt"), [""; 0]);
 
     fs::rename(&disk, &point).unwrap();
@@ -217,7 +209,7 @@ fn volume_in_fstab_must_be_mounted_at_the_first_start_too() {
         Cluster::with_settings(1, &[&setting, OFTEN, "backup.archive_interval=100ms"]);
     cluster.start_in(1, &[("LIBMOUNT_FSTAB", fstab.as_os_str())]);
     cluster.until_started(1);
-    assert_refused(&cluster.stampede(&["init"]), 1, &["is not mounted at"]);
+    assert_refused(&cluster.run("init"), 1, &["is not mounted at"]);
     cluster.kill(1);
     cluster.start_with(1, &["backup.target="]);
     cluster.until_started(1);
@@ -225,14 +217,9 @@ fn volume_in_fstab_must_be_mounted_at_the_first_start_too() {
     cluster.kill(1);
     cluster.start_in(1, &[("LIBMOUNT_FSTAB", fstab.as_os_str())]);
     until_reported(&cluster, 1, &["is not mounted at"]);
-    let created = cluster
-        .client()
-        .env("LIBMOUNT_FSTAB", &fstab)
-        .args(["backup", "create"])
-        .arg(&folder)
-        .output()
-        .unwrap();
-    assert_refused(&created, 1, &["is not mounted at"]);
+    let mut create = cluster.client();
+    create.env("LIBMOUNT_FSTAB", &fstab).args(["backup", "create"]).arg(&folder);
+    assert_refused(&create.output().unwrap(), 1, &["is not mounted at"]);
     assert_eq!(machine.names("back ups"), [""; 0]);
 
     fs::write(&fstab, format!("# {row}")).unwrap();
@@ -246,7 +233,7 @@ fn node_that_sees_another_folder_is_reported() {
     let mut cluster = scheduled_with(3, shared.arg(), &[OFTEN]);
     sell_and_archive(&cluster);
     let leader = cluster.until_leader();
-    let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let follower = cluster.others(leader)[0];
     cluster.kill(follower);
     let own = machine.path("backups");
     cluster.start_with(follower, &[&format!("backup.target={}", own.display())]);
@@ -258,7 +245,7 @@ fn node_that_sees_another_folder_is_reported() {
 
     cluster.kill(follower);
     cluster.start(follower);
-    until("the cluster is healthy", || cluster.stampede(&["health"]).status.success());
+    until("the cluster is healthy", || cluster.run("health").status.success());
 }
 
 #[test]
@@ -266,12 +253,9 @@ fn node_that_made_the_last_backup_makes_the_next_until_it_is_gone() {
     let target = Folder::new();
     let mut cluster = scheduled_with(3, target.arg(), &["backup.interval=1s"]);
     sell_and_archive(&cluster);
-    let newest = |cluster: &Cluster| {
-        target
-            .manifest(id_of(target.json(cluster, "list", &[]).as_array().unwrap().last().unwrap()))
-    };
+    let newest = |cluster: &Cluster| target.manifest(target.ids(cluster).last().unwrap());
     let maker = newest(&cluster).node_id;
-    let leader = cluster.nodes().into_iter().find(|node| *node != maker).unwrap();
+    let leader = cluster.others(maker)[0];
     cluster.json(None, &["leader", "transfer", "--to", &leader.to_string()]);
     cluster.buy(2);
     let sold_at_ms = stampede_base::clock::unix_ms();

@@ -6,19 +6,16 @@ use serde_json::json;
 use stampede_test_support::files::copy;
 
 use super::schedule::{BACKUP_AT, scheduled_with, sell_and_archive};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
+use super::{Folder, assert_refused, backed_up, flip_a_bit, id_of};
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 const NOT_CONTINUED: &str = "does not continue the one in";
 
-fn stop(cluster: &mut Cluster) {
-    cluster.send_sigterm(1);
-    assert!(cluster.wait(1).success());
-}
-
 /// Starts the node without serial leases, so that only the archive shows its history.
 fn start_archiving(cluster: &mut Cluster, target: &Folder) {
-    let target = format!("backup.target={}", target.arg());
+    let target = target.setting();
     cluster
         .start_with(1, &[&target, "backup.archive_interval=100ms", "backup.serial_leases=false"]);
     cluster.until_leader();
@@ -28,13 +25,12 @@ fn start_archiving(cluster: &mut Cluster, target: &Folder) {
 /// and two archived sales that the node has lost.
 fn reverted() -> (Cluster, Folder) {
     let mut cluster = one_node();
-    let target = Folder::new();
-    target.json(&cluster, "create", &[]);
-    stop(&mut cluster);
+    let target = backed_up(&cluster);
+    cluster.stop(1);
     copy(cluster.data_dir(1), cluster.path("old"));
     start_archiving(&mut cluster, &target);
     (0..2).for_each(|_| sell_and_archive(&cluster));
-    stop(&mut cluster);
+    cluster.stop(1);
     cluster.wipe_disk(1);
     copy(cluster.path("old"), cluster.data_dir(1));
     cluster.start(1);
@@ -46,33 +42,20 @@ fn reverted() -> (Cluster, Folder) {
 fn reverted_node_adds_nothing_to_the_target() {
     let (mut cluster, target) = reverted();
     let before = target.contents();
-    assert_refused(
-        &target.run(&cluster, "create", &[]),
-        5,
-        &[NOT_CONTINUED, "it ends at log index"],
-    );
+    target.refuses(&cluster, "create", &[], 5, &[NOT_CONTINUED, "it ends at log index"]);
     cluster.buy(2);
-    assert_refused(
-        &target.run(&cluster, "create", &["--stale"]),
-        5,
-        &[NOT_CONTINUED, "has another record"],
-    );
+    target.refuses(&cluster, "create", &["--stale"], 5, &[NOT_CONTINUED, "has another record"]);
     for _ in 0..3 {
         cluster.buy(2);
     }
-    assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "has another record"]);
+    target.refuses(&cluster, "create", &[], 5, &[NOT_CONTINUED, "has another record"]);
     fs::remove_file(target.path("cluster.json")).unwrap();
-    assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "has another record"]);
+    target.refuses(&cluster, "create", &[], 5, &[NOT_CONTINUED, "has another record"]);
     fs::write(target.path("cluster.json"), &before["cluster.json"]).unwrap();
 
-    stop(&mut cluster);
-    cluster.start_with(
-        1,
-        &[&format!("backup.target={}", target.arg()), "backup.archive_interval=100ms"],
-    );
-    until("the node halts", || {
-        String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("has halted")
-    });
+    cluster.stop(1);
+    cluster.start_with(1, &[&target.setting(), "backup.archive_interval=100ms"]);
+    until("the node halts", || stderr_of(&cluster.run("health")).contains("has halted"));
     assert_eq!(cluster.metric_as(1, BACKUP_AT), Some(0.0));
     assert!(target.contents() == before);
     assert_eq!(target.json(&cluster, "verify", &[])["orders"], 2);
@@ -93,8 +76,8 @@ fn target_with_two_histories_is_neither_verified_nor_pruned() {
         }
         let before = target.contents();
         let words = ["holds two histories", id_of(&created), "audit segment"];
-        assert_refused(&target.run(&cluster, "verify", &[]), 12, &words);
-        assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 5, &words);
+        target.refuses(&cluster, "verify", &[], 12, &words);
+        target.refuses(&cluster, "prune", &["--keep-last", "1"], 5, &words);
         assert!(target.contents() == before);
         target.json(&cluster, "verify", &["--no-archive"]);
         fs::remove_file(target.manifest_path(id_of(&created))).unwrap();
@@ -107,17 +90,12 @@ fn stale_backup_behind_the_archive_is_of_the_same_history() {
     let mut cluster = scheduled_with(3, target.arg(), &[]);
     sell_and_archive(&cluster);
     let leader = cluster.until_leader();
-    let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
+    let follower = cluster.others(leader)[0];
     until("all nodes have the sale", || cluster.same_digest());
     cluster.kill(follower);
     sell_and_archive(&cluster);
-    cluster
-        .nodes()
-        .into_iter()
-        .filter(|node| *node != follower)
-        .for_each(|node| cluster.kill(node));
-    cluster.start(follower);
-    cluster.until_started(follower);
+    cluster.others(follower).into_iter().for_each(|node| cluster.kill(node));
+    cluster.start_and_wait(follower);
     target.json(&cluster, "create", &["--stale"]);
     target.json(&cluster, "prune", &["--keep-last", "1"]);
     assert_eq!(target.json(&cluster, "verify", &[])["orders"], 2);
@@ -126,9 +104,8 @@ fn stale_backup_behind_the_archive_is_of_the_same_history() {
 #[test]
 fn prune_keeps_leases_and_a_segment_whose_history_is_unknown() {
     let mut cluster = one_node();
-    let target = Folder::new();
-    target.json(&cluster, "create", &[]);
-    stop(&mut cluster);
+    let target = backed_up(&cluster);
+    cluster.stop(1);
     start_archiving(&mut cluster, &target);
     (0..2).for_each(|_| sell_and_archive(&cluster));
     let segments = target.names("audit");

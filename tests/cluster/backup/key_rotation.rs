@@ -8,8 +8,10 @@ use stampede_domain::serial_code::{self, SerialKey};
 use stampede_domain::{SeriesCode, StampNumber};
 
 use super::restored::{NewCluster, code_of, serial_status, sold};
-use super::{Folder, assert_refused, id_of, one_node};
-use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use super::{Folder, assert_refused, fields, id_of, json_of, save_notice, stdout_of, text};
+use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 /// A key repeats one byte. This one is the harness's.
 const OLD: u8 = 7;
@@ -58,7 +60,7 @@ fn rotate(cluster: &Cluster, key: u8) -> Output {
 
 /// Returns an order that has only the code of the series' first stamp, made with `key`.
 fn made_with(cluster: &Cluster, key: u8, series: &str) -> Value {
-    let said = String::from_utf8(cluster.stampede(&["serial-key", "status"]).stderr).unwrap();
+    let said = stderr_of(&cluster.run("serial-key status"));
     let origin = said.lines().find_map(|line| line.strip_prefix("origin: ")).unwrap();
     let origin = uuid::Uuid::parse_str(origin).unwrap().into_bytes();
     let key = SerialKey::from_bytes([key; 32]).for_codes(Some(origin));
@@ -68,15 +70,8 @@ fn made_with(cluster: &Cluster, key: u8, series: &str) -> Value {
 }
 
 fn verify_at(cluster: &Cluster, node: u64, order: &Value) -> Output {
-    cluster.stampede(&[
-        "stamp",
-        "verify",
-        code_of(order),
-        "--server",
-        &cluster.client_address(node),
-        "-o",
-        "json",
-    ])
+    let server = cluster.client_address(node);
+    cluster.stampede(&["stamp", "verify", code_of(order), "--server", &server, "-o", "json"])
 }
 
 /// Waits for `problem`, because the last attempt of a command may end in a timeout instead.
@@ -84,33 +79,25 @@ fn until_fails_with(cluster: &Cluster, args: &[&str], problem: &str) {
     until(problem, || {
         let output = cluster.stampede(&[args, &["--timeout", "1s"]].concat());
         assert!(![Some(0), Some(12)].contains(&output.status.code()), "{output:?}");
-        String::from_utf8_lossy(&output.stderr).contains(problem)
+        stderr_of(&output).contains(problem)
     });
 }
 
-/// Returns the arguments that send one node a notification of a payment for another system.
-fn foreign_notice(cluster: &Cluster, node: u64) -> Vec<String> {
-    let body = json!({"id": "inv-1", "external_id": "of-another-system", "status": "PAID", "amount": 10_000}).to_string();
-    let file = cluster.path("notice.jsonl");
-    let headers = json!({"x-callback-token": XENDIT_TOKEN});
-    fs::write(&file, json!({"gateway": "xendit", "headers": headers, "body": body}).to_string())
-        .unwrap();
-    ["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(node)]
-        .map(str::to_owned)
-        .into()
+/// Saves the notification of a payment for another system, and returns its path.
+fn foreign_notice(cluster: &Cluster) -> String {
+    save_notice(cluster, "inv-1", "of-another-system", 10_000)
 }
 
 fn notify(cluster: &Cluster, node: u64) -> Value {
-    let args = foreign_notice(cluster, node);
-    cluster.json(None, &args.iter().map(String::as_str).collect::<Vec<_>>())[0]["outcome"].clone()
+    let webhook = cluster.webhook_address(node);
+    let replay = ["webhook", "replay", &foreign_notice(cluster), "--webhook", &webhook];
+    cluster.json(None, &replay)[0]["outcome"].clone()
 }
 
 fn until_notice_is_refused(cluster: &Cluster, node: u64, problem: &str) {
-    until_fails_with(
-        cluster,
-        &foreign_notice(cluster, node).iter().map(String::as_str).collect::<Vec<_>>(),
-        problem,
-    );
+    let webhook = cluster.webhook_address(node);
+    let replay = ["webhook", "replay", &foreign_notice(cluster), "--webhook", &webhook];
+    until_fails_with(cluster, &replay, problem);
 }
 
 fn until_not_ready(cluster: &Cluster, node: u64, key: u8) {
@@ -131,7 +118,7 @@ fn rotated(before: impl FnOnce(&Cluster)) -> (Cluster, [Value; 2]) {
     restart(&mut cluster, 1, &[OLD, NEW]);
     before(&cluster);
     assert_refused(&rotate(&cluster, NEW), 0, &[]);
-    cluster.json(None, &["series", "open", "NEW", "--capacity", "10"]);
+    cluster.ok("series open NEW --capacity 10");
     let new = sold(&cluster, "NEW");
     (cluster, [old, new])
 }
@@ -143,7 +130,7 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
     assert_eq!(notify(&cluster, 1), "refund_due");
     restart(&mut cluster, 1, &[OLD, NEW]);
     restart(&mut cluster, 2, &[NEW, OLD]);
-    let keys = cluster.json(None, &["serial-key", "status"]);
+    let keys = cluster.ok("serial-key status");
     assert_eq!(
         keys[1],
         json!({"key_check": check(NEW), "state": "unused", "series": [], "held_by": [1, 2], "missing_on": [3]})
@@ -161,16 +148,13 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
     for is_retry in [false, true] {
         let rotated = cluster.json(None, &["serial-key", "rotate", &check(NEW)]);
         assert_eq!(
-            (&rotated["from_key_check"], &rotated["replayed"]),
-            (&json!(check(OLD)), &json!(is_retry))
+            fields(&rotated, &["from_key_check", "replayed"]),
+            json!([check(OLD), is_retry])
         );
     }
     assert_refused(&rotate(&cluster, OLD), 5, &["SERIAL_KEY_REUSED"]);
-    assert_eq!(
-        cluster.json(None, &["series", "open", "MED", "--capacity", "10"])["replayed"],
-        true
-    );
-    cluster.json(None, &["series", "open", "AAA", "--capacity", "10"]);
+    assert_eq!(cluster.ok("series open MED --capacity 10")["replayed"], true);
+    cluster.ok("series open AAA --capacity 10");
     let middle = sold(&cluster, "MED");
     let new = sold(&cluster, "AAA");
     assert_eq!(
@@ -178,37 +162,24 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
         [code_of(&made_with(&cluster, OLD, "MED")), code_of(&made_with(&cluster, NEW, "AAA"))]
     );
     for node in cluster.nodes() {
-        let status = |order: &Value| {
-            serde_json::from_slice::<Value>(&verify_at(&cluster, node, order).stdout).unwrap()
-                ["status"]
-                .clone()
-        };
+        let status = |order: &Value| json_of(&verify_at(&cluster, node, order))["status"].clone();
         assert_eq!([&old, &new].map(status), ["issued"; 2]);
+        let forged = [(NEW, "CPN"), (OLD, "AAA"), (9, "AAA")];
+        let forged = forged.map(|(key, series)| made_with(&cluster, key, series));
+        assert_eq!(forged.each_ref().map(status), ["forged"; 3]);
         assert_eq!(
-            [
-                &made_with(&cluster, NEW, "CPN"),
-                &made_with(&cluster, OLD, "AAA"),
-                &made_with(&cluster, 9, "AAA")
-            ]
-            .map(status),
-            ["forged"; 3]
-        );
-        assert_eq!(
-            cluster.json(Some(node), &["order", "get", old["order_id"].as_str().unwrap()])["codes"],
+            cluster.json(Some(node), &["order", "get", text(&old, "order_id")])["codes"],
             old["codes"]
         );
         assert_eq!(notify(&cluster, node), "replayed");
     }
-    let keys = cluster.json(None, &["serial-key", "status"]);
-    assert_eq!(
-        (&keys[0]["state"], &keys[0]["series"]),
-        (&json!("replaced"), &json!(["CPN", "MED"]))
-    );
-    assert_eq!((&keys[1]["state"], &keys[1]["series"]), (&json!("current"), &json!(["AAA"])));
+    let keys = cluster.ok("serial-key status");
+    assert_eq!(fields(&keys[0], &["state", "series"]), json!(["replaced", ["CPN", "MED"]]));
+    assert_eq!(fields(&keys[1], &["state", "series"]), json!(["current", ["AAA"]]));
 
-    cluster.json(None, &["series", "close", "MED", "--yes"]);
+    cluster.ok("series close MED --yes");
     for args in [&["serial-key", "status"][..], &["serial-key", "rotate", &check(NEW)]] {
-        let said = String::from_utf8(cluster.stampede(args).stderr).unwrap();
+        let said = stderr_of(&cluster.stampede(args));
         let advised = ["CPN", "MED", "AAA"].map(|code| said.contains(&format!("close {code}")));
         assert_eq!(advised, [true, false, false], "{said}");
     }
@@ -221,19 +192,14 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
             .unwrap()
             .contains(&format!(r#""ROTATE_SERIAL_KEY","from_key_check":"{}""#, check(OLD)))
     );
-    let events = cluster.stampede(&["events", "--from", "0", "--limit", "6"]);
+    let events = cluster.run("events --from 0 --limit 6");
     assert!(
-        String::from_utf8_lossy(&events.stdout)
-            .lines()
-            .last()
-            .unwrap()
-            .contains("serial_key_rotated"),
+        stdout_of(&events).lines().last().unwrap().contains("serial_key_rotated"),
         "{events:?}"
     );
     let mistaken = cluster.stampede(&["serial-key", "rotate", &secret(NEW)]);
     assert_refused(&mistaken, 2, &["16 hexadecimal digits"]);
-    let printed =
-        String::from_utf8_lossy(&mistaken.stderr).into_owned() + &cluster.log(1) + &cluster.log(2);
+    let printed = stderr_of(&mistaken) + &cluster.log(1) + &cluster.log(2);
     assert!(!printed.contains(&secret(NEW)));
 }
 
@@ -260,7 +226,7 @@ fn node_without_a_key_is_not_ready_and_refuses_what_needs_it() {
     let new = sold(&cluster, "NEW");
     start(&mut cluster, 3, &[OLD]);
     let server = cluster.client_address(3);
-    let id = new["order_id"].as_str().unwrap();
+    let id = text(&new, "order_id");
     until_fails_with(
         &cluster,
         &["stamp", "verify", code_of(&new), "--server", &server],
@@ -272,26 +238,22 @@ fn node_without_a_key_is_not_ready_and_refuses_what_needs_it() {
     restart(&mut cluster, 3, &[NEW]);
     until_not_ready(&cluster, 3, OLD);
     until_notice_is_refused(&cluster, 3, &check(OLD));
-    assert_eq!(cluster.json(None, &["refund", "list", "--all"]).as_array().unwrap().len(), 1);
+    assert_eq!(cluster.ok("refund list --all").as_array().unwrap().len(), 1);
 
     restart(&mut cluster, 3, &[OLD, NEW]);
     let token = cluster.token();
     let joiner = cluster.add();
     cluster.start_joining(joiner, &token);
     assert_eq!(cluster.wait(joiner).code(), Some(5));
-    assert!(cluster.log(joiner).contains("lacks a serial key"), "{}", cluster.log(joiner));
+    cluster.assert_logged(joiner, "lacks a serial key");
 }
 
 #[test]
 fn original_key_is_not_guessed_before_the_first_series() {
     let mut cluster = Cluster::new(1);
     start(&mut cluster, 1, &[NEW, OLD]);
-    cluster.json(None, &["init"]);
-    assert_refused(
-        &cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]),
-        5,
-        &["holds several"],
-    );
+    cluster.ok("init");
+    assert_refused(&cluster.run("series open CPN --capacity 10"), 5, &["holds several"]);
     assert_refused(&rotate(&cluster, NEW), 5, &["no series yet"]);
     until_notice_is_refused(&cluster, 1, "holds several");
 
@@ -317,7 +279,7 @@ fn restore_with_both_keys(args: &[&str]) -> Cluster {
     start(&mut new.cluster, 1, &[NEW, OLD]);
     let new = new.init();
     assert_eq!(notify(&new, 1), "replayed");
-    new.json(None, &["series", "open", "NXT", "--capacity", "10", "--floor", "0"]);
+    new.ok("series open NXT --capacity 10 --floor 0");
     assert_eq!(code_of(&sold(&new, "NXT")), code_of(&made_with(&new, NEW, "NXT")));
     new
 }
@@ -331,7 +293,7 @@ fn restore_and_recover_need_every_key_and_undo_no_rotation() {
     assert_eq!(folder.json(&old, "create", &[])["later_key_checks"], json!([check(NEW)]));
     let old_file = key_file(&old, OLD);
     let new_file = key_file(&old, NEW);
-    assert_refused(&folder.run(&old, "verify", &["--key-file", &old_file]), 12, &[&check(NEW)]);
+    folder.refuses(&old, "verify", &["--key-file", &old_file], 12, &[&check(NEW)]);
     folder.json(&old, "verify", &["--key-file", &new_file, "--key-file", &old_file]);
     old.kill(1);
 
@@ -362,7 +324,7 @@ fn rotation_that_only_the_archive_has_needs_its_key() {
         &[
             &first,
             &more,
-            &format!("backup.target={}", folder.arg()),
+            &folder.setting(),
             "backup.archive_interval=1s",
             "backup.serial_leases=false",
         ],
@@ -374,15 +336,15 @@ fn rotation_that_only_the_archive_has_needs_its_key() {
     old.kill(1);
     let backup = &folder.json(&old, "list", &[])[0];
     let verify = [id_of(backup), "--key-file", &key_file(&old, OLD)];
-    assert_refused(&folder.run(&old, "verify", &verify), 12, &[&check(NEW)]);
+    folder.refuses(&old, "verify", &verify, 12, &[&check(NEW)]);
     folder.json(&old, "verify", &[&verify[..], &["--no-archive"]].concat());
 
     let mut new = NewCluster::of(1);
     let restore = ["backup", "restore", folder.arg(), id_of(backup)];
-    assert_refused(&new.run(&restore), 12, &["does not hold the serial key", &check(NEW)]);
+    new.refuses(&restore, 12, &["does not hold the serial key", &check(NEW)]);
     assert!(!new.data_dir().exists());
 
-    assert_refused(&new.run(&[&restore[..], &["--no-archive"]].concat()), 12, &[&check(NEW)]);
+    new.refuses(&[&restore[..], &["--no-archive"]].concat(), 12, &[&check(NEW)]);
 
     // Without the archive nothing shows the rotation, and the series is reopened with the old key.
     fs::remove_dir_all(folder.path("audit")).unwrap();
@@ -390,6 +352,6 @@ fn rotation_that_only_the_archive_has_needs_its_key() {
     start(&mut new.cluster, 1, &[OLD, NEW]);
     let new = new.init();
     assert_eq!(serial_status(&new, &orders[1]), "gap");
-    new.json(None, &["series", "open", "NEW", "--capacity", "10", "--floor", "2"]);
+    new.ok("series open NEW --capacity 10 --floor 2");
     assert_eq!(serial_status(&new, &orders[1]), "gap");
 }

@@ -3,11 +3,12 @@
 use serde_json::{Value, json};
 use stampede_storage::proto::{Integrity, Repair, RepairCause};
 
-use super::assert_refused;
 use super::fork::{append, sale, write_integrity};
-use super::restored::NewCluster;
+use super::restored::{NewCluster, started};
+use super::{assert_refused, dir_of};
 use crate::failures::damage::tear;
 use crate::harness::{Cluster, until};
+use crate::support::steps::Steps as _;
 
 /// Returns three stopped nodes with equal logs, and their directories.
 fn stopped() -> (Cluster, [String; 3]) {
@@ -20,7 +21,7 @@ fn stopped() -> (Cluster, [String; 3]) {
     for node in nodes {
         old.kill(node);
     }
-    let dirs = [1, 2, 3].map(|node| old.data_dir(node).display().to_string());
+    let dirs = [1, 2, 3].map(|node| dir_of(&old, node));
     (old, dirs)
 }
 
@@ -55,11 +56,10 @@ fn majority_keeps_the_most_up_to_date_log() {
     let source = ["--from", &two, "--from", &three];
     let plan = old.stampede(&[&["recover", "plan"], &source[..]].concat());
     assert_refused(&plan, 0, &["a majority of the voters", "is kept through"]);
-    let mut new = NewCluster::of(1);
+    let new = NewCluster::of(1);
     let recovered = new.json(&[&["recover", "apply", "--confirm", "test"], &source[..]].concat());
     assert_eq!(recovered["gaps"][0]["first_number"], 5);
-    new.start();
-    new.init().json(None, &["check", "invariants"]);
+    started(new).ok("check invariants");
 }
 
 #[test]

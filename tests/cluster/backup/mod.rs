@@ -25,29 +25,75 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use stampede_backup::manifest::Manifest;
 
-use crate::harness::{BackgroundCommand, Cluster, until};
-
-/// A cluster of one node, which is enough for most tests and starts quickly.
-fn one_node() -> Cluster {
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
-    cluster
-}
+use crate::harness::{BackgroundCommand, Cluster, XENDIT_TOKEN, until};
+use crate::support::output::{elements, stderr_of};
 
 #[track_caller]
 pub(crate) fn assert_refused(output: &Output, code: i32, words: &[&str]) {
-    let said = String::from_utf8_lossy(&output.stderr);
+    let said = stderr_of(output);
     assert_eq!(output.status.code(), Some(code), "{said}");
     assert!(words.iter().all(|word| said.contains(word)), "expected {words:?} in: {said}");
 }
 
 fn id_of(backup: &Value) -> &str {
-    backup["id"].as_str().unwrap()
+    text(backup, "id")
+}
+
+fn text<'a>(value: &'a Value, key: &str) -> &'a str {
+    value[key].as_str().unwrap_or_else(|| panic!("no {key} in {value}"))
+}
+
+/// Returns the values of `keys`, for one comparison.
+fn fields(value: &Value, keys: &[&str]) -> Value {
+    keys.iter().map(|key| value[key].clone()).collect()
+}
+
+fn stdout_of(output: &Output) -> String {
+    String::from_utf8(output.stdout.clone()).unwrap()
+}
+
+/// Returns the standard output, or null if it is not JSON. The command may have failed.
+fn json_of(output: &Output) -> Value {
+    serde_json::from_slice(&output.stdout).unwrap_or_default()
+}
+
+fn json_lines(lines: &str) -> Vec<Value> {
+    lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+fn dir_of(cluster: &Cluster, node: u64) -> String {
+    cluster.data_dir(node).to_str().unwrap().to_owned()
+}
+
+fn applied(cluster: &Cluster) -> u64 {
+    cluster.statuses()[0]["applied"].as_u64().unwrap()
+}
+
+fn kill_all(cluster: &mut Cluster) {
+    cluster.nodes().into_iter().for_each(|node| cluster.kill(node));
+}
+
+/// Saves Xendit's notification of a paid invoice for `webhook replay`, and returns its path.
+fn save_notice(cluster: &Cluster, invoice: &str, external_id: &str, amount_idr: u64) -> String {
+    let body = json!({
+        "id": invoice, "external_id": external_id, "status": "PAID", "amount": amount_idr,
+    });
+    let headers = json!({ "x-callback-token": XENDIT_TOKEN });
+    let notice = json!({ "gateway": "xendit", "headers": headers, "body": body.to_string() });
+
+    let file = cluster.path("notice.json");
+    fs::write(&file, notice.to_string()).unwrap();
+    file.display().to_string()
+}
+
+/// Returns a new target with one backup of the cluster.
+fn backed_up(cluster: &Cluster) -> Folder {
+    let folder = Folder::new();
+    folder.json(cluster, "create", &[]);
+    folder
 }
 
 /// A folder target.
@@ -60,6 +106,10 @@ impl Folder {
 
     fn arg(&self) -> &str {
         self.0.path().to_str().unwrap()
+    }
+
+    fn setting(&self) -> String {
+        format!("backup.target={}", self.arg())
     }
 
     fn path(&self, key: &str) -> PathBuf {
@@ -75,13 +125,13 @@ impl Folder {
         cluster.json(None, &[&["backup", command, self.arg()], more].concat())
     }
 
+    #[track_caller]
+    fn refuses(&self, cluster: &Cluster, command: &str, more: &[&str], code: i32, words: &[&str]) {
+        assert_refused(&self.run(cluster, command, more), code, words);
+    }
+
     fn ids(&self, cluster: &Cluster) -> Vec<String> {
-        self.json(cluster, "list", &[])
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|backup| id_of(backup).to_owned())
-            .collect()
+        elements(&self.json(cluster, "list", &[])).map(|backup| id_of(backup).to_owned()).collect()
     }
 
     /// Returns the sorted names in one of the target's folders, without partial files.
@@ -117,6 +167,14 @@ impl Folder {
         let table =
             self.manifest(id).files.into_iter().rfind(|file| file.name.ends_with(".sst")).unwrap();
         (table.name, self.path(&format!("files/{}", table.blake3)))
+    }
+
+    /// Returns the path of a file that backup `id` needs, and backup `other` does not.
+    fn file_not_in(&self, id: &str, other: &str) -> PathBuf {
+        let others = self.manifest(other).files;
+        let mut files = self.manifest(id).files.into_iter();
+        let own = files.find(|file| others.iter().all(|it| it.blake3 != file.blake3));
+        self.path("files").join(own.unwrap().blake3)
     }
 
     /// Starts a backup that is too slow to finish, and waits until it is in progress.

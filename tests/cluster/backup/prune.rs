@@ -8,8 +8,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::json;
 
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
+use super::{Folder, assert_refused, fields, flip_a_bit, id_of, stdout_of};
 use crate::harness::{Cluster, until};
+use crate::support::steps::one_node;
 
 fn sell_and_back_up(cluster: &Cluster, target: &Folder) -> String {
     cluster.buy(2);
@@ -33,7 +34,7 @@ fn keeps_what_the_flags_say_and_exactly_its_files() {
     );
     let mut planned = target.json(&cluster, "prune", &["--keep-last", "2", "--dry-run"]);
     assert!(target.contents() == before);
-    assert_eq!((&planned["removed"], &planned["kept"]), (&json!(ids[..1]), &json!(ids[1..])));
+    assert_eq!(fields(&planned, &["removed", "kept"]), json!([ids[..1], ids[1..]]));
 
     planned["dry_run"] = json!(false);
     assert_eq!(target.json(&cluster, "prune", &["--keep-last", "2"]), planned);
@@ -56,17 +57,13 @@ fn keeps_the_last_good_backup() {
     let (_, shared_by_all) = target.newest_table(&ids[0]);
     flip_a_bit(&shared_by_all);
     let before = target.contents();
-    assert_refused(
-        &target.run(&cluster, "prune", &["--keep-last", "1"]),
-        5,
-        &["passes verification"],
-    );
+    target.refuses(&cluster, "prune", &["--keep-last", "1"], 5, &["passes verification"]);
     assert!(target.contents() == before);
 
     flip_a_bit(&shared_by_all);
     flip_a_bit(&target.newest_table(&ids[2]).1);
     let pruned = target.json(&cluster, "prune", &["--keep-within", "0s"]);
-    assert_eq!((&pruned["verified"], &pruned["kept"]), (&json!(ids[1]), &json!(ids[1..])));
+    assert_eq!(fields(&pruned, &["verified", "kept"]), json!([ids[1], ids[1..]]));
     assert_eq!(target.json(&cluster, "verify", &[&ids[1]])["orders"], 2);
 }
 
@@ -125,7 +122,7 @@ fn no_ledger_file_is_removed_without_the_marker() {
     let files = target.names("files");
     // A link that leads nowhere lists as an empty folder, and fails every write.
     symlink("nowhere", target.path("pruning")).unwrap();
-    assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 1, &["still full"]);
+    target.refuses(&cluster, "prune", &["--keep-last", "1"], 1, &["still full"]);
     assert_eq!(target.names("files"), files);
 
     fs::remove_file(target.path("pruning")).unwrap();
@@ -155,7 +152,7 @@ fn full_target_is_pruned() {
     command.args(["sh", "-ec", SCRIPT, env!("CARGO_BIN_EXE_stampede"), target.arg(), disk.arg()]);
     let output = command.env("STAMPEDE_CONTEXT", "none").output().unwrap();
     assert_refused(&output, 0, &["the target may be full"]);
-    let listed = String::from_utf8(output.stdout).unwrap();
+    let listed = stdout_of(&output);
     let left: BTreeSet<String> = listed.lines().map(str::to_owned).collect();
     let needed: BTreeSet<String> =
         target.manifest(&ids[1]).files.into_iter().map(|file| file.blake3).collect();

@@ -6,14 +6,12 @@ use serde_json::json;
 use stampede_domain::FeatureLevel;
 use stampede_test_support::files;
 
-use super::restored::{NewCluster, code_of, serial_status, sold};
-use super::{assert_refused, one_node};
+use super::restored::{NewCluster, code_of, serial_status, sold, started};
+use super::{assert_refused, dir_of, text};
 use crate::harness::{Cluster, until};
 use crate::support::drill_controls::arm_crash_point;
-
-fn dir_of(cluster: &Cluster, node: u64) -> String {
-    cluster.data_dir(node).to_str().unwrap().to_owned()
-}
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 #[test]
 fn survivor_that_lags_becomes_a_cluster_that_sells_no_serial_again() {
@@ -54,12 +52,12 @@ fn survivor_that_lags_becomes_a_cluster_that_sells_no_serial_again() {
     );
     assert_eq!(old.json(None, &["audit", "verify", file])["serials_issued"], 4);
 
-    let mut new = NewCluster::of(3);
+    let new = NewCluster::of(3);
     let apply = ["recover", "apply", "--from", &behind, "--floor", "CPN=50"];
-    assert_refused(&new.run(&apply), 5, &["is lost", "stamps_left", "--confirm test"]);
+    new.refuses(&apply, 5, &["is lost", "stamps_left", "--confirm test"]);
     new.cluster.write_key("08");
-    assert_refused(
-        &new.run(&[&apply[..], &["--confirm", "test"]].concat()),
+    new.refuses(
+        &[&apply[..], &["--confirm", "test"]].concat(),
         12,
         &["does not hold the serial key"],
     );
@@ -71,37 +69,27 @@ fn survivor_that_lags_becomes_a_cluster_that_sells_no_serial_again() {
         plan.as_object().unwrap().iter().all(|(key, planned)| recovered[key] == *planned),
         "{plan} and {recovered}"
     );
-    new.start();
-    let new = new.init();
+    let new = started(new);
     assert_eq!([&kept, &lost].map(|order| serial_status(&new, order)), ["issued", "gap"]);
     assert_eq!(new.json(None, &["stamp", "get", code_of(&sold(&new, "CPN"))])["number"], 50);
-    new.json(None, &["check", "invariants"]);
+    new.ok("check invariants");
 }
 
 #[test]
 #[cfg_attr(not(feature = "drill-controls"), ignore = "needs the feature drill-controls")]
 fn uncommitted_entry_is_not_kept_but_raises_the_lowest_floor() {
     let mut old = Cluster::running();
-    let placed = old.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
+    let placed = old.ok("order place --series CPN --quantity 2");
     let leader = old.until_leader();
     until("all nodes have the order", || old.same_digest());
     let applied = old.statuses()[0]["applied"].clone();
     // Each follower dies as it receives the payment, so only the leader's log has it.
-    let followers: Vec<u64> = old.nodes().into_iter().filter(|node| *node != leader).collect();
-    followers.iter().for_each(|node| arm_crash_point(&old, *node, "log.append.before_write"));
-    let id = placed["order_id"].as_str().unwrap();
+    for follower in old.others(leader) {
+        arm_crash_point(&old, follower, "log.append.before_write");
+    }
+    let id = text(&placed, "order_id");
     let server = old.client_address(leader);
-    let paid = old.stampede(&[
-        "order",
-        "pay",
-        id,
-        "--gateway",
-        "manual",
-        "--server",
-        &server,
-        "--timeout",
-        "3s",
-    ]);
+    let paid = old.run(&format!("order pay {id} --gateway manual --server {server} --timeout 3s"));
     assert!(!paid.status.success());
     old.kill(leader);
 
@@ -128,19 +116,17 @@ fn committed_entries_that_only_the_log_has_are_kept() {
     old.start(1);
     old.until_leader();
     let order = sold(&old, "CPN");
-    old.send_sigterm(1);
-    assert!(old.wait(1).success());
+    old.stop(1);
     // A power cut can lose the ledger's newest applies.
     fs::remove_dir_all(old.data_dir(1).join("ledger")).unwrap();
     fs::rename(stale, old.data_dir(1).join("ledger")).unwrap();
 
-    let mut new = NewCluster::of(1);
+    let new = NewCluster::of(1);
     assert_eq!(
         new.json(&["recover", "apply", "--from", &dir, "--confirm", "test"])["gaps"][0]["first_number"],
         2
     );
-    new.start();
-    assert_eq!(serial_status(&new.init(), &order), "issued");
+    assert_eq!(serial_status(&started(new), &order), "issued");
 
     fs::remove_dir_all(old.data_dir(1).join("log")).unwrap();
     assert_refused(
@@ -178,18 +164,15 @@ fn history_of_level_zero_is_recovered_at_the_latest_level_without_its_join_token
     let mut old = Cluster::new(1);
     old.start_in(1, &[("STAMPEDE_LEVEL_CAP", "0".as_ref())]);
     old.until_started(1);
-    old.json(None, &["init", "--name", "test"]);
+    old.ok("init --name test");
     old.token();
-    let open_tokens = |cluster: &Cluster| {
-        String::from_utf8_lossy(&cluster.stampede(&["member", "list"]).stderr).contains("token")
-    };
+    let open_tokens = |cluster: &Cluster| stderr_of(&cluster.run("member list")).contains("token");
     assert!(open_tokens(&old));
     old.kill(1);
 
-    let mut new = NewCluster::of(1);
+    let new = NewCluster::of(1);
     new.json(&["recover", "apply", "--from", &dir_of(&old, 1), "--confirm", "test"]);
-    new.start();
-    let new = new.init();
-    assert_eq!(new.json(None, &["upgrade", "status"])["level"], FeatureLevel::LATEST.0);
+    let new = started(new);
+    assert_eq!(new.ok("upgrade status")["level"], FeatureLevel::LATEST.0);
     assert!(!open_tokens(&new));
 }

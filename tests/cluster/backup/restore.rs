@@ -4,26 +4,30 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::restored::{NewCluster, code_of, serial_status, sold};
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
+use super::restored::{NewCluster, code_of, restore, serial_status, sold, started};
+use super::{
+    Folder, assert_refused, backed_up, flip_a_bit, id_of, json_lines, kill_all, stdout_of, text,
+    truncate,
+};
 use crate::harness::{Cluster, until};
+use crate::support::output::{assert_ok, stderr_of};
+use crate::support::steps::{Steps as _, one_node, one_node_with};
 
 #[test]
 fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
     let mut old = Cluster::running();
-    let folder = Folder::new();
     let kept = sold(&old, "CPN");
-    let unpaid = old.json(None, &["order", "place", "--series", "CPN", "--quantity", "1"]);
-    folder.json(&old, "create", &[]);
+    let unpaid = old.ok("order place --series CPN --quantity 1");
+    let folder = backed_up(&old);
     let lost = sold(&old, "CPN");
-    old.json(None, &["series", "open", "NEW", "--capacity", "10"]);
+    old.ok("series open NEW --capacity 10");
     let lost_with_its_series = sold(&old, "NEW");
     let cursors = event_cursors(&old, "0", 7);
     let old_id = old.json(None, &["backup", "verify", folder.arg()])["cluster_id"].clone();
-    old.nodes().into_iter().for_each(|node| old.kill(node));
+    kill_all(&mut old);
 
     let mut new = NewCluster::of(3).restoring_node(2);
-    let restored = new.json(&["backup", "restore", folder.arg()]);
+    let restored = new.json(&restore(&folder, &[]));
     assert_eq!(
         restored["gaps"],
         json!([{"series": "CPN", "first_number": 2, "end_number": 1_000_000, "sealed": true, "basis": "sealed"}])
@@ -47,19 +51,11 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
         ["gap", "gap"]
     );
     assert_refused(&new.stampede(&["stamp", "get", code_of(&lost)]), 7, &["genuine", "restored"]);
-    assert_refused(
-        &new.stampede(&["order", "place", "--series", "CPN", "--quantity", "1"]),
-        1,
-        &["STOCK_EXHAUSTED"],
-    );
-    let paid = new.pay(unpaid["order_id"].as_str().unwrap());
+    assert_refused(&new.run("order place --series CPN --quantity 1"), 1, &["STOCK_EXHAUSTED"]);
+    let paid = new.pay(text(&unpaid, "order_id"));
     assert_eq!(paid["outcome"], "refund_due_no_stock");
-    assert_refused(
-        &new.stampede(&["series", "open", "NEW", "--capacity", "10"]),
-        1,
-        &["FLOOR_REQUIRED"],
-    );
-    new.json(None, &["series", "open", "NEW", "--capacity", "10", "--floor", "2"]);
+    assert_refused(&new.run("series open NEW --capacity 10"), 1, &["FLOOR_REQUIRED"]);
+    new.ok("series open NEW --capacity 10 --floor 2");
     assert_ne!(code_of(&sold(&new, "NEW")), code_of(&lost_with_its_series));
     assert_eq!(serial_status(&new, &lost_with_its_series), "gap");
 
@@ -70,7 +66,7 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
     );
     for cursor in &cursors[4..] {
         let output = new.stampede(&["events", "--from", cursor, "--limit", "1"]);
-        let said = String::from_utf8_lossy(&output.stderr);
+        let said = stderr_of(&output);
         assert!(
             !output.status.success()
                 && said.contains("POSITION_")
@@ -79,23 +75,15 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
         );
     }
     let file = new.path("audit.jsonl");
-    new.json(None, &["audit", "export", file.to_str().unwrap()]);
-    new.json(
-        None,
-        &[
-            "audit",
-            "verify",
-            file.to_str().unwrap(),
-            "--known-head",
-            restored["kept_audit_head"].as_str().unwrap(),
-        ],
-    );
+    let file = file.to_str().unwrap();
+    new.json(None, &["audit", "export", file]);
+    new.json(None, &["audit", "verify", file, "--known-head", text(&restored, "kept_audit_head")]);
     assert!(
-        fs::read_to_string(&file)
+        fs::read_to_string(file)
             .unwrap()
             .contains(r#""end_number":1000000,"first_number":2,"floor":1000000"#)
     );
-    new.json(None, &["check", "invariants"]);
+    new.ok("check invariants");
 
     // An old node at the address of a new one.
     new.kill(3);
@@ -109,11 +97,8 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
 
 fn events(cluster: &Cluster, from: &str, count: usize) -> Vec<Value> {
     let output = cluster.stampede(&["events", "--from", from, "--limit", &count.to_string()]);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout)
-        .lines()
-        .map(|line| serde_json::from_str(line).unwrap())
-        .collect()
+    assert_ok(&output);
+    json_lines(&stdout_of(&output))
 }
 
 fn event_cursors(cluster: &Cluster, from: &str, count: usize) -> Vec<String> {
@@ -126,17 +111,11 @@ fn event_cursors(cluster: &Cluster, from: &str, count: usize) -> Vec<String> {
 /// Sells three orders of two stamps. The backup has none of them, and each ends a segment.
 fn archived_sales() -> (Cluster, Folder, Vec<Value>) {
     let folder = Folder::new();
-    let mut old = Cluster::with_settings(
-        1,
-        &[
-            &format!("backup.target={}", folder.arg()),
-            "backup.archive_interval=1s",
-            "backup.serial_leases=false",
-        ],
-    );
-    old.start(1);
-    old.until_started(1);
-    old.form();
+    let mut old = one_node_with(&[
+        &folder.setting(),
+        "backup.archive_interval=1s",
+        "backup.serial_leases=false",
+    ]);
     until("the first backup exists", || !folder.names("backups").is_empty());
     for _ in 0..3 {
         old.buy(2);
@@ -156,15 +135,14 @@ fn archived_sales() -> (Cluster, Folder, Vec<Value>) {
 #[test]
 fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
     let (_old, folder, payments) = archived_sales();
-    let mut whole = NewCluster::of(1);
-    let restored = whole.json(&["backup", "restore", folder.copy().arg(), "--floor", "cpn=100"]);
+    let whole = NewCluster::of(1);
+    let restored = whole.json(&restore(&folder.copy(), &["--floor", "cpn=100"]));
     assert_eq!(restored["kept_through"], payments[2]["log_index"]);
     assert_eq!(
         restored["gaps"],
         json!([{"series": "CPN", "first_number": 6, "end_number": 100, "sealed": false, "basis": "floor"}])
     );
-    whole.start();
-    let whole = whole.init();
+    let whole = started(whole);
     assert_eq!(whole.json(None, &["stamp", "get", code_of(&sold(&whole, "CPN"))])["number"], 100);
 
     let first_paid =
@@ -175,7 +153,6 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
         first_paid.with_timezone(&chrono::FixedOffset::east_opt(7 * 3600).unwrap())
     );
     let earlier = NewCluster::of(1);
-    let restore = ["backup", "restore", folder.arg()];
     let refusals: [(&[&str], _, &[&str]); 6] = [
         (&["--no-archive", "--floor", "CPN=2"], 5, &["too low", "below 6"]),
         (&["--until", &in_jakarta, "--floor", "CPN=5"], 5, &["too low", "below 6"]),
@@ -185,18 +162,11 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
         (&["--through", "999"], 7, &["before 999"]),
     ];
     for (flags, code, words) in refusals {
-        assert_refused(&earlier.run(&[&restore, flags].concat()), code, words);
+        earlier.refuses(&restore(&folder, flags), code, words);
         assert!(!earlier.data_dir().exists(), "{flags:?}");
     }
-    let restored = earlier.json(&[
-        "backup",
-        "restore",
-        folder.copy().arg(),
-        "--until",
-        &in_jakarta,
-        "--floor",
-        "CPN=6",
-    ]);
+    let restored =
+        earlier.json(&restore(&folder.copy(), &["--until", &in_jakarta, "--floor", "CPN=6"]));
     assert_eq!(
         (&restored["kept_through"], &restored["discarded_payments"]),
         (&payments[0]["log_index"], &json!(2))
@@ -206,19 +176,19 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
         json!([{"series": "CPN", "first_number": 2, "end_number": 6, "sealed": false, "basis": "floor"}])
     );
 
-    let alone = NewCluster::of(1).json(&["backup", "restore", folder.copy().arg(), "--no-archive"]);
+    let alone = NewCluster::of(1).json(&restore(&folder.copy(), &["--no-archive"]));
     let counted =
         alone["kept_through"].as_u64().unwrap() + alone["discarded_entries"].as_u64().unwrap();
     assert_eq!(json!(counted), payments[2]["log_index"], "the archived records count as lost");
 
     flip_a_bit(&folder.path(&format!("audit/{}", folder.names("audit").last().unwrap())));
     let damaged = NewCluster::of(1);
-    let output = damaged.run(&restore);
+    let output = damaged.run(&restore(&folder, &[]));
     assert_refused(&output, 12, &["audit segment", "truncated or altered", "--through"]);
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let said = stderr_of(&output);
     let intact = said.split_whitespace().last().unwrap();
     assert_eq!(
-        damaged.json(&[&restore[..], &["--through", intact]].concat())["kept_through"].to_string(),
+        damaged.json(&restore(&folder, &["--through", intact]))["kept_through"].to_string(),
         intact
     );
 }
@@ -231,10 +201,9 @@ fn damaged_or_foreign_backup_is_refused_by_name_and_leaves_nothing() {
     old.buy(2);
     let backup = folder.json(&old, "create", &[]);
     old.kill(1);
-    let restore = ["backup", "restore", folder.arg()];
     let refused = |flags: &[&str], words: &[&str]| {
         let before = folder.contents();
-        assert_refused(&new.run(&[&restore, flags].concat()), 12, words);
+        new.refuses(&restore(&folder, flags), 12, words);
         assert!(!new.data_dir().exists() && folder.contents() == before, "{words:?}");
     };
     refused(&["--cluster-id", "0191b0a0-0000-7000-8000-000000000000"], &["foreign"]);
@@ -253,12 +222,11 @@ fn damaged_or_foreign_backup_is_refused_by_name_and_leaves_nothing() {
 #[test]
 fn killed_restore_cannot_be_started_and_can_be_repeated() {
     let mut old = one_node();
-    let folder = Folder::new();
     let mut new = NewCluster::of(1);
     let order = sold(&old, "CPN");
-    folder.json(&old, "create", &[]);
+    let folder = backed_up(&old);
     old.kill(1);
-    let restore = ["backup", "restore", folder.arg()];
+    let args = restore(&folder, &[]);
     let points = [
         "data_dir.create.after_log",
         "ledger.apply.before_answer",
@@ -267,7 +235,7 @@ fn killed_restore_cannot_be_started_and_can_be_repeated() {
         "data_dir.set_cluster.after_rename",
     ];
     for point in points {
-        let killed = new.command(&restore).env("STAMPEDE_CRASH_POINT", point).output().unwrap();
+        let killed = new.command(&args).env("STAMPEDE_CRASH_POINT", point).output().unwrap();
         assert_eq!(killed.status.code(), None, "{point}");
         new.cluster.start(1);
         assert_eq!(new.cluster.wait(1).code(), Some(22), "{point}");
@@ -276,15 +244,15 @@ fn killed_restore_cannot_be_started_and_can_be_repeated() {
         new.cluster.log(1).contains("unfinished restore")
             && !new.cluster.log(1).contains("replace the node")
     );
-    new.json(&restore);
-    assert_refused(&new.run(&restore), 5, &["is not empty", "nothing was changed"]);
+    new.json(&args);
+    new.refuses(&args, 5, &["is not empty", "nothing was changed"]);
     new.start();
     // It waits for `init` across a restart too.
     new.cluster.kill(1);
     new.start();
     assert_eq!(new.cluster.statuses()[0]["role"], "uninitialized");
     let mut new = new.init();
-    assert_refused(&new.stampede(&["init"]), 5, &["ALREADY_INITIALIZED"]);
+    assert_refused(&new.run("init"), 5, &["ALREADY_INITIALIZED"]);
     new.kill(1);
     new.start(1);
     new.until_leader();

@@ -6,8 +6,10 @@ use std::process::{Command, Output};
 use serde_json::Value;
 use stampede_test_support::files;
 
-use super::Folder;
+use super::{Folder, assert_refused, json_of, text};
 use crate::harness::{Cluster, until};
+use crate::support::output::{assert_ok, stderr_of};
+use crate::support::steps::Steps as _;
 
 pub(super) struct NewCluster {
     pub(super) cluster: Cluster,
@@ -62,22 +64,42 @@ impl NewCluster {
     #[track_caller]
     pub(super) fn json(&self, args: &[&str]) -> Value {
         let output = self.run(&[args, &["-o", "json"]].concat());
-        assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
+        assert!(output.status.success(), "{args:?}: {}", stderr_of(&output));
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
+    #[track_caller]
+    pub(super) fn refuses(&self, args: &[&str], code: i32, words: &[&str]) {
+        assert_refused(&self.run(args), code, words);
+    }
+
     pub(super) fn start(&mut self) {
-        self.cluster.nodes().into_iter().for_each(|node| self.cluster.start(node));
-        self.cluster.nodes().into_iter().for_each(|node| self.cluster.until_started(node));
+        self.cluster.start_all();
     }
 
     pub(super) fn init(self) -> Cluster {
-        let output = self.cluster.stampede_at(self.node, &["init"]);
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        assert_ok(&self.cluster.stampede_at(self.node, &["init"]));
         self.cluster.until_leader();
         until("every node has the restored ledger", || self.cluster.same_digest());
         self.cluster
     }
+}
+
+/// Returns the arguments that restore `folder`.
+pub(super) fn restore<'a>(folder: &'a Folder, flags: &[&'a str]) -> Vec<&'a str> {
+    [&["backup", "restore", folder.arg()], flags].concat()
+}
+
+pub(super) fn started(mut new: NewCluster) -> Cluster {
+    new.start();
+    new.init()
+}
+
+/// Restores `folder` as a cluster of one node, and starts it.
+pub(super) fn restored_from(folder: &Folder, flags: &[&str]) -> Cluster {
+    let new = NewCluster::of(1);
+    new.json(&restore(folder, flags));
+    started(new)
 }
 
 impl Folder {
@@ -91,8 +113,8 @@ impl Folder {
 
 /// Sells two stamps, and returns their order.
 pub(super) fn sold(cluster: &Cluster, series: &str) -> Value {
-    let placed = cluster.json(None, &["order", "place", "--series", series, "--quantity", "2"]);
-    let id = placed["order_id"].as_str().unwrap();
+    let placed = cluster.ok(&format!("order place --series {series} --quantity 2"));
+    let id = text(&placed, "order_id");
     cluster.pay(id);
     cluster.json(None, &["order", "get", id])
 }
@@ -104,6 +126,5 @@ pub(super) fn code_of(order: &Value) -> &str {
 /// Returns the status of the order's first stamp.
 pub(super) fn serial_status(cluster: &Cluster, order: &Value) -> String {
     let output = cluster.stampede(&["stamp", "verify", code_of(order), "-o", "json"]);
-    let verified: Value = serde_json::from_slice(&output.stdout).unwrap();
-    verified["status"].as_str().unwrap().to_owned()
+    text(&json_of(&output), "status").to_owned()
 }

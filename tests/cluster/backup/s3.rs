@@ -12,11 +12,14 @@ use stampede_backup::limits::BACKUP_PART_BYTES;
 use stampede_domain::limits::{ACCOUNT_ID_CHARS_MAX, BATCH_COMMANDS_MAX};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{self, PlaceOrderRequest, SubmitBatchRequest};
+use stampede_test_support::block_on;
 use stampede_test_support::http::Request;
 
-use super::{assert_refused, id_of, one_node};
-use crate::harness::{Cluster, WAIT_TIMEOUT, free_port, until};
+use super::{assert_refused, id_of, json_of, text};
+use crate::harness::{Cluster, free_port, until};
+use crate::support::output::elements;
 use crate::support::skip;
+use crate::support::steps::{one_node, unhurried};
 
 const TARGET: &str = "s3://backups/of/test";
 pub(super) const SECRET: &str = "secret-of-the-test";
@@ -125,7 +128,7 @@ impl Server {
 
     pub(super) fn variables(&self, secret: &str) -> [(&'static str, String); 4] {
         [
-            ("AWS_ENDPOINT_URL", format!("http://127.0.0.1:{}", self.ports[3][0])),
+            ("AWS_ENDPOINT_URL", format!("http://{}", self.address())),
             ("AWS_ALLOW_HTTP", "true".to_owned()),
             ("AWS_ACCESS_KEY_ID", "test".to_owned()),
             ("AWS_SECRET_ACCESS_KEY", secret.to_owned()),
@@ -152,6 +155,14 @@ impl Server {
     }
 }
 
+/// Starts a node without the machine's own AWS and proxy settings.
+pub(super) fn start_node(cluster: &mut Cluster, node: u64, variables: &[(&str, String)]) {
+    let mut clean = Command::new("env");
+    clean.arg("-i").args(variables.iter().map(|(name, value)| format!("{name}={value}")));
+    cluster.start_within(node, clean);
+    cluster.until_started(node);
+}
+
 /// Places enough orders for a table that is sent in several parts. Random ids do not compress.
 fn place_large_orders(cluster: &Cluster) {
     let mut rng = ChaCha8Rng::seed_from_u64(1);
@@ -162,18 +173,12 @@ fn place_large_orders(cluster: &Cluster) {
             PlaceOrderRequest { order_id, account_id, series_code: "CPN".into(), quantity: 1 };
         v1::Command { command: Some(v1::command::Command::PlaceOrder(order)) }
     };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
-        let mut client =
-            IssuanceServiceClient::connect(format!("http://{}", cluster.client_address(1)))
-                .await
-                .unwrap();
+    block_on(async {
+        let address = format!("http://{}", cluster.client_address(1));
+        let mut client = IssuanceServiceClient::connect(address).await.unwrap();
         for batch_id in 0..128 {
-            let mut batch = tonic::Request::new(SubmitBatchRequest {
-                batch_id,
-                commands: (0..BATCH_COMMANDS_MAX).map(&mut order).collect(),
-            });
-            batch.set_timeout(WAIT_TIMEOUT);
+            let commands = (0..BATCH_COMMANDS_MAX).map(&mut order).collect();
+            let batch = unhurried(SubmitBatchRequest { batch_id, commands });
             client.submit_batch(batch).await.unwrap();
         }
     });
@@ -194,16 +199,9 @@ fn create_list_verify_and_prune_in_s3() {
     let second = s3.json(&cluster, &["create", TARGET]);
     assert!(second["sent_bytes"].as_u64() < first["sent_bytes"].as_u64(), "{first} {second}");
     let listed = s3.json(&cluster, &["list", TARGET]);
-    assert_eq!(
-        listed.as_array().unwrap().iter().map(id_of).collect::<Vec<_>>(),
-        [id_of(&first), id_of(&second)]
-    );
+    assert_eq!(elements(&listed).map(id_of).collect::<Vec<_>>(), [id_of(&first), id_of(&second)]);
 
-    assert_refused(
-        &s3.run(&other, SECRET, &["create", TARGET]),
-        5,
-        &[first["cluster_id"].as_str().unwrap()],
-    );
+    assert_refused(&s3.run(&other, SECRET, &["create", TARGET]), 5, &[text(&first, "cluster_id")]);
     s3.json(&other, &["create", "s3://backups/of/test-2"]);
     assert_refused(&s3.run(&cluster, "wrong", &["list", TARGET]), 1, &["403", TARGET]);
 
@@ -246,10 +244,7 @@ fn node_backs_up_and_archives_to_s3() {
             "backup.check_interval=200ms",
         ],
     );
-    let mut clean = Command::new("env");
-    clean.arg("-i").args(s3.variables(SECRET).map(|(name, value)| format!("{name}={value}")));
-    cluster.start_within(1, clean);
-    cluster.until_started(1);
+    start_node(&mut cluster, 1, &s3.variables(SECRET));
     cluster.form();
     until("a backup is taken", || cluster.log(1).contains("backup_created"));
     cluster.buy(2);
@@ -261,8 +256,7 @@ fn node_backs_up_and_archives_to_s3() {
     for expired in ["files", "audit"] {
         assert!(s3.at_filer("DELETE", &format!("backups/of/test/{expired}?recursive=true")));
         until("the target is repaired", || {
-            serde_json::from_slice::<Value>(&s3.run(&cluster, SECRET, &["verify", TARGET]).stdout)
-                .is_ok_and(|it| it["orders"] == 1)
+            json_of(&s3.run(&cluster, SECRET, &["verify", TARGET]))["orders"] == 1
         });
     }
     assert!(!cluster.log(1).contains(SECRET));

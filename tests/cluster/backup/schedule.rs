@@ -4,8 +4,9 @@ use std::fs;
 
 use serde_json::json;
 
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node, truncate};
+use super::{Folder, assert_refused, flip_a_bit, id_of, stdout_of, truncate};
 use crate::harness::{Cluster, until};
+use crate::support::steps::{Steps as _, one_node};
 
 pub(super) const BACKUP_AT: &str = "stampede_backup_timestamp_seconds";
 pub(super) const ARCHIVED_AT: &str = "stampede_backup_archive_timestamp_seconds";
@@ -20,8 +21,7 @@ pub(super) fn scheduled_with(nodes: usize, target: &str, settings: &[&str]) -> C
         nodes,
         &[&[&target, "backup.archive_interval=100ms"], settings].concat(),
     );
-    cluster.nodes().into_iter().for_each(|node| cluster.start(node));
-    cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
+    cluster.start_all();
     cluster.form();
     cluster
 }
@@ -58,8 +58,8 @@ fn archive_continues_across_a_change_of_leader() {
     });
     assert_eq!(target.ids(&cluster), backups, "no backup is due");
 
-    let head = cluster.json(None, &["audit", "head"]);
-    cluster.nodes().into_iter().filter(|node| *node != leader).for_each(|node| cluster.kill(node));
+    let head = cluster.ok("audit head");
+    cluster.others(leader).into_iter().for_each(|node| cluster.kill(node));
     let verified = target.json(&cluster, "verify", &[]);
     assert_eq!(
         (&verified["orders"], &verified["verified_audit_head"]),
@@ -101,8 +101,7 @@ fn damaged_archive_is_refused_and_old_segments_are_pruned() {
     let segment = target.path("audit").join(name);
     let intact = fs::read(&segment).unwrap();
     let record = target.path(&format!("verified/{first}.json"));
-    let assert_broken =
-        |words: &[&str]| assert_refused(&target.run(&cluster, "verify", &[&first]), 12, words);
+    let assert_broken = |words: &[&str]| target.refuses(&cluster, "verify", &[&first], 12, words);
     for damage in [flip_a_bit, truncate] {
         damage(&segment);
         assert_broken(&[name, "is truncated or altered"]);
@@ -149,8 +148,7 @@ fn unavailable_target_is_reported_and_backups_resume() {
 
     fs::create_dir(volume.path("mounted")).unwrap();
     until("two backups are taken", || volume.names("mounted/backups/backups").len() >= 2);
-    cluster.send_sigterm(1);
-    assert!(cluster.wait(1).success());
+    cluster.stop(1);
     assert_eq!(cluster.json(None, &["backup", "verify", path.to_str().unwrap()])["orders"], 1);
 }
 
@@ -162,23 +160,14 @@ fn configured_folder_is_relative_to_its_file_and_a_mistyped_url_is_refused() {
         .map(|name| folder.join(name).display().to_string());
     let print = |target: &str| {
         fs::write(&files[2], format!("[backup]\ntarget = \"{target}\"\n")).unwrap();
-        cluster.stampede(&[
-            "config",
-            "print",
-            "--effective",
-            "--config",
-            &files[0],
-            "--config",
-            &files[1],
-            "--config",
-            &files[2],
-        ])
+        let configs = files.iter().flat_map(|file| ["--config", file.as_str()]);
+        cluster.client().args(["config", "print", "--effective"]).args(configs).output().unwrap()
     };
     for (target, resolved) in [
         ("backups", folder.join("backups").display().to_string()),
         ("s3://b/x", "s3://b/x".to_owned()),
     ] {
-        let printed = String::from_utf8(print(target).stdout).unwrap();
+        let printed = stdout_of(&print(target));
         assert!(printed.contains(&format!("target = \"{resolved}\"")), "{printed}");
     }
     assert_refused(&print("s3:/b/x"), 9, &["backup.target", "s3://bucket/prefix"]);

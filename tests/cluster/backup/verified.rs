@@ -2,9 +2,11 @@
 
 use std::fs;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
+use super::{Folder, assert_refused, flip_a_bit, id_of};
+use crate::support::output::column;
+use crate::support::steps::one_node;
 
 #[test]
 fn replay_starts_from_the_newest_verified_backup() {
@@ -18,15 +20,7 @@ fn replay_starts_from_the_newest_verified_backup() {
         let verified = target.json(&cluster, "verify", flags);
         json!([verified["started_from"], verified["orders"]])
     };
-    let marks = || {
-        target
-            .json(&cluster, "list", &[])
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|it| it["verified"].clone())
-            .collect::<Value>()
-    };
+    let marks = || json!(column(&target.json(&cluster, "list", &[]), "verified"));
     let ids = [back_up(), back_up(), back_up()];
     assert_eq!(verify(&[&ids[1]]), json!([null, 2]));
     assert_eq!(verify(&[&ids[0]]), json!([null, 1]), "a later backup is no start");
@@ -39,16 +33,10 @@ fn replay_starts_from_the_newest_verified_backup() {
     // A mark does not vouch for the files, and a damaged start does not fail a later backup.
     let table = target.newest_table(&ids[2]).1;
     flip_a_bit(&table);
-    assert_refused(&target.run(&cluster, "verify", &[]), 12, &["is altered"]);
+    target.refuses(&cluster, "verify", &[], 12, &["is altered"]);
     flip_a_bit(&table);
     let newest = back_up();
-    let own = target
-        .manifest(&ids[2])
-        .files
-        .into_iter()
-        .find(|file| !target.manifest(&newest).files.contains(file))
-        .unwrap();
-    flip_a_bit(&target.path("files").join(own.blake3));
+    flip_a_bit(&target.file_not_in(&ids[2], &newest));
     assert_eq!(verify(&[]), json!([null, 4]));
 
     target.json(&cluster, "prune", &["--keep-last", "1", "--full-replay"]);

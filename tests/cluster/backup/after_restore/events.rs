@@ -3,57 +3,37 @@
 use serde_json::Value;
 use stampede_test_support::receiver::Receiver;
 
-use super::super::restored::NewCluster;
-use super::super::{assert_refused, one_node};
-use super::{FLOOR, backed_up, stderr_of, text};
+use super::super::restored::restored_from;
+use super::super::{assert_refused, backed_up, json_lines, stdout_of, text};
+use super::FLOOR;
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 fn feed(cluster: &Cluster, cursor: &str) -> Vec<Value> {
     let output = cluster.stampede(&["portal", "events", "--cursor", cursor]);
     assert!(output.status.success(), "{output:?}");
-    str::from_utf8(&output.stdout)
-        .unwrap()
-        .lines()
-        .map(|line| serde_json::from_str(line).unwrap())
-        .collect()
+    json_lines(&stdout_of(&output))
 }
 
 #[test]
 fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
     let mut old = one_node();
     let receiver = Receiver::plain(|_| Some(503));
-    old.json(
-        None,
-        &[
-            "portal",
-            "webhook",
-            "set",
-            "all",
-            &receiver.url,
-            "--accounts",
-            "",
-            "--share-accounts",
-            "--allow-network",
-            "127.0.0.1",
-        ],
-    );
+    let set = ["portal", "webhook", "set", "all", &receiver.url];
+    let flags = ["--accounts", "", "--share-accounts", "--allow-network", "127.0.0.1"];
+    old.json(None, &[set, flags].concat());
     old.buy(1);
     let folder = backed_up(&old);
     let kept = feed(&old, "").remove(0);
     old.buy(1);
     let lost = feed(&old, "").remove(1);
     old.kill(1);
-    let restored = |flags: &[&str]| {
-        let mut new = NewCluster::of(1);
-        new.json(&[&["backup", "restore", folder.arg()], flags].concat());
-        new.start();
-        new.init()
-    };
 
     // An event waits for the endpoint, and an admin even enables it in the copy.
-    let rehearsal = restored(&["--rehearsal"]);
-    assert_eq!(rehearsal.json(None, &["portal", "webhook", "enable", "all"])["state"], "active");
-    let new = restored(&FLOOR);
+    let rehearsal = restored_from(&folder, &["--rehearsal"]);
+    assert_eq!(rehearsal.ok("portal webhook enable all")["state"], "active");
+    let new = restored_from(&folder, &FLOOR);
     assert_eq!(
         feed(&new, text(&kept, "cursor")).iter().map(|it| &it["type"]).collect::<Vec<_>>(),
         ["ledger.restored"]
@@ -61,7 +41,7 @@ fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
     let orders = [(); 3].map(|()| new.buy(1));
     let after_lost = ["portal", "events", "--cursor", text(&lost, "cursor")];
     assert_refused(&new.stampede(&after_lost), 12, &["was restored", "POSITION_GONE"]);
-    let advice = stderr_of(&new, &after_lost);
+    let advice = stderr_of(&new.stampede(&after_lost));
     let resumed = feed(&new, &advice.split_once("with the cursor ").unwrap().1[..64]);
     assert_eq!(resumed[0]["type"], "ledger.restored");
     assert_eq!(
@@ -72,12 +52,9 @@ fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
     let metric = |name: &str| new.metric(1, &format!("stampede_portal_webhook_{name}"));
     until("the endpoint is held", || metric("held{portal=\"all\"}") == Some(1));
     assert_eq!(metric("attempts_total{portal=\"all\",result=\"throttled\"}"), Some(0));
-    assert!(
-        text(&new.json(None, &["portal", "webhook", "list"])[0], "problem")
-            .starts_with("held after a restore")
-    );
+    assert!(text(&new.ok("portal webhook list")[0], "problem").starts_with("held after a restore"));
     receiver.answer(|_| Some(200));
-    new.json(None, &["portal", "webhook", "enable", "all"]);
+    new.ok("portal webhook enable all");
     let expected =
         resumed.iter().chain([&kept]).map(|event| text(event, "id").to_owned()).collect();
     until("the restored cluster has sent its history's events", || {

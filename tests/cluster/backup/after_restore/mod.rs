@@ -14,46 +14,27 @@ use std::process::Output;
 use serde_json::{Value, json};
 use stampede_proto::admin::FinishRecoveryRequest;
 use stampede_proto::admin::recovery_service_client::RecoveryServiceClient;
+use stampede_test_support::block_on;
 use tonic_types::StatusExt as _;
 
-use super::Folder;
-use super::restored::NewCluster;
-use crate::harness::{Cluster, XENDIT_TOKEN};
+use super::restored::restored_from;
+use super::{Folder, fields, save_notice, text};
+use crate::harness::Cluster;
+use crate::support::output::elements;
+use crate::support::steps::Steps as _;
 
 /// Lets the series go on, above all that a test sells.
 const FLOOR: [&str; 2] = ["--floor", "CPN=1000"];
 
-fn backed_up(old: &Cluster) -> Folder {
-    let folder = Folder::new();
-    folder.json(old, "create", &[]);
-    folder
-}
-
 fn restored(mut old: Cluster, folder: &Folder, flags: &[&str]) -> Cluster {
     old.kill(1);
-    let mut new = NewCluster::of(1);
-    new.json(&[&["backup", "restore", folder.arg()], flags].concat());
-    new.start();
-    let new = new.init();
+    let new = restored_from(folder, flags);
     reports::assert_reports_agree(&new);
     new
 }
 
-fn text<'a>(value: &'a Value, key: &str) -> &'a str {
-    value[key].as_str().unwrap_or_else(|| panic!("no {key} in {value}"))
-}
-
-/// Returns the values of `keys`, for one comparison.
-fn fields(value: &Value, keys: &[&str]) -> Value {
-    keys.iter().map(|key| value[key].clone()).collect()
-}
-
 fn column(rows: &Value, key: &str) -> Value {
-    rows.as_array()
-        .unwrap_or_else(|| panic!("no rows in {rows}"))
-        .iter()
-        .map(|row| row[key].clone())
-        .collect()
+    elements(rows).map(|row| row[key].clone()).collect()
 }
 
 /// Returns the exit code and the JSON of a command that may fail.
@@ -64,10 +45,6 @@ fn attempt(cluster: &Cluster, args: &[&str]) -> (i32, Value) {
     (status.code().unwrap(), printed)
 }
 
-fn stderr_of(cluster: &Cluster, args: &[&str]) -> String {
-    String::from_utf8(cluster.stampede(args).stderr).unwrap()
-}
-
 fn save(cluster: &Cluster, name: &str, content: &str) -> String {
     fs::write(cluster.path(name), content).unwrap();
     cluster.path(name).display().to_string()
@@ -76,6 +53,11 @@ fn save(cluster: &Cluster, name: &str, content: &str) -> String {
 /// Stamps the document whose digest repeats the hexadecimal digit `name`.
 fn stamp(cluster: &Cluster, order: &str, name: &str) -> Value {
     cluster.json(None, &["stamp", "apply", order, "--sha256", &name.repeat(64)])
+}
+
+/// Like [`stamp`], for a stamping that may be refused.
+fn try_stamp(cluster: &Cluster, order: &str, name: &str) -> Output {
+    cluster.stampede(&["stamp", "apply", order, "--sha256", &name.repeat(64)])
 }
 
 /// Returns `[status, document_matches, unconfirmed]` of a stamping's code and document.
@@ -96,23 +78,13 @@ fn assert_on_its_document(cluster: &Cluster, stamping: &Value) {
 fn redeem(cluster: &Cluster, responses: &[&Value]) -> Value {
     let lines: Vec<&str> =
         responses.iter().map(|response| text(response, "recovery_receipt")).collect();
-    column(
-        &attempt(
-            cluster,
-            &["recover", "receipts", &save(cluster, "receipts.csv", &lines.join("\n"))],
-        )
-        .1,
-        "outcome",
-    )
+    let file = save(cluster, "receipts.csv", &lines.join("\n"));
+    column(&attempt(cluster, &["recover", "receipts", &file]).1, "outcome")
 }
 
 /// Posts a paid invoice of Rp20 000 to the webhook, and returns `[status, outcome]`.
 fn notify(cluster: &Cluster, invoice: &str, external_id: &str) -> Value {
-    let body =
-        json!({ "id": invoice, "external_id": external_id, "status": "PAID", "amount": 20_000 })
-            .to_string();
-    let notice = json!({ "gateway": "xendit", "headers": { "x-callback-token": XENDIT_TOKEN }, "body": body });
-    let file = save(cluster, "notice.json", &notice.to_string());
+    let file = save_notice(cluster, invoice, external_id, 20_000);
     let (_, rows) = attempt(
         cluster,
         &["webhook", "replay", &file, "--webhook", &cluster.webhook_address(1), "--timeout", "2s"],
@@ -121,16 +93,12 @@ fn notify(cluster: &Cluster, invoice: &str, external_id: &str) -> Value {
 }
 
 fn status(cluster: &Cluster, keys: &[&str]) -> Value {
-    fields(&cluster.json(None, &["recover", "status"]), keys)
+    fields(&cluster.ok("recover status"), keys)
 }
 
 /// Returns the steps that are known to be left.
 fn steps_left(cluster: &Cluster) -> Value {
-    let steps = cluster.json(None, &["recover", "status"])["steps"].clone();
-    steps
-        .as_array()
-        .unwrap()
-        .iter()
+    elements(&cluster.ok("recover status")["steps"])
         .filter(|step| step["state"] == "todo")
         .map(|step| step["step"].clone())
         .collect()
@@ -140,8 +108,7 @@ fn steps_left(cluster: &Cluster) -> Value {
 /// of its refusal.
 fn finish_over_grpc(cluster: &Cluster, refund_waiting: bool) -> String {
     let address = format!("http://{}", cluster.admin_address(1));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let result = runtime.block_on(async {
+    let result = block_on(async {
         let mut client = RecoveryServiceClient::connect(address).await.unwrap();
         client.finish_recovery(FinishRecoveryRequest { refund_waiting }).await
     });
@@ -153,6 +120,6 @@ fn finish_over_grpc(cluster: &Cluster, refund_waiting: bool) -> String {
 }
 
 fn assert_sound(cluster: &Cluster) {
-    assert_eq!(cluster.json(None, &["check", "invariants"])["violations"], json!([]));
+    assert_eq!(cluster.ok("check invariants")["violations"], json!([]));
     reports::assert_reports_agree(cluster);
 }

@@ -2,17 +2,19 @@
 
 use serde_json::{Value, json};
 
-use super::super::{assert_refused, one_node};
+use super::super::{assert_refused, backed_up, fields};
 use super::{
-    FLOOR, assert_sound, attempt, backed_up, column, fields, finish_over_grpc, notify, redeem,
-    restored, save, stamp, status, stderr_of, steps_left,
+    FLOOR, assert_sound, attempt, column, finish_over_grpc, notify, redeem, restored, save, stamp,
+    status, steps_left, try_stamp,
 };
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 /// Returns the payment of an order that is voided, for a refund of Rp7 500.
 fn voided(cluster: &Cluster) -> String {
     let order = cluster.buy(1);
-    cluster.json(None, &["order", "void", &order, "--yes"]);
+    cluster.ok(&format!("order void {order} --yes"));
     format!("manual/{order}")
 }
 
@@ -20,13 +22,14 @@ fn settle<'a>(payment: &'a str, reference: &'a str) -> [&'a str; 7] {
     ["refund", "settle", payment, "--amount-idr", "7500", "--reference", reference]
 }
 
+/// Saves a file of payouts with these rows, and returns its path.
+fn payouts(cluster: &Cluster, name: &str, rows: &str) -> String {
+    save(cluster, name, &format!("payment,amount,reference,status\n{rows}"))
+}
+
 /// Runs `recover finish` on a file with these rows, and returns its exit code and their outcomes.
 fn finish(cluster: &Cluster, rows: &[String], flags: &[&str]) -> (i32, Value) {
-    let file = save(
-        cluster,
-        "payouts.csv",
-        &format!("payment,amount,reference,status\n{}", rows.join("\n")),
-    );
+    let file = payouts(cluster, "payouts.csv", &rows.join("\n"));
     let (code, printed) =
         attempt(cluster, &[&["recover", "finish", "--payouts", &file], flags].concat());
     let stays_open = flags.contains(&"--dry-run") || flags.contains(&"--keep-open");
@@ -43,15 +46,10 @@ fn refund_that_the_lost_history_paid_out_is_not_offered_again() {
     old.json(None, &settle(&lost, "T-2"));
     let new = restored(old, &folder, &FLOOR);
 
-    assert_eq!(new.json(None, &["refund", "list"]), json!([]));
-    assert_eq!(
-        column(&new.json(None, &["refund", "list", "--held"]), "payment"),
-        json!([lost, unpaid])
-    );
-    for command in
-        [&["refund", "list"][..], &["payment", "list"], &["report"], &["status"], &["health"]]
-    {
-        let said = stderr_of(&new, command);
+    assert_eq!(new.ok("refund list"), json!([]));
+    assert_eq!(column(&new.ok("refund list --held"), "payment"), json!([lost, unpaid]));
+    for command in ["refund list", "payment list", "report", "status", "health"] {
+        let said = stderr_of(&new.run(command));
         assert!(
             said.contains("are held") && said.contains("recover status"),
             "{command:?}: {said}"
@@ -63,14 +61,13 @@ fn refund_that_the_lost_history_paid_out_is_not_offered_again() {
         json!([true, 2, 15_000])
     );
     assert_refused(&new.stampede(&settle(&lost, "T-3")), 5, &["RECOVERY_OPEN"]);
-    let file =
-        save(&new, "second.csv", &format!("payment,amount,reference,status\n{lost},7500,T-3,paid"));
+    let file = payouts(&new, "second.csv", &format!("{lost},7500,T-3,paid"));
     assert_refused(
         &new.stampede(&["refund", "settle", "--file", &file]),
         5,
         &["row 2", "recover finish --payouts"],
     );
-    assert_refused(&new.stampede(&["recover", "finish"]), 2, &["--no-payouts"]);
+    assert_refused(&new.run("recover finish"), 2, &["--no-payouts"]);
 
     let mut rows = [
         format!("{earlier},7500,T-1,success"),
@@ -88,7 +85,7 @@ fn refund_that_the_lost_history_paid_out_is_not_offered_again() {
         assert_eq!(finish(&new, &others, flags), (12, json!(["refused", "payment_unknown"])));
     }
     assert_eq!(
-        (new.json(None, &["refund", "list"]), new.metric(1, "stampede_recovery_open")),
+        (new.ok("refund list"), new.metric(1, "stampede_recovery_open")),
         (json!([]), Some(1))
     );
 
@@ -99,11 +96,11 @@ fn refund_that_the_lost_history_paid_out_is_not_offered_again() {
             (0, json!(["already_recorded", "already_recorded", "not_paid_out"]))
         );
     }
-    assert_eq!(column(&new.json(None, &["refund", "list"]), "payment"), json!([unpaid]));
+    assert_eq!(column(&new.ok("refund list"), "payment"), json!([unpaid]));
     assert_refused(&new.stampede(&settle(&lost, "T-3")), 1, &["REFUND_REUSED"]);
     new.json(None, &settle(&unpaid, "T-6"));
     assert_eq!((steps_left(&new), new.metric(1, "stampede_recovery_open")), (json!([]), Some(0)));
-    assert!(!stderr_of(&new, &["status"]).contains("held"));
+    assert!(!stderr_of(&new.run("status")).contains("held"));
     assert_sound(&new);
 }
 
@@ -115,29 +112,17 @@ fn payout_of_a_lost_void_voids_the_order_again_or_is_a_loss() {
     let new = restored(old, &folder, &FLOOR);
 
     stamp(&new, &used, "a");
-    let reverse = [
-        "payment",
-        "reverse",
-        &format!("manual/{at_gateway}"),
-        "--kind",
-        "refund",
-        "--reference",
-        "r-1",
-    ];
-    new.json(None, &[&reverse[..], &["--amount-idr", "4000", "--yes"]].concat());
-    let gateway = save(
-        &new,
-        "gateway.csv",
-        &format!("payment,amount,reference,status\nmanual/{at_gateway},4000,other,paid"),
-    );
+    let reverse = format!("payment reverse manual/{at_gateway} --kind refund --reference r-1");
+    new.ok(&format!("{reverse} --amount-idr 4000 --yes"));
+    let gateway = payouts(&new, "gateway.csv", &format!("manual/{at_gateway},4000,other,paid"));
     let rows =
         [format!("manual/{unused},7500,T-1,success"), format!("manual/{used},7500,T-2,success")];
     let outcomes = json!(["voided_and_settled", "reversed", "already_recorded"]);
     assert_eq!(finish(&new, &rows, &["--gateway-payouts", &gateway]), (0, outcomes));
     assert_eq!(finish(&new, &rows, &[]), (0, json!(["already_recorded", "already_recorded"])));
-    assert_eq!(new.json(None, &["order", "get", &unused])["state"], "voided");
+    assert_eq!(new.ok(&format!("order get {unused}"))["state"], "voided");
     assert_eq!(new.json(None, &["payment", "get", &format!("manual/{used}")])["lost_idr"], 7_500);
-    assert_eq!(new.json(None, &["refund", "list"]), json!([]));
+    assert_eq!(new.ok("refund list"), json!([]));
     assert_sound(&new);
 }
 
@@ -164,14 +149,14 @@ fn payouts_during_the_hold_void_the_refunded_stamps_and_leave_bounces_for_later(
     assert_eq!(finish(&new, &second, &["--keep-open"]), (12, json!(["refused"])));
     assert_eq!(status(&new, &["traffic_held", "open"]), json!([true, true]));
 
-    new.json(None, &["recover", "resume"]);
-    let stamping = new.stampede(&["stamp", "apply", &refunded, "--sha256", &"e".repeat(64)]);
+    new.ok("recover resume");
+    let stamping = try_stamp(&new, &refunded, "e");
     assert_refused(&stamping, 1, &["ORDER_VOIDED"]);
     let outcomes = json!(["not_paid_out", "already_recorded", "bounced", "settled"]);
     assert_eq!(finish(&new, &rows, &["--keep-open"]), (0, outcomes));
     assert_eq!(status(&new, &["open"]), json!([true]));
     assert_eq!(finish(&new, &rows, &[]).0, 0);
-    assert_eq!(new.json(None, &["refund", "list"]), json!([]));
+    assert_eq!(new.ok("refund list"), json!([]));
     assert_sound(&new);
 }
 
@@ -196,18 +181,11 @@ fn notification_that_arrives_before_its_lost_order_ends_in_stamps() {
     }
     assert_eq!(status(&new, &["payments_waiting", "payments_waiting_idr"]), json!([4, 80_000]));
     assert_eq!(steps_left(&new), json!(["orders", "finish"]));
-    assert_refused(
-        &new.stampede(&["recover", "finish", "--no-payouts"]),
-        5,
-        &["4 payments", "--refund-waiting"],
-    );
+    assert_refused(&new.run("recover finish --no-payouts"), 5, &["4 payments", "--refund-waiting"]);
     for order in [&plain, &suffixed] {
-        new.json(
-            None,
-            &["order", "place", "--order-id", order, "--series", "CPN", "--quantity", "2"],
-        );
+        new.ok(&format!("order place --order-id {order} --series CPN --quantity 2"));
         until("the waiting payment has issued the order", || {
-            new.json(None, &["order", "get", order])["state"] == "issued"
+            new.ok(&format!("order get {order}"))["state"] == "issued"
         });
     }
     assert_eq!(redeem(&new, &[&sale]), json!(["restored"]));
@@ -223,12 +201,9 @@ fn notification_that_arrives_before_its_lost_order_ends_in_stamps() {
     );
     assert_eq!(finish_over_grpc(&new, false), "RECOVERY_OPEN");
     assert_eq!(status(&new, &["open", "payments_waiting"]), json!([true, 1]));
-    new.json(None, &["recover", "finish", "--no-payouts", "--refund-waiting"]);
+    new.ok("recover finish --no-payouts --refund-waiting");
     assert_eq!(finish_over_grpc(&new, false), "replayed");
-    assert_eq!(
-        column(&new.json(None, &["refund", "list", "--all"]), "order_id"),
-        json!([abandoned])
-    );
+    assert_eq!(column(&new.ok("refund list --all"), "order_id"), json!([abandoned]));
     assert_sound(&new);
 }
 
@@ -249,11 +224,7 @@ fn bounce_that_the_lost_history_recorded_is_recorded_again() {
         (&netted, "T-4,success"),
     ]
     .map(|(payment, rest)| format!("{payment},7500,{rest}"));
-    let returns = save(
-        &new,
-        "returns.csv",
-        &format!("payment,amount,reference,status\n{netted},7500,T-4,returned"),
-    );
+    let returns = payouts(&new, "returns.csv", &format!("{netted},7500,T-4,returned"));
     let outcomes = |undone, paid| {
         json!(["not_paid_out", undone, paid, undone, "not_paid_out", "not_paid_out"])
     };
@@ -262,6 +233,6 @@ fn bounce_that_the_lost_history_recorded_is_recorded_again() {
         (0, outcomes("would_record", "would_record"))
     );
     assert_eq!(finish(&new, &rows, &["--payouts", &returns]), (0, outcomes("bounced", "settled")));
-    assert_eq!(column(&new.json(None, &["refund", "list"]), "payment"), json!([netted, bounced]));
+    assert_eq!(column(&new.ok("refund list"), "payment"), json!([netted, bounced]));
     assert_sound(&new);
 }

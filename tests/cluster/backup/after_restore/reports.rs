@@ -2,27 +2,21 @@
 
 use stampede_proto::admin::report_service_client::ReportServiceClient;
 use stampede_proto::admin::{GetNodesRequest, GetSalesRequest, ListNewestRequest};
+use stampede_test_support::block_on;
 
 use crate::harness::Cluster;
+use crate::support::steps::Steps as _;
 
 /// Checks the sales and the lists against the ledger's totals. The node keeps its count of the
 /// sales, so a later call checks how that follows the commands in between.
 pub(super) fn assert_reports_agree(cluster: &Cluster) {
     // This fails unless the books equal the totals.
-    cluster.json(None, &["books"]);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
-        let mut client =
-            ReportServiceClient::connect(format!("http://{}", cluster.admin_address(1)))
-                .await
-                .unwrap();
-        let report = client
-            .get_sales(GetSalesRequest::default())
-            .await
-            .unwrap()
-            .into_inner()
-            .report
-            .unwrap();
+    cluster.ok("books");
+    block_on(async {
+        let address = format!("http://{}", cluster.admin_address(1));
+        let mut client = ReportServiceClient::connect(address).await.unwrap();
+        let response = client.get_sales(GetSalesRequest::default()).await.unwrap();
+        let report = response.into_inner().report.unwrap();
         let sales = report.all.unwrap();
         let totals = report.totals.unwrap();
         let sold = totals.orders_issued + totals.orders_voided;
@@ -31,22 +25,14 @@ pub(super) fn assert_reports_agree(cluster: &Cluster) {
             (sold, totals.serials_issued, totals.issued_value_idr)
         );
 
-        let orders = client
-            .list_newest_orders(ListNewestRequest::default())
-            .await
-            .unwrap()
-            .into_inner()
-            .records;
+        let response = client.list_newest_orders(ListNewestRequest::default()).await.unwrap();
+        let orders = response.into_inner().records;
         assert_eq!(
             orders.len() as u64,
             sold + totals.orders_awaiting_payment + totals.orders_cancelled + totals.orders_expired
         );
-        let payments = client
-            .list_newest_payments(ListNewestRequest::default())
-            .await
-            .unwrap()
-            .into_inner()
-            .records;
+        let response = client.list_newest_payments(ListNewestRequest::default()).await.unwrap();
+        let payments = response.into_inner().records;
         assert_eq!(
             payments.into_iter().map(|it| it.payment.unwrap().amount_idr).sum::<i64>(),
             totals.received_idr

@@ -11,24 +11,25 @@ use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::receipt_service_client::ReceiptServiceClient;
 use stampede_proto::v1::stamp_service_client::StampServiceClient;
 use stampede_proto::v1::{self, SerialStatus};
+use stampede_test_support::block_on;
 use tonic::transport::Channel;
 use tonic::{Response, Status};
 
-use super::super::one_node;
-use super::super::restored::NewCluster;
-use super::{FLOOR, assert_sound, backed_up, column, fields, restored, status, text};
+use super::super::restored::{NewCluster, restore, started};
+use super::super::{backed_up, fields, json_lines, stdout_of, text};
+use super::{FLOOR, assert_sound, column, restored, status};
 use crate::harness::Cluster;
+use crate::support::steps::{Steps as _, one_node};
 
 /// Both stamps are on the document whose digest repeats this byte.
 const DOCUMENT: u8 = 0xdd;
 
 #[track_caller]
 fn call<T>(address: String, send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let connect = async {
         Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap()
     };
-    runtime.block_on(async { send(connect.await).await }).unwrap().into_inner()
+    block_on(async { send(connect.await).await }).unwrap().into_inner()
 }
 
 fn stamp(cluster: &Cluster, reference: &str) -> v1::StampFromAccountResponse {
@@ -85,10 +86,6 @@ fn timeline(cluster: &Cluster, order: &str) -> Vec<String> {
     lines.collect()
 }
 
-fn json_lines(lines: &str) -> impl Iterator<Item = Value> {
-    lines.lines().map(|line| serde_json::from_str(line).unwrap())
-}
-
 /// Checks a cluster that has put everything back. `codes` are those of the two stamps.
 fn assert_repaired(new: &Cluster, order: &str, codes: [&str; 2]) {
     assert_eq!(
@@ -116,11 +113,10 @@ fn receipts_put_back_a_lost_seal_and_one_whose_stamping_is_lost_too() {
     let late = backed_up(&old);
 
     let first = (through.parse::<u64>().unwrap() + 1).to_string();
-    let events =
-        String::from_utf8(old.stampede(&["events", "--from", &first, "--limit", "3"]).stdout)
-            .unwrap();
+    let events = stdout_of(&old.run(&format!("events --from {first} --limit 3")));
     let events: Value = json_lines(&events)
-        .map(|it| fields(&it, &["event", "number", "document_ref", "sealed_sha256"]))
+        .iter()
+        .map(|it| fields(it, &["event", "number", "document_ref", "sealed_sha256"]))
         .collect();
     let [one, two] = ["01", "02"].map(|byte| byte.repeat(32));
     assert_eq!(
@@ -145,11 +141,11 @@ fn receipts_put_back_a_lost_seal_and_one_whose_stamping_is_lost_too() {
     new.kill(1);
 
     // A restore that discards the same writes makes their receipts itself.
-    let mut new = NewCluster::of(1);
-    let report =
-        new.json(&[&["backup", "restore", late.arg(), "--through", &through], &FLOOR[..]].concat());
+    let new = NewCluster::of(1);
+    let report = new.json(&restore(&late, &["--through", &through, FLOOR[0], FLOOR[1]]));
     let discarded = fs::read_to_string(text(&report, "discarded_file")).unwrap();
     let commands = json_lines(&discarded)
+        .into_iter()
         .flat_map(|line| line["commands"].as_array().cloned().unwrap_or_default());
     assert_eq!(
         commands
@@ -163,8 +159,7 @@ fn receipts_put_back_a_lost_seal_and_one_whose_stamping_is_lost_too() {
     );
     let listed = fs::read_to_string(text(&report, "receipts_file")).unwrap();
     assert!(listed.lines().skip(2).eq(&receipts), "{listed}");
-    new.start();
-    let new = new.init();
+    let new = started(new);
     let rows = new.json(None, &["recover", "receipts", text(&report, "receipts_file")]);
     assert_eq!(column(&rows, "code"), json!([lost, kept, lost]));
     assert_repaired(&new, &order, [&kept, &lost]);

@@ -2,11 +2,13 @@
 
 use serde_json::json;
 
-use super::super::{assert_refused, one_node};
+use super::super::{assert_refused, backed_up, fields, stdout_of, text};
 use super::{
-    FLOOR, assert_on_its_document, assert_sound, attempt, backed_up, column, fields, redeem,
-    restored, save, stamp, status, stderr_of, steps_left, text, verified,
+    FLOOR, assert_on_its_document, assert_sound, attempt, column, redeem, restored, save, stamp,
+    status, steps_left, try_stamp, verified,
 };
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 #[test]
 fn code_of_a_lost_stamping_goes_onto_no_other_document() {
@@ -22,14 +24,14 @@ fn code_of_a_lost_stamping_goes_onto_no_other_document() {
         12,
         &["cannot be confirmed"],
     );
-    assert_eq!(new.json(None, &["order", "get", &order])["unconfirmed"], true);
+    assert_eq!(new.ok(&format!("order get {order}"))["unconfirmed"], true);
     assert_eq!(
         status(&new, &["unconfirmed_idr", "gap_serials", "possible_loss_idr"]),
         json!([10_000, 999, 10_000_000])
     );
-    let shown = new.stampede(&["recover", "status"]);
+    let shown = new.run("recover status");
     assert_refused(&shown, 0, &["Money: ", "skipped 999 serials"]);
-    let table = String::from_utf8(shown.stdout).unwrap();
+    let table = stdout_of(&shown);
     assert!(!table.contains("possible_loss") && !table.contains("gap_idr"), "{table}");
     let next = new.json(None, &["stamp", "apply", "--account", "cli", "--sha256", &"e".repeat(64)]);
     assert_eq!(next["number"], 1000);
@@ -43,7 +45,7 @@ fn code_of_a_lost_stamping_goes_onto_no_other_document() {
     );
     assert_eq!(new.metric(1, "stampede_restore_certain_loss_idr"), Some(10_000));
     assert_eq!(new.metric(1, "stampede_restore_gap_serials"), Some(999));
-    let series = new.json(None, &["series", "list"]);
+    let series = new.ok("series list");
     assert_eq!(
         fields(&series[0], &["issued", "skipped", "replacements", "free", "sealed"]),
         json!([1, 999, 1, 998_999, false])
@@ -65,11 +67,7 @@ fn stampings_come_back_in_any_order_and_whether_or_not_they_were_repeated() {
     assert_eq!(redeem(&new, &[&b, &repeated]), json!(["already_recorded", "already_recorded"]));
     [&a, &b, &c, &repeated].into_iter().for_each(|stamping| assert_on_its_document(&new, stamping));
     assert_eq!(stamp(&new, &order, "a")["code"], a["code"]);
-    assert_refused(
-        &new.stampede(&["stamp", "apply", &order, "--sha256", &"f".repeat(64)]),
-        1,
-        &["ORDER_EXHAUSTED"],
-    );
+    assert_refused(&try_stamp(&new, &order, "f"), 1, &["ORDER_EXHAUSTED"]);
     assert_eq!(status(&new, &["certain_loss_idr", "unconfirmed_stamps"]), json!([0, 0]));
     assert_sound(&new);
 }
@@ -91,10 +89,10 @@ fn order_with_a_lost_stamping_cannot_be_voided() {
         );
     }
     redeem(&new, &[&deed]);
-    new.json(None, &["recover", "finish", "--no-payouts"]);
-    assert_refused(&new.stampede(&["order", "void", &used, "--yes"]), 1, &["ORDER_STAMPED"]);
+    new.ok("recover finish --no-payouts");
+    assert_refused(&new.run(&format!("order void {used} --yes")), 1, &["ORDER_STAMPED"]);
     assert_on_its_document(&new, &deed);
-    assert_eq!(new.json(None, &["order", "void", &unused, "--yes"])["refund_idr"], 7_500);
+    assert_eq!(new.ok(&format!("order void {unused} --yes"))["refund_idr"], 7_500);
     assert_sound(&new);
 }
 
@@ -134,24 +132,18 @@ fn receipts_put_lost_sales_back_into_a_sealed_series() {
         &["no receipt"],
     );
     assert_on_its_document(&new, &deed);
-    assert_eq!(new.json(None, &["order", "get", &paid_order])["codes"], other_sale["codes"]);
+    assert_eq!(new.ok(&format!("order get {paid_order}"))["codes"], other_sale["codes"]);
     assert_eq!(fields(&new.pay(&paid_order), &["outcome", "replayed"]), json!(["applied", true]));
 
-    let series = new.json(None, &["series", "list"]);
+    let series = new.ok("series list");
     assert_eq!(
         fields(&series[0], &["issued", "restored", "free", "sealed"]),
         json!([4, 3, 0, true])
     );
-    assert!(
-        stderr_of(&new, &["series", "open", "CPN", "--capacity", "1000000"]).contains("retired")
-    );
-    assert_refused(
-        &new.stampede(&["stamp", "apply", &kept, "--sha256", &"e".repeat(64)]),
-        1,
-        &["NO_REPLACEMENT", "recover status"],
-    );
+    assert!(stderr_of(&new.run("series open CPN --capacity 1000000")).contains("retired"));
+    assert_refused(&try_stamp(&new, &kept, "e"), 1, &["NO_REPLACEMENT", "recover status"]);
     assert_eq!(steps_left(&new), json!(["series", "finish"]));
-    let table = String::from_utf8(new.stampede(&["recover", "status"]).stdout).unwrap();
+    let table = stdout_of(&new.run("recover status"));
     let pasted =
         table.lines().find(|line| line.contains("series open")).unwrap().replace("NEW_CODE", "NEW");
     new.json(None, &pasted.split_whitespace().skip(1).collect::<Vec<_>>());

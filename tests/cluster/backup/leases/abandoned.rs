@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::{LEASES, Volume, formed, kill_all, pay, placed, start_all, until_status_says};
+use super::{LEASES, Volume, formed, pay, placed, start_all, until_status_says};
+use crate::backup::kill_all;
 use crate::backup::restored::NewCluster;
 use crate::harness::{Cluster, until};
 

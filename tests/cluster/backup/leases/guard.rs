@@ -5,13 +5,12 @@ use std::path::Path;
 
 use stampede_test_support::files::copy;
 
-use super::{
-    FREE, LEASES, Volume, formed, kill_all, pay, place, placed, start_all, until_status_says,
-};
-use crate::backup::flip_a_bit;
-use crate::backup::restored::NewCluster;
+use super::{FREE, LEASES, Volume, formed, pay, place, placed, start_all, until_status_says};
+use crate::backup::restored::{NewCluster, started};
+use crate::backup::{flip_a_bit, kill_all};
 use crate::failures::damage::{revert_disk, snapshot_disk};
 use crate::harness::{CLUSTER_NAME, Cluster, until};
+use crate::support::steps::Steps as _;
 
 const ARCHIVE: [&str; 1] = ["backup.archive_interval=100ms"];
 
@@ -69,7 +68,7 @@ fn cluster_on_old_disks_halts_before_it_sells_and_stays_halted() {
     let before = objects();
 
     cluster.nodes().into_iter().for_each(|node| cluster.start(node));
-    assert!(!cluster.stampede(&["order", "pay", &open, "--gateway", "manual"]).status.success());
+    assert!(!cluster.run(&format!("order pay {open} --gateway manual")).status.success());
     assert_halts(&cluster, "target_history");
     assert_eq!(objects(), before);
 
@@ -127,7 +126,7 @@ fn old_disks_that_an_operator_trusted_halt_when_their_target_is_back() {
     (0..4).for_each(|_| pay(&cluster, &placed(&cluster, "CPN", 1)));
     volume.mount();
     assert_halts(&cluster, "target_history");
-    assert!(cluster.log(1).contains("has another record"), "{}", cluster.log(1));
+    cluster.assert_logged(1, "has another record");
 }
 
 /// The election after the restart makes up for the one entry that is lost.
@@ -141,9 +140,7 @@ fn heartbeat_alone_shows_a_lost_entry() {
     pay(&cluster, &order);
     let applied = cluster.statuses()[0]["applied"].as_u64().unwrap();
     until("the heartbeat has the payment", || {
-        let bytes = fs::read(volume.target().join("heartbeat.json")).unwrap_or_default();
-        let heartbeat: serde_json::Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        heartbeat["in_step"]["1"].as_u64() > Some(applied)
+        volume.heartbeat()["in_step"]["1"].as_u64() > Some(applied)
     });
 
     cluster.kill(1);
@@ -178,9 +175,9 @@ fn restarts_and_changes_of_leader_during_renewals_halt_nothing() {
         } else {
             cluster.signal(leader, "-STOP");
             until("another node leads", || {
-                let mut others = cluster.nodes().into_iter().filter(|node| *node != leader);
-                others
-                    .any(|node| cluster.metric(node, "stampede_raft_leader_node_id") == Some(node))
+                let leads =
+                    |node| cluster.metric(node, "stampede_raft_leader_node_id") == Some(node);
+                cluster.others(leader).into_iter().any(leads)
             });
             cluster.signal(leader, "-CONT");
         }
@@ -194,9 +191,9 @@ fn restarts_and_changes_of_leader_during_renewals_halt_nothing() {
 fn reconfigured(settings: &[&str]) -> Cluster {
     let mut cluster = Cluster::new(1);
     start_all(&mut cluster, &[]);
-    cluster.json(None, &["init", "--name", "other"]);
+    cluster.ok("init --name other");
     cluster.until_leader();
-    cluster.json(None, &["series", "open", "XYZ", "--capacity", "100"]);
+    cluster.ok("series open XYZ --capacity 100");
     kill_all(&mut cluster);
     start_all(&mut cluster, settings);
     cluster.until_leader();
@@ -214,7 +211,7 @@ fn unrelated_cluster_neither_halts_nor_takes_the_lease() {
         &second,
         &["belongs to cluster", holder.as_str().unwrap(), "without a restore"],
     );
-    second.json(None, &["series", "open", "NEW", "--capacity", "100"]);
+    second.ok("series open NEW --capacity 100");
     pay(&second, &placed(&second, "NEW", 1));
     pay(&first, &placed(&first, "CPN", 500));
     assert_eq!(volume.newest()["holder"], holder);
@@ -229,12 +226,11 @@ fn restore_halts_the_old_cluster_and_its_successor_renews_in_the_same_target() {
     volume.until_bounded();
     kill_all(&mut old);
 
-    let mut new = NewCluster::of(1);
-    new.cluster = Cluster::with_settings(1, &[&[volume.setting().as_str()], &LEASES[..]].concat());
+    let cluster = Cluster::with_settings(1, &[&[volume.setting().as_str()], &LEASES[..]].concat());
+    let new = NewCluster::with(cluster);
     let restored = new.json(&["backup", "restore", volume.target().to_str().unwrap()]);
     assert_eq!(restored["gaps"][0]["basis"], "lease");
-    new.start();
-    let new = new.init();
+    let new = started(new);
     pay(&new, &placed(&new, "CPN", 500));
 
     start_all(&mut old, &[]);
@@ -259,13 +255,8 @@ fn lost_or_damaged_newest_record_proves_no_ceiling() {
         until_archived(&old, &volume);
         kill_all(&mut old);
         lose(volume.records().last().unwrap());
-        let output = NewCluster::of(1).run(&[
-            "backup",
-            "restore",
-            volume.target().to_str().unwrap(),
-            "-o",
-            "json",
-        ]);
+        let target = volume.target().display().to_string();
+        let output = NewCluster::of(1).run(&["backup", "restore", &target, "-o", "json"]);
         let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         assert!(said.contains(reason) && !said.contains("\"lease\""), "{said}");
     }

@@ -6,11 +6,11 @@ use std::fs;
 use serde_json::Value;
 use stampede_test_support::files::copy;
 
-use super::{
-    FREE, LEASES, Volume, formed, kill_all, pay, place, placed, start_all, until_status_says,
-};
-use crate::backup::{assert_refused, flip_a_bit};
+use super::{FREE, LEASES, Volume, formed, pay, place, placed, start_all, until_status_says};
+use crate::backup::{assert_refused, flip_a_bit, kill_all};
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::Steps as _;
 
 fn ceiling(volume: &Volume, series: usize) -> u64 {
     volume.newest()["series"][series]["ceiling"].as_u64().unwrap()
@@ -38,7 +38,7 @@ fn ceiling_stays_ahead_of_sales_across_a_change_of_leader() {
 fn small_series_keeps_half_of_its_stock_above_the_ceiling_and_sells_out() {
     let volume = Volume::new();
     let cluster = formed(1, &volume, &[]);
-    cluster.json(None, &["series", "open", "SM1", "--capacity", "100"]);
+    cluster.ok("series open SM1 --capacity 100");
     assert_eq!((ceiling(&volume, 0), ceiling(&volume, 1)), (500_000, 50));
     for quantity in [80, 16, 1, 1, 1, 1] {
         pay(&cluster, &placed(&cluster, "SM1", quantity));
@@ -52,7 +52,7 @@ fn default_lease_lets_a_rush_begin_while_the_target_is_away() {
     const HOUR_OF_RUSH_STAMPS: u64 = 2_000 * 2 * 3_600;
     let volume = Volume::new();
     let cluster = formed(1, &volume, &[]);
-    cluster.json(None, &["series", "open", "RSH", "--capacity", "100000000"]);
+    cluster.ok("series open RSH --capacity 100000000");
     volume.until_bounded();
     volume.unmount();
     until_status_says(&cluster, &["the serial lease is not kept"]);
@@ -78,10 +78,7 @@ fn orders_stop_at_the_ceiling_while_the_target_is_away_and_then_resume() {
 
     let open = placed(&cluster, "CPN", 20);
     let refused = place(&cluster, "CPN", 1);
-    assert!(
-        !refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("lease"),
-        "{refused:?}"
-    );
+    assert!(!refused.status.success() && stderr_of(&refused).contains("lease"), "{refused:?}");
     pay(&cluster, &open);
     let metrics = [FREE, "stampede_lease_failing", "stampede_history_unchecked"];
     until("the metrics say so", || {
@@ -144,7 +141,7 @@ fn copy_of_the_target_gets_no_lease_until_the_original_is_abandoned() {
         &["is not the folder that has the lease", &format!("abandon-leases '{name}'")],
     );
     assert_eq!(volume.records(), records);
-    assert_refused(&cluster.stampede(&["backup", "abandon-leases", "/elsewhere"]), 2, &[&name]);
+    assert_refused(&cluster.run("backup abandon-leases /elsewhere"), 2, &[&name]);
     assert_refused(&cluster.stampede(&["backup", "abandon-leases", &name]), 0, &["safe again"]);
     until("a new lease begins", || {
         volume.newest()["target"] != name.as_str() && volume.newest()["is_bounded"] == true
@@ -187,15 +184,15 @@ fn leases_wait_for_the_feature_level() {
     let mut cluster = Cluster::with_settings(1, &[&volume.setting()]);
     cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "4".as_ref())]);
     cluster.until_started(1);
-    cluster.json(None, &["init", "--name", "test"]);
+    cluster.ok("init --name test");
     until_status_says(&cluster, &["sells nothing", "upgrade finalize"]);
     assert!(volume.records().is_empty());
 
     kill_all(&mut cluster);
     start_all(&mut cluster, &[]);
     cluster.until_leader();
-    cluster.json(None, &["upgrade", "finalize"]);
-    cluster.json(None, &["series", "open", "CPN", "--capacity", "1000000"]);
+    cluster.ok("upgrade finalize");
+    cluster.ok("series open CPN --capacity 1000000");
     volume.until_bounded();
     assert_eq!(ceiling(&volume, 0), 500_000);
 }

@@ -15,6 +15,8 @@ use serde_json::Value;
 
 use super::Folder;
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, until_some};
 
 const FREE: &str = "stampede_lease_free_serials{series=\"CPN\"}";
 /// Leases of 20 stamps, unless more were sold in the last second.
@@ -41,6 +43,12 @@ impl Volume {
 
     fn setting(&self) -> String {
         format!("backup.target={}", self.target().display())
+    }
+
+    /// Returns null if there is no readable heartbeat.
+    fn heartbeat(&self) -> Value {
+        let bytes = fs::read(self.target().join("heartbeat.json")).unwrap_or_default();
+        serde_json::from_slice(&bytes).unwrap_or_default()
     }
 
     fn unmount(&self) {
@@ -81,10 +89,6 @@ fn start_all(cluster: &mut Cluster, settings: &[&str]) {
     cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
 }
 
-fn kill_all(cluster: &mut Cluster) {
-    cluster.nodes().into_iter().for_each(|node| cluster.kill(node));
-}
-
 fn formed(nodes: usize, volume: &Volume, settings: &[&str]) -> Cluster {
     let mut cluster =
         Cluster::with_settings(nodes, &[&[volume.setting().as_str()], settings].concat());
@@ -94,18 +98,8 @@ fn formed(nodes: usize, volume: &Volume, settings: &[&str]) -> Cluster {
 }
 
 fn place(cluster: &Cluster, series: &str, quantity: u64) -> Output {
-    cluster.stampede(&[
-        "order",
-        "place",
-        "--series",
-        series,
-        "--quantity",
-        &quantity.to_string(),
-        "--timeout",
-        "1s",
-        "-o",
-        "json",
-    ])
+    let order = format!("order place --series {series} --quantity {quantity}");
+    cluster.run(&format!("{order} --timeout 1s -o json"))
 }
 
 /// Places an order, as a client that retries does, and returns its id.
@@ -123,10 +117,8 @@ fn pay(cluster: &Cluster, order: &str) {
 
 /// Waits until `status` prints all of `phrases`, and returns its output.
 fn until_status_says(cluster: &Cluster, phrases: &[&str]) -> Output {
-    let mut last = None;
-    until(&format!("`status` says {phrases:?}"), || {
-        let output = last.insert(cluster.stampede(&["status"]));
-        phrases.iter().all(|phrase| String::from_utf8_lossy(&output.stderr).contains(phrase))
-    });
-    last.unwrap()
+    until_some(&format!("`status` says {phrases:?}"), || {
+        let output = cluster.run("status");
+        phrases.iter().all(|phrase| stderr_of(&output).contains(phrase)).then_some(output)
+    })
 }

@@ -4,12 +4,12 @@
 use std::fs;
 use std::process::Output;
 
-use serde_json::json;
-
-use super::{LEASES, Volume, formed, kill_all, start_all};
+use super::{LEASES, Volume, formed, start_all};
 use crate::backup::restored::{NewCluster, code_of, serial_status, sold};
-use crate::backup::{Folder, assert_refused, one_node};
-use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::backup::{assert_refused, backed_up, kill_all, save_notice};
+use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 const RESTORE: &str = "stampede backup restore";
 const OPEN_SERIES: &str = "series open CPN --capacity 100";
@@ -27,7 +27,7 @@ fn run(cluster: &Cluster, line: &str) -> Output {
 fn succeed(cluster: &Cluster, line: &str) -> String {
     let output = run(cluster, line);
     assert_refused(&output, 0, &[]);
-    String::from_utf8(output.stderr).unwrap()
+    stderr_of(&output)
 }
 
 fn lose_disks(cluster: &mut Cluster) {
@@ -47,15 +47,11 @@ fn lost_cluster() -> (Cluster, Volume, String) {
 
 /// The node must neither call a sold stamp unknown, nor take a payment that it would refund.
 fn assert_takes_no_traffic(cluster: &Cluster, code: &str) {
-    let invoice = json!({"id": "inv-1", "external_id": uuid::Uuid::now_v7().to_string(), "status": "PAID", "amount": 20_000});
-    let headers = json!({"x-callback-token": XENDIT_TOKEN});
-    let notice = json!({"gateway": "xendit", "headers": headers, "body": invoice.to_string()});
-    let file = cluster.path("notice.json");
-    fs::write(&file, notice.to_string()).unwrap();
+    let file = save_notice(cluster, "inv-1", &uuid::Uuid::now_v7().to_string(), 20_000);
     let webhook = cluster.webhook_address(1);
     let briefly = |args: &[&str]| cluster.stampede(&[args, &["--timeout", "1s"]].concat());
 
-    let paid = briefly(&["webhook", "replay", file.to_str().unwrap(), "--webhook", &webhook]);
+    let paid = briefly(&["webhook", "replay", &file, "--webhook", &webhook]);
     assert!(!paid.status.success(), "{paid:?}");
     let verified = briefly(&["stamp", "verify", code]);
     assert!(!verified.status.success() && verified.stdout.is_empty(), "{verified:?}");
@@ -105,7 +101,7 @@ fn target_that_is_set_after_init_refuses_the_first_series() {
     until("the node finds the lost cluster", || {
         let opened = run(&cluster, OPEN_SERIES);
         assert!(!opened.status.success());
-        String::from_utf8_lossy(&opened.stderr).contains("TARGET_IN_USE")
+        stderr_of(&opened).contains("TARGET_IN_USE")
     });
 }
 
@@ -165,8 +161,7 @@ fn init_finds_the_restored_node_and_keeps_its_limits() {
     succeed(&cluster, "health --wait");
     succeed(&cluster, "portal quota set --portal-limit 500");
     let order = sold(&cluster, "CPN");
-    let backups = Folder::new();
-    backups.json(&cluster, "create", &[]);
+    let backups = backed_up(&cluster);
     lose_disks(&mut cluster);
 
     let mut new = NewCluster::with(cluster).restoring_node(2);
@@ -177,7 +172,7 @@ fn init_finds_the_restored_node_and_keeps_its_limits() {
     let stderr = succeed(&cluster, "init --wait --portal-limit 7");
     assert!(stderr.contains("the restored limits"), "{stderr}");
     succeed(&cluster, "health --wait");
-    assert_eq!(cluster.json(None, &["portal", "quota", "list"])[0]["portal_limit"], 500);
+    assert_eq!(cluster.ok("portal quota list")[0]["portal_limit"], 500);
     assert_eq!(serial_status(&cluster, &order), "issued");
 }
 

@@ -2,16 +2,16 @@
 //! reverted.
 
 use std::collections::BTreeSet;
-use std::fs;
 
-use serde_json::Value;
 use stampede_storage::log::integrity;
 
-use super::{Volume, formed, kill_all, until_status_says};
+use super::{Volume, formed, until_status_says};
+use crate::backup::kill_all;
 use crate::failures::damage::{
     assert_sells_nothing, by_role, code_of, reboot, revert_disk, sell, snapshot_disk,
 };
 use crate::harness::{Cluster, until};
+use crate::support::steps::Steps as _;
 
 fn has_current_heartbeat(cluster: &Cluster, node: u64) -> bool {
     integrity::read(&cluster.data_dir(node)).unwrap().heartbeat_ms > 0
@@ -21,8 +21,7 @@ fn has_current_heartbeat(cluster: &Cluster, node: u64) -> bool {
 fn until_in_step(cluster: &Cluster, volume: &Volume, nodes: &[u64]) {
     let expected: BTreeSet<String> = nodes.iter().map(u64::to_string).collect();
     until("the heartbeat lists the nodes", || {
-        let bytes = fs::read(volume.target().join("heartbeat.json")).unwrap_or_default();
-        let heartbeat: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        let heartbeat = volume.heartbeat();
         let listed = heartbeat["in_step"].as_object().into_iter().flatten();
         listed.map(|(node, _)| node).eq(&expected)
             && nodes.iter().all(|node| has_current_heartbeat(cluster, *node))
@@ -65,8 +64,7 @@ fn pod_that_moves_while_another_node_is_down_needs_no_operator() {
     for moved in [leader, follower] {
         let (order, code) = sell(&cluster);
         until_in_step(&cluster, &volume, &[leader, follower]);
-        cluster.send_sigterm(moved);
-        assert!(cluster.wait(moved).success());
+        cluster.stop(moved);
         start_after_a_reboot(&mut cluster, moved);
 
         assert_ne!(sell(&cluster).1, code);
@@ -81,10 +79,9 @@ fn rollout_keeps_selling_while_the_target_is_away() {
     volume.unmount();
 
     for node in cluster.nodes() {
-        cluster.send_sigterm(node);
-        assert!(cluster.wait(node).success());
+        cluster.stop(node);
         start_after_a_reboot(&mut cluster, node);
-        until("it is ready", || cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200));
+        until("it is ready", || cluster.is_ready(node));
         sell(&cluster);
     }
 }

@@ -12,29 +12,23 @@ use stampede_test_support::block_on;
 use stampede_test_support::http::Request;
 
 use super::{LEASES, pay, placed, until_status_says};
+use crate::backup::json_of;
 use crate::backup::restored::NewCluster;
-use crate::backup::s3::{SECRET, Server};
+use crate::backup::s3::{SECRET, Server, start_node};
 use crate::harness::{Cluster, until};
+use crate::support::output::assert_ok;
 use crate::support::proxy::Proxy;
+use crate::support::steps::{Steps as _, one_node, until_some};
 
 type Variables = Vec<(&'static str, String)>;
 
 /// Starts a cluster of one node, without the machine's own AWS and proxy settings.
 fn start(target: &str, variables: &Variables) -> Cluster {
-    let mut cluster = Cluster::with_settings(
-        1,
-        &[&[format!("backup.target={target}").as_str()], &LEASES[..]].concat(),
-    );
+    let target = format!("backup.target={target}");
+    let mut cluster = Cluster::with_settings(1, &[&[target.as_str()], &LEASES[..]].concat());
     start_node(&mut cluster, 1, variables);
     cluster.form();
     cluster
-}
-
-fn start_node(cluster: &mut Cluster, node: u64, variables: &Variables) {
-    let mut clean = Command::new("env");
-    clean.arg("-i").args(variables.iter().map(|(name, value)| format!("{name}={value}")));
-    cluster.start_within(node, clean);
-    cluster.until_started(node);
 }
 
 fn stop_after_a_backup(cluster: &mut Cluster) {
@@ -45,9 +39,7 @@ fn stop_after_a_backup(cluster: &mut Cluster) {
 fn restore(target: &str, variables: &Variables) -> Value {
     let new = NewCluster::of(1);
     let mut command = new.command(&["backup", "restore", target, "-o", "json"]);
-    let output = command.env_clear().envs(variables.iter().cloned()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    serde_json::from_slice(&output.stdout).unwrap()
+    assert_ok(&command.env_clear().envs(variables.iter().cloned()).output().unwrap())
 }
 
 /// Serves the port of `s3` without `If-None-Match`. That breaks a signature, so requests have none.
@@ -109,15 +101,14 @@ fn newest_record(s3: &Server) -> Value {
 
 /// Waits until the ledger has a bounded record of the series after number `after`.
 fn until_leased(s3: &Server, cluster: &Cluster, after: u64) -> Value {
-    let mut record = Value::Null;
-    until("the series has a lease", || {
-        record = newest_record(s3);
-        record["number"].as_u64() > Some(after)
+    until_some("the series has a lease", || {
+        let record = newest_record(s3);
+        let is_leased = record["number"].as_u64() > Some(after)
             && record["is_bounded"] == true
             && record["series"][0].is_object()
-            && cluster.log(1).contains(&format!("\"record\":{}", record["number"]))
-    });
-    record
+            && cluster.log(1).contains(&format!("\"record\":{}", record["number"]));
+        is_leased.then_some(record)
+    })
 }
 
 #[test]
@@ -292,8 +283,7 @@ fn store_without_conditional_writes_takes_backups_but_proves_no_ceiling() {
         start_node(&mut cluster, 1, variables);
         pay(&cluster, &placed(&cluster, "CPN", 1));
         until("the target has both sales", || {
-            let verified = s3.run(&cluster, SECRET, &["verify", target]).stdout;
-            serde_json::from_slice::<Value>(&verified).is_ok_and(|it| it["orders"] == 2)
+            json_of(&s3.run(&cluster, SECRET, &["verify", target]))["orders"] == 2
         });
         for problem in ["stampede_backup_target_problem", "stampede_lease_failing"] {
             assert_eq!(cluster.metric(1, problem), Some(0), "{problem}");
@@ -319,10 +309,7 @@ fn target_that_never_responds_holds_orders_up_only_briefly() {
         ("AWS_ACCESS_KEY_ID", "test"),
         ("AWS_SECRET_ACCESS_KEY", SECRET),
     ];
-    let mut cluster = Cluster::new(1);
-    cluster.start(1);
-    cluster.until_started(1);
-    cluster.form();
+    let mut cluster = one_node();
     cluster.kill(1);
     let mut clean = Command::new("env");
     clean
@@ -331,8 +318,7 @@ fn target_that_never_responds_holds_orders_up_only_briefly() {
     cluster.start_within(1, clean);
     pay(&cluster, &placed(&cluster, "CPN", 1));
     until_status_says(&cluster, &["the history is not compared", "respond"]);
-    cluster.send_sigterm(1);
-    assert!(cluster.wait(1).success());
+    cluster.stop(1);
 }
 
 #[test]
@@ -358,7 +344,7 @@ fn node_that_alone_cannot_write_is_reported_and_does_not_keep_the_lead() {
         let other_leads = cluster.leader().is_some_and(|leader| leader != 3);
         let has_handed_over = cluster.log(3).contains("\"event\":\"unfit_hand_over\"");
         if other_leads && !has_handed_over {
-            cluster.stampede(&["leader", "transfer", "--to", "3"]);
+            cluster.run("leader transfer --to 3");
         }
         has_handed_over
     });

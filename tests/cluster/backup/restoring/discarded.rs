@@ -2,17 +2,24 @@
 
 use std::fs;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::super::restored::{NewCluster, serial_status, sold};
-use super::super::{Folder, assert_refused, one_node};
-use super::{applied, restore, started, stderr, text};
+use super::super::restored::{NewCluster, restore, serial_status, sold, started};
+use super::super::{
+    Folder, applied, assert_refused, backed_up, fields, json_lines, stdout_of, text,
+};
+use crate::harness::Cluster;
+use crate::support::output::{elements, stderr_of};
+use crate::support::steps::{Steps as _, one_node};
+
+fn settle(cluster: &Cluster, payment: &str, amount: &str, reference: &str) {
+    cluster.ok(&format!("refund settle {payment} --amount-idr {amount} --reference {reference}"));
+}
 
 #[test]
 fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
     let mut old = one_node();
-    let folder = Folder::new();
-    let key = old.json(None, &["key", "create", "clerk", "desk"]);
+    let key = old.ok("key create clerk desk");
     let [stamped, voided] = [sold(&old, "CPN"), sold(&old, "CPN")];
     let refund =
         old.json(None, &["order", "void", text(&voided, "order_id"), "--yes"])["refund_idr"]
@@ -21,24 +28,13 @@ fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
     let document = "ab".repeat(32);
     old.json(None, &["stamp", "apply", text(&stamped, "order_id"), "--sha256", &document]);
     let later = sold(&old, "CPN");
-    old.json(
-        None,
-        &[
-            "refund",
-            "settle",
-            text(&voided, "paid_by"),
-            "--amount-idr",
-            &refund,
-            "--reference",
-            "t-1",
-        ],
-    );
+    settle(&old, text(&voided, "paid_by"), &refund, "t-1");
     old.json(None, &["key", "revoke", text(&key, "id")]);
-    let unknown = old.json(None, &["key", "create", "clerk", "later"]);
+    let unknown = old.ok("key create clerk later");
     old.json(None, &["key", "revoke", text(&unknown, "id")]);
-    let name = old.json(None, &["key", "revoke", "--role", "clerk", "--name", "leaver"]);
+    let name = old.ok("key revoke --role clerk --name leaver");
     let last = applied(&old);
-    folder.json(&old, "create", &[]);
+    let folder = backed_up(&old);
     old.kill(1);
 
     let new = NewCluster::of(1);
@@ -49,20 +45,18 @@ fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
         &["--through", &through, "--floor", "CPN=6", "--discarded", file.to_str().unwrap()],
     );
     fs::write(&file, "mine").unwrap();
-    assert_refused(&new.run(&args), 5, &["already exists"]);
+    new.refuses(&args, 5, &["already exists"]);
     assert!(fs::read_to_string(&file).unwrap() == "mine" && !new.data_dir().exists());
     fs::remove_file(&file).unwrap();
     let restored = new.json(&args);
     assert_eq!(restored["revocations_repeated"], 2);
     let lines = fs::read_to_string(text(&restored, "discarded_file")).unwrap();
-    let indexes = lines
-        .lines()
-        .map(|line| serde_json::from_str::<Value>(line).unwrap()["index"].as_u64().unwrap());
+    let indexes = json_lines(&lines).into_iter().map(|line| line["index"].as_u64().unwrap());
     assert!(indexes.eq(point + 1..=last), "{lines}");
 
     let new = started(new);
-    assert_eq!(new.json(None, &["recover", "status"])["refunds_held"], 0, "the payout is repeated");
-    let keys = new.json(None, &["key", "list"]);
+    assert_eq!(new.ok("recover status")["refunds_held"], 0, "the payout is repeated");
+    let keys = new.ok("key list");
     assert_eq!((keys.as_array().unwrap().len(), &keys[0]["revoked"]), (2, &json!(true)));
     let until = std::time::UNIX_EPOCH
         + std::time::Duration::from_millis(
@@ -76,33 +70,25 @@ fn discarded_writes_are_listed_and_put_back_and_revocations_stay() {
     new.json(None, &["recover", "receipts", text(&restored, "receipts_file")]);
     assert_eq!([&stamped, &later].map(|order| serial_status(&new, order)), ["stamped", "issued"]);
     new.json(None, &["recover", "finish", "--payouts", text(&restored, "payouts_file")]);
-    assert_eq!(new.json(None, &["refund", "list"]), json!([]));
-    new.json(None, &["check", "invariants"]);
+    assert_eq!(new.ok("refund list"), json!([]));
+    new.ok("check invariants");
 }
 
 #[test]
 fn report_admits_the_unknown_loss_and_lists_the_known_in_the_data_directory() {
     let mut old = one_node();
-    let folder = Folder::new();
     let through = applied(&old).to_string();
     sold(&old, "CPN");
-    folder.json(&old, "create", &[]);
+    let folder = backed_up(&old);
     old.kill(1);
 
     let whole = NewCluster::of(1);
-    assert_refused(
-        &whole.run(&restore(&folder, &["--until", "2099-01-01T00:00:00Z"])),
-        7,
-        &["in the future"],
-    );
+    whole.refuses(&restore(&folder, &["--until", "2099-01-01T00:00:00Z"]), 7, &["in the future"]);
     let output = whole.run(&restore(&folder.copy(), &[]));
     assert_refused(&output, 0, &["stampede recover status"]);
+    assert!(stdout_of(&output).contains("0 known, and an unknown number"), "{output:?}");
     assert!(
-        String::from_utf8_lossy(&output.stdout).contains("0 known, and an unknown number"),
-        "{output:?}"
-    );
-    assert!(
-        !stderr(&output).contains("replaying")
+        !stderr_of(&output).contains("replaying")
             && !whole.data_dir().join("discarded.jsonl").exists()
     );
 
@@ -112,11 +98,8 @@ fn report_admits_the_unknown_loss_and_lists_the_known_in_the_data_directory() {
         restored["discarded_file"],
         earlier.data_dir().join("discarded.jsonl").to_str().unwrap()
     );
-    assert_eq!(
-        (&restored["payouts_file"], &restored["traffic_held"]),
-        (&json!(null), &json!(true))
-    );
-    assert_eq!(started(earlier).json(None, &["recover", "status"])["traffic_held"], true);
+    assert_eq!(fields(&restored, &["payouts_file", "traffic_held"]), json!([null, true]));
+    assert_eq!(started(earlier).ok("recover status")["traffic_held"], true);
 }
 
 #[test]
@@ -130,35 +113,19 @@ fn payout_that_bounced_in_the_discarded_writes_is_due_and_not_listed() {
     let [bounced, paid_again, reversed, kept] =
         orders.each_ref().map(|order| text(order, "paid_by"));
     let amount = &refunds[0];
-    old.json(None, &["refund", "settle", kept, "--amount-idr", amount, "--reference", "t-0"]);
+    settle(&old, kept, amount, "t-0");
     let through = applied(&old).to_string();
     for payment in [bounced, paid_again] {
-        old.json(
-            None,
-            &["refund", "settle", payment, "--amount-idr", amount, "--reference", "t-1"],
-        );
+        settle(&old, payment, amount, "t-1");
     }
-    old.json(
-        None,
-        &[
-            "payment",
-            "reverse",
-            reversed,
-            "--kind",
-            "refund",
-            "--reference",
-            "r-1",
-            "--amount-idr",
-            amount,
-            "--yes",
-        ],
-    );
+    let reverse = format!("payment reverse {reversed} --kind refund --reference r-1");
+    old.ok(&format!("{reverse} --amount-idr {amount} --yes"));
     for (payment, reference) in
         [(bounced, "t-1"), (paid_again, "t-1"), (reversed, "r-1"), (kept, "t-0")]
     {
-        old.json(None, &["refund", "bounce", payment, "--reference", reference, "--yes"]);
+        old.ok(&format!("refund bounce {payment} --reference {reference} --yes"));
     }
-    old.json(None, &["refund", "settle", paid_again, "--amount-idr", amount, "--reference", "t-2"]);
+    settle(&old, paid_again, amount, "t-2");
     folder.json(&old, "create", &[]);
     old.kill(1);
 
@@ -171,10 +138,10 @@ fn payout_that_bounced_in_the_discarded_writes_is_due_and_not_listed() {
     );
     let new = started(new);
     new.json(None, &["recover", "finish", "--payouts", text(&restored, "payouts_file")]);
-    let due = new.json(None, &["refund", "list"]);
+    let due = new.ok("refund list");
     assert_eq!(
-        due.as_array().unwrap().iter().map(|refund| text(refund, "payment")).collect::<Vec<_>>(),
+        elements(&due).map(|refund| text(refund, "payment")).collect::<Vec<_>>(),
         [bounced, reversed, kept]
     );
-    assert_eq!(new.json(None, &["payment", "get", paid_again])["reference"], "t-2");
+    assert_eq!(new.ok(&format!("payment get {paid_again}"))["reference"], "t-2");
 }

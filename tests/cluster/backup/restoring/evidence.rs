@@ -7,10 +7,12 @@ use serde_json::json;
 use stampede_test_support::files;
 
 use super::super::fork::{append, sale};
-use super::super::restored::{NewCluster, serial_status, sold};
-use super::super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
-use super::{archiving, gap, restore, sell_number, started, until_archived};
+use super::super::restored::{NewCluster, restore, serial_status, sold, started};
+use super::super::{Folder, assert_refused, backed_up, dir_of, fields, flip_a_bit, id_of};
+use super::{archiving, gap, sell_number, until_archived};
 use crate::harness::{Cluster, until};
+use crate::support::output::stderr_of;
+use crate::support::steps::{Steps as _, one_node};
 
 /// Copies the directory of the node, which is stopped meanwhile.
 fn snapshot(cluster: &mut Cluster) -> String {
@@ -30,7 +32,7 @@ fn segments_past_a_damaged_or_missing_one_are_read_and_no_floor_is_accepted() {
     sold(&old, "CPN");
     until_archived(&old, &folder);
     let middle = folder.names("audit").pop().unwrap();
-    old.json(None, &["series", "open", "NEW", "--capacity", "10"]);
+    old.ok("series open NEW --capacity 10");
     sold(&old, "NEW");
     until_archived(&old, &folder);
     old.kill(1);
@@ -58,16 +60,16 @@ fn newer_backup_is_evidence_against_a_floor_for_an_older_one() {
     sold(&old, "CPN");
     let newer = folder.json(&old, "create", &[]);
     old.kill(1);
-    assert_refused(
-        &new.run(&restore(&folder, &[id_of(&older), "--floor", "CPN=1"])),
+    new.refuses(
+        &restore(&folder, &[id_of(&older), "--floor", "CPN=1"]),
         5,
         &["too low", "below 2"],
     );
 
     let damaged = folder.copy();
     flip_a_bit(&damaged.manifest_path(id_of(&newer)));
-    assert_refused(
-        &new.run(&restore(&damaged, &[id_of(&older), "--floor", "CPN=9"])),
+    new.refuses(
+        &restore(&damaged, &[id_of(&older), "--floor", "CPN=9"]),
         5,
         &["cannot be checked", id_of(&newer)],
     );
@@ -96,16 +98,12 @@ fn recover_keeps_the_archived_records_that_continue_the_survivor() {
     let planned = old.json(None, &[&["recover", "plan"], &source[..]].concat());
     let new = NewCluster::of(1);
     let recovered = new.json(&[&["recover", "apply", "--confirm", "test"], &source[..]].concat());
-    assert_eq!(
-        (&recovered["kept_through"], &recovered["discarded_entries"]),
-        (&json!(last), &json!(0))
-    );
+    assert_eq!(fields(&recovered, &["kept_through", "discarded_entries"]), json!([last, 0]));
     assert_eq!(recovered["kept_audit_head"], planned["kept_audit_head"]);
     assert_eq!(serial_status(&started(new), &later), "issued");
 
     let other = one_node();
-    let foreign = Folder::new();
-    foreign.json(&other, "create", &[]);
+    let foreign = backed_up(&other);
     assert_refused(
         &old.stampede(&["recover", "plan", "--from", &behind, "--target", foreign.arg()]),
         5,
@@ -132,14 +130,13 @@ fn archive_wins_over_the_uncommitted_entries_of_an_old_copy() {
 #[test]
 fn survivor_is_evidence_for_a_restore_from_a_backup() {
     let mut old = one_node();
-    let folder = Folder::new();
     let new = NewCluster::of(1);
-    folder.json(&old, "create", &[]);
+    let folder = backed_up(&old);
     sold(&old, "CPN");
     old.kill(1);
-    let dir = old.data_dir(1).display().to_string();
-    assert_refused(
-        &new.run(&restore(&folder, &["--from", &dir, "--floor", "CPN=1"])),
+    let dir = dir_of(&old, 1);
+    new.refuses(
+        &restore(&folder, &["--from", &dir, "--floor", "CPN=1"]),
         5,
         &["too low", "below 2"],
     );
@@ -160,12 +157,10 @@ fn cluster_that_its_target_has_halted_is_recovered_above_the_archive() {
     old.wipe_disk(1);
     files::copy(&copy, old.data_dir(1));
     old.start(1);
-    until("the cluster has halted", || {
-        String::from_utf8_lossy(&old.stampede(&["status"]).stderr).contains("stampede recover")
-    });
+    until("the cluster has halted", || stderr_of(&old.run("status")).contains("stampede recover"));
     old.kill(1);
 
-    let dir = old.data_dir(1).display().to_string();
+    let dir = dir_of(&old, 1);
     let new = NewCluster::of(1);
     let apply = |more: &[&str]| {
         new.run(&[&["recover", "apply", "--from", &dir, "--confirm", "test"], more].concat())

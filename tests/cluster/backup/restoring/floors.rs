@@ -5,10 +5,11 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
 
-use super::super::restored::NewCluster;
-use super::super::{Folder, assert_refused, one_node};
-use super::{gap, restore, sell_number, started, text};
+use super::super::restored::{NewCluster, restore, started};
+use super::super::{Folder, assert_refused, dir_of, text};
+use super::{gap, sell_number};
 use crate::harness::Cluster;
+use crate::support::steps::one_node;
 
 const HEADER: &str = "Order ID,Amount,Transaction status,Transaction time";
 
@@ -111,7 +112,7 @@ fn computed_floor_lies_right_above_the_lost_sales() {
 
     // Neither the old history nor its successor can be bounded by statements any more.
     new.kill(1);
-    let dir = new.data_dir(1).display().to_string();
+    let dir = dir_of(&new, 1);
     let successor = vec!["recover", "apply", "--from", &dir, "--confirm", "test"];
     for command in [restore(&disaster.folder, &[]), successor] {
         let refused = NewCluster::of(1).run(&with(&command, &flags));
@@ -123,10 +124,10 @@ fn computed_floor_lies_right_above_the_lost_sales() {
 fn statements_that_may_lack_a_sale_are_refused() {
     let mut disaster = Disaster::new();
     let new = NewCluster::of(1);
-    let dir = disaster.old.data_dir(1).display().to_string();
+    let dir = dir_of(&disaster.old, 1);
     let refuses = |disaster: &Disaster, flags: Vec<String>, cause: &str| {
         let command = restore(&disaster.folder, &["--from", &dir]);
-        assert_refused(&new.run(&with(&command, &flags)), 5, &["prove no floor", cause]);
+        new.refuses(&with(&command, &flags), 5, &["prove no floor", cause]);
         assert!(!new.data_dir().exists());
     };
 
@@ -152,7 +153,7 @@ fn every_gateway_of_the_ledger_needs_a_statement() {
     old.pay_through("xendit", &place(&old, 1), "invoice-1");
     old.kill(1);
 
-    let dir = old.data_dir(1).display().to_string();
+    let dir = dir_of(&old, 1);
     let command = ["recover", "apply", "--from", &dir, "--confirm", "test"];
     let refused = NewCluster::of(1).run(&with(&command, &disaster.complete_flags()));
     assert_refused(&refused, 5, &["prove no floor", "--statement xendit=FILE"]);

@@ -5,31 +5,31 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 
-use super::super::restored::{NewCluster, serial_status, sold};
-use super::super::{Folder, assert_refused};
+use super::super::restored::{NewCluster, restore, serial_status, sold, started};
+use super::super::{assert_refused, backed_up, dir_of, fields, text};
 use super::{
-    LEASES, archiving, end_of, gap, number_of, restore, run_cut_off, sell_number, started,
-    successor, text, until_archived,
+    LEASES, archiving, end_of, gap, number_of, run_cut_off, sell_number, successor, until_archived,
 };
 use crate::harness::until;
+use crate::support::steps::Steps as _;
 
 #[test]
 fn restore_continues_above_the_ceilings_and_open_orders_can_be_paid() {
     let (mut old, folder) = archiving(&LEASES);
     sold(&old, "CPN");
-    let unpaid = old.json(None, &["order", "place", "--series", "CPN"]);
+    let unpaid = old.ok("order place --series CPN");
     until_archived(&old, &folder);
     old.kill(1);
     old.start_with(1, &["backup.archive_interval=0s"]);
     old.until_leader();
-    old.json(None, &["series", "open", "NEW", "--capacity", "1000"]);
+    old.ok("series open NEW --capacity 1000");
     let lost = [sold(&old, "CPN"), sold(&old, "NEW")];
     old.kill(1);
     // A target of release 0.3.0 has none.
     let _ = fs::remove_file(folder.path("heartbeat.json"));
 
     let (new, _own) = successor(&LEASES);
-    assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=50"])), 5, &["too low", "leased"]);
+    new.refuses(&restore(&folder, &["--floor", "CPN=50"]), 5, &["too low", "leased"]);
     assert!(!new.data_dir().exists());
     let restored = new.json(&restore(&folder, &[]));
     for series in ["CPN", "NEW"] {
@@ -47,20 +47,20 @@ fn restore_continues_above_the_ceilings_and_open_orders_can_be_paid() {
         end_of(&restored, "CPN")
     );
     assert_eq!(sell_number(&new, "NEW"), end_of(&restored, "NEW"));
-    new.json(None, &["series", "open", "NXT", "--capacity", "10"]);
-    new.json(None, &["check", "invariants"]);
+    new.ok("series open NXT --capacity 10");
+    new.ok("check invariants");
 }
 
 #[test]
 fn restore_to_an_earlier_point_stops_the_series_again() {
     let (mut old, folder) = archiving(&LEASES);
-    let unpaid = old.json(None, &["order", "place", "--series", "CPN"]);
+    let unpaid = old.ok("order place --series CPN");
     until_archived(&old, &folder);
     let now = UNIX_EPOCH + Duration::from_millis(stampede_base::clock::unix_ms());
     let point = humantime::format_rfc3339_millis(now).to_string();
-    old.json(None, &["series", "close", "CPN", "--yes"]);
-    old.json(None, &["series", "open", "NEW", "--capacity", "1000"]);
-    old.json(None, &["series", "pause", "NEW"]);
+    old.ok("series close CPN --yes");
+    old.ok("series open NEW --capacity 1000");
+    old.ok("series pause NEW");
     until_archived(&old, &folder);
     old.kill(1);
 
@@ -69,13 +69,13 @@ fn restore_to_an_earlier_point_stops_the_series_again() {
     let new = started(new);
 
     for (series, reason) in [("CPN", "SERIES_CLOSED"), ("NEW", "SERIES_PAUSED")] {
-        assert_refused(&new.stampede(&["order", "place", "--series", series]), 1, &[reason]);
+        assert_refused(&new.run(&format!("order place --series {series}")), 1, &[reason]);
     }
     let paid = new.json(None, &["order", "pay", text(&unpaid, "order_id"), "--gateway", "manual"]);
     assert_eq!(paid["outcome"], "applied");
-    new.json(None, &["series", "resume", "NEW"]);
+    new.ok("series resume NEW");
     sell_number(&new, "NEW");
-    new.json(None, &["check", "invariants"]);
+    new.ok("check invariants");
 }
 
 #[test]
@@ -87,20 +87,16 @@ fn second_restore_continues_above_the_first_and_knows_its_series() {
     let (first, _first_target) = successor(&LEASES);
     let first_id = first.json(&restore(&folder, &[]))["cluster_id"].clone();
     let mut first = started(first);
-    first.json(None, &["series", "open", "CPB", "--capacity", "1000"]);
+    first.ok("series open CPB --capacity 1000");
     let sold_first = ["CPN", "CPB"].map(|series| sell_number(&first, series));
 
     let (second, _second_target) = successor(&LEASES);
-    assert_refused(
-        &second.run(&restore(&folder, &[])),
-        5,
-        &[first_id.as_str().unwrap(), "still running"],
-    );
+    second.refuses(&restore(&folder, &[]), 5, &[first_id.as_str().unwrap(), "still running"]);
     first.kill(1);
     let restored = second.json(&restore(&folder, &["--discard-later-sales"]));
     assert_eq!(
-        (&restored["earlier_restores"], &restored["needs_new_key"]),
-        (&json!([first_id]), &json!(false))
+        fields(&restored, &["earlier_restores", "needs_new_key"]),
+        json!([[first_id], false])
     );
     let second = started(second);
     for (series, earlier) in ["CPN", "CPB"].into_iter().zip(sold_first) {
@@ -163,7 +159,7 @@ fn old_cluster_that_could_not_be_reached_never_sells_above_the_gap() {
     let restored: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(gap(&restored, "CPN")["basis"], "lease");
     until("the old cluster has stopped selling", || {
-        !old.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success()
+        !old.run("order place --series CPN --timeout 1s").status.success()
     });
     assert_eq!(sell_number(&started(new), "CPN"), end_of(&restored, "CPN"));
 }
@@ -184,17 +180,14 @@ fn restore_that_is_killed_after_its_mark_is_repeated_without_a_flag() {
             .output()
             .unwrap();
         assert!(killed.status.code().is_none() && folder.names("leases").len() > records);
-        assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=1"])), 5, &["too low"]);
+        new.refuses(&restore(&folder, &["--floor", "CPN=1"]), 5, &["too low"]);
 
         let restored = new.json(&args);
         assert_eq!(
             gap(&restored, "CPN")["basis"],
             if settings.is_empty() { "floor" } else { "lease" }
         );
-        assert_eq!(
-            (&restored["earlier_restores"], &restored["needs_new_key"]),
-            (&json!([]), &json!(false))
-        );
+        assert_eq!(fields(&restored, &["earlier_restores", "needs_new_key"]), json!([[], false]));
         assert_eq!(sell_number(&started(new), "CPN"), end_of(&restored, "CPN"));
     }
 }
@@ -217,7 +210,7 @@ fn recover_finds_the_leases_through_the_ledger() {
     let (mut old, folder) = archiving(&LEASES);
     sold(&old, "CPN");
     old.kill(1);
-    let dir = old.data_dir(1).display().to_string();
+    let dir = dir_of(&old, 1);
     let before = folder.names("leases");
     let planned = old.json(None, &["recover", "plan", "--from", &dir]);
     assert_eq!((&gap(&planned, "CPN")["basis"], folder.names("leases")), (&json!("lease"), before));
@@ -235,14 +228,13 @@ fn rehearsal_runs_beside_the_cluster_marks_nothing_and_never_sells() {
     until_archived(&old, &folder);
     let copy = NewCluster::of(1);
     let rehearsed = copy.json(&restore(&folder, &["--rehearsal"]));
-    assert_eq!((&rehearsed["rehearsal"], &rehearsed["marked_targets"]), (&json!(true), &json!([])));
+    assert_eq!(fields(&rehearsed, &["rehearsal", "marked_targets"]), json!([true, []]));
     let mut copy = started(copy);
     assert_eq!(serial_status(&copy, &order), "issued");
-    assert_refused(&copy.stampede(&["order", "place", "--series", "CPN"]), 5, &["REHEARSAL"]);
+    assert_refused(&copy.run("order place --series CPN"), 5, &["REHEARSAL"]);
     sold(&old, "CPN");
 
-    let of_copy = Folder::new();
-    of_copy.json(&copy, "create", &[]);
+    let of_copy = backed_up(&copy);
     copy.kill(1);
     let before = rehearsed["kept_through"].to_string();
     for flags in [&[][..], &["--through", &before]] {

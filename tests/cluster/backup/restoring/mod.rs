@@ -14,16 +14,17 @@ use std::process::Output;
 
 use serde_json::Value;
 
-use super::Folder;
 use super::restored::{NewCluster, code_of, sold};
+use super::{Folder, applied};
 use crate::harness::{Cluster, free_port, until};
+use crate::support::steps::Steps as _;
 
 const LEASES: [&str; 3] =
     ["backup.serial_leases=true", "backup.lease_stamps_min=100", "backup.lease_ahead=1s"];
 
 /// Configures one node that archives to `folder`. It has serial leases only if `more` says so.
 fn configured(folder: &Folder, more: &[&str]) -> Cluster {
-    let target = format!("backup.target={}", folder.arg());
+    let target = folder.setting();
     let settings = [target.as_str(), "backup.archive_interval=200ms", "backup.serial_leases=false"];
     Cluster::with_settings(1, &[&settings, more].concat())
 }
@@ -32,8 +33,7 @@ fn configured(folder: &Folder, more: &[&str]) -> Cluster {
 fn archiving(more: &[&str]) -> (Cluster, Folder) {
     let folder = Folder::new();
     let mut cluster = configured(&folder, more);
-    cluster.start(1);
-    cluster.until_started(1);
+    cluster.start_and_wait(1);
     cluster.form();
     until("the first backup exists", || !folder.names("backups").is_empty());
     (cluster, folder)
@@ -43,15 +43,6 @@ fn archiving(more: &[&str]) -> (Cluster, Folder) {
 fn successor(more: &[&str]) -> (NewCluster, Folder) {
     let folder = Folder::new();
     (NewCluster::with(configured(&folder, more)), folder)
-}
-
-fn started(mut new: NewCluster) -> Cluster {
-    new.start();
-    new.init()
-}
-
-fn applied(cluster: &Cluster) -> u64 {
-    cluster.statuses()[0]["applied"].as_u64().unwrap()
 }
 
 /// Waits until the target has every write, and returns the last log index.
@@ -74,10 +65,6 @@ fn number_of(cluster: &Cluster, order: &Value) -> u64 {
     cluster.json(None, &["stamp", "get", code_of(order)])["number"].as_u64().unwrap()
 }
 
-fn text<'a>(value: &'a Value, key: &str) -> &'a str {
-    value[key].as_str().unwrap_or_else(|| panic!("no {key} in {value}"))
-}
-
 fn gap<'a>(restored: &'a Value, series: &str) -> &'a Value {
     let mut gaps = restored["gaps"].as_array().unwrap().iter();
     gaps.find(|gap| gap["series"] == series)
@@ -88,18 +75,8 @@ fn end_of(restored: &Value, series: &str) -> u64 {
     gap(restored, series)["end_number"].as_u64().unwrap()
 }
 
-fn restore<'a>(folder: &'a Folder, flags: &[&'a str]) -> Vec<&'a str> {
-    [&["backup", "restore", folder.arg()], flags].concat()
-}
-
 /// Runs a restore that cannot reach the old members.
 fn run_cut_off(new: &NewCluster, args: &[&str]) -> Output {
-    new.command(args)
-        .env("STAMPEDE_OLD_MEMBERS_AT", format!("127.0.0.1:{}", free_port()))
-        .output()
-        .unwrap()
-}
-
-fn stderr(output: &Output) -> String {
-    String::from_utf8_lossy(&output.stderr).into_owned()
+    let nowhere = format!("127.0.0.1:{}", free_port());
+    new.command(args).env("STAMPEDE_OLD_MEMBERS_AT", nowhere).output().unwrap()
 }

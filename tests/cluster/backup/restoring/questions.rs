@@ -6,9 +6,10 @@ use std::process::{Command, Stdio};
 
 use stampede_test_support::has_program;
 
-use super::super::restored::{NewCluster, sold};
-use super::super::{Folder, assert_refused, one_node};
-use super::{archiving, restore, started, successor, text};
+use super::super::restored::{NewCluster, restore, sold, started};
+use super::super::{Folder, assert_refused, backed_up, dir_of, stdout_of, text};
+use super::{archiving, successor};
+use crate::support::steps::{Steps as _, one_node};
 
 /// Runs `command` at a terminal, types `reply`, and checks the exit code. Returns the screen.
 #[track_caller]
@@ -22,7 +23,7 @@ fn answer(command: &Command, reply: &str, code: i32) -> String {
     let mut keyboard = child.stdin.take().unwrap();
     keyboard.write_all(reply.as_bytes()).unwrap();
     let output = child.wait_with_output().unwrap();
-    let screen = String::from_utf8(output.stdout).unwrap();
+    let screen = stdout_of(&output);
     assert_eq!(output.status.code(), Some(code), "{screen}");
     screen
 }
@@ -60,7 +61,7 @@ fn abandoning_pruning_and_restoring_ask_first() {
     assert!(!new.data_dir().exists());
     assert_eq!(folder.names("leases"), ["probe"]);
     assert!(answer(&command, "hold\ny\n", 0).contains("Next, as"));
-    assert_eq!(started(new).json(None, &["recover", "status"])["traffic_held"], true);
+    assert_eq!(started(new).ok("recover status")["traffic_held"], true);
 }
 
 #[test]
@@ -69,8 +70,7 @@ fn target_that_was_restored_before_asks_first_and_names_the_later_one() {
         return;
     }
     let mut old = one_node();
-    let folder = Folder::new();
-    folder.json(&old, "create", &[]);
+    let folder = backed_up(&old);
     old.kill(1);
     let (first, later_target) = successor(&[]);
     first.json(&restore(&folder, &[]));
@@ -90,11 +90,11 @@ fn recovery_shows_its_cost_and_asks() {
     }
     let mut old = one_node();
     for series in ["AAA", "BBB"] {
-        old.json(None, &["series", "open", series, "--capacity", "100"]);
+        old.ok(&format!("series open {series} --capacity 100"));
     }
     sold(&old, "AAA");
     old.kill(1);
-    let dir = old.data_dir(1).display().to_string();
+    let dir = dir_of(&old, 1);
     let new = NewCluster::of(1);
     let mut command = new.plain_command(&["recover", "apply", "--from", &dir, "--floor", "AAA=30"]);
 
@@ -126,8 +126,7 @@ fn script_without_yes_leaves_a_stopped_cluster_able_to_sell() {
     assert!(!new.data_dir().exists());
     assert_eq!((folder.contents(), records(&folder)), before);
 
-    old.start(1);
-    old.until_started(1);
+    old.start_and_wait(1);
     old.until_leader();
     sold(&old, "CPN");
 }
@@ -141,15 +140,14 @@ fn records(folder: &Folder) -> Vec<String> {
 fn stamp_that_may_be_used_already_needs_a_choice() {
     let mut old = one_node();
     let order = old.buy(1);
-    let folder = Folder::new();
-    folder.json(&old, "create", &[]);
+    let folder = backed_up(&old);
     let stamped = old.json(None, &["stamp", "apply", &order, "--sha256", &"a".repeat(64)]);
     old.kill(1);
 
     let new = NewCluster::of(1);
-    let dir = old.data_dir(1).display().to_string();
+    let dir = dir_of(&old, 1);
     let recovery = ["recover", "apply", "--from", &dir, "--confirm", "other"];
-    assert_refused(&new.run(&recovery), 5, &["belong to cluster test, not other"]);
+    new.refuses(&recovery, 5, &["belong to cluster test, not other"]);
     let undecided = new.plain_command(&restore(&folder, &["--yes"])).output().unwrap();
     assert_refused(&undecided, 5, &["Rp10 000 is at risk", "add either --hold or --no-hold"]);
     assert!(!new.data_dir().exists());
@@ -157,7 +155,7 @@ fn stamp_that_may_be_used_already_needs_a_choice() {
     let restored = new.json(&restore(&folder, &["--hold", "--floor", "CPN=10"]));
     assert_eq!([&restored["unconfirmed_stamps"], &restored["unconfirmed_idr"]], [1, 10_000]);
     let new = started(new);
-    let status = |key: &str| new.json(None, &["recover", "status"])[key].clone();
+    let status = |key: &str| new.ok("recover status")[key].clone();
     assert_eq!(status("unconfirmed_idr"), restored["unconfirmed_idr"]);
 
     let second = ["stamp", "apply", &order, "--sha256", &"b".repeat(64)];
@@ -165,7 +163,7 @@ fn stamp_that_may_be_used_already_needs_a_choice() {
     let receipts = new.path("receipts.csv");
     std::fs::write(&receipts, text(&stamped, "recovery_receipt")).unwrap();
     new.json(None, &["recover", "receipts", receipts.to_str().unwrap()]);
-    new.json(None, &["recover", "resume"]);
+    new.ok("recover resume");
     assert_refused(&new.stampede(&second), 1, &["ORDER_EXHAUSTED"]);
     assert_eq!(status("certain_loss_idr"), 0);
 }

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::super::restored::{NewCluster, serial_status, sold};
-use super::super::{Folder, assert_refused, flip_a_bit, id_of, one_node};
-use super::{restore, started};
+use super::super::restored::{NewCluster, restore, serial_status, sold, started};
+use super::super::{Folder, assert_refused, flip_a_bit, id_of};
+use crate::support::steps::{Steps as _, one_node};
 
 #[test]
 fn restore_starts_from_the_newest_verified_backup_before_its_point_and_gives_the_same_ledger() {
@@ -29,20 +29,14 @@ fn restore_starts_from_the_newest_verified_backup_before_its_point_and_gives_the
             [&first_order, &second_order].map(|order| serial_status(&new, order)),
             ["issued"; 2]
         );
-        new.json(None, &["check", "invariants"]);
+        new.ok("check invariants");
     };
     assert_whole(&[], &json!(null));
     folder.json(&old, "verify", &[id_of(&first)]);
     assert_whole(&[], &first["id"]);
 
     let damaged = folder.copy();
-    let later = damaged.manifest(id_of(&second)).files;
-    let own = damaged
-        .manifest(id_of(&first))
-        .files
-        .into_iter()
-        .find(|file| later.iter().all(|it| it.blake3 != file.blake3));
-    flip_a_bit(&damaged.path(&format!("files/{}", own.unwrap().blake3)));
+    flip_a_bit(&damaged.file_not_in(id_of(&first), id_of(&second)));
     assert_refused(
         &NewCluster::of(1).run(&restore(&damaged, &[])),
         0,
