@@ -255,21 +255,18 @@ mod tests {
     #[tokio::test]
     async fn stream_is_counted_under_its_final_status() {
         let calls = CallMetrics::new();
-        let answers = |last: Result<(), Status>| stream::iter([Ok(()), last]);
+        let answers = |last: Result<(), Status>| {
+            calls.scan_ledger.start().until_the_end_of(stream::iter([Ok(()), last]))
+        };
         let counted =
             || calls.scan_ledger.handled().filter(|(_, count)| *count > 0).collect::<Vec<_>>();
-        let mut unread = calls.scan_ledger.start().until_the_end_of(answers(Ok(())));
+        let mut unread = answers(Ok(()));
         assert!(unread.next().await.is_some());
         assert_eq!(counted(), []);
         drop(unread);
         assert_eq!(counted(), [("Canceled", 1)]);
-        calls.scan_ledger.start().until_the_end_of(answers(Ok(()))).count().await;
-        calls
-            .scan_ledger
-            .start()
-            .until_the_end_of(answers(Err(Status::internal(""))))
-            .count()
-            .await;
+        answers(Ok(())).count().await;
+        answers(Err(Status::internal(""))).count().await;
         assert_eq!(counted(), [("OK", 1), ("Canceled", 1), ("Internal", 1)]);
     }
 }

@@ -77,11 +77,8 @@ mod tests {
             (100, LONG_DEADLINE, limits::NEW_ORDER_CALLS_MAX),
             (1_000, Duration::from_millis(200), 100),
         ] {
-            assert!(
-                settled(&limit, each_us, deadline).abs_diff(expected) <= 2,
-                "{each_us} µs: {}",
-                limit.get()
-            );
+            let found = settled(&limit, each_us, deadline);
+            assert!(found.abs_diff(expected) <= 2, "{each_us} µs: {found}");
         }
     }
 

@@ -201,6 +201,7 @@ pub(super) fn rest_after(orders: usize, share: usize, took: Duration) -> Duratio
 
 #[cfg(test)]
 mod tests {
+    use CallKind::{Batch, Confirmation, NewOrder, Read, Stamping, Stream};
     use stampede_domain::Role;
     use stampede_domain::portal::PortalName;
 
@@ -228,61 +229,48 @@ mod tests {
     #[test]
     fn flood_of_any_kind_gets_the_whole_limit_and_sheds_nobody_else() {
         for (kind, limit, sheds_own_orders) in [
-            (CallKind::NewOrder, FAST, true),
-            (CallKind::Read, limits::READ_CALLS_MAX, true),
-            (CallKind::Stamping, limits::CALLS_STAMPING_MAX, true),
-            (CallKind::Batch, limits::CALLS_NEW_ORDER_MAX, true),
-            (CallKind::Stream, limits::STREAM_CALLS_MAX, false),
+            (NewOrder, FAST, true),
+            (Read, limits::READ_CALLS_MAX, true),
+            (Stamping, limits::CALLS_STAMPING_MAX, true),
+            (Batch, limits::CALLS_NEW_ORDER_MAX, true),
+            (Stream, limits::STREAM_CALLS_MAX, false),
         ] {
             let (mut node, [noisy, modest]) = node();
             assert_eq!(flood(&mut node, noisy, kind, FAST), limit, "{kind:?}");
-            assert_eq!(
-                node.has_room(noisy, CallKind::NewOrder, FAST),
-                !sheds_own_orders,
-                "{kind:?}"
-            );
-            assert!(
-                CallKind::ALL
-                    .iter()
-                    .filter(|it| it.is_shared())
-                    .all(|it| node.has_room(modest, *it, FAST)),
-                "{kind:?}"
-            );
-            assert!(flood(&mut node, modest, CallKind::NewOrder, FAST) >= FAST / 2, "{kind:?}");
-            assert!(node.has_room(noisy, CallKind::Confirmation, FAST), "{kind:?}");
+            assert_eq!(node.has_room(noisy, NewOrder, FAST), !sheds_own_orders, "{kind:?}");
+            for shared in CallKind::ALL.into_iter().filter(|it| it.is_shared()) {
+                assert!(node.has_room(modest, shared, FAST), "{shared:?} after {kind:?}");
+            }
+            assert!(flood(&mut node, modest, NewOrder, FAST) >= FAST / 2, "{kind:?}");
+            assert!(node.has_room(noisy, Confirmation, FAST), "{kind:?}");
         }
     }
 
     #[test]
     fn slot_that_comes_free_is_not_for_a_portal_above_its_share() {
         let (mut node, [noisy, modest]) = node();
-        flood(&mut node, noisy, CallKind::NewOrder, SLOW);
-        assert_eq!(flood(&mut node, modest, CallKind::NewOrder, SLOW), SLOW / 2);
+        flood(&mut node, noisy, NewOrder, SLOW);
+        assert_eq!(flood(&mut node, modest, NewOrder, SLOW), SLOW / 2);
         for _ in 0..SLOW / 2 {
-            node.end_call(noisy, CallKind::NewOrder, 0);
-            assert!(!node.has_room(noisy, CallKind::NewOrder, SLOW));
+            node.end_call(noisy, NewOrder, 0);
+            assert!(!node.has_room(noisy, NewOrder, SLOW));
         }
-        (0..SLOW / 2).for_each(|_| node.end_call(modest, CallKind::NewOrder, 0));
-        assert_eq!(
-            flood(&mut node, noisy, CallKind::NewOrder, SLOW),
-            SLOW / 2,
-            "it gets back what the other leaves"
-        );
+        (0..SLOW / 2).for_each(|_| node.end_call(modest, NewOrder, 0));
+        let regained = flood(&mut node, noisy, NewOrder, SLOW);
+        assert_eq!(regained, SLOW / 2, "it gets back what the other leaves");
     }
 
     #[test]
     fn payments_come_before_every_share_and_keep_their_reserve() {
         let (mut node, [gateway, modest]) = node();
-        (0..limits::CALLS_NEW_ORDER_MAX)
-            .for_each(|_| node.start_call(gateway, CallKind::Confirmation));
-        assert!(!node.has_room(modest, CallKind::NewOrder, FAST));
-        (0..limits::CALLS_NEW_ORDER_MAX)
-            .for_each(|_| node.end_call(gateway, CallKind::Confirmation, 0));
+        (0..limits::CALLS_NEW_ORDER_MAX).for_each(|_| node.start_call(gateway, Confirmation));
+        assert!(!node.has_room(modest, NewOrder, FAST));
+        (0..limits::CALLS_NEW_ORDER_MAX).for_each(|_| node.end_call(gateway, Confirmation, 0));
         for host in 0..20 {
-            flood(&mut node, Sharer::Address([192, 0, 2, host].into()), CallKind::Stamping, FAST);
+            flood(&mut node, Sharer::Address([192, 0, 2, host].into()), Stamping, FAST);
         }
         assert_eq!(
-            flood(&mut node, gateway, CallKind::Confirmation, FAST),
+            flood(&mut node, gateway, Confirmation, FAST),
             limits::CALLS_MAX - limits::CALLS_OVERDRAFT_MAX
         );
     }
@@ -291,11 +279,9 @@ mod tests {
     fn bytes_of_batches_shed_only_their_sender() {
         let (mut node, [noisy, modest]) = node();
         while node.try_add_bytes(noisy, limits::CLIENT_MESSAGE_BYTES_MAX) {}
-        for kind in [CallKind::Batch, CallKind::NewOrder] {
-            assert_eq!(
-                [noisy, modest].map(|portal| node.has_room(portal, kind, FAST)),
-                [false, true]
-            );
+        for kind in [Batch, NewOrder] {
+            assert!(!node.has_room(noisy, kind, FAST));
+            assert!(node.has_room(modest, kind, FAST));
         }
         assert!(node.try_add_bytes(modest, limits::CLIENT_MESSAGE_BYTES_MAX));
         while node.try_add_bytes(modest, limits::CLIENT_MESSAGE_BYTES_MAX) {}
@@ -306,19 +292,16 @@ mod tests {
     fn batches_are_held_to_a_share_only_while_other_orders_are_slow() {
         let (mut node, [noisy, modest]) = node();
         node.start_orders(noisy, 5_000);
-        assert!(node.has_room(noisy, CallKind::NewOrder, SLOW), "it is alone");
-        node.start_call(modest, CallKind::NewOrder);
-        assert!(node.has_room(noisy, CallKind::NewOrder, FAST), "it delays nobody");
+        assert!(node.has_room(noisy, NewOrder, SLOW), "it is alone");
+        node.start_call(modest, NewOrder);
+        assert!(node.has_room(noisy, NewOrder, FAST), "it delays nobody");
         assert_eq!(
-            [noisy, modest].map(|portal| node.has_room(portal, CallKind::NewOrder, SLOW)),
+            [noisy, modest].map(|portal| node.has_room(portal, NewOrder, SLOW)),
             [false, true]
         );
         node.end_orders(noisy, 5_000, Duration::from_secs(3_600));
-        assert_eq!(
-            [SLOW, FAST].map(|limit| node.has_room(noisy, CallKind::NewOrder, limit)),
-            [false, true],
-            "it rests"
-        );
+        assert!(!node.has_room(noisy, NewOrder, SLOW), "it rests");
+        assert!(node.has_room(noisy, NewOrder, FAST));
     }
 
     #[test]
@@ -337,7 +320,7 @@ mod tests {
         let address =
             |host: usize| Sharer::Address([192, 0, 2, u8::try_from(host).unwrap()].into());
         for host in 0..2 * limits::SHARING_ADDRESSES_MAX {
-            node.start_call(node.counted_as(address(host)), CallKind::Read);
+            node.start_call(node.counted_as(address(host)), Read);
         }
         assert_eq!(node.calls.held_by(Sharer::Others), limits::SHARING_ADDRESSES_MAX);
         assert_eq!([address(0), named].map(|sharer| node.counted_as(sharer)), [address(0), named]);

@@ -335,6 +335,8 @@ mod tests {
     use std::task::{Context, Poll};
 
     use futures_util::StreamExt;
+    use http_body_util::StreamBody;
+    use hyper::body::Frame;
     use tonic_types::StatusExt;
 
     use super::*;
@@ -362,10 +364,6 @@ mod tests {
         Request::builder().uri(path).body(Body::empty()).unwrap()
     }
 
-    fn call(shedder: &LoadShed<Silent>, path: &str) -> CallResponse {
-        shedder.call(request(path))
-    }
-
     const PLACE_ORDER: &str = "/stampede.v1.IssuanceService/PlaceOrder";
     const RECORD_PAYMENT: &str = "/stampede.v1.IssuanceService/RecordPayment";
     const GET_ORDER: &str = "/stampede.v1.IssuanceService/GetOrder";
@@ -390,24 +388,28 @@ mod tests {
             }),
             disk_low: Box::new(|| panic!("no disk is low")),
         };
-        LoadShed::new(
-            Silent,
-            Arc::new(ConcurrencyLimiter::with_limits(bounds)),
-            CallMetrics::new(),
-            callbacks,
-        )
+        let limiter = Arc::new(ConcurrencyLimiter::with_limits(bounds));
+        LoadShed::new(Silent, limiter, CallMetrics::new(), callbacks)
     }
 
     /// Makes a call that is admitted and stays in flight.
     fn admitted(shedder: &LoadShed<Silent>, path: &str) -> CallResponse {
-        let response = call(shedder, path);
+        let response = shedder.call(request(path));
         assert!(response.is_ok(), "{path} should be admitted");
         response
     }
 
-    fn refusal(shedder: &LoadShed<Silent>, path: &str) -> Status {
-        let Err(headers) = call(shedder, path) else { panic!("{path} was admitted") };
-        Status::from_header_map(&headers).expect("a status")
+    #[track_caller]
+    fn assert_exhausted(headers: &HeaderMap) -> Status {
+        let status = Status::from_header_map(headers).expect("a status");
+        assert_eq!(status.code(), Code::ResourceExhausted);
+        status
+    }
+
+    #[track_caller]
+    fn assert_shed(shedder: &LoadShed<Silent>, path: &str) -> Status {
+        let Err(headers) = shedder.call(request(path)) else { panic!("{path} was admitted") };
+        assert_exhausted(&headers)
     }
 
     #[test]
@@ -424,10 +426,9 @@ mod tests {
             }),
         };
         let shedder = LoadShed::new(Silent, Arc::default(), CallMetrics::new(), callbacks);
-        let status = refusal(&shedder, PLACE_ORDER);
-        let details = status.get_error_details();
+        let details = assert_shed(&shedder, PLACE_ORDER).get_error_details();
         let info = details.error_info().unwrap();
-        assert_eq!((status.code(), info.reason.as_str()), (Code::ResourceExhausted, "DISK_LOW"));
+        assert_eq!(info.reason, "DISK_LOW");
         assert_eq!(info.metadata["effect"], "retry");
         assert_eq!(details.retry_info().unwrap().retry_delay, Some(limits::RETRY_DELAY_DISK_LOW));
         assert_eq!(counted.load(Ordering::Relaxed), 1);
@@ -443,12 +444,8 @@ mod tests {
         let shedder = shedder(only(CallKind::NewOrder, 2), shed.clone());
         let mut permit = vec![admitted(&shedder, PLACE_ORDER), admitted(&shedder, PLACE_ORDER)];
         for turn in 0..2 {
-            let status = refusal(&shedder, PLACE_ORDER);
-            let details = status.get_error_details();
-            assert_eq!(
-                (status.code(), details.error_info().unwrap().reason.as_str()),
-                (Code::ResourceExhausted, "OVERLOADED")
-            );
+            let details = assert_shed(&shedder, PLACE_ORDER).get_error_details();
+            assert_eq!(details.error_info().unwrap().reason, "OVERLOADED");
             let rejection = details.retry_info().unwrap().retry_delay;
             assert_eq!(rejection, Some(limits::NEW_ORDER_RETRY_DELAYS[turn]), "retry delays vary");
         }
@@ -465,9 +462,7 @@ mod tests {
         let shedder = shedder(only(CallKind::Batch, 0), Arc::default());
         let (send, comes) = tokio::sync::mpsc::unbounded_channel::<Bytes>();
         let comes = tokio_stream::wrappers::UnboundedReceiverStream::new(comes);
-        let body = http_body_util::StreamBody::new(
-            comes.map(|bytes| Ok::<_, Status>(hyper::body::Frame::data(bytes))),
-        );
+        let body = StreamBody::new(comes.map(|bytes| Ok::<_, Status>(Frame::data(bytes))));
         let late = Request::builder().uri(SUBMIT_BATCH).body(Body::new(body)).unwrap();
         let mut rejection =
             shedder.call(late).unwrap_or_else(|_| panic!("no bytes have arrived yet"));
@@ -477,10 +472,7 @@ mod tests {
             assert!((&mut rejection).now_or_never().is_none());
         }
         drop(send);
-        assert_eq!(
-            Status::from_header_map(rejection.await.unwrap().headers()).unwrap().code(),
-            Code::ResourceExhausted
-        );
+        assert_exhausted(rejection.await.unwrap().headers());
     }
 
     #[test]
@@ -493,7 +485,7 @@ mod tests {
         std::thread::sleep(2 * limits::NEW_ORDER_LATENCY_TARGET);
         drop(given_up);
         let _half = orders(limits::NEW_ORDER_CALLS_MAX / 2);
-        assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted);
+        assert_shed(&shedder, PLACE_ORDER);
         let _money: Vec<_> =
             (0..limits::NEW_ORDER_CALLS_MAX).map(|_| admitted(&shedder, RECORD_PAYMENT)).collect();
     }
@@ -502,12 +494,9 @@ mod tests {
     fn shedding_batches_also_sheds_new_orders() {
         let shedder = shedder(only(CallKind::Batch, 1), Arc::default());
         let batch = admitted(&shedder, SUBMIT_BATCH);
-        assert_eq!(refusal(&shedder, SUBMIT_BATCH).code(), Code::ResourceExhausted);
-        assert_eq!(
-            refusal(&shedder, PLACE_ORDER).code(),
-            Code::ResourceExhausted,
-            "there may be payments in the batch"
-        );
+        assert_shed(&shedder, SUBMIT_BATCH);
+        // There may be payments in the batch.
+        assert_shed(&shedder, PLACE_ORDER);
         let _money = admitted(&shedder, RECORD_PAYMENT);
         drop(batch);
         let _order = admitted(&shedder, PLACE_ORDER);
@@ -526,11 +515,8 @@ mod tests {
         let one_more = batch();
         assert!(kept.iter_mut().all(|read| read.now_or_never().is_none()));
         let Ok(rejection) = one_more.now_or_never().expect("the rejection is immediate");
-        assert_eq!(
-            Status::from_header_map(rejection.headers()).unwrap().code(),
-            Code::ResourceExhausted
-        );
-        assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted);
+        assert_exhausted(rejection.headers());
+        assert_shed(&shedder, PLACE_ORDER);
         drop(kept);
         let _order = admitted(&shedder, PLACE_ORDER);
     }
@@ -540,9 +526,7 @@ mod tests {
         let shedder = shedder(only(CallKind::Stream, 1), Arc::default());
         let stream =
             shedder.shared.limiter.try_acquire(CallKind::Stream).expect("the limit is one stream");
-        let never = http_body_util::StreamBody::new(futures_util::stream::pending::<
-            Result<hyper::body::Frame<_>, Status>,
-        >());
+        let never = StreamBody::new(futures_util::stream::pending::<Result<Frame<_>, Status>>());
         let body = LimitedBody::streaming(Body::new(never), stream).boxed();
         assert!(shedder.shared.limiter.try_acquire(CallKind::Stream).is_none());
         drop(body);
@@ -563,10 +547,10 @@ mod tests {
         };
         let shedder = shedder(|kind| CallLimits { all_max: all_max(kind), ..WIDE }, Arc::default());
         let _first = admitted(&shedder, GET_ORDER);
-        assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted);
+        assert_shed(&shedder, PLACE_ORDER);
         let _second = admitted(&shedder, GET_ORDER);
-        assert_eq!(refusal(&shedder, GET_ORDER).code(), Code::ResourceExhausted);
+        assert_shed(&shedder, GET_ORDER);
         let _others = [admitted(&shedder, RECORD_PAYMENT), admitted(&shedder, RECORD_PAYMENT)];
-        assert_eq!(refusal(&shedder, RECORD_PAYMENT).code(), Code::ResourceExhausted);
+        assert_shed(&shedder, RECORD_PAYMENT);
     }
 }

@@ -75,9 +75,7 @@ mod tests {
         assert_eq!(from(None, "192.0.2.1"), from(None, "::ffff:192.0.2.1"));
         assert_eq!(from(None, "2001:db8::1"), from(None, "2001:db8::2"));
         assert_ne!(from(None, "2001:db8::1"), from(None, "2001:db8:0:1::1"));
-        assert_eq!(
-            from(Caller::new(Role::Clerk, "shop", Credential::ApiKey).ok(), "192.0.2.1").portal(),
-            None
-        );
+        let clerk = Caller::new(Role::Clerk, "shop", Credential::ApiKey).ok();
+        assert_eq!(from(clerk, "192.0.2.1").portal(), None);
     }
 }

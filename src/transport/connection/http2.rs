@@ -357,11 +357,10 @@ mod tests {
         let post = |call| frame(headers, 0b101, call, &[0x83, 0x86, 0x84]);
         let mut sent =
             [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(), frame(settings, 0, 0, &[])].concat();
-        sent.extend(
-            (1..201)
-                .step_by(2)
-                .flat_map(|call| [post(call), frame(reset, 0, call, &[0, 0, 0, 8])].concat()),
-        );
+        for call in (1..201).step_by(2) {
+            sent.extend(post(call));
+            sent.extend(frame(reset, 0, call, &[0, 0, 0, 8]));
+        }
         sent.extend(post(201));
         let (connection, mut caller) = connection_pair().await;
         caller.write_all(&sent).await.unwrap();
@@ -388,10 +387,8 @@ mod tests {
         let waits = go_on.clone();
         let (mut callers, stop, served) = port(move |request, _| {
             if request.uri().path() == "/full" {
-                return Err(HeaderMap::from_iter([(
-                    "grpc-status".parse().unwrap(),
-                    "8".parse().unwrap(),
-                )]));
+                let status = ("grpc-status".parse().unwrap(), "8".parse().unwrap());
+                return Err(HeaderMap::from_iter([status]));
             }
             let begins = begins.clone();
             let waits = waits.clone();

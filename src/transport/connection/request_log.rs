@@ -312,15 +312,12 @@ mod tests {
     #[test]
     fn only_a_plain_id_of_the_caller_is_logged() {
         let is_logged = |text: &str| well_formed(&text.parse().unwrap()).is_some();
-        assert!(
-            ["0192f0c1-2345-7abc-8def-0123456789ab", "Root=1-67891233-abcdef", "web:7/a.b_c"]
-                .into_iter()
-                .all(is_logged)
-        );
-        assert!(
-            !["", "a b", "\"quoted\"", "stampede_0123", &"a".repeat(129)]
-                .into_iter()
-                .any(is_logged)
-        );
+        for id in ["0192f0c1-2345-7abc-8def-0123456789ab", "Root=1-67891233-abcdef", "web:7/a.b_c"]
+        {
+            assert!(is_logged(id), "{id}");
+        }
+        for id in ["", "a b", "\"quoted\"", "stampede_0123", &"a".repeat(129)] {
+            assert!(!is_logged(id), "{id}");
+        }
     }
 }

@@ -92,11 +92,8 @@ mod tests {
         for (sent, outcome) in rows {
             for size in [1, 7, sent.len()] {
                 let mut watch = ResetWatch::default();
-                assert_eq!(
-                    sent.chunks(size).find_map(|chunk| watch.sent(chunk.iter().copied())),
-                    outcome,
-                    "{sent:?}"
-                );
+                let found = sent.chunks(size).find_map(|chunk| watch.sent(chunk.iter().copied()));
+                assert_eq!(found, outcome, "{sent:?}");
             }
         }
     }

@@ -467,15 +467,12 @@ mod tests {
     fn reasons_match_the_proto_documentation() {
         let documented = documented();
         for reason in Reason::ALL {
-            let rows: Vec<_> = documented.iter().filter(|row| row.1 == reason.name()).collect();
-            assert!(!rows.is_empty(), "{} is not in any table of the proto files", reason.name());
+            let name = reason.name();
+            let rows: Vec<_> = documented.iter().filter(|row| row.1 == name).collect();
+            assert!(!rows.is_empty(), "{name} is not in any table of the proto files");
             for (code, _, effect) in rows {
-                assert_eq!(
-                    (*code, *effect),
-                    (written(reason.code()).as_str(), reason.effect().name()),
-                    "{}",
-                    reason.name()
-                );
+                assert_eq!(*code, written(reason.code()), "{name}");
+                assert_eq!(*effect, reason.effect().name(), "{name}");
             }
         }
         for (_, name, _) in documented {
@@ -493,16 +490,12 @@ mod tests {
             // These two refusals are temporary, so the caller should retry.
             let is_retried = matches!(refusal, Refusal::TrafficHeld | Refusal::LeaseExhausted);
             let effect = if is_retried { Effect::Retry } else { Effect::None };
-            assert_eq!(
-                (failure.reason.name(), failure.reason.effect()),
-                (refusal.reason(), effect)
-            );
+            assert_eq!(failure.reason.name(), refusal.reason());
+            assert_eq!(failure.reason.effect(), effect);
             assert_eq!(failure.command_error().field, refusal.field().unwrap_or_default());
             let info = failure.status().get_details_error_info().expect("every error has its info");
-            assert_eq!(
-                (info.reason.as_str(), info.domain.as_str()),
-                (refusal.reason(), ERROR_DOMAIN)
-            );
+            assert_eq!(info.reason, refusal.reason());
+            assert_eq!(info.domain, ERROR_DOMAIN);
             assert_eq!(info.metadata["effect"], effect.name());
         }
     }

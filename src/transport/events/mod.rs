@@ -191,10 +191,8 @@ mod tests {
         for index in (10..max + 20).chain([5, max]) {
             cache.insert((index, None), entry());
         }
-        assert_eq!(
-            (cache.weight, cache.entries.len()),
-            (EVENT_CACHE_WEIGHT_MAX, EVENT_CACHE_WEIGHT_MAX)
-        );
+        assert_eq!(cache.weight, EVENT_CACHE_WEIGHT_MAX);
+        assert_eq!(cache.entries.len(), EVENT_CACHE_WEIGHT_MAX);
         assert_eq!(cache.entries.keys().next(), Some(&(20, None)));
     }
 }

@@ -238,6 +238,8 @@ fn work(queue: &Queue) {
 mod tests {
     use std::time::Duration;
 
+    use futures_util::future::{join, join_all};
+
     use super::*;
 
     /// Leaves one thread for pages, so that they run in the order of their turns, and occupies it.
@@ -264,8 +266,7 @@ mod tests {
             read
         };
 
-        let (pages, read) =
-            futures_util::future::join(futures_util::future::join_all(pages), other).await;
+        let (pages, read) = join(join_all(pages), other).await;
         assert!(pages.iter().all(|page| *page == Ok(true)), "each page was read in the end");
         read.expect("the quick read does not wait for the pages")
     }
@@ -275,10 +276,8 @@ mod tests {
         let threads = ReadPool::start().unwrap();
         // More panics than there are threads.
         for _ in 0..=limits::READ_THREADS {
-            assert_eq!(
-                threads.run(|| panic!("intentional test panic")).await,
-                Err::<(), _>(ReadPoolError::Panicked)
-            );
+            let outcome = threads.run(|| panic!("intentional test panic")).await;
+            assert_eq!(outcome, Err::<(), _>(ReadPoolError::Panicked));
         }
         assert_eq!(threads.run(|| 7).await, Ok(7));
     }
@@ -290,17 +289,11 @@ mod tests {
         let busy = occupy_page_threads(&threads);
         let pages = [(1_u8, "a"), (1, "b"), (1, "c"), (2, "a")].map(|(host, subject)| {
             let order = order.clone();
-            Sharer::Address([192, 0, 2, host].into()).scope(threads.run_page(
-                Lane::Lists,
-                subject.to_owned(),
-                move || order.lock().push(host),
-            ))
+            let page =
+                threads.run_page(Lane::Lists, subject.to_owned(), move || order.lock().push(host));
+            Sharer::Address([192, 0, 2, host].into()).scope(page)
         });
-        futures_util::future::join(
-            futures_util::future::join_all(pages),
-            async move { drop(busy) },
-        )
-        .await;
+        join(join_all(pages), async move { drop(busy) }).await;
         assert_eq!(*order.lock(), [1, 2, 1, 1]);
     }
 
@@ -330,8 +323,7 @@ mod tests {
             threads.run_page(lane, subject.to_string(), move || order.lock().push(lane))
         });
         // The pages are polled first, so all of them wait when the thread becomes free.
-        futures_util::future::join(futures_util::future::join_all(pages), async { drop(busy) })
-            .await;
+        join(join_all(pages), async { drop(busy) }).await;
         assert_eq!(order.lock()[..4], [Lane::Lists, Lane::Feed, Lane::Deliveries, Lane::Lists]);
     }
 

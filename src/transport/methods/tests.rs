@@ -53,29 +53,16 @@ fn table_has_exactly_the_methods_of_the_proto_files() {
 #[test]
 fn each_row_fits_its_port() {
     for method in of_package("stampede.v1.") {
-        assert!(
-            method.kind.is_some(),
-            "{} needs a priority: declare it with `client`",
-            method.name
-        );
-        assert_eq!(
-            method.route.is_some(),
-            method.streams == Streams::Neither,
-            "{}: a unary call has a route",
-            method.name
-        );
+        let name = method.name;
+        let is_unary = method.streams == Streams::Neither;
+        assert!(method.kind.is_some(), "{name} needs a priority: declare it with `client`");
+        assert_eq!(method.route.is_some(), is_unary, "{name}: a unary call has a route");
     }
     for method in of_package("stampede.admin.") {
-        assert!(
-            matches!(method.allowed, Allowed::Roles(_)) && method.kind.is_none(),
-            "{}",
-            method.name
-        );
-        assert!(
-            method.route.is_none_or(|route| route.method == "GET"),
-            "{}: the console only reads",
-            method.name
-        );
+        let name = method.name;
+        let is_read = method.route.is_none_or(|route| route.method == "GET");
+        assert!(matches!(method.allowed, Allowed::Roles(_)) && method.kind.is_none(), "{name}");
+        assert!(is_read, "{name}: the console only reads");
     }
     assert!(of_package("stampede.raft.").all(|method| method.allowed == Allowed::Nodes));
 }

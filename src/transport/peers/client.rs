@@ -590,10 +590,8 @@ mod tests {
             Code::FailedPrecondition,
             Code::PermissionDenied,
         ] {
-            assert!(
-                matches!(link_error(&Status::new(code, "bare")), LinkError::NoAnswer(_)),
-                "{code}: not one of our errors"
-            );
+            let error = link_error(&Status::new(code, "bare"));
+            assert!(matches!(error, LinkError::NoAnswer(_)), "{code}: not one of our errors");
         }
     }
 
@@ -603,14 +601,9 @@ mod tests {
             .expect("a free port")
             .local_addr()
             .expect("bound");
-        let mut client = Connection::new(
-            &closed.to_string(),
-            Dialer::Plaintext,
-            limits::PEER_CONNECT_TIMEOUT,
-            None,
-        )
-        .client()
-        .expect("an address");
+        let timeout = limits::PEER_CONNECT_TIMEOUT;
+        let connection = Connection::new(&closed.to_string(), Dialer::Plaintext, timeout, None);
+        let mut client = connection.client().expect("an address");
         let status = client.vote(VoteRequest::default()).await.expect_err("the port is closed");
         assert!(matches!(link_error(&status), LinkError::Unreachable(_)), "{status:?}");
     }

@@ -170,11 +170,8 @@ mod tests {
         ];
         for (joined_count, error, expected, effect) in table {
             let reason = failure_reason(joined_count, &error);
-            assert_eq!(
-                (reason, reason.effect()),
-                (expected, effect),
-                "{error} after {joined_count}"
-            );
+            assert_eq!(reason, expected, "{error} after {joined_count}");
+            assert_eq!(reason.effect(), effect, "{reason:?}");
         }
     }
 }

@@ -205,11 +205,8 @@ mod tests {
                 _ => Effect::None,
             };
             assert_eq!(effect, reason.effect(), "{reason:?}");
-            assert_eq!(
-                response.headers().contains_key(RETRY_AFTER),
-                effect == Effect::Retry,
-                "{reason:?}"
-            );
+            let has_delay = response.headers().contains_key(RETRY_AFTER);
+            assert_eq!(has_delay, effect == Effect::Retry, "{reason:?}");
         }
     }
 
@@ -229,10 +226,8 @@ mod tests {
         let refusal = Failure::new(Reason::PortalQuotaExceeded, "");
         let waiting = Problem::from(refusal.clone().with_retry_delay(Duration::from_secs(10)))
             .into_response("");
-        assert_eq!(
-            (waiting.status().as_u16(), waiting.headers()[RETRY_AFTER].to_str().unwrap()),
-            (429, "10")
-        );
+        assert_eq!(waiting.status().as_u16(), 429);
+        assert_eq!(waiting.headers()[RETRY_AFTER], "10");
         assert_eq!(Problem::from(refusal).0.status, 409);
     }
 

@@ -158,9 +158,8 @@ mod tests {
         ] {
             assert!(client_port_page(path).is_none(), "{path}");
         }
-        assert!(
-            admin_port_page("/verify/").is_none() && admin_port_page("/console/api/none").is_none()
-        );
+        assert!(admin_port_page("/verify/").is_none());
+        assert!(admin_port_page("/console/api/none").is_none());
     }
 
     #[test]
@@ -170,12 +169,8 @@ mod tests {
             pages.into_iter().chain(["/verify", "/verify/", "/verify/a/b"].map(client_port_page))
         {
             let headers = page.unwrap().into_parts().0.headers;
-            assert!(
-                headers["content-security-policy"]
-                    .to_str()
-                    .unwrap()
-                    .starts_with("default-src 'none'; ")
-            );
+            let policy = headers["content-security-policy"].to_str().unwrap();
+            assert!(policy.starts_with("default-src 'none'; "), "{policy}");
             let others = ["x-frame-options", "referrer-policy", "x-content-type-options"]
                 .map(|name| &headers[name]);
             assert_eq!(others, ["DENY", "no-referrer", "nosniff"]);

@@ -76,26 +76,26 @@ fn parse(text: &str) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_consensus::limits::{
+        CALL_DEADLINE_DEFAULT, CALL_DEADLINE_MAX, CALL_DEADLINE_RESERVE,
+    };
+
     use super::*;
 
     #[test]
     fn node_timeout_is_slightly_below_client_timeout() {
         let ms = Duration::from_millis;
         let rows = [
-            (None, stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
+            (None, CALL_DEADLINE_DEFAULT),
             (Some("250m"), ms(240)),
             (Some("8m"), ms(7)),
             (Some("1S"), ms(990)),
-            (
-                Some("10H"),
-                stampede_consensus::limits::CALL_DEADLINE_MAX
-                    - stampede_consensus::limits::CALL_DEADLINE_RESERVE,
-            ),
+            (Some("10H"), CALL_DEADLINE_MAX - CALL_DEADLINE_RESERVE),
             (Some("0m"), ms(0)),
             // An invalid header is treated as absent, as gRPC servers do.
-            (Some("soon"), stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
-            (Some("m"), stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
-            (Some("123456789m"), stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
+            (Some("soon"), CALL_DEADLINE_DEFAULT),
+            (Some("m"), CALL_DEADLINE_DEFAULT),
+            (Some("123456789m"), CALL_DEADLINE_DEFAULT),
         ];
         for (header, expected) in rows {
             let mut metadata = MetadataMap::new();
