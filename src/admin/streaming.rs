@@ -213,13 +213,11 @@ mod tests {
     use super::*;
 
     const SHORT: Duration = Duration::from_millis(20);
+    const LONG: Duration = Duration::from_secs(60);
 
-    fn one_at_a_time() -> ResponseStreamLimiter {
+    fn one_at_a_time(read_within: Duration) -> ResponseStreamLimiter {
         let (_, stop) = watch::channel(false);
-        ResponseStreamLimiter {
-            read_within: SHORT,
-            ..ResponseStreamLimiter::new("answers", 1, stop)
-        }
+        ResponseStreamLimiter { read_within, ..ResponseStreamLimiter::new("answers", 1, stop) }
     }
 
     fn endless(
@@ -248,7 +246,7 @@ mod tests {
     #[tokio::test]
     async fn stalled_reader_releases_permit_and_gets_an_error() {
         for is_blocking in [true, false] {
-            let answers = one_at_a_time();
+            let answers = one_at_a_time(SHORT);
             let unread = endless(answers.try_acquire().unwrap(), is_blocking);
             drop(free(&answers).await);
             let mut read: Vec<_> = unread.collect().await;
@@ -268,8 +266,7 @@ mod tests {
     #[tokio::test]
     async fn active_stream_continues_and_excess_stream_is_rejected() {
         for is_blocking in [true, false] {
-            let answers =
-                ResponseStreamLimiter { read_within: Duration::from_secs(60), ..one_at_a_time() };
+            let answers = one_at_a_time(LONG);
             let mut read = endless(answers.try_acquire().unwrap(), is_blocking);
             for record in 0..10 * limits::STREAMING_RECORDS_AHEAD as u64 {
                 assert_eq!(read.next().await.unwrap().unwrap(), record);
@@ -285,20 +282,13 @@ mod tests {
     async fn shutdown_ends_streams_with_the_resume_index() {
         for reads in [false, true] {
             let (stopping, stop) = watch::channel(false);
-            let answers = ResponseStreamLimiter {
-                read_within: Duration::from_secs(60),
-                ..ResponseStreamLimiter::new("answers", 1, stop)
-            };
+            let answers = ResponseStreamLimiter { stop, ..one_at_a_time(LONG) };
             // Each record covers ten log indexes. So the test can tell the index at which to resume
             // from the number of the next record.
             let next_index = |record: &u64| 10 * (record + 1);
             let ahead = limits::STREAMING_RECORDS_AHEAD;
-            let mut answer = answers.try_acquire().unwrap().forward(
-                0,
-                stream::iter((0..).map(Ok)),
-                ahead,
-                next_index,
-            );
+            let records = stream::iter((0..).map(Ok));
+            let mut answer = answers.try_acquire().unwrap().forward(0, records, ahead, next_index);
             let mut next: u64 = 0;
             while reads && next < 100 {
                 assert_eq!(answer.next().await.unwrap().unwrap(), next);
@@ -313,25 +303,21 @@ mod tests {
                 }
             };
             let info = end.get_details_error_info().unwrap();
-            assert_eq!(
-                (info.reason.as_str(), info.metadata["next_index"].clone()),
-                ("DRAINING", (10 * next).to_string())
-            );
+            assert_eq!(info.reason, "DRAINING");
+            assert_eq!(info.metadata["next_index"], (10 * next).to_string());
         }
     }
 
     #[tokio::test]
     async fn producer_panic_ends_stream_with_an_error() {
-        let panics = one_at_a_time().try_acquire().unwrap().spawn_blocking(1, |sender| {
+        let permit = || one_at_a_time(SHORT).try_acquire().unwrap();
+        let panics = permit().spawn_blocking(1, |sender| {
             sender.send_blocking(1)?;
             panic!("intentional test panic")
         });
         let read: Vec<Result<u64, Status>> = panics.collect().await;
         assert!(read[0].is_ok() && read[1].is_err(), "{read:?}");
-        let whole = one_at_a_time()
-            .try_acquire()
-            .unwrap()
-            .spawn_blocking(1, |sender| sender.send_blocking(1));
+        let whole = permit().spawn_blocking(1, |sender| sender.send_blocking(1));
         assert_eq!(whole.map(Result::unwrap).collect::<Vec<u64>>().await, [1]);
     }
 }

@@ -186,10 +186,8 @@ mod tests {
     use super::*;
 
     fn check(url: &str, allowed: &[&str]) -> Result<Destination, String> {
-        Destination::new(
-            url,
-            networks(&allowed.iter().map(ToString::to_string).collect::<Vec<_>>())?,
-        )
+        let allowed: Vec<_> = allowed.iter().map(ToString::to_string).collect();
+        Destination::new(url, networks(&allowed)?)
     }
 
     #[test]
@@ -224,11 +222,8 @@ mod tests {
         for (network, hosts) in hosts {
             for url in hosts.split(' ').map(|host| format!("https://{host}:8443/in")) {
                 for others in [&[][..], &["198.18.0.0/15"]] {
-                    assert!(
-                        check(&url, others)
-                            .is_err_and(|why| why.starts_with("leads to the internal address")),
-                        "{url}"
-                    );
+                    let why = check(&url, others).expect_err(&url);
+                    assert!(why.starts_with("leads to the internal address"), "{url}");
                 }
                 assert!(check(&url, &[network]).is_ok(), "{url} with {network}");
             }
@@ -259,21 +254,13 @@ mod tests {
             ("file:///etc/hosts", "must be a URL"),
             ("", "must be a URL"),
         ] {
-            assert!(
-                check(url, &everything)
-                    .is_err_and(|it| it.starts_with(why) && !it.contains("hunter2")),
-                "{url}"
-            );
+            let error = check(url, &everything).expect_err(url);
+            assert!(error.starts_with(why) && !error.contains("hunter2"), "{url}");
         }
-        assert!(
-            check("http://localhost:8080/", &["127.0.0.1"]).is_ok()
-                && check("http://localhost:8080/", &[]).is_err()
-        );
-        assert!(
-            check("https://a.example", &["10.1.2.3/8"])
-                .unwrap_err()
-                .contains("may mean 10.1.2.3 or 10.0.0.0/8")
-        );
+        assert!(check("http://localhost:8080/", &["127.0.0.1"]).is_ok());
+        assert!(check("http://localhost:8080/", &[]).is_err());
+        let why = check("https://a.example", &["10.1.2.3/8"]).unwrap_err();
+        assert!(why.contains("may mean 10.1.2.3 or 10.0.0.0/8"), "{why}");
         assert!(check("https://a.example", &["all"]).is_err());
     }
 

@@ -364,6 +364,11 @@ mod tests {
         }
     }
 
+    /// Pairs an event with its position in the feed.
+    fn placed(event: u64) -> (FeedPosition, u64) {
+        (FeedPosition::start_of(event), event)
+    }
+
     fn refuse_expired(event: u64) -> Option<DeliveryProblem> {
         (event.event_type() == "order.expired").then_some(Status(400))
     }
@@ -405,10 +410,7 @@ mod tests {
             while self.now < until {
                 let from = self.outbox.unread.log_index;
                 let to = self.events.min(from + self.outbox.room() as u64);
-                self.outbox.add(
-                    (from..to).map(|event| (FeedPosition::start_of(event), event)),
-                    FeedPosition::start_of(to),
-                );
+                self.outbox.add((from..to).map(placed), FeedPosition::start_of(to));
                 self.fill_overflow();
                 self.find_probe();
                 let started: Vec<_> = std::iter::from_fn(|| self.outbox.start(self.now)).collect();
@@ -432,7 +434,7 @@ mod tests {
                 let to = self.events.min(from.log_index + OVERFLOW_PAGE_EVENTS as u64);
                 let page = (from.log_index..to)
                     .filter(|event| event.event_type() == event_type)
-                    .map(|event| (FeedPosition::start_of(event), event));
+                    .map(placed);
                 self.outbox.fill_overflow(&event_type, page, FeedPosition::start_of(to));
             }
         }
@@ -442,7 +444,7 @@ mod tests {
             let found =
                 (from.log_index..self.events).find(|event| !types.contains(event.event_type()));
             let next = FeedPosition::start_of(found.map_or(self.events, |event| event + 1));
-            self.outbox.add_probe(found.map(|event| (FeedPosition::start_of(event), event)), next);
+            self.outbox.add_probe(found.map(placed), next);
         }
 
         fn assert_nothing_is_skipped(&self) {
@@ -460,11 +462,8 @@ mod tests {
 
         fn progress(&self) -> (u64, Vec<u64>, Option<DeliveryProblem>) {
             let DeliveryProgress { cursor, failures, problem, .. } = self.outbox.progress();
-            (
-                cursor.log_index,
-                failures.iter().map(|failure| failure.position.log_index).collect(),
-                problem,
-            )
+            let failed = failures.iter().map(|failure| failure.position.log_index).collect();
+            (cursor.log_index, failed, problem)
         }
     }
 
@@ -492,13 +491,8 @@ mod tests {
             run.run(4_000, 1_000, respond);
             assert_eq!(run.progress(), (events, vec![0], None), "{problem}");
             run.run(100 * HOUR_MS, 30_000, respond);
-            let times: Vec<_> = run
-                .attempts
-                .iter()
-                .filter(|(event, _)| *event == 0)
-                .map(|(_, at)| *at)
-                .skip(2)
-                .collect();
+            let attempts = run.attempts.iter().filter(|(event, _)| *event == 0);
+            let times: Vec<_> = attempts.map(|(_, at)| *at).skip(2).collect();
             let delays: Vec<_> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
             assert_eq!(delays[1..], DELIVERY_RETRY_SCHEDULE_MS[1..], "{problem}");
             assert_eq!(run.outbox.progress().failures[0].retry_at, None);
@@ -588,7 +582,7 @@ mod tests {
     fn retry_after_pauses_the_endpoint_and_gone_ends_it() {
         let mut outbox = Run::of(0).outbox;
         let at = FeedPosition::start_of;
-        outbox.add([(at(0), 0), (at(1), 1), (at(2), 2)], at(3));
+        outbox.add([0, 1, 2].map(placed), at(3));
         let [first, second] = [(); 2].map(|()| outbox.start(0).unwrap().0);
         assert!(!outbox.fail(first, Status(429), Some(90_000), 0));
         outbox.succeed(second);
@@ -597,9 +591,8 @@ mod tests {
         outbox.fail(first, DeliveryProblem::GONE, None, 90_000);
         outbox.succeed(third);
         let progress = outbox.progress();
-        assert_eq!(
-            (outbox.start(HOUR_MS), progress.cursor, progress.problem),
-            (None, at(0), Some(DeliveryProblem::GONE))
-        );
+        assert_eq!(outbox.start(HOUR_MS), None);
+        assert_eq!(progress.cursor, at(0));
+        assert_eq!(progress.problem, Some(DeliveryProblem::GONE));
     }
 }

@@ -83,15 +83,10 @@ mod tests {
         let start = Instant::now();
         let none = [0; 3];
         let now = sample(start + Duration::from_secs(4), &[(1, 0, 130, none), (1, 0, 140, none)]);
-        assert_eq!(
-            orders_per_second(&sample(start, &[(1, 0, 100, none), (1, 0, 90, none)]), &now),
-            Some(10.0)
-        );
-        assert_eq!(
-            orders_per_second(&sample(start, &[(0, 0, 5, none)]), &now),
-            None,
-            "a node that catches up"
-        );
+        let before = sample(start, &[(1, 0, 100, none), (1, 0, 90, none)]);
+        assert_eq!(orders_per_second(&before, &now), Some(10.0));
+        let leaderless = sample(start, &[(0, 0, 5, none)]);
+        assert_eq!(orders_per_second(&leaderless, &now), None, "a node that catches up");
         assert_eq!(orders_per_second(&now, &now), None);
     }
 

@@ -229,11 +229,8 @@ mod tests {
             ORDER.replace('-', ""),
         ];
         for typed in pasted {
-            assert_eq!(
-                Query::parse(&typed).unwrap().order,
-                OrderId::parse(ORDER).ok(),
-                "{typed:?}"
-            );
+            let query = Query::parse(&typed).unwrap();
+            assert_eq!(query.order, OrderId::parse(ORDER).ok(), "{typed:?}");
         }
     }
 
@@ -241,11 +238,8 @@ mod tests {
     fn payment_is_read_with_or_without_its_gateway() {
         let id = || PaymentId::new("INV-7.").unwrap();
         for typed in ["xendit/INV-7.", "Xendit INV-7.", "xendit: INV-7.", " xendit / INV-7. "] {
-            assert_eq!(
-                Query::parse(typed).unwrap().payment,
-                Some((Gateway::new("xendit").ok(), id())),
-                "{typed:?}"
-            );
+            let query = Query::parse(typed).unwrap();
+            assert_eq!(query.payment, Some((Gateway::new("xendit").ok(), id())), "{typed:?}");
         }
         assert_eq!(Query::parse("'INV-7.'").unwrap().payment, Some((None, id())));
     }
@@ -253,10 +247,8 @@ mod tests {
     #[test]
     fn code_is_taken_from_the_address_in_a_qr_image() {
         for added in ["", "/", "?utm_source=wa", "#top"] {
-            let query = Query::parse(&format!(
-                "https://stamps.example/verify/CPN000000001ABCDEFGHJK{added}"
-            ))
-            .unwrap();
+            let address = format!("https://stamps.example/verify/CPN000000001ABCDEFGHJK{added}");
+            let query = Query::parse(&address).unwrap();
             assert_eq!(query.code.as_deref(), Some("CPN000000001ABCDEFGHJK"), "{added}");
         }
         assert_eq!(Query::parse(ORDER).unwrap().code, None);
