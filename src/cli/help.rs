@@ -308,11 +308,8 @@ mod tests {
         let root = Cli::command();
         let mut with_examples = Vec::new();
         for (path, command) in descendants(&root) {
-            let help = command
-                .get_after_help()
-                .map(ToString::to_string)
-                .unwrap_or_default()
-                .replace("\\\n", "");
+            let Some(help) = command.get_after_help() else { continue };
+            let help = help.to_string().replace("\\\n", "");
             let Some(examples) = help.strip_prefix("Examples:\n") else { continue };
             for example in examples.lines().map(str::trim) {
                 assert!(example.starts_with(&format!("stampede {path}")), "{path}: {example}");

@@ -343,12 +343,8 @@ mod tests {
                     error("x").is_none_or(|error| !error.to_string().contains("invalid digit")),
                     "{name}"
                 );
-                let typed = match argument
-                    .get_value_names()
-                    .unwrap_or_default()
-                    .first()
-                    .map(clap::builder::Str::as_str)
-                {
+                let value_name = argument.get_value_names().unwrap_or_default().first();
+                let typed = match value_name.map(clap::builder::Str::as_str) {
                     Some("RUPIAH") => "Rp20.000,-",
                     Some("COUNT" | "NUMBER" | "QUANTITY" | "CAPACITY" | "FIRST_NUMBER") => "1.000",
                     Some("DURATION" | "EVERY" | "WAIT" | "VALID_FOR") => "1,5 detik",

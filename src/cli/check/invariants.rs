@@ -187,10 +187,8 @@ mod tests {
             (scan("a", "a"), None, None),
             (scan("a", "a"), Some("a"), Some("money".to_owned())),
         ] {
-            assert_eq!(
-                check_result(&scan, replayed, violation).unwrap_err().code,
-                Code::VerificationFailed
-            );
+            let failure = check_result(&scan, replayed, violation).unwrap_err();
+            assert_eq!(failure.code, Code::VerificationFailed);
         }
     }
 }

@@ -471,11 +471,9 @@ mod tests {
         };
         let repairs = vec![past(1, 500, 1_000), past(2, 1_500, 2_000), past(3, 3_000, 0)];
         let repair = Some(RepairStatus { cause, detail, ..RepairStatus::default() });
+        let repairing = GetStatusResponse { node_id: 2, repair, repairs, ..node(true) };
         assert_eq!(
-            repair_notes(
-                &GetStatusResponse { node_id: 2, repair, repairs, ..node(true) },
-                REPAIR_PERIOD_MS + 1_000
-            ),
+            repair_notes(&repairing, REPAIR_PERIOD_MS + 1_000),
             [
                 "node 2 finished repair 2 at 1970-01-01T00:00:02Z (torn_write): a zeroed tail",
                 "node 2 has been in repair since 1970-01-01T00:00:03Z (torn_write): a zeroed tail",

@@ -543,14 +543,8 @@ mod tests {
         let short = ending_with(Code::TimedOut, &address);
         let read = Call::read("reading");
         let result = short.call::<()>(&read, async |attempt| {
-            let header = attempt
-                .request(())
-                .metadata()
-                .get("grpc-timeout")
-                .unwrap()
-                .to_str()
-                .unwrap()
-                .to_owned();
+            let request = attempt.request(());
+            let header = request.metadata().get("grpc-timeout").unwrap().to_str().unwrap();
             assert!(attempt.timeout <= short.timeout, "{header}");
             Err(with_effect("retry"))
         });

@@ -74,11 +74,8 @@ mod tests {
             ("all:7701", &[]),
             ("unknown:7701", &[]),
         ] {
-            assert_eq!(
-                recognize_with(typed, ["192.0.2.1:7701", "two:7701", "gone:7701"], &dns).await,
-                expected,
-                "{typed}"
-            );
+            let known = ["192.0.2.1:7701", "two:7701", "gone:7701"];
+            assert_eq!(recognize_with(typed, known, &dns).await, expected, "{typed}");
         }
         assert_eq!(resolve("[::ffff:127.0.0.1]:1").await, [IpAddr::from([127, 0, 0, 1])]);
     }

@@ -324,10 +324,7 @@ mod tests {
             count(RULES, "  - name: ") + count(ALERTS, "  - name: ")
         );
         let at = rules(Some("https://wiki/stampede/"));
-        assert!(
-            at.contains("runbook_url: https://wiki/stampede/StampedeNoNodeReady.md")
-                && !at.contains(RUNBOOK_PATH),
-            "{at}"
-        );
+        assert!(at.contains("runbook_url: https://wiki/stampede/StampedeNoNodeReady.md"), "{at}");
+        assert!(!at.contains(RUNBOOK_PATH), "{at}");
     }
 }

@@ -451,26 +451,19 @@ mod tests {
 
     #[test]
     fn default_manual_payment_id_never_makes_a_second_payment() {
+        let waits = Order { order_id: "an-order".to_owned(), ..Order::default() };
         let paid_by = |gateway: &str, payment_id: &str| {
             let name =
                 PaymentName { gateway: gateway.to_owned(), payment_id: payment_id.to_owned() };
-            default_payment_id(&Order {
-                order_id: "an-order".to_owned(),
-                paid_by: Some(name),
-                ..Order::default()
-            })
+            default_payment_id(&Order { paid_by: Some(name), ..waits.clone() })
         };
-        let waits = Order { order_id: "an-order".to_owned(), ..Order::default() };
         assert_eq!(default_payment_id(&waits), Ok("an-order".to_owned()));
         assert_eq!(paid_by(MANUAL, "an-order"), Ok("an-order".to_owned()), "a repeat");
         for (gateway, payment_id) in
             [("midtrans", "p-1"), (MANUAL, "receipt-1"), ("midtrans", "an-order")]
         {
-            assert_eq!(
-                paid_by(gateway, payment_id).unwrap_err().code,
-                Code::RefusedForSafety,
-                "{gateway}/{payment_id}"
-            );
+            let failure = paid_by(gateway, payment_id).unwrap_err();
+            assert_eq!(failure.code, Code::RefusedForSafety, "{gateway}/{payment_id}");
         }
     }
 }

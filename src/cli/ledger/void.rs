@@ -272,22 +272,20 @@ mod tests {
         }
     }
 
-    fn policy() -> PolicyTerms {
-        terms_of(&Policy { void_refund_percent: 75, void_window_ms: HOUR_MS, ..Policy::default() })
-            .unwrap()
+    fn preview(
+        order: &Order,
+        recovery: Option<RecoveryState>,
+        at_ms: i64,
+    ) -> Result<VoidPreview, Refusal> {
+        let policy =
+            Policy { void_refund_percent: 75, void_window_ms: HOUR_MS, ..Policy::default() };
+        let terms = terms_of(&policy).unwrap();
+        VoidPreview::new(order, &Payment::default(), Some(&terms), recovery, at_ms)
     }
 
     #[test]
     fn preview_shows_refund_loss_and_serials() {
-        let preview = VoidPreview::new(
-            &issued(),
-            &Payment::default(),
-            Some(&policy()),
-            None,
-            ISSUED_AT_MS + HOUR_MS,
-        )
-        .unwrap()
-        .to_string();
+        let preview = preview(&issued(), None, ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
         for expected in [
             "paid with Rp10 001 (midtrans/p-1)",
             "Rp7 501 (75 %)",
@@ -301,9 +299,7 @@ mod tests {
 
     #[test]
     fn predicts_the_ledgers_refusals() {
-        let predict = |order: Order, at| {
-            VoidPreview::new(&order, &Payment::default(), Some(&policy()), None, at).unwrap_err()
-        };
+        let predict = |order: Order, at| preview(&order, None, at).unwrap_err();
         let waits = Order { state: OrderState::AwaitingPayment.into(), serials: None, ..issued() };
         assert_eq!(predict(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
         assert_eq!(predict(Order { stamped: 1, ..issued() }, ISSUED_AT_MS), Refusal::OrderStamped);
@@ -312,14 +308,9 @@ mod tests {
 
     #[test]
     fn recovery_suspends_a_void_and_extends_its_window() {
-        let predict = |state, at| {
-            VoidPreview::new(&issued(), &Payment::default(), Some(&policy()), Some(state), at)
-                .map(drop)
-        };
-        assert_eq!(
-            predict(RecoveryState { open: true, ..RecoveryState::default() }, ISSUED_AT_MS),
-            Err(Refusal::RecoveryOpen)
-        );
+        let predict = |state, at| preview(&issued(), Some(state), at).map(drop);
+        let open = RecoveryState { open: true, ..RecoveryState::default() };
+        assert_eq!(predict(open, ISSUED_AT_MS), Err(Refusal::RecoveryOpen));
         let finished = RecoveryState {
             void_delay_ms: 10,
             finished_at_ms: ISSUED_AT_MS + 50,

@@ -286,15 +286,11 @@ mod tests {
 
     #[test]
     fn table_shows_timestamps_as_dates_and_durations_with_units() {
-        assert_eq!(
-            (header("due_at_ms"), cell("due_at_ms", &json!(1_725_260_400_999_u64))),
-            ("due_at", "2024-09-02T07:00:00Z".to_owned())
-        );
+        assert_eq!(header("due_at_ms"), "due_at");
+        assert_eq!(cell("due_at_ms", &json!(1_725_260_400_999_u64)), "2024-09-02T07:00:00Z");
         assert_eq!(cell("voided_at_ms", &json!(null)), "-");
-        assert_eq!(
-            (header("payment_window_ms"), cell("payment_window_ms", &json!(60_000))),
-            ("payment_window", "1m".to_owned())
-        );
+        assert_eq!(header("payment_window_ms"), "payment_window");
+        assert_eq!(cell("payment_window_ms", &json!(60_000)), "1m");
         let last = 253_402_300_799_999_u64;
         let behind = 253_402_300_800_000_u64;
         assert_eq!(cell("expires_at_ms", &json!(last)), "9999-12-31T23:59:59Z");

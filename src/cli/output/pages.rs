@@ -242,23 +242,16 @@ mod tests {
         let asked = Cell::new(0);
         let written = RefCell::new(String::new());
         let page = async |token: String| {
-            assert_eq!(
-                token,
-                if asked.get() == 0 { String::new() } else { asked.get().to_string() }
-            );
+            let before = asked.get();
+            assert_eq!(token, if before == 0 { String::new() } else { before.to_string() });
             let lines = written.borrow().lines().count();
-            assert_eq!(
-                lines,
-                if asked.get() == 0 { 0 } else { asked.get() + 1 },
-                "each page is printed before the next is requested"
-            );
-            asked.set(asked.get() + 1);
+            let expected = if before == 0 { 0 } else { before + 1 };
+            assert_eq!(lines, expected, "each page is printed before the next is requested");
+
+            asked.set(before + 1);
             if asked.get() == breaks_at {
-                return Err(Failure::new(
-                    Code::Unreachable,
-                    "the node is gone",
-                    "use another node",
-                ));
+                let gone = Failure::new(Code::Unreachable, "the node is gone", "use another node");
+                return Err(gone);
             }
             Ok(ListPage { records: vec![record("a")], next_page_token: asked.get().to_string() })
         };
@@ -293,15 +286,8 @@ mod tests {
 
     #[tokio::test]
     async fn interrupted_list_reports_its_progress() {
-        let (_, broken) = printed(None, 3, 99).await;
-        assert_eq!(
-            broken.unwrap_err().message,
-            "the node is gone; the list was interrupted after 2 records"
-        );
-        assert_eq!(
-            printed(None, 1, 99).await.1.unwrap_err().message,
-            "the node is gone",
-            "nothing was printed"
-        );
+        let message = async |breaks_at| printed(None, breaks_at, 99).await.1.unwrap_err().message;
+        assert_eq!(message(3).await, "the node is gone; the list was interrupted after 2 records");
+        assert_eq!(message(1).await, "the node is gone", "nothing was printed");
     }
 }

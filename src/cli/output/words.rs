@@ -43,10 +43,8 @@ mod tests {
             (90_000_000, "1day 1h"),
             (2_678_400_000, "31days"),
         ] {
-            assert_eq!(
-                (duration(ms).as_str(), typed::duration(shown)),
-                (shown, Ok(Duration::from_millis(ms)))
-            );
+            assert_eq!(duration(ms), shown);
+            assert_eq!(typed::duration(shown), Ok(Duration::from_millis(ms)));
         }
     }
 }

@@ -212,19 +212,10 @@ mod tests {
             shown[1],
             "orders/s 617  stamps/s 0.0  stock 999  refunds due 0  paid, not issued 0"
         );
-        assert_eq!(
-            shown[2].split_whitespace().collect::<Vec<_>>().join(" "),
-            "node role term applied lag cmd/s p99 queue disk free"
-        );
-        let words = |line: &str| line.split_whitespace().map(ToOwned::to_owned).collect::<Vec<_>>();
-        assert_eq!(
-            words(&shown[3]),
-            ["1", "leader", "3", "1234567", "0", "1234", "8.2ms", "12", "25.0GiB", "50%"]
-        );
-        assert_eq!(
-            words(&shown[4]),
-            ["10.0.0.7:7703", "unreachable", "-", "-", "-", "-", "-", "-", "-"]
-        );
+        let words = |row: usize| shown[row].split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(words(2), "node role term applied lag cmd/s p99 queue disk free");
+        assert_eq!(words(3), "1 leader 3 1234567 0 1234 8.2ms 12 25.0GiB 50%");
+        assert_eq!(words(4), "10.0.0.7:7703 unreachable - - - - - - -");
         assert!(shown[5].starts_with("orders/s, max 617"), "{shown:?}");
         assert!(shown.last().unwrap().starts_with("q to quit"), "{shown:?}");
     }

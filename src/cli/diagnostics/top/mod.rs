@@ -261,16 +261,13 @@ mod tests {
 
     #[test]
     fn only_q_escape_and_ctrl_c_quit() {
-        let key = |code, modifiers| Event::Key(KeyEvent::new(code, modifiers));
-        let ends = |event| matches!(key_for(&event), Some(Key::Quit));
-        assert!(
-            ends(key(KeyCode::Char('q'), KeyModifiers::NONE))
-                && ends(key(KeyCode::Esc, KeyModifiers::NONE))
-        );
-        assert!(
-            ends(key(KeyCode::Char('c'), KeyModifiers::CONTROL))
-                && !ends(key(KeyCode::Char('c'), KeyModifiers::NONE))
-        );
+        let quits = |code, modifiers| {
+            matches!(key_for(&Event::Key(KeyEvent::new(code, modifiers))), Some(Key::Quit))
+        };
+        assert!(quits(KeyCode::Char('q'), KeyModifiers::NONE));
+        assert!(quits(KeyCode::Esc, KeyModifiers::NONE));
+        assert!(quits(KeyCode::Char('c'), KeyModifiers::CONTROL));
+        assert!(!quits(KeyCode::Char('c'), KeyModifiers::NONE));
         assert!(matches!(key_for(&Event::Resize(80, 24)), Some(Key::Redraw)));
     }
 }

@@ -173,26 +173,19 @@ mod tests {
         let start = Instant::now();
         let later = start + Duration::from_secs(2);
         let silent = |at| Sample { address: "node-3:7703".to_owned(), response: None, at };
+        let leader_before =
+            "stampede_orders{state=\"a\"} 10\nstampede_raft_commands_answered_total 5\n";
         let before = [
-            sample(
-                start,
-                1,
-                NodeRole::Leader,
-                10,
-                "stampede_orders{state=\"a\"} 10\nstampede_raft_commands_answered_total 5\n",
-            ),
+            sample(start, 1, NodeRole::Leader, 10, leader_before),
             sample(start, 2, NodeRole::Follower, 9, "stampede_orders{state=\"a\"} 9\n"),
             silent(start),
         ];
+        let leader_now = "stampede_orders{state=\"a\"} 30\n\
+                          stampede_raft_commands_answered_total 25\n\
+                          stampede_storage_disk_free_bytes 25\n\
+                          stampede_storage_disk_size_bytes 100\n";
         let now = [
-            sample(
-                later,
-                1,
-                NodeRole::Leader,
-                30,
-                "stampede_orders{state=\"a\"} 30\nstampede_raft_commands_answered_total \
-                 25\nstampede_storage_disk_free_bytes 25\nstampede_storage_disk_size_bytes 100\n",
-            ),
+            sample(later, 1, NodeRole::Leader, 30, leader_now),
             sample(later, 2, NodeRole::Follower, 26, "stampede_orders{state=\"a\"} 26\n"),
             silent(later),
         ];

@@ -222,10 +222,8 @@ mod tests {
             PaymentArgs { payment: words.iter().map(|&word| word.to_owned()).collect() }.name()
         };
         let expected = ("midtrans".to_owned(), "p-1".to_owned());
-        assert_eq!(
-            (name(&["midtrans", "p-1"]), name(&["Midtrans/p-1 "])),
-            (expected.clone(), expected)
-        );
+        assert_eq!(name(&["midtrans", "p-1"]), expected);
+        assert_eq!(name(&["Midtrans/p-1 "]), expected);
         assert_eq!(name(&["midtrans"]), ("midtrans".to_owned(), String::new()));
     }
 

@@ -308,11 +308,8 @@ mod tests {
             (payment("trf", &[("cb", chargeback)], &["d"]), Undo::Reversal, Some("d"), Ok("d")),
         ];
         for (row, (payment, undo, typed, expected)) in table.iter().enumerate() {
-            assert_eq!(
-                undo.choose(payment, *typed).map(|it| it.reference).map_err(|it| it.code),
-                *expected,
-                "row {row}"
-            );
+            let chosen = undo.choose(payment, *typed);
+            assert_eq!(chosen.map(|it| it.reference).map_err(|it| it.code), *expected, "row {row}");
         }
     }
 }

@@ -184,10 +184,8 @@ mod tests {
         ] {
             assert_eq!(limit(text), Ok(expected), "{text:?}");
         }
-        assert!(
-            ["", "-1", "1.5", "many", "18446744073709551615"]
-                .iter()
-                .all(|text| limit(text).is_err())
-        );
+        for text in ["", "-1", "1.5", "many", "18446744073709551615"] {
+            assert!(limit(text).is_err(), "{text:?}");
+        }
     }
 }

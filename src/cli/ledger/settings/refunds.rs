@@ -226,16 +226,12 @@ mod tests {
             parse_gateways("Xendit, midtrans"),
             Ok(Gateways { midtrans: true, xendit: true })
         );
-        assert_eq!(
-            (parse_gateways("OFF"), parse_threshold("off")),
-            (Ok(Gateways::default()), Ok(Threshold(None)))
-        );
+        assert_eq!(parse_gateways("OFF"), Ok(Gateways::default()));
+        assert_eq!(parse_threshold("off"), Ok(Threshold(None)));
         assert_eq!(parse_threshold("0"), Ok(Threshold(Some(0))));
-        assert!(
-            ["", "manual", "off,xendit", "xendit,"]
-                .iter()
-                .all(|text| parse_gateways(text).is_err())
-        );
+        for text in ["", "manual", "off,xendit", "xendit,"] {
+            assert!(parse_gateways(text).is_err(), "{text:?}");
+        }
         assert!(["", "-1", "no"].iter().all(|text| parse_threshold(text).is_err()));
     }
 }

@@ -186,11 +186,8 @@ mod tests {
             (&[], None, &[]),
         ] {
             let paths = |words: &[&str]| words.iter().map(PathBuf::from).collect::<Vec<_>>();
-            assert_eq!(
-                tell_apart(paths(words)),
-                (code.map(str::to_owned), paths(files)),
-                "{words:?}"
-            );
+            let expected = (code.map(str::to_owned), paths(files));
+            assert_eq!(tell_apart(paths(words)), expected, "{words:?}");
         }
     }
 }
