@@ -93,16 +93,13 @@ no value
     #[test]
     fn sums_series_and_buckets() {
         let page = MetricsPage::parse(PAGE);
-        assert_eq!(
-            (page.sum("stampede_orders"), page.sum("stampede_raft_term")),
-            (Some(9.0), Some(3.0))
-        );
+        assert_eq!(page.sum("stampede_orders"), Some(9.0));
+        assert_eq!(page.sum("stampede_raft_term"), Some(3.0));
         assert_eq!(page.sum("stampede_order"), None);
         assert_eq!(page.sum_with("stampede_orders", &["state=\"issued\""]), Some(7.0));
-        let values =
-            ["stampede_orders{state=\"expired\"}", "stampede_raft_term", "stampede_orders"]
-                .map(|series| page.value(series));
-        assert_eq!(values, [Some(2.0), Some(3.0), None]);
+        assert_eq!(page.value("stampede_orders{state=\"expired\"}"), Some(2.0));
+        assert_eq!(page.value("stampede_raft_term"), Some(3.0));
+        assert_eq!(page.value("stampede_orders"), None);
         assert_eq!(page.buckets("took_seconds", &[]), [(0.1, 11.0), (f64::INFINITY, 12.0)]);
         assert_eq!(
             page.buckets("took_seconds", &["grpc_service=\"a\""]),

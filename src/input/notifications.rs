@@ -276,10 +276,8 @@ mod tests {
             parse(&saved.to_string())
         };
         let read = parse(&snap().to_string()).unwrap().remove(0);
-        assert_eq!(
-            (read.path.as_str(), &read.body[..]),
-            ("/v1.0/debit/notify", &br#"{"b":1, "a":2}"#[..])
-        );
+        assert_eq!(read.path.as_str(), "/v1.0/debit/notify");
+        assert_eq!(&read.body[..], br#"{"b":1, "a":2}"#);
         assert_eq!(with("headers", json!({})).unwrap()[0].path, "/v1/webhooks/midtrans");
         assert!(with("body", json!({"b": 1})).unwrap_err().1.contains("original string"));
         for path in [Value::Null, json!("/v1/webhooks/xendit")] {
@@ -305,11 +303,8 @@ mod tests {
             for read in notifications {
                 assert!(lines.contains(&read.line));
                 let is_snap = SnapService::PATHS.iter().any(|(path, _)| read.path == *path);
-                assert!(
-                    is_snap
-                        || read.path.path().strip_prefix("/v1/webhooks/")
-                            == Some(read.gateway.as_str())
-                );
+                let gateway = read.path.path().strip_prefix("/v1/webhooks/");
+                assert!(is_snap || gateway == Some(read.gateway.as_str()));
                 assert!(!CONNECTION_HEADERS.iter().any(|name| read.headers.contains_key(name)));
                 let text = |bytes| str::from_utf8(bytes).unwrap();
                 let headers: Value = read

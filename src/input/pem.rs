@@ -90,14 +90,11 @@ mod tests {
             BLOCK.replace('\n', " "),
             BLOCK.replace('\n', "\\n"),
         ];
-        for (first, second) in
-            saved.iter().flat_map(|first| saved.iter().map(move |second| (first, second)))
-        {
-            assert_eq!(
-                tidy_certificates(&format!("{first}{second}")),
-                Ok(BLOCK.repeat(2)),
-                "{first:?} {second:?}"
-            );
+        for first in &saved {
+            for second in &saved {
+                let tidied = tidy_certificates(&format!("{first}{second}"));
+                assert_eq!(tidied, Ok(BLOCK.repeat(2)), "{first:?} {second:?}");
+            }
         }
         let with_text = tidy_certificates(&format!("subject=a{}issuer=b{BLOCK}", BLOCK.trim_end()));
         assert_eq!(with_text, Ok(format!("subject=a\n{BLOCK}issuer=b\n{BLOCK}")));
@@ -115,10 +112,8 @@ mod tests {
             (BLOCK.replace("CERTIFICATE", "TRUSTED CERTIFICATE"), "openssl x509"),
             (BLOCK.replace("CERTIFICATE", "PKCS7"), "openssl pkcs7"),
         ] {
-            assert!(
-                tidy_certificates(&format!("{BLOCK}{second}")).unwrap_err().contains(cause),
-                "{second}"
-            );
+            let why = tidy_certificates(&format!("{BLOCK}{second}")).unwrap_err();
+            assert!(why.contains(cause), "{second}");
         }
     }
 }

@@ -105,10 +105,8 @@ mod tests {
                 ("shop.", Some("")),
                 ("p24-", Some("p24-")),
                 ("a.b_", Some("a.b_")),
-            ]
-            .into_iter()
-            .chain([("shop.buyer.", None)])
-            {
+                ("shop.buyer.", None),
+            ] {
                 assert!(follows_prefix(&format!("{prefix}{number}"), own), "{prefix}{number}");
             }
         }
@@ -135,11 +133,8 @@ mod tests {
     #[test]
     fn document_numbers_do_not_have_the_form_of_personal_ones() {
         let mobile = ["0812345678", "0812-3456-7890", "62-812-3456-7890", "6281234567890"];
-        for number in mobile.into_iter().chain([
-            "3171234567890123",
-            "01.234.567.8-901.000",
-            "012345678901000",
-        ]) {
+        let others = ["3171234567890123", "01.234.567.8-901.000", "012345678901000"];
+        for number in mobile.into_iter().chain(others) {
             assert!(has_personal_form(number), "{number}");
         }
         let dated = [

@@ -92,11 +92,8 @@ mod tests {
                 receipt: receipt.into(),
                 account: account.into(),
             };
-            assert_eq!(
-                parse(text).unwrap(),
-                [saved(lines[0], "r1", "shop.a"), saved(lines[1], "r2", "")],
-                "{text:?}"
-            );
+            let expected = [saved(lines[0], "r1", "shop.a"), saved(lines[1], "r2", "")];
+            assert_eq!(parse(text).unwrap(), expected, "{text:?}");
         }
     }
 

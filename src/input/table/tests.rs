@@ -86,10 +86,8 @@ fn dates_of_the_1904_system_are_the_same_days() {
         "<workbookPr ",
         r#"<workbookPr date1904="1" "#,
     );
-    assert_eq!(
-        read(&edited(&in_1904, SHEET, "46300.5", "44838.5")).unwrap()[0].1,
-        "2026-10-05 12:00:00.000"
-    );
+    let same_day = edited(&in_1904, SHEET, "46300.5", "44838.5");
+    assert_eq!(read(&same_day).unwrap()[0].1, "2026-10-05 12:00:00.000");
 }
 
 #[test]
@@ -103,10 +101,8 @@ fn unusable_cell_is_named_only_if_it_is_used() {
         ("=1/0=#DIV/0!", "is an error"),
     ] {
         assert_refused(&with_value(entered), &format!("row 2, column 2 (value) {cause}"));
-        assert_eq!(
-            read(&xlsx(&format!("Id,Other,Value\n{entered},{entered},1"))).unwrap().len(),
-            1
-        );
+        let unused = xlsx(&format!("Id,Other,Value\n{entered},{entered},1"));
+        assert_eq!(read(&unused).unwrap().len(), 1);
     }
     assert_refused(
         &edited(&with_value("=3+4=7"), SHEET, "<v>7</v>", "<v></v>"),
@@ -221,23 +217,17 @@ fn damaged_workbook_is_refused_without_quoting_it() {
 fn workbook_past_a_limit_is_refused_before_it_is_unpacked() {
     let good = with_value("1");
     let huge = u64::from(u32::MAX) - 1;
-    assert_refused(
-        &declaring(good.clone(), STRINGS, WORKBOOK_STRINGS_BYTES_MAX + 1),
-        "shared strings have more than 512 MiB",
-    );
-    assert_refused(
-        &declaring(good.clone(), "xl/styles.xml", WORKBOOK_METADATA_BYTES_MAX + 1),
-        "more than 32 MiB",
-    );
-    assert_refused(&declaring(good.clone(), SHEET, huge), "it unpacks to more than 4096 MiB");
+    for (part, bytes, cause) in [
+        (STRINGS, WORKBOOK_STRINGS_BYTES_MAX + 1, "shared strings have more than 512 MiB"),
+        ("xl/styles.xml", WORKBOOK_METADATA_BYTES_MAX + 1, "more than 32 MiB"),
+        (SHEET, huge, "it unpacks to more than 4096 MiB"),
+    ] {
+        assert_refused(&declaring(good.clone(), part, bytes), cause);
+    }
     let file = saved(&good);
     file.as_file().set_len(WORKBOOK_BYTES_MAX + 1).unwrap();
-    assert!(
-        Table::open(file.path(), LAYOUT, &[], |_| {})
-            .err()
-            .unwrap()
-            .contains("it has more than 4096 MiB")
-    );
+    let why = Table::open(file.path(), LAYOUT, &[], |_| {}).err().unwrap();
+    assert!(why.contains("it has more than 4096 MiB"), "{why}");
     let mut parts = unpack(&good);
     parts.extend((0..WORKBOOK_PARTS_MAX).map(|number| (number.to_string(), Vec::new())));
     assert_refused(&pack(&parts, Stored), "more than 10000 parts");
@@ -247,12 +237,8 @@ fn workbook_past_a_limit_is_refused_before_it_is_unpacked() {
 
 #[test]
 fn zip_bomb_is_refused_whatever_size_it_states() {
-    let bomb = edited(
-        &with_value("1"),
-        SHEET,
-        "<sheetData>",
-        &format!("<sheetData>{}", " ".repeat(8 << 20)),
-    );
+    let padded = format!("<sheetData>{}", " ".repeat(8 << 20));
+    let bomb = edited(&with_value("1"), SHEET, "<sheetData>", &padded);
     assert_refused(&bomb, "more than 200 times its size");
     assert_refused(&declaring(bomb, SHEET, 2_000), "damaged");
 }

@@ -147,11 +147,8 @@ mod tests {
         for text in
             ["2026-10-05", "5 Okt 2026", "05/10/2026", "2026-10-05 +07:00", "5 Oct 2026 WIB"]
         {
-            assert_eq!(
-                span(text, zone, Some(DateOrder::Dmy)),
-                Ok(midnight..midnight + DAY_MS),
-                "{text}"
-            );
+            let day = span(text, zone, Some(DateOrder::Dmy));
+            assert_eq!(day, Ok(midnight..midnight + DAY_MS), "{text}");
         }
         for text in
             ["2026-10-05 00:00", "5 Okt 2026 00.00", "2026-10-04T17:00:00Z", &midnight.to_string()]
@@ -159,11 +156,9 @@ mod tests {
             assert_eq!(span(text, zone, None), Ok(midnight..midnight + 1), "{text}");
         }
         assert!(["14:14:00.000", "14.14 WIB", "2:14 PM"].into_iter().all(is_clock));
-        assert!(
-            !["", "14", "2026-10-05 14:14", "05.10.2026", "05.10.26 14.14", "5 Okt 2026"]
-                .into_iter()
-                .any(is_clock)
-        );
+        for text in ["", "14", "2026-10-05 14:14", "05.10.2026", "05.10.26 14.14", "5 Okt 2026"] {
+            assert!(!is_clock(text), "{text}");
+        }
     }
 
     #[test]

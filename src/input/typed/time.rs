@@ -198,11 +198,9 @@ mod tests {
             ["UTC", "WITA", "UTC-10"].map(Zone::parse_label),
             ["UTC", "WITA", "-10:00"].map(Zone::parse)
         );
-        assert!(
-            ["", "UTC+", "7", "UTC+7.5", "Jakarta"]
-                .into_iter()
-                .all(|label| Zone::parse_label(label).is_err())
-        );
+        for label in ["", "UTC+", "7", "UTC+7.5", "Jakarta"] {
+            assert!(Zone::parse_label(label).is_err(), "{label}");
+        }
     }
 
     #[test]
