@@ -26,7 +26,6 @@ use stampede_chaos_util::slowdown::Deadline;
 use tokio::time::sleep;
 
 use super::{ClientRecords, Payout};
-use crate::retry::RetryableCall;
 use crate::{Workload, limits, run_concurrently};
 
 /// For one lost order in this many, the portal has kept no receipt.
@@ -141,8 +140,9 @@ pub(super) async fn send(
     session: u32,
     request: Request,
 ) -> anyhow::Result<Outcome> {
-    let call = workload.call(session, Purpose::Traffic, request);
-    let outcome = workload.until_known(RetryableCall { is_urgent: true, ..call });
+    let mut call = workload.call(session, Purpose::Traffic, request);
+    call.is_urgent = true;
+    let outcome = workload.until_known(call);
     outcome.await?.context("the restored cluster did not answer a portal")
 }
 
