@@ -305,6 +305,17 @@ impl BuyerSession<'_> {
 }
 
 impl Workload {
+    /// A buyer's ordinary call, which is due now and goes to the buyer's first node.
+    pub(crate) fn buyer_call(
+        &self,
+        buyer: &Buyer,
+        request: Request,
+        way: Transport,
+    ) -> RetryableCall {
+        let call = self.call(buyer.number, Purpose::Traffic, request);
+        RetryableCall { first_node: buyer.first_node, way, ..call }
+    }
+
     /// Moves a buyer whose series is retired to the successor series, if the successor is open.
     pub(crate) fn with_current_series(&self, buyer: Buyer) -> Buyer {
         Buyer {

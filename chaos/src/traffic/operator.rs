@@ -10,7 +10,6 @@ use stampede_chaos_proto::v1::SeriesState;
 use stampede_chaos_scenario::{Policy, Series, Span};
 
 use crate::Workload;
-use crate::plan::code_of;
 use crate::retry::UNARY;
 
 /// The operator's session id. Buyers' session ids start at 1.
@@ -53,7 +52,7 @@ pub async fn stop_series(
     use Purpose::{Conflict, Duplicate, Traffic};
     use SeriesState::{Closed, OnSale, Paused};
 
-    let series = code_of(series);
+    let series = series_code(&series.code).expect("checked: three characters");
     let steps: [&[_]; 3] = [
         &[(Traffic, Paused, 1), (Duplicate, Paused, 1)],
         &[(Traffic, OnSale, 2), (Duplicate, Paused, 1)],

@@ -14,7 +14,6 @@ use stampede_chaos_scenario::{Clients, Scenario};
 use tokio::sync::Semaphore;
 
 use super::Workload;
-use super::plan::Buyer;
 use super::restore::ClientRecords;
 use crate::{limits, operator};
 
@@ -55,17 +54,6 @@ impl Workload {
             way: UNARY,
             is_urgent: false,
         }
-    }
-
-    /// A buyer's ordinary call, which is due now and goes to the buyer's first node.
-    pub(crate) fn buyer_call(
-        &self,
-        buyer: &Buyer,
-        request: Request,
-        way: Transport,
-    ) -> RetryableCall {
-        let call = self.call(buyer.number, Purpose::Traffic, request);
-        RetryableCall { first_node: buyer.first_node, way, ..call }
     }
 
     /// Retries until the outcome is known. Returns `None` if the buyer gives up first.
