@@ -201,7 +201,12 @@ fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
     new.refuses(&apply("CPN=5"), 5, &["too low", "below 6"]);
     assert!(!new.data_dir().exists());
     let recovered = new.json(&apply("CPN=6"));
-    assert_eq!(fields(&recovered, &["discarded_payments", "discarded_entries"]), json!([2, 7]));
+    // The branch has seven commands, and one more if its restart took long enough to hold orders.
+    let last_index = found["directories"][0]["last_index"].as_u64().unwrap();
+    let entries = last_index - found["common_index"].as_u64().unwrap();
+    assert!(matches!(entries, 7 | 8), "{found}");
+    let discarded = fields(&recovered, &["discarded_payments", "discarded_entries"]);
+    assert_eq!(discarded, json!([2, entries]));
     let new = started(new);
     assert_eq!([&kept, &second].map(|order| serial_status(&new, order)), ["issued", "gap"]);
     assert_eq!(new.json(None, &["stamp", "get", code_of(&sold(&new, "CPN"))])["number"], 6);
