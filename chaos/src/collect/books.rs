@@ -1,5 +1,6 @@
 //! Collection of each replica's books at the end of a run.
 
+use std::error::Error as _;
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::Context;
@@ -79,6 +80,20 @@ pub(crate) fn is_denied_by_role(node: &Node, status: &Status) -> bool {
     status.code() == Code::PermissionDenied && !node.is_local()
 }
 
+/// Whether a read may be sent again. A status with a source comes from the connection, and not from
+/// the node. A drained node, for example, closes its connections with GOAWAY.
 pub(crate) fn is_temporary(status: &Status) -> bool {
     matches!(status.code(), Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded)
+        || status.source().is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn broken_connection_is_temporary_but_a_nodes_internal_error_is_not() {
+        assert!(is_temporary(&Status::from_error(Box::new(std::io::Error::other("GOAWAY")))));
+        assert!(!is_temporary(&Status::internal("the node failed")));
+    }
 }
