@@ -130,6 +130,7 @@ fn with_calls_of(name: &str) -> ScenarioBuilder {
 
 #[test]
 fn default_drill_sends_every_method_and_command() {
+    machine::reserve();
     let scenario = with_calls_of(DEFAULT_DRILL)
         .with_tables_of(DEFAULT_DRILL, &["cluster", "refunds", "documents", "portals"])
         // So that even these few refunds are of every kind, and meet every mishap.
