@@ -187,7 +187,7 @@ impl Clerk {
             .await
     }
 
-    /// The first refund always gets a mistake, because a short run may have too few to draw one.
+    /// The first draw always gives a mistake, because a short run may have too few refunds for one.
     fn draw_mistake(&self, drawn: u32) -> bool {
         let share = self.wrong_share.ppm();
         let is_first = !self.has_made_mistake.swap(true, Ordering::Relaxed);
@@ -219,7 +219,10 @@ impl Clerk {
             None => _ = self.books.lock().insert(payment.clone(), Stage::Unpaid),
         }
         let sends_conflicts = is_new && drawn.is_multiple_of(CONFLICT_ONE_IN);
-        let is_mistaken = is_new && self.draw_mistake(drawn_again);
+        // The rival's retry needs a refund from before automatic refunds begin. A mistake can wait.
+        let is_for_rival =
+            claims && is_manual(&refund) && !self.has_drawn_mishap.load(Ordering::Relaxed);
+        let is_mistaken = is_new && !is_for_rival && self.draw_mistake(drawn_again);
         // A refund with a deliberately wrong settlement gets no mishap, because a node could apply
         // that settlement late, after the bounce.
         let mishap = (claims && is_new && !sends_conflicts && !is_mistaken)
