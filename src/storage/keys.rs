@@ -50,6 +50,7 @@
 //!         21 account 2f !placed(12) !place(12)    order id(16) document(32): list of stampings
 //!         22 gateway 2f payment id      empty: index of open disputes and chargebacks
 //!         23 reference 2f !place(12)    empty: index of commands, by reference in lower case
+//!         24 reversed account 2f        empty: index of accounts, by the end of their ids
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
@@ -119,6 +120,7 @@ pub enum Table {
     StampingLists = 33,
     DisputedPayments = 34,
     References = 35,
+    AccountEndings = 36,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -136,7 +138,7 @@ pub(super) fn has_look_ups(tag: u8) -> bool {
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::References;
+    pub(super) const LAST: Self = Self::AccountEndings;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -236,6 +238,17 @@ pub(super) fn unused_order(account: &AccountId, issued: Place) -> Vec<u8> {
 
 pub(super) fn order_page(account: &AccountId, oldest: Place) -> Vec<u8> {
     tagged(Table::OrderPages, &[account.as_str().as_bytes(), b"/", &place(inverted(oldest))])
+}
+
+/// Returns the account's key in the index of endings. Returns `None` if the id has no separator but
+/// one dot, because the index by account finds the part after that dot.
+pub(super) fn account_ending(account: &AccountId) -> Option<Vec<u8>> {
+    let id = account.as_str();
+    if !id.contains(['-', '_']) && id.matches('.').count() <= 1 {
+        return None;
+    }
+    let reversed: Vec<u8> = id.bytes().rev().collect();
+    Some(tagged(Table::AccountEndings, &[reversed.as_slice(), b"/"]))
 }
 
 /// Returns the account in a key of an index by account, and what follows its separator.

@@ -165,6 +165,18 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
 }
 
 #[tokio::test]
+async fn faulty_ending_of_an_account_is_found_and_rebuilt() {
+    let node = Stopped::new().await;
+    let intact = node.rows();
+    for damage in [LOSE, ADD, CHANGE] {
+        node.damage(Table::AccountEndings as u8, false, damage);
+        let fault = "the index of orders by account (table 1e) has wrong entries";
+        assert_eq!(node.rebuild()["faults"], json!([fault]));
+        assert!(node.rows() == intact);
+    }
+}
+
+#[tokio::test]
 async fn missing_head_of_a_group_is_found() {
     let node = Stopped::new().await;
     let intact = node.rows();

@@ -171,8 +171,9 @@ mod tests {
             // The books have a check of their own.
             Table::RunningSums,
             Table::Movements,
-            // The pages of orders are checked together with the rows of their accounts.
+            // These two are checked together with the rows of their accounts.
             Table::OrderPages,
+            Table::AccountEndings,
             // Its rows hold no data: a reader takes each command from the audit trail.
             Table::TrailIndex,
         ]

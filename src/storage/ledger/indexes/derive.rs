@@ -14,6 +14,9 @@ use crate::keys::{self, Key, Table};
 use crate::ledger::source::{ReadSource, Records};
 use crate::ledger::view;
 
+/// The further tables of the index by account.
+pub(super) const ACCOUNT_PARTS: [Table; 2] = [Table::OrderPages, Table::AccountEndings];
+
 /// One index table, of the real ledger or of all drills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Index {
@@ -22,9 +25,9 @@ pub(super) struct Index {
 }
 
 impl Index {
-    /// The pages of orders are checked and rebuilt with the rows that refer to them.
+    /// The pages of orders and the endings are checked and rebuilt with their accounts' rows.
     pub(super) fn with_table(drill: Option<DrillId>, table: Table) -> Self {
-        let table = if table == Table::OrderPages { Table::AccountRows } else { table };
+        let table = if ACCOUNT_PARTS.contains(&table) { Table::AccountRows } else { table };
         Self { is_for_drills: drill.is_some(), tag: table as u8 }
     }
 

@@ -21,7 +21,7 @@ use rocksdb::DB;
 
 use super::accounts::plain;
 use super::check::INDEXES;
-use super::derive::{Index, for_each_entry, for_each_row};
+use super::derive::{ACCOUNT_PARTS, Index, for_each_entry, for_each_row};
 use super::groups::{self, GROUPED};
 use crate::keys::{self, Table};
 use crate::ledger::buffer::WriteBuffer;
@@ -107,7 +107,7 @@ pub(super) fn rebuild(
     };
     for records in &ledgers {
         let indexes = INDEXES.map(|(table, _)| table);
-        let tables = indexes.into_iter().chain([Table::OrderPages]).chain(RETIRED);
+        let tables = indexes.into_iter().chain(ACCOUNT_PARTS).chain(RETIRED);
         for table in tables.filter(|table| has_wanted(records, *table)) {
             for_each_row(records, table, |key, _| {
                 writer.delete(&keys::in_ledger(records.drill, key.to_vec()))

@@ -10,6 +10,9 @@
 //!   void may name any order. A range read would have to visit every level-0 file. The row
 //!   counts the stamps in the links (`counts`).
 //!
+//! An account's first order may also store its *ending*: the reversed id, by which a search finds
+//! the id's last part ([`crate::keys::account_ending`]).
+//!
 //! Replicas may divide a queue differently between the row and the linked list, but reads return
 //! the same entries on all of them.
 

@@ -103,14 +103,19 @@ pub(in crate::ledger::indexes) fn check(
         })?;
     }
     check.end_links();
+
+    for_each_row(records, Table::AccountEndings, |key, value| {
+        check.references.remove(key, value);
+        Ok(())
+    })?;
     Ok(check.is_sound && check.references == StateDigest::default())
 }
 
 struct Check<V> {
     visit: V,
-    /// A sum of hashes of the references between rows, pages and links. Each reference is added at
-    /// its source and subtracted at its target. References cannot form a cycle, so a sum of zero
-    /// proves that each account has one chain of pages and one chain of links.
+    /// A sum of hashes of the references between rows, pages, links and endings. Each reference is
+    /// added at its source and subtracted at its target. References cannot form a cycle, so a sum
+    /// of zero proves that each account has its ending, one chain of pages and one chain of links.
     references: StateDigest,
     /// The stamps that the last row counts, minus those of the links that have followed it. `None`
     /// if that row has dropped its counts.
@@ -141,6 +146,9 @@ impl<V: FnMut(Vec<u8>, &[u8])> Check<V> {
         self.is_sound &= row.placed.previous.is_some();
         self.is_sound &= row.unused.is_sorted_by_key(|entry| entry.issued);
         self.take_orders(account, &row.placed);
+        if let Some(ending) = keys::account_ending(account) {
+            self.references.add(&ending, &[]);
+        }
         if let Some(ends) = row.linked {
             let in_row = plain_key(account, UNUSED, row.unused[0].issued);
             self.references.add(&plain_key(account, UNUSED, ends.first), &[]);

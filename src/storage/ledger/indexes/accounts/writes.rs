@@ -94,16 +94,22 @@ impl AccountWriter {
 }
 
 impl Row {
-    /// Appends an order to the list. If orders move from the row to a new page, `store` is called
-    /// with the page's key and value.
+    /// Appends an order to the list. `store` is called with the key and value of a new page, and
+    /// of a new account's ending.
     pub(super) fn push_placed(
         &mut self,
         account: &AccountId,
         placed: Placed,
-        store: impl FnOnce(Vec<u8>, &[u8]) -> Result<(), StorageError>,
+        mut store: impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,
     ) -> Result<(), StorageError> {
         let page = &mut self.placed;
         require(page.newest().or(page.previous) < Some(placed.place), NAME)?;
+        if page.previous.is_none()
+            && let Some(ending) = keys::account_ending(account)
+        {
+            store(ending, &[])?;
+        }
+
         page.orders.push(placed);
         if page.previous.is_none() || page.orders.len() >= limits::ACCOUNT_ROW_ORDERS_MAX {
             store(keys::order_page(account, page.orders[0].place), &page.encode())?;
