@@ -73,12 +73,6 @@ pub const CONSOLE_SALES_PORTALS_MAX: usize = 200;
 pub(crate) const SEARCH_ORDER_DIGITS_MIN: usize = 8;
 /// Accounts, orders and mentions of each kind in one page of a search: a screenful.
 pub(crate) const SEARCH_MATCHES_MAX: usize = 20;
-/// Maximum number of seeks that a search spends on finding the portals' prefixes in the index of
-/// accounts. Each portal costs one seek, and so does each account id without a dot.
-pub(crate) const SEARCH_PREFIX_SEEKS_MAX: usize = 200;
-/// Maximum number of seeks that a search spends on other spellings of an account. They take tens of
-/// milliseconds.
-pub(crate) const SEARCH_SPELLING_SEEKS_MAX: usize = 4_000;
 /// Maximum number of commands in the audit records that are read to name the callers in one order's
 /// history. Under heavy load, each event of the order may require reading a full batch.
 pub(crate) const SEARCH_CALLER_COMMANDS_MAX: usize = 50_000;

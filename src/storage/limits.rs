@@ -268,6 +268,13 @@ pub(crate) const LIST_PAGE_TIME_MAX: Duration = Duration::from_millis(200);
 /// Records that a page examines however long they take, so that every page advances and a short
 /// list is never split. At 10 ms for each read from disk, they take about a second.
 pub const LIST_RECORDS_EXAMINED_MIN: usize = 32;
+/// Seeks of one search for other spellings of an id. They take tens of milliseconds.
+pub(crate) const SPELLING_SEEKS_MAX: usize = 4_000;
+/// Gateways or portals under which such a search tries an id. An account id without a dot counts as
+/// a portal.
+pub(crate) const SPELLING_PREFIXES_MAX: usize = 200;
+/// Removed payments that such a search examines. Each costs a read of the audit trail.
+pub(crate) const SPELLING_REMOVALS_MAX: usize = 100;
 /// Keys that an open list keeps in order to sort an index. With usual payment ids they take about
 /// 20 MiB. A longer list walks its index once for each this many keys.
 pub(crate) const LIST_KEYS_SORTED_MAX: usize = 200_000;

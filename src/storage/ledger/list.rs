@@ -333,28 +333,6 @@ impl RocksView {
         Ok(found)
     }
 
-    /// Returns the distinct prefixes of the account ids, up to and including the first dot. It
-    /// stops after `seeks` seeks. Each prefix costs one seek, and so does each account id without a
-    /// dot.
-    pub fn account_prefixes(&self, seeks: usize) -> Result<Vec<String>, StorageError> {
-        let table = Table::OrderPages.start();
-        let mut from = table.to_vec();
-        let mut found = Vec::new();
-        for _ in 0..seeks {
-            let Some(account) = self.first_account(from, Table::OrderPages.end().to_vec())? else {
-                break;
-            };
-            if let Some((portal, _)) = account.as_str().split_once('.') {
-                let prefix = format!("{portal}.");
-                from = [&table[..], prefix.as_bytes(), &[u8::MAX]].concat();
-                found.push(prefix);
-            } else {
-                (_, from) = keys::account_range(Table::OrderPages, &account);
-            }
-        }
-        Ok(found)
-    }
-
     fn first_account(
         &self,
         from: Vec<u8>,

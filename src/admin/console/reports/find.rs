@@ -1,8 +1,11 @@
 //! Search by the start of an id, by the reference of a transfer and by the digest of a document.
 //!
-//! Ids and references have indexes, which the search reads first. Digests and other spellings of an
-//! id need a walk through the audit trail. After a match of a reference, a later page starts
-//! that walk.
+//! The search reads the indexes first. It walks through the audit trail only for a digest, or if
+//! the indexes may have missed another spelling of an id. After a match of a reference or a
+//! payment, a later page starts that walk.
+
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -14,7 +17,7 @@ use stampede_domain::{
     PaymentId, PaymentName, Place, SettlementReference,
 };
 use stampede_proto::admin::{FindRequest, FindResponse, Mention, MentionKind};
-use stampede_storage::{RocksView, StorageError, TrailCommand, keys};
+use stampede_storage::{RocksView, SpellingSearch, StorageError, TrailCommand, keys};
 use stampede_transport::errors::Failure;
 use stampede_transport::security::Rights;
 use stampede_transport::wire::{self, validate};
@@ -22,7 +25,6 @@ use tokio::time::Instant;
 
 use super::super::search::{cleaned, payment_of, shows_documents};
 use super::pacer::Pacer;
-use super::similar;
 use super::trail::{self, Executed};
 use crate::limits;
 
@@ -55,14 +57,10 @@ impl Query {
         }
     }
 
-    fn needs_trail(&self) -> bool {
-        self.account.is_some() || self.digest.is_some() || self.payment.is_some()
-    }
-
     /// If `command` placed an order for the account that the query names, returns that account.
     fn quoted_account<'a>(&self, command: &'a Command) -> Option<&'a AccountId> {
         let Command::PlaceOrder { account, .. } = command else { return None };
-        similar::is_quoted_as(account, self.account.as_ref()?).then_some(account)
+        is_quoted_as(account, self.account.as_ref()?).then_some(account)
     }
 
     /// Returns the payment that the command recorded, if the query equals one of the payment's ids.
@@ -79,6 +77,16 @@ impl Query {
         }
         ids.iter().any(|id| id.as_str().eq_ignore_ascii_case(quoted.as_str())).then_some(name)
     }
+}
+
+/// Whether `quoted` equals the whole id, or the part of the id after a separator, ignoring case.
+fn is_quoted_as(account: &AccountId, quoted: &AccountId) -> bool {
+    let id = account.as_str();
+    let Some(start) = id.len().checked_sub(quoted.as_str().len()) else { return false };
+    // Ids are ASCII, so they can be split anywhere.
+    let (prefix, rest) = id.split_at(start);
+    let is_whole_part = prefix.is_empty() || prefix.ends_with(['.', '-', '_']);
+    is_whole_part && rest.eq_ignore_ascii_case(quoted.as_str())
 }
 
 /// The place at which a later page starts.
@@ -132,22 +140,19 @@ fn search(
     query: &Query,
     from: Option<Resume>,
 ) -> Result<FindResponse, StorageError> {
-    let mut found = FindResponse::default();
+    let mut found = if from.is_none() { by_prefix(view, query)? } else { FindResponse::default() };
     let mut accounts = BTreeSet::new();
-    if from.is_none() {
-        found = by_prefix(view, query)?;
-        if let Some(quoted) = &query.account {
-            accounts = similar::in_index(view, quoted)?;
-        }
-    }
-
+    let mut needs_trail = true;
     let mut resume = from.unwrap_or(Resume::References(NEWEST));
     if let Resume::References(from) = resume {
+        let has_all_spellings = add_spellings(view, query, &mut found, &mut accounts)?;
+        needs_trail = !has_all_spellings || query.digest.is_some();
         resume = add_references(view, query, from, &mut found)?;
     }
+
     let next = match resume {
-        Resume::Trail(_) if !query.needs_trail() => None,
-        Resume::Trail(from) if found.mentions.is_empty() => {
+        Resume::Trail(_) if !needs_trail => None,
+        Resume::Trail(from) if found.mentions.is_empty() && found.payments.is_empty() => {
             let next = walk(view, query, from, &mut found, &mut accounts)?;
             next.map(|(place, at)| (Resume::Trail(place), at))
         }
@@ -162,6 +167,30 @@ fn search(
         add_similar(&mut found, accounts, quoted);
     }
     Ok(found)
+}
+
+/// Adds the accounts and payments that the indexes have under any spelling of the query. Returns
+/// whether the audit trail can have no others.
+fn add_spellings(
+    view: &RocksView,
+    query: &Query,
+    found: &mut FindResponse,
+    accounts: &mut BTreeSet<AccountId>,
+) -> Result<bool, StorageError> {
+    // The account beyond a page shows that there are more.
+    let mut spellings = SpellingSearch::new(view, limits::SEARCH_MATCHES_MAX + 1);
+    if let Some(quoted) = &query.account {
+        accounts.extend(spellings.accounts(quoted)?);
+    }
+    if let Some((gateway, quoted)) = &query.payment {
+        let payments = spellings.payments(gateway.as_ref(), quoted)?;
+        let listed = payments.iter().take(limits::SEARCH_MATCHES_MAX);
+        found.payments.extend(listed.map(wire::payment_name));
+    }
+
+    // An id belongs to the first payment that was reported with it. Only the audit trail has any
+    // later payments with that id.
+    Ok(spellings.is_complete() && found.payments.is_empty())
 }
 
 /// Adds one page of the commands that have the query as their reference, and returns where the
@@ -209,7 +238,7 @@ fn walk(
 fn add_similar(found: &mut FindResponse, accounts: BTreeSet<AccountId>, quoted: &AccountId) {
     let mut others = Vec::from_iter(accounts);
     others.retain(|account| !account.as_str().starts_with(quoted.as_str()));
-    others.sort_by_key(|account| !similar::is_quoted_as(account, quoted));
+    others.sort_by_key(|account| !is_quoted_as(account, quoted));
     found.has_more_ids |= others.len() > limits::SEARCH_MATCHES_MAX;
     others.truncate(limits::SEARCH_MATCHES_MAX);
     found.similar_account_ids = others.iter().map(ToString::to_string).collect();

@@ -7,7 +7,7 @@
 
 mod shortlist;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 
 use std::cmp::Reverse;
 use std::ops::ControlFlow;

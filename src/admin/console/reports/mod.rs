@@ -13,7 +13,6 @@ mod find;
 mod lists;
 mod pacer;
 mod sales;
-mod similar;
 mod tally;
 mod trail;
 

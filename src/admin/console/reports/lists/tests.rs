@@ -50,7 +50,7 @@ fn sale(order: u64, series: SeriesCode) -> Vec<Command> {
 }
 
 /// Creates a ledger of 2,000 orders. Its newest payment is for one of its oldest orders.
-async fn open_ledger(dir: &Path) -> RocksLedger {
+pub(in crate::console::reports) async fn open_ledger(dir: &Path) -> RocksLedger {
     let series = SeriesCode::new("CPN").unwrap();
     let first = StampNumber::new(0).unwrap();
     let terms = SeriesTerms::new(series, first, 99_999, PRICE_IDR, 3_000, [7; 8]).unwrap();
