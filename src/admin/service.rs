@@ -6,7 +6,7 @@ use stampede_domain::{LedgerView, Order, Outcome};
 use stampede_proto::admin::admin_service_server::AdminService;
 use stampede_proto::{admin, v1};
 use stampede_storage::codec::corrupt;
-use stampede_storage::{RocksView, SortedKeys};
+use stampede_storage::{EndedState, RocksView, SortedKeys};
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::metrics::Call;
 use stampede_transport::security::{Export, Rights};
@@ -281,14 +281,18 @@ impl AdminService for Admin {
                 let shown = format!("{filter:?} {:?}", self.handler.drill());
                 let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
                     let is_wanted = |order: &Order| filter.matches(order);
-                    match &filter.account {
-                        Some(account) => {
+                    let ended = |state| view.ended_orders_page(state, from, size, is_wanted);
+                    match (&filter.account, filter.states.as_slice()) {
+                        (Some(account), _) => {
                             view.account_orders_page(account, sorted, from, size, is_wanted)
                         }
-                        None if filter.states == [v1::OrderState::AwaitingPayment] => {
+                        (None, [v1::OrderState::AwaitingPayment]) => {
                             view.unpaid_orders_page(sorted, from, size, is_wanted)
                         }
-                        None => view.orders_page(from, size, is_wanted),
+                        (None, [v1::OrderState::Cancelled]) => ended(EndedState::Cancelled),
+                        (None, [v1::OrderState::Expired]) => ended(EndedState::Expired),
+                        (None, [v1::OrderState::Voided]) => ended(EndedState::Voided),
+                        (None, _) => view.orders_page(from, size, is_wanted),
                     }
                 };
                 let (mark, orders, next_page_token) =

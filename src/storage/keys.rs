@@ -51,6 +51,7 @@
 //!         22 gateway 2f payment id      empty: index of open disputes and chargebacks
 //!         23 reference 2f !place(12)    empty: index of commands, by reference in lower case
 //!         24 reversed account 2f        empty: index of accounts, by the end of their ids
+//!         25 state(1) order id(16)      empty: index of cancelled, expired and voided orders
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
@@ -121,6 +122,7 @@ pub enum Table {
     DisputedPayments = 34,
     References = 35,
     AccountEndings = 36,
+    EndedOrders = 37,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -138,7 +140,7 @@ pub(super) fn has_look_ups(tag: u8) -> bool {
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::AccountEndings;
+    pub(super) const LAST: Self = Self::EndedOrders;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]

@@ -422,7 +422,7 @@ impl RocksView {
         self.page_within(PageBudget::untimed(), range, &[], size, |_, value| pick(value))
     }
 
-    fn page<R>(
+    pub(super) fn page<R>(
         &self,
         range: (Vec<u8>, Vec<u8>),
         from: &[u8],

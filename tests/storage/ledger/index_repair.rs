@@ -20,8 +20,8 @@ use crate::support::{
     stamp_document,
 };
 
-pub(super) const INDEXES: [u8; 13] =
-    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22, 0x23];
+pub(super) const INDEXES: [u8; 14] =
+    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22, 0x23, 0x25];
 
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 pub(super) type Damage = fn(&rocksdb::DB, &[u8], &[u8]);
@@ -36,6 +36,7 @@ pub(super) const CHANGE: Damage = |db, key, value| {
 /// Gives every index an entry.
 fn trade() -> Vec<Command> {
     let mut commands = vec![open_series_with(0, 0, 99), open_series_with(1, 0, 99), place_order(2)];
+    commands.extend([place_order(9), Command::CancelOrder { order: order_id(9) }]);
     for order in [0, 7, 14, 1] {
         commands.extend([
             place_order(order),

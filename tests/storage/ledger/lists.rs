@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use stampede_domain::{AccountId, Command, Quantity};
-use stampede_storage::{LedgerStore, Page, RocksLedger, SortedKeys, StorageError, count_reads};
+use stampede_storage::{
+    EndedState, LedgerStore, Page, RocksLedger, SortedKeys, StorageError, count_reads,
+};
 use tempfile::TempDir;
 
 use crate::support::{
@@ -108,4 +110,23 @@ async fn unpaid_orders_are_listed_by_id_without_reading_the_paid_ones() {
     let ids: Vec<_> = orders.iter().map(|order| order.id).collect();
     assert_eq!(ids, UNPAID.map(order_id));
     assert!(reads < 20, "{reads}");
+}
+
+#[tokio::test]
+async fn ended_orders_are_listed_by_id_without_reading_other_states() {
+    let (_dir, ledger) = filled_ledger().await;
+    let mut commands = [900, 5].map(|id| Command::CancelOrder { order: order_id(id) }).to_vec();
+    commands.push(Command::VoidOrder { order: order_id(80) });
+    ledger.apply(vec![entry(4 + ORDERS, ORDERS, commands)]).await.unwrap();
+
+    let view = ledger.view();
+    for (state, expected) in [
+        (EndedState::Cancelled, vec![5, 900]),
+        (EndedState::Expired, vec![]),
+        (EndedState::Voided, vec![80]),
+    ] {
+        let (orders, reads) = read_all(|_, from| view.ended_orders_page(state, from, 1, |_| true));
+        assert!(orders.iter().map(|order| order.id).eq(expected.into_iter().map(order_id)));
+        assert!(reads < 10, "{reads}");
+    }
 }

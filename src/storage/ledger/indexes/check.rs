@@ -22,7 +22,7 @@ use crate::ledger::view;
 use crate::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
-pub(super) const INDEXES: [(Table, &str); 12] = [
+pub(super) const INDEXES: [(Table, &str); 13] = [
     (Table::Expiry, "unpaid orders"),
     (Table::Holders, "stamp holders"),
     (Table::RefundsDue, "refunds due"),
@@ -35,6 +35,7 @@ pub(super) const INDEXES: [(Table, &str); 12] = [
     (Table::StampingLists, "used stamps by account"),
     (Table::DisputedPayments, "disputed payments"),
     (Table::References, "commands by reference"),
+    (Table::EndedOrders, "ended orders"),
 ];
 
 /// An index that differs from the records.

@@ -5,6 +5,7 @@ use stampede_domain::{DrillId, Order};
 
 use super::accounts::plain;
 use super::disputes::disputed_key;
+use super::ended_orders::ended_key;
 use super::references::reference_key;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
@@ -124,6 +125,9 @@ fn add_order_entries(
     }
     if order.is_awaiting_payment() {
         add(keys::expiry(order.reserved_until, order.id), &[])?;
+    }
+    if let Some(key) = ended_key(order) {
+        add(key, &[])?;
     }
     let Some(issue) = order.issue() else { return Ok(()) };
     add(

@@ -12,6 +12,7 @@ pub(super) mod check;
 pub(super) mod cross_check;
 pub(super) mod derive;
 mod disputes;
+mod ended_orders;
 pub(super) mod expiries;
 mod groups;
 mod reads;
@@ -21,6 +22,7 @@ pub(super) mod repair;
 mod stamps;
 
 pub(super) use accounts::AccountIndex;
+pub use ended_orders::EndedState;
 use hashbrown::HashMap;
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, has_unapplied_payments, next_unused, unapplied_payments};
@@ -30,6 +32,7 @@ pub use stamps::{StampCursor, StampQuery, UsedStamp};
 
 use self::accounts::writes::AccountWriter;
 use self::disputes::disputed_key;
+use self::ended_orders::ended_key;
 use super::buffer::WriteBuffer;
 use super::source::Records;
 use super::view;
@@ -59,6 +62,16 @@ impl IndexWriter {
         let (drill, after) = edit.after.in_ledger();
         if let Some(Change::Payment(payment)) = before {
             remove_payment(buffer, drill, payment);
+        }
+        if let Some(Change::Order(order)) = before
+            && let Some(key) = ended_key(order)
+        {
+            buffer.delete(&keys::in_ledger(drill, key));
+        }
+        if let Change::Order(order) = after
+            && let Some(key) = ended_key(order)
+        {
+            buffer.put(&keys::in_ledger(drill, key), &[]);
         }
         if let Some(Change::Stamping(stamping)) = before {
             self.replaced.push((drill, *stamping));
