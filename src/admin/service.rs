@@ -311,51 +311,9 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ListPaymentsRequest>,
     ) -> Result<Response<admin::ListPaymentsResponse>, Status> {
-        self.calls
-            .list_payments
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let request = request.get_ref();
-                if let Some(scope) = &request.statement {
-                    let page = self.payments_of_statement(request, scope, within).await?;
-                    return Ok(Response::new(page));
-                }
-                if request.by_time {
-                    return Ok(Response::new(self.payments_by_time(request, within).await?));
-                }
-
-                let size = validate::page_size(request.page_size).map_err(Failure::from)?;
-                let filter = validate::payment_filter(request).map_err(Failure::from)?;
-                let token = &request.page_token;
-                let shown = format!("{filter:?} {:?}", self.handler.drill());
-                let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
-                    let context = wire::refund_context(&view.totals()?);
-                    let pick = |payment| {
-                        let selected = filter.select(view, payment)?;
-                        selected
-                            .map(|it| wire::payment_with_refund(view, &it, &context))
-                            .transpose()
-                    };
-                    match (filter.order, &filter.account) {
-                        (Some(order), _) => view.order_payments_page(order, from, size, pick),
-                        (None, Some(account)) => {
-                            view.account_payments_page(account, sorted, from, size, pick)
-                        }
-                        (None, None) => {
-                            view.payments_page(from, size, filter.gateway.as_ref(), pick)
-                        }
-                    }
-                };
-                let (mark, payments, next_page_token) =
-                    self.lists.sorted_page(&self.handler, token, shown, within, read).await?;
-                Ok(Response::new(admin::ListPaymentsResponse {
-                    mark: Some(mark),
-                    payments,
-                    next_page_token,
-                    statement_orders_read: None,
-                }))
-            })
-            .await
+        let within = deadline::budget(request.metadata());
+        let page = self.payments_page(request.get_ref(), within);
+        self.calls.list_payments.count(async { Ok(Response::new(page.await?)) }).await
     }
 
     async fn list_series(

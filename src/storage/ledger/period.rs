@@ -13,7 +13,8 @@ use stampede_domain::{
     Command, Gateway, LedgerTime, LedgerView as _, OrderId, Outcome, Payment, Place, Refund, Reply,
 };
 
-use super::{Page, PageBudget, RocksView};
+use super::{Page, PageBudget, RocksView, SortedKeys};
+use crate::codec::decode_payment;
 use crate::{StorageError, keys, limits};
 
 /// The orders that a reconciliation compares: those in `orders`, those for which `gateway` recorded
@@ -46,13 +47,14 @@ impl RocksView {
     ///
     /// # Errors
     /// A record could not be read.
-    pub fn recorded_payments_page(
+    pub fn recorded_payments_page<R>(
         &self,
         period: &Range<LedgerTime>,
         gateway: Option<&Gateway>,
         from: &[u8],
         size: usize,
-    ) -> Result<Page<Payment>, StorageError> {
+        pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
+    ) -> Result<Page<R>, StorageError> {
         let mut page = PageReader::new(self, size);
         let next = page.walk(period, keys::decode_place(from).ok(), |page, command, reply| {
             if let Some((name, ..)) = reply.outcome.recorded_payment(command)
@@ -64,7 +66,52 @@ impl RocksView {
             }
             Ok(())
         })?;
-        Ok(Page { records: page.payments, next: next.map(|place| keys::place(place).to_vec()) })
+        let picked = page.payments.into_iter().filter_map(|payment| pick(payment).transpose());
+        let records = picked.collect::<Result<_, _>>()?;
+        Ok(Page { records, next: next.map(|place| keys::place(place).to_vec()) })
+    }
+
+    /// Like [`Self::payments_page`], if `pick` rejects the payments outside `period`. It sorts the
+    /// names that the period's commands recorded, and scans the table only if they are too many.
+    ///
+    /// # Errors
+    /// A record could not be read.
+    pub fn period_payments_page<R>(
+        &self,
+        period: &Range<LedgerTime>,
+        gateway: Option<&Gateway>,
+        sorted: &mut SortedKeys,
+        from: &[u8],
+        size: usize,
+        pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
+    ) -> Result<Page<R>, StorageError> {
+        // A drill's table is far smaller than the trail, which it shares with the real ledger.
+        let is_drill = self.records().drill.is_some();
+        if period.start == LedgerTime(0) || is_drill || sorted.discard_if_overflowed() {
+            return self.payments_page(from, size, gateway, pick);
+        }
+
+        // The names of other gateways count too, so that the walk of a long period ends early.
+        let walk = |position: &[u8]| {
+            let mut names = Vec::new();
+            let mut reader = PageReader::new(self, usize::MAX);
+            let next =
+                reader.walk(period, keys::decode_place(position).ok(), |_, command, reply| {
+                    if let Some((name, ..)) = reply.outcome.recorded_payment(command) {
+                        names.push(keys::payment(name));
+                    }
+                    Ok(())
+                })?;
+            Ok(Page { records: names, next: next.map(|place| keys::place(place).to_vec()) })
+        };
+        let prefix = gateway.map(|gateway| keys::payments_of(gateway).0).unwrap_or_default();
+        sorted.page(from, size, walk, |key| {
+            if !key.starts_with(&prefix) {
+                return Ok(None);
+            }
+            // A correction may have removed the payment.
+            self.records().read(key, decode_payment)?.map_or(Ok(None), &pick)
+        })
     }
 
     /// Pages through the payments of the orders that `query` selects. Returns `None` if the caller
@@ -164,7 +211,7 @@ impl<'a> PageReader<'a> {
         &mut self,
         period: &Range<LedgerTime>,
         from: Option<Place>,
-        visit: impl Fn(&mut Self, &Command, &Reply) -> Result<(), StorageError>,
+        mut visit: impl FnMut(&mut Self, &Command, &Reply) -> Result<(), StorageError>,
     ) -> Result<Option<Place>, StorageError> {
         let view = self.view;
         let from = match from {

@@ -82,6 +82,15 @@ impl SortedKeys {
         Ok(Page { records, next })
     }
 
+    /// Returns whether the walk has found more keys than fit, and frees them if so. The caller must
+    /// then read all further pages in another way.
+    pub(super) fn discard_if_overflowed(&mut self) -> bool {
+        if self.end.is_some() {
+            self.keys.clear();
+        }
+        self.end.is_some()
+    }
+
     fn covers(&self, key: &[u8]) -> bool {
         self.start.as_slice() <= key && self.end.as_deref().is_none_or(|end| key < end)
     }
@@ -120,6 +129,16 @@ mod tests {
             next = page.next;
         }
         (listed, pages_walked)
+    }
+
+    #[test]
+    fn overflow_is_reported_from_the_first_key_that_does_not_fit() {
+        let mut sorted = SortedKeys::starting_at(&[], 2);
+        for (key, has_overflowed) in [(7, false), (2, false), (9, true)] {
+            sorted.insert(vec![key]);
+            assert_eq!(sorted.discard_if_overflowed(), has_overflowed);
+        }
+        assert!(sorted.keys.is_empty() && sorted.discard_if_overflowed());
     }
 
     #[test]

@@ -10,7 +10,7 @@ use stampede_input::gateway::Source;
 use stampede_input::typed::time::Zone;
 use stampede_proto::v1;
 use stampede_reconciliation::{Comparison, Intake, Statement};
-use stampede_storage::{LedgerStore as _, RocksLedger, RocksView, count_reads};
+use stampede_storage::{LedgerStore as _, RocksLedger, RocksView, SortedKeys, count_reads, keys};
 use stampede_testkit::tables::saved;
 use stampede_transport::wire::{self, validate};
 use tempfile::TempDir;
@@ -145,7 +145,14 @@ fn findings(mut intake: Intake, payments: &[v1::Payment]) -> Vec<String> {
 }
 
 fn recorded_in(view: &RocksView, period: &Range<LedgerTime>) -> Vec<Payment> {
-    all_pages(|from| view.recorded_payments_page(period, None, from, PAGE_SIZE))
+    let pick = |payment: Payment| Ok(Some(payment));
+    all_pages(|from| view.recorded_payments_page(period, None, from, PAGE_SIZE, pick))
+}
+
+fn listed_in(view: &RocksView, period: &Range<LedgerTime>, only: Option<&Gateway>) -> Vec<Payment> {
+    let pick = |payment: Payment| Ok(period.contains(&payment.recorded_at).then_some(payment));
+    let mut sorted = SortedKeys::default();
+    all_pages(|from| view.period_payments_page(period, only, &mut sorted, from, PAGE_SIZE, pick))
 }
 
 /// Checks that the audit trail leads to exactly the payments that a scan finds in `period`.
@@ -154,6 +161,13 @@ pub(super) fn assert_period_agrees(ledger: &RocksLedger, period: &Range<LedgerTi
     scanned.retain(|payment| period.contains(&payment.recorded_at));
     scanned.sort_by_key(|payment| payment.recorded);
     assert_eq!(recorded_in(&ledger.view(), period), scanned);
+
+    scanned.sort_by_key(|payment| keys::payment(&payment.name));
+    assert_eq!(listed_in(&ledger.view(), period, None), scanned);
+
+    let gateway = Gateway::new("midtrans").unwrap();
+    scanned.retain(|payment| payment.name.gateway == gateway);
+    assert_eq!(listed_in(&ledger.view(), period, Some(&gateway)), scanned);
 }
 
 #[tokio::test]
@@ -202,8 +216,8 @@ async fn sell(ledger: &RocksLedger, at_ms: u64, first: u64) {
     apply(ledger, at_ms, (first..first + 10).flat_map(sale).collect()).await;
 }
 
-/// Returns the reads of the second day's report and reconciliation.
-async fn reads_of_one_day(entries_on_other_days: u64) -> [u64; 2] {
+/// Returns the reads of the second day's report, list and reconciliation.
+async fn reads_of_one_day(entries_on_other_days: u64) -> [u64; 3] {
     let (_dir, ledger) = ledger_with_series().await;
     for number in 0..entries_on_other_days {
         sell(&ledger, morning(1), 10_000 + 10 * number).await;
@@ -217,6 +231,8 @@ async fn reads_of_one_day(entries_on_other_days: u64) -> [u64; 2] {
     let period = LedgerTime(morning(2))..LedgerTime(morning(3));
     let (payments, report_reads) = count_reads(|| recorded_in(&view, &period));
     assert_eq!(payments.len(), 10);
+    let (payments, list_reads) = count_reads(|| listed_in(&view, &period, None));
+    assert_eq!(payments.len(), 10);
 
     let row = |order| paid_row(Source::Midtrans, 2, (order, order));
     let mut selected = intake(Source::Midtrans, &[header(Source::Midtrans), row(10_000)], 2);
@@ -225,7 +241,7 @@ async fn reads_of_one_day(entries_on_other_days: u64) -> [u64; 2] {
     let found = findings(selected, &[]);
     assert_eq!(found.iter().filter(|it| it.contains("MissingAtGateway")).count(), 10);
     assert!(found.iter().any(|it| it.contains("midtrans/pay-10000")), "{found:?}");
-    [report_reads, statement_reads]
+    [report_reads, list_reads, statement_reads]
 }
 
 #[tokio::test]

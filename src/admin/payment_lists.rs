@@ -1,11 +1,12 @@
-//! The forms of `ListPayments` that read a period instead of the table of payments.
+//! `ListPayments`: chooses the index, the table or the part of the audit trail that a page reads.
 
 use std::time::Duration;
 
+use stampede_domain::refund::status::RefundContext;
 use stampede_domain::{LedgerView as _, Payment};
 use stampede_proto::admin::{ListPaymentsRequest, ListPaymentsResponse, StatementScope};
 use stampede_proto::v1;
-use stampede_storage::{Page, RocksView, StorageError};
+use stampede_storage::{Page, RocksView, SortedKeys, StorageError};
 use stampede_transport::errors::Failure;
 use stampede_transport::wire::filters::PaymentFilter;
 use stampede_transport::wire::{self, validate};
@@ -13,23 +14,36 @@ use stampede_transport::wire::{self, validate};
 use super::Admin;
 
 impl Admin {
-    /// Serves a request that has `by_time`.
-    pub(super) async fn payments_by_time(
+    pub(super) async fn payments_page(
         &self,
         request: &ListPaymentsRequest,
         within: Duration,
     ) -> Result<ListPaymentsResponse, Failure> {
+        if let Some(scope) = &request.statement {
+            return self.payments_of_statement(request, scope, within).await;
+        }
         let size = validate::page_size(request.page_size)?;
         let filter = validate::payment_filter(request)?;
-        let shown = format!("by time {filter:?} {:?}", self.handler.drill());
+        let is_by_time = request.by_time;
+        let shown = format!("{filter:?} {is_by_time} {:?}", self.handler.drill());
 
-        let read = move |view: &RocksView, from: &[u8]| {
+        let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
+            let context = wire::refund_context(&view.totals()?);
+            let pick = |payment: Payment| select(view, &filter, &context, payment);
             let period = filter.recorded.from..filter.recorded.until;
-            let page = view.recorded_payments_page(&period, filter.gateway.as_ref(), from, size)?;
-            Ok(Page { records: select(view, &filter, page.records)?, next: page.next })
+            let gateway = filter.gateway.as_ref();
+            if is_by_time {
+                view.recorded_payments_page(&period, gateway, from, size, pick)
+            } else if let Some(order) = filter.order {
+                view.order_payments_page(order, from, size, pick)
+            } else if let Some(account) = &filter.account {
+                view.account_payments_page(account, sorted, from, size, pick)
+            } else {
+                view.period_payments_page(&period, gateway, sorted, from, size, pick)
+            }
         };
         let (mark, payments, next_page_token) =
-            self.lists.page(&self.handler, &request.page_token, shown, within, read).await?;
+            self.lists.sorted_page(&self.handler, &request.page_token, shown, within, read).await?;
         Ok(ListPaymentsResponse {
             mark: Some(mark),
             payments,
@@ -39,7 +53,7 @@ impl Admin {
     }
 
     /// Serves a request whose `statement` is `scope`.
-    pub(super) async fn payments_of_statement(
+    async fn payments_of_statement(
         &self,
         request: &ListPaymentsRequest,
         scope: &StatementScope,
@@ -58,8 +72,12 @@ impl Admin {
             let Some(page) = view.statement_page(&query, &context, from, size)? else {
                 return Ok(Page { records: Vec::new(), next: None });
             };
+            let mut payments = Vec::new();
+            for payment in page.payments {
+                payments.extend(select(view, &filter, &context, payment)?);
+            }
             let response = ListPaymentsResponse {
-                payments: select(view, &filter, page.payments)?,
+                payments,
                 statement_orders_read: Some(page.orders_read as u64),
                 ..ListPaymentsResponse::default()
             };
@@ -72,18 +90,13 @@ impl Admin {
     }
 }
 
-/// Converts the payments that match `filter`, each with its refund.
+/// Converts the payment with its refund, if it matches `filter`.
 fn select(
     view: &RocksView,
     filter: &PaymentFilter,
-    payments: Vec<Payment>,
-) -> Result<Vec<v1::Payment>, StorageError> {
-    let context = wire::refund_context(&view.totals()?);
-    let mut selected = Vec::new();
-    for payment in payments {
-        if let Some(found) = filter.select(view, payment)? {
-            selected.push(wire::payment_with_refund(view, &found, &context)?);
-        }
-    }
-    Ok(selected)
+    context: &RefundContext,
+    payment: Payment,
+) -> Result<Option<v1::Payment>, StorageError> {
+    let selected = filter.select(view, payment)?;
+    selected.map(|found| wire::payment_with_refund(view, &found, context)).transpose()
 }
