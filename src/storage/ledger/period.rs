@@ -10,12 +10,15 @@ use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::status::RefundContext;
 use stampede_domain::{
-    Command, Gateway, LedgerTime, LedgerView as _, OrderId, Outcome, Payment, Place, Refund, Reply,
+    Command, Gateway, LedgerTime, LedgerView as _, Order, OrderId, Outcome, Payment, Place, Refund,
+    Reply,
 };
 
 use super::{Page, PageBudget, RocksView, SortedKeys};
-use crate::codec::decode_payment;
-use crate::{StorageError, keys, limits};
+use crate::codec::{corrupt, decode_payment};
+use crate::files::rocks;
+use crate::keys::{self, Table};
+use crate::{StorageError, limits};
 
 /// The orders that a reconciliation compares: those in `orders`, those for which `gateway` recorded
 /// a payment in `period`, and those with a refund that their other payments put in doubt.
@@ -146,10 +149,13 @@ impl RocksView {
 }
 
 /// The position of a statement's list. The steps are taken in this sequence.
-#[derive(Clone, Copy)]
+///
+/// A refund is in doubt only if its order has a payment that issued no stamps. So a list finds the
+/// doubts among the refunds due or among those payments, whichever are fewer.
 enum Step {
     Trail { from: Option<Place> },
     RefundsDue { after: Option<Place> },
+    UnappliedPayments { from: Vec<u8> },
     NamedOrders,
 }
 
@@ -158,6 +164,7 @@ impl Step {
         let (tag, place) = match self {
             Self::Trail { from } => (b't', from),
             Self::RefundsDue { after } => (b'r', after),
+            Self::UnappliedPayments { from } => return [vec![b'u'], from].concat(),
             Self::NamedOrders => (b'o', None),
         };
         std::iter::once(tag).chain(place.into_iter().flat_map(keys::place)).collect()
@@ -168,6 +175,7 @@ impl Step {
         let place = keys::decode_place(bytes).ok();
         match bytes.first() {
             Some(b'r') => Self::RefundsDue { after: place },
+            Some(b'u') => Self::UnappliedPayments { from: bytes[1..].to_vec() },
             Some(b'o') => Self::NamedOrders,
             _ => Self::Trail { from: place },
         }
@@ -263,7 +271,18 @@ impl<'a> PageReader<'a> {
             if next.is_some() {
                 return Ok(Some(Step::Trail { from: next }));
             }
-            step = Step::RefundsDue { after: None };
+            let totals = self.view.totals()?;
+            step = if totals.payments.refund_due() < totals.refunds_due() {
+                Step::UnappliedPayments { from: Vec::new() }
+            } else {
+                Step::RefundsDue { after: None }
+            };
+        }
+
+        if let Step::UnappliedPayments { from } = &step
+            && let Some(next) = self.add_doubts_of_unapplied(context, from)?
+        {
+            return Ok(Some(Step::UnappliedPayments { from: next }));
         }
 
         while let Step::RefundsDue { mut after } = step {
@@ -272,9 +291,7 @@ impl<'a> PageReader<'a> {
                 if !self.spend() {
                     return Ok(Some(Step::RefundsDue { after }));
                 }
-                if self.is_in_doubt(refund, context)? {
-                    self.add_order(refund.order)?;
-                }
+                self.add_if_in_doubt(refund, context)?;
                 after = Some(refund.due);
             }
             let is_last = refunds.len() < self.size;
@@ -310,11 +327,54 @@ impl<'a> PageReader<'a> {
         Ok(())
     }
 
-    /// Whether the refund has an obstacle that a reconciliation reports, whatever its period.
-    fn is_in_doubt(&self, refund: &Refund, context: &RefundContext) -> Result<bool, StorageError> {
-        let Some(payment) = self.view.payment(&refund.payment)? else { return Ok(false) };
-        let obstacle = context.status_in(self.view, refund, &payment)?.obstacle;
-        Ok(matches!(obstacle, Some(Obstacle::SameMoney | Obstacle::FirstPaymentReturned)))
+    /// Examines the refunds of the payments that issued no stamps, and of the payments that paid
+    /// the same orders. Returns the key at which to continue if the page is full.
+    fn add_doubts_of_unapplied(
+        &mut self,
+        context: &RefundContext,
+        from: &[u8],
+    ) -> Result<Option<Vec<u8>>, StorageError> {
+        let view = self.view;
+        let records = view.records();
+        let table = Table::UnappliedPayments;
+        let mut cursor = records.scan(table.start().to_vec().max(from.to_vec()), table.end());
+        cursor.seek_to_first();
+        while let Some((key, payment_key)) = cursor.item() {
+            if !self.spend() {
+                return Ok(Some(key.to_vec()));
+            }
+            // The head of an order's group names no payment.
+            if !payment_key.is_empty() {
+                let unapplied = records
+                    .read(payment_key, decode_payment)?
+                    .ok_or_else(|| corrupt("index of payments by order", "refers to no payment"))?;
+                let order = view.order(unapplied.order)?;
+                let paid_by = order.as_ref().and_then(Order::issue).map(|issue| &issue.paid_by);
+                for name in std::iter::once(&unapplied.name).chain(paid_by) {
+                    if let Some(refund) = view.refund(name)? {
+                        self.add_if_in_doubt(&refund, context)?;
+                    }
+                }
+            }
+            cursor.next();
+        }
+        cursor.status().map_err(rocks("list the ledger"))?;
+        Ok(None)
+    }
+
+    /// Adds the order of a refund whose obstacle a reconciliation reports, whatever its period.
+    fn add_if_in_doubt(
+        &mut self,
+        refund: &Refund,
+        context: &RefundContext,
+    ) -> Result<(), StorageError> {
+        let Some(payment) = self.view.payment(&refund.payment)? else { return Ok(()) };
+        match context.status_in(self.view, refund, &payment)?.obstacle {
+            Some(Obstacle::SameMoney | Obstacle::FirstPaymentReturned) => {
+                self.add_order(refund.order)
+            }
+            _ => Ok(()),
+        }
     }
 
     fn add_order(&mut self, id: OrderId) -> Result<(), StorageError> {

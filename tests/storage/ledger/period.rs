@@ -252,3 +252,31 @@ async fn one_day_costs_the_same_in_a_ledger_of_ten_times_the_size() {
         assert!(large < 2 * small, "{small} reads grew to {large}");
     }
 }
+
+#[tokio::test]
+async fn refunds_in_doubt_are_found_without_reading_a_backlog_of_voids() {
+    let (_dir, ledger) = ledger_with_series().await;
+    for first in (0..500).step_by(10) {
+        sell(&ledger, morning(1), first).await;
+    }
+    let voids = (0..500).map(|order| Command::VoidOrder { order: order_id(order) });
+    apply(&ledger, morning(1), voids.collect()).await;
+    let duplicate = |order: u64| Command::RecordPayment {
+        payment: PaymentName { gateway: Gateway::new("manual").unwrap(), ..payment_name(order) },
+        order: order_id(order),
+        amount: Rupiah::from_idr(price_of(order)),
+    };
+    apply(&ledger, morning(1), [3, 40, 499].map(duplicate).to_vec()).await;
+    let view = ledger.view();
+    assert_eq!(view.totals().unwrap().refunds_due(), 503);
+
+    let rows = [header(Source::Midtrans), paid_row(Source::Midtrans, 2, (9_000, 9_000))];
+    let mut selected = intake(Source::Midtrans, &rows, 2);
+    let (is_enough, reads) = count_reads(|| add_selected(&view, &mut selected));
+    assert!(is_enough && reads < 400, "{reads} reads");
+
+    let found = findings(selected, &[]);
+    assert!(found.concat().contains("PossibleDuplicate"), "{found:?}");
+    let all = to_wire(&view, contents(&ledger).all_payments().cloned().collect());
+    assert_eq!(found, findings(intake(Source::Midtrans, &rows, 2), &all));
+}
