@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use rocksdb::DB;
-use stampede_domain::LedgerTime;
+use stampede_domain::{LedgerTime, LedgerView as _};
 
 use super::RocksView;
 use super::source::{Cursor, ReadSource, Records};
@@ -33,11 +33,8 @@ impl RocksView {
     /// # Errors
     /// Its record is unreadable or missing.
     pub fn ledger_time_at(&self, index: u64) -> Result<LedgerTime, StorageError> {
-        let record = Records::real(self.state())
-            .range(keys::audit(index), keys::successor(&keys::audit(index)));
-        let found = record.read_last(|_, value| AuditOutline::decode(value.to_vec()))?;
-        let Some(decoded) = found else { return Err(missing(index)) };
-        Ok(decoded?.ledger_time)
+        let record = self.audit_record(index)?.ok_or_else(|| missing(index))?;
+        Ok(AuditOutline::decode(record)?.ledger_time)
     }
 
     /// Returns the first log index whose ledger time is at least `time`. If there is none, returns
@@ -45,7 +42,8 @@ impl RocksView {
     /// back.
     pub fn audit_index_at(&self, time: LedgerTime) -> Result<u64, StorageError> {
         let Some(applied) = self.index() else { return Ok(0) };
-        if self.ledger_time_at(applied)? < time {
+        // The real ledger's totals have the time of the last record, and are in memory.
+        if self.of_ledger(None).totals()?.ledger_time < time {
             return Ok(applied + 1);
         }
         let mut low = 0;

@@ -136,4 +136,6 @@ async fn ledger_without_disputes_is_not_searched_for_them() {
     for state in ["disputed", "charged_back"] {
         assert_indexed(&ledger.view(), List::Payments, &in_state(state), 0);
     }
+    let (_, reads) = count_reads(|| ledger.view().audit_index_at(LedgerTime(1_001)).unwrap());
+    assert_eq!(reads, 0, "a list that ends at the present needs no audit record");
 }
