@@ -106,6 +106,13 @@ impl Global {
         Self { admin, credentials, timeout, ..self.clone() }
     }
 
+    /// Returns the options for a long run of calls, which share their connections.
+    pub(super) fn keeping_connections(&self) -> Self {
+        let mut global = self.clone();
+        global.credentials.keep_connections();
+        global
+    }
+
     /// Fills in from the selected context the options that no flag or environment variable has set.
     pub(super) fn in_context(self) -> Result<Self, Failure> {
         let selected = context::selected(self.context.as_deref())?;

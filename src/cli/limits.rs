@@ -66,6 +66,9 @@ pub(crate) const CERTIFICATE_WARNING_MIN: Duration = Duration::from_secs(5 * 60)
 pub(crate) const REPLAY_FILE_BYTES_MAX: u64 = 1 << 30;
 /// Rows of a payout file or a statement, or saved notifications, that are sent at once.
 pub(crate) const ROWS_IN_FLIGHT: usize = 16;
+/// Claims that are sent at once. The leader puts those that wait into one log entry, so they share
+/// a round of replication and a sync.
+pub(crate) const CLAIMS_IN_FLIGHT: usize = 128;
 
 /// Bytes of a file of recovery receipts, which is read whole: about a million of them.
 pub(crate) const RECEIPTS_FILE_BYTES_MAX: u64 = 256 << 20;

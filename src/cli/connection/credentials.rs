@@ -1,8 +1,11 @@
 //! Credentials of the command line, and the connections that it opens with them.
 
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use hyper_util::client::legacy::connect::HttpConnector;
+use parking_lot::Mutex;
 use reqwest::{Certificate, Method, RequestBuilder, Url, redirect};
 use rustls::pki_types::CertificateDer;
 use stampede_base::clock;
@@ -27,6 +30,9 @@ use crate::limits::CLI_CONNECT_TIMEOUT;
 const LOCAL_SOCKET: &str = "unix:";
 const HTTPS: &str = "https://";
 
+/// Open connections, by address.
+type Connections = Arc<Mutex<BTreeMap<String, Channel>>>;
+
 /// The TLS settings and the API key of a command. The default is plaintext without a key.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Credentials {
@@ -38,6 +44,8 @@ pub(crate) struct Credentials {
     expiry: Option<Expiry>,
     /// The error from reading the credential files. It is reported only when a call needs them.
     unusable: Option<Failure>,
+    /// The connections that calls share. Without them, each call opens its own.
+    kept: Option<Connections>,
 }
 
 impl Credentials {
@@ -54,6 +62,7 @@ impl Credentials {
                     .and_then(|folder| tls_dir::key_pair(folder).ok()?.certificate().ok()),
                 expiry: expiry.clone(),
                 unusable: None,
+                kept: None,
             })
         };
         match read() {
@@ -195,7 +204,32 @@ impl Credentials {
         })
     }
 
+    /// Makes calls share one connection to each address. Use it only for calls that follow each
+    /// other closely: a write on a connection that broke while idle has an unknown outcome.
+    pub(crate) fn keep_connections(&mut self) {
+        self.kept = Some(Connections::default());
+    }
+
+    /// Makes the next call to `address` open a new connection.
+    pub(super) fn forget_connection(&self, address: &str) {
+        if let Some(kept) = &self.kept {
+            kept.lock().remove(address);
+        }
+    }
+
     pub(crate) async fn connect(&self, address: &str, deadline: Instant) -> Result<Channel, Fault> {
+        let Some(kept) = &self.kept else { return self.dial(address, deadline).await };
+        let open = kept.lock().get(address).cloned();
+        if let Some(channel) = open {
+            return Ok(channel);
+        }
+
+        let channel = self.dial(address, deadline).await?;
+        kept.lock().insert(address.to_owned(), channel.clone());
+        Ok(channel)
+    }
+
+    async fn dial(&self, address: &str, deadline: Instant) -> Result<Channel, Fault> {
         let (authority, connector) = if let Some(path) = address.strip_prefix(LOCAL_SOCKET) {
             ("localhost:0", Connector::Local(path.strip_prefix("//").unwrap_or(path).into()))
         } else {

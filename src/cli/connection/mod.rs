@@ -205,7 +205,11 @@ impl Servers {
                     Err(_) => Status::deadline_exceeded("no response in time"),
                 };
                 attempts.record(address, &status);
-                match effect_of(&status) {
+                let effect = effect_of(&status);
+                if !matches!(effect, Effect::None) {
+                    self.credentials.forget_connection(address);
+                }
+                match effect {
                     // Keep retrying after a transient refusal if an earlier attempt may still be in
                     // flight, because that attempt could yet succeed.
                     Effect::None
@@ -549,6 +553,27 @@ mod tests {
             Err(with_effect("retry"))
         });
         assert_eq!(result.await.unwrap_err().code, Code::TimedOut);
+    }
+
+    #[tokio::test]
+    async fn kept_connection_serves_every_call_until_an_attempt_fails() {
+        let (listener, address) = silent_listener().await;
+        let mut servers = servers(&[&address]);
+        servers.credentials.keep_connections();
+        let attempts = std::cell::Cell::new(0);
+        let write = write();
+        for _ in 0..5 {
+            let result = servers.call::<()>(&write, async |_| {
+                attempts.set(attempts.get() + 1);
+                if attempts.get() == 3 {
+                    return Err(Status::unavailable("gone"));
+                }
+                Ok(Response::new(()))
+            });
+            assert_eq!(result.await, Ok(()));
+        }
+        let listener = listener.into_std().unwrap();
+        assert_eq!(listener.incoming().map_while(Result::ok).count(), 2);
     }
 
     #[test]

@@ -23,7 +23,7 @@ use crate::ledger::payment::status::{is_in_doubt, non_empty, warn_of_other_payme
 use crate::ledger::payment::{self, PaymentArgs};
 use crate::ledger::read_index;
 use crate::ledger::{has_reason, recovery};
-use crate::limits::ROWS_IN_FLIGHT;
+use crate::limits::CLAIMS_IN_FLIGHT;
 use crate::output::pages::page_size;
 use crate::output::progress::Progress;
 use crate::output::{self, Record, counted, note, rupiah};
@@ -288,6 +288,7 @@ async fn claim_many(
     args: &ClaimArgs,
     batch: &str,
 ) -> Result<Vec<Claimed>, Failure> {
+    let global = &global.keeping_connections();
     let filter = args.filter.resolve(global).await?;
     let read_index = read_index(global).await?;
     let chosen = choose(global, args, &filter, batch).await?;
@@ -298,7 +299,7 @@ async fn claim_many(
     let progress = Progress::for_items("claiming", "refunds", chosen.len() as u64);
     let claims = stream::iter(&chosen)
         .map(|refund| claim_listed(global, request(refund, batch, read_index)))
-        .buffered(ROWS_IN_FLIGHT)
+        .buffered(CLAIMS_IN_FLIGHT)
         .inspect(|_| progress.advance(1));
     let claimed: Vec<_> = claims.try_collect().await?;
     Ok(claimed.into_iter().flatten().collect())
@@ -389,12 +390,13 @@ pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Fa
             "--yes",
         )?;
     }
+    let global = &global.keeping_connections();
     let end = async |refund: &Refund| {
         let message = request(refund, batch_of(refund).unwrap_or_default(), read_index);
         send_unclaim(global, &message).await
     };
     let progress = Progress::for_items("ending", "claims", claimed.len() as u64);
-    let ends = stream::iter(&claimed).map(end).buffered(ROWS_IN_FLIGHT);
+    let ends = stream::iter(&claimed).map(end).buffered(CLAIMS_IN_FLIGHT);
     ends.inspect(|_| progress.advance(1)).try_collect::<()>().await?;
     progress.finish();
 

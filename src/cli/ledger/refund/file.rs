@@ -61,6 +61,7 @@ pub(super) async fn run(
     };
     let payouts = args.layout.read(file, false).map_err(unusable)?;
     let mode = if approval.approve { Mode::Approve } else { Mode::Record };
+    let global = &global.keeping_connections();
     let recorder = Recorder::new(RemoteLedger::new(global), mode, false);
     let progress = Progress::for_items("recording", "rows", payouts.len() as u64);
     let (outcomes, stopped) =
