@@ -222,18 +222,19 @@ impl Admin {
         let name =
             validate::payment_name(&request.get_ref().gateway, &request.get_ref().payment_id)?;
         let (receipt, ..) = self.execute_refund_command(request, validate_refunds::claim).await?;
+
+        // A state that includes a new claim also includes every write that preceded the call. A
+        // repeat has only the first claim's position, so `u64::MAX` forces a linearizable read.
+        let position = receipt.position.filter(|_| !receipt.replayed);
+        let log_index = position.map_or(u64::MAX, |position| position.log_index);
         let look_up = move |view: &RocksView| read_claimed(view, &name);
-        let read = self.handler.read(
-            Consistency::Linearizable,
-            deadline.saturating_duration_since(Instant::now()),
-            look_up,
-        );
+        let read = self.handler.short_read_after_write(log_index, deadline.into_std(), look_up);
         // The claim has taken effect, so a failed read must not look like a refusal. Report an
         // unknown outcome instead.
         let unknown = |failure: Failure| {
             Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt)
         };
-        let (_, claimed) = read.await.map_err(unknown)?;
+        let claimed = read.await.map_err(unknown)?;
         Ok(ClaimRefundResponse { receipt: Some(receipt), ..claimed })
     }
 }

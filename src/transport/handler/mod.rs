@@ -270,7 +270,7 @@ impl<N: LedgerNode> Handler<N> {
 
     /// Like [`Self::read_after_write`], but tries the current thread first, as [`Self::short_read`]
     /// does.
-    pub(super) async fn short_read_after_write<T: Send + 'static>(
+    pub async fn short_read_after_write<T: Send + 'static>(
         &self,
         log_index: u64,
         deadline: Instant,
