@@ -6,7 +6,7 @@
 
 pub(super) mod addresses;
 mod advice;
-mod clients;
+pub(super) mod clients;
 pub(super) mod credentials;
 mod expiry;
 pub(super) mod known_clusters;

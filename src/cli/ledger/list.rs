@@ -13,11 +13,11 @@ use stampede_proto::admin::{
     PaymentState,
 };
 use stampede_proto::v1::{Order, OrderState, Payment, ReadMark};
-use tonic::{Response, Status};
+use tonic::{Request, Response, Status};
 
 use super::{payment, recovery};
 use crate::Global;
-use crate::connection::{Attempt, Call, Servers};
+use crate::connection::{Call, Servers, clients};
 use crate::output::pages::{self, ListPage, Printed, page_size};
 use crate::output::progress::Progress;
 use crate::output::{Record, counted, note, short_name};
@@ -113,11 +113,7 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
     ];
     let page = async |page_token| {
         request.page_token = page_token;
-        let page = list
-            .fetch_page(async |to| {
-                Client::new(to.channel()).list_orders(to.request(request.clone())).await
-            })
-            .await?;
+        let page = list.fetch_page(Client::list_orders, &request).await?;
         list.read_position = page.mark;
         let records = page.orders.into_iter().map(describe_order).collect();
         Ok(list.page_to_print(records, page.next_page_token))
@@ -151,11 +147,7 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
     let mut is_any_taken = false;
     let page = async |page_token| {
         request.page_token = page_token;
-        let page = list
-            .fetch_page(async |to| {
-                Client::new(to.channel()).list_payments(to.request(request.clone())).await
-            })
-            .await?;
+        let page = list.fetch_page(Client::list_payments, &request).await?;
         list.read_position = page.mark;
         for refund in page.payments.iter().flat_map(|payment| &payment.refund) {
             is_any_due |= refund.settled.is_none();
@@ -192,11 +184,7 @@ pub(super) async fn each_payment(
     let mut list = List::new(global, "listing payments", "payments");
     let mut request = ListPaymentsRequest { page_size: page_size(None), ..filter };
     loop {
-        let page = list
-            .fetch_page(async |to| {
-                Client::new(to.channel()).list_payments(to.request(request.clone())).await
-            })
-            .await?;
+        let page = list.fetch_page(Client::list_payments, &request).await?;
         list.progress.advance(page.payments.len() as u64);
         page.payments.into_iter().for_each(&mut take);
         if page.next_page_token.is_empty() {
@@ -213,12 +201,7 @@ pub(super) async fn corrected_entries(global: &Global) -> Result<Vec<CorrectedEn
         ListCorrectedEntriesRequest { page_size: page_size(None), ..Default::default() };
     let mut entries = Vec::new();
     loop {
-        let page = list
-            .fetch_page(async |to| {
-                let mut client = RefundServiceClient::new(to.channel());
-                client.list_corrected_entries(to.request(request.clone())).await
-            })
-            .await?;
+        let page = list.fetch_page(RefundServiceClient::list_corrected_entries, &request).await?;
         list.progress.advance(page.entries.len() as u64);
         entries.extend(page.entries);
         if page.next_page_token.is_empty() {
@@ -246,14 +229,15 @@ impl List {
         }
     }
 
-    pub(super) async fn fetch_page<T>(
+    pub(super) async fn fetch_page<C: clients::Client, Q: Clone, T>(
         &mut self,
-        send: impl AsyncFn(&Attempt) -> Result<Response<T>, Status>,
+        method: impl AsyncFn(&mut C, Request<Q>) -> Result<Response<T>, Status>,
+        message: &Q,
     ) -> Result<T, Failure> {
         let serving_node = RefCell::default();
         let page = self.servers.call(&self.call, async |to| {
             serving_node.replace(vec![to.address().to_owned()]);
-            send(&to).await
+            method(&mut C::over(to.channel()), to.request(message.clone())).await
         });
         let page = page.await?;
         self.servers.addresses = serving_node.into_inner();

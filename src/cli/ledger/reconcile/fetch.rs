@@ -23,11 +23,7 @@ pub(super) async fn payments(global: &Global, intake: &mut Intake) -> Result<u64
             statement: Some(scope),
             ..ListPaymentsRequest::default()
         };
-        let page = list
-            .fetch_page(async |to| {
-                Client::new(to.channel()).list_payments(to.request(request.clone())).await
-            })
-            .await?;
+        let page = list.fetch_page(Client::list_payments, &request).await?;
         let Some(orders_read) = page.statement_orders_read else { break };
         intake.add_page(&page.payments, orders_read).map_err(no_room)?;
         list.progress.advance(page.payments.len() as u64);
