@@ -74,8 +74,9 @@ pub enum Query {
     },
     ListSeries,
     GetRefundPolicy,
-    /// Reads only the first page.
+    /// Reads only the first page. An empty `account` selects all accounts.
     ListRefunds {
+        account: Text,
         page_size: u32,
     },
     /// This variant and those below it are the console's reads. An empty `account` selects all

@@ -243,7 +243,7 @@ record_enum! {
         3 ListAccountOrders { account, states, page_size, page_token, after },
         4 ListAccountStamps { account, document, reference, page_size, page_token, after },
         5 CheckStamp { code, document, order }, 6 GetStampQr { code }, 7 ListEvents { start_time_ms, page_size },
-        8 ListSeries, 9 GetRefundPolicy, 10 ListRefunds { page_size },
+        8 ListSeries, 9 GetRefundPolicy, 10 ListRefunds { [account] page_size },
         11 ListNewestOrders { account, page_size, page_token, after },
         12 ListNewestPayments { page_size, page_token, after }, 13 ListNewestRefunds { page_size }, 14 GetAccount { account },
         15 ListUsedStamps { account, page_size }, 16 Find { prefix }, 17 Search { order }, 18 GetMoney, 19 GetSales,

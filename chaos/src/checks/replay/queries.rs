@@ -2,6 +2,8 @@
 
 mod console;
 
+use std::collections::BTreeMap;
+
 use stampede_chaos_history::{
     Digest, OrderId, OrderSeen, OrderState, Query, ReadAnswer, RefundSeen, Report, SeriesCode,
     SeriesSeen, StampSeen, StockSeen, Text, order_text,
@@ -65,8 +67,15 @@ pub(super) fn mismatch(
             let all = account_stamps(ledger, account, (None, &Text::new()), codes);
             return page_mismatch(&all, stamps, (*page_size, next_page_token), differs);
         }
-        (Query::ListRefunds { page_size }, Report::Refunds { refunds, next_page_token }) => {
-            let expected: Vec<_> = ledger.refunds_due.values().take(refunds.len() + 1).collect();
+        (
+            Query::ListRefunds { account, page_size },
+            Report::Refunds { refunds, next_page_token },
+        ) => {
+            let due = ledger.refunds_due.values().filter(|name| {
+                let order = ledger.orders.get(&ledger.refunds[*name].order);
+                account.is_empty() || order.is_some_and(|order| order.account == *account)
+            });
+            let expected: Vec<_> = due.take(refunds.len() + 1).collect();
             return page_mismatch(
                 &expected,
                 refunds,
@@ -137,7 +146,7 @@ fn account_orders<'a>(
 }
 
 fn balance(ledger: &Ledger, account: &Text) -> Report {
-    let mut series = std::collections::BTreeMap::new();
+    let mut series = BTreeMap::new();
     for (_, order) in ledger.orders_of(account) {
         let used = order.issued.as_ref().map_or(0, |issued| issued.documents.len());
         *series.entry(order.series).or_default() +=
@@ -190,12 +199,8 @@ fn account_stamps(
 }
 
 fn by_code(ledger: &Ledger) -> impl Iterator<Item = (SeriesCode, &Series)> {
-    ledger
-        .series
-        .iter()
-        .map(|(code, series)| (*code, series))
-        .collect::<std::collections::BTreeMap<_, _>>()
-        .into_iter()
+    let sorted: BTreeMap<_, _> = ledger.series.iter().map(|(code, it)| (*code, it)).collect();
+    sorted.into_iter()
 }
 
 fn stock((series, it): (SeriesCode, &Series)) -> StockSeen {
@@ -261,13 +266,8 @@ mod tests {
     }
 
     fn is_right(query: &Query, report: Report) -> bool {
-        mismatch(
-            &ledger(),
-            query,
-            &ReadAnswer::Report(Box::new(report)),
-            &SerialCodes::new([0; 32]),
-        )
-        .is_none()
+        let answer = ReadAnswer::Report(Box::new(report));
+        mismatch(&ledger(), query, &answer, &SerialCodes::new([0; 32])).is_none()
     }
 
     #[test]
@@ -289,6 +289,22 @@ mod tests {
     }
 
     #[test]
+    fn refund_due_may_be_missing_only_from_the_list_of_another_account() {
+        let mut ledger = ledger();
+        let payment = PaymentName { gateway: "xendit".into(), payment_id: "again".into() };
+        let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 30, details: None };
+        ledger.apply(Place { log_index: 9, offset: 0 }, 5, &LoggedCommand::Client(pay));
+
+        let empty = Report::Refunds { refunds: Vec::new(), next_page_token: Text::new() };
+        let answer = ReadAnswer::Report(Box::new(empty));
+        let is_right = |account: &str| {
+            let query = Query::ListRefunds { account: account.into(), page_size: 1 };
+            mismatch(&ledger, &query, &answer, &SerialCodes::new([0; 32])).is_none()
+        };
+        assert_eq!(["", "a", "b"].map(is_right), [false, false, true]);
+    }
+
+    #[test]
     fn list_of_stamps_may_not_skip_repeat_or_end_early() {
         let stamps =
             account_stamps(&ledger(), &"a".into(), (None, &"".into()), &SerialCodes::new([0; 32]));
@@ -297,25 +313,16 @@ mod tests {
             [(101, 8), (100, 7)]
         );
         let page = |after: Option<usize>, shown: usize, next: &str| {
-            let account = "a".into();
-            let reference = "".into();
-            let page_token = "".into();
-            let after = after.map(|at| stamps[at].code.clone());
             let query = Query::ListAccountStamps {
-                account,
+                account: "a".into(),
                 document: None,
-                reference,
+                reference: "".into(),
                 page_size: 1,
-                page_token,
-                after,
+                page_token: "".into(),
+                after: after.map(|at| stamps[at].code.clone()),
             };
-            is_right(
-                &query,
-                Report::Stamps {
-                    stamps: vec![stamps[shown].clone()],
-                    next_page_token: next.into(),
-                },
-            )
+            let stamps = vec![stamps[shown].clone()];
+            is_right(&query, Report::Stamps { stamps, next_page_token: next.into() })
         };
         assert!(page(None, 0, "more") && page(Some(0), 1, ""));
         assert_eq!([page(None, 1, ""), page(Some(0), 0, "more"), page(None, 0, "")], [false; 3]);

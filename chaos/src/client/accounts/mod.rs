@@ -86,13 +86,11 @@ impl AccountClients {
                     .into_iter()
                     .map(|state| convert::wire_order_state(state).into())
                     .collect();
-                let account_id = account.into();
-                let page_token = page_token.into();
                 let list = v1::ListAccountOrdersRequest {
-                    account_id,
+                    account_id: account.into(),
                     states,
                     page_size,
-                    page_token,
+                    page_token: page_token.into(),
                     consistency: 0,
                 };
                 let page = issuance.list_account_orders(deadline.on(list)).await?.into_inner();
@@ -147,8 +145,10 @@ impl AccountClients {
                 let policy = response.policy.map(|policy| Report::RefundPolicy { policy });
                 report(response.mark, policy, "GetRefundPolicy")
             }
-            Query::ListRefunds { page_size } => {
-                let list = admin::ListRefundsRequest { page_size, ..Default::default() };
+            Query::ListRefunds { account, page_size } => {
+                let account_id = account.into();
+                let list =
+                    admin::ListRefundsRequest { account_id, page_size, ..Default::default() };
                 let page = refunds.list_refunds(deadline.on(list)).await?.into_inner();
                 report(page.mark, reports::refund_list(&page), "ListRefunds")
             }
@@ -161,12 +161,10 @@ pub(crate) fn stamp_from_account(request: &DocumentCall) -> v1::StampFromAccount
     let DocumentCall::StampFromAccount { account, document, reference } = request else {
         unreachable!("matched by the caller")
     };
-    let account_id = account.to_string();
-    let document_ref = reference.to_string();
     v1::StampFromAccountRequest {
-        account_id,
+        account_id: account.to_string(),
         document_sha256: document.to_vec(),
-        document_ref,
+        document_ref: reference.to_string(),
         allow_placeholder: false,
     }
 }

@@ -123,8 +123,11 @@ pub(crate) struct AccountBuyer {
     rng: ChaCha8Rng,
     account: Text,
     purchases: [Purchase; 2],
-    /// False while a node may run the previous release, which has no `GetOrderHistory`.
-    reads_history: bool,
+    /// An account of the ordinary buyers, who cause the refunds.
+    other_account: Text,
+    /// A node may run the previous release, which lacks `GetOrderHistory` and ignores the account
+    /// in `ListRefunds`.
+    may_meet_old_node: bool,
 }
 
 impl AccountBuyer {
@@ -137,13 +140,15 @@ impl AccountBuyer {
         let number = FIRST_BUYER + nth;
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(number.into());
-        let account: Text =
-            format!("{}{ACCOUNT_TAG}{number}", scenario.account_prefix_of(nth)).into();
+        let prefix = scenario.account_prefix_of(nth);
+        let account: Text = format!("{prefix}{ACCOUNT_TAG}{number}").into();
         let now_ms = workload.now_ms(epoch_ms);
         let purchases =
             [1, 2].map(|nth| draw_purchase(scenario, (number, &account), nth, now_ms, &mut rng));
-        let reads_history = !scenario.faults.upgrade();
-        Self { workload: Arc::clone(workload), number, rng, account, purchases, reads_history }
+        let other_account = format!("{prefix}{}", nth % scenario.traffic.accounts).into();
+        let may_meet_old_node = scenario.faults.upgrade();
+        let workload = Arc::clone(workload);
+        Self { workload, number, rng, account, purchases, other_account, may_meet_old_node }
     }
 
     pub(crate) async fn run(self) -> Result<(), HistoryClosed> {
@@ -293,8 +298,10 @@ impl AccountBuyer {
                 }
             }
         }
+        let is_filtered = !self.may_meet_old_node && self.rng.random::<bool>();
+        let account = if is_filtered { self.other_account.clone() } else { Text::new() };
         let operator_queries =
-            [Query::ListSeries, Query::GetRefundPolicy, Query::ListRefunds { page_size }];
+            [Query::ListSeries, Query::GetRefundPolicy, Query::ListRefunds { account, page_size }];
         let read = operator_queries[self.rng.random_range(0..operator_queries.len())].clone();
         self.query(read).await.map(drop)
     }
@@ -344,7 +351,7 @@ impl AccountBuyer {
             let amount_idr = (!only_contested).then_some(self.purchases[0].1.amount_idr);
             self.query(Query::FilterPayments { amount_idr, only_contested, page_size }).await?;
         } else if let Query::Search { order } = read
-            && self.reads_history
+            && !self.may_meet_old_node
         {
             self.query(Query::GetOrderHistory { order }).await?;
         }
