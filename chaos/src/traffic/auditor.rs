@@ -172,9 +172,10 @@ impl Auditor {
 
 /// State filters: all orders, orders awaiting payment, orders that were given serials, and orders
 /// that ended without serials.
-const ORDER_STATE_FILTERS: [&[OrderState]; 4] = [
+const ORDER_STATE_FILTERS: [&[OrderState]; 5] = [
     &[],
     &[OrderState::AwaitingPayment],
+    &[OrderState::Expired],
     &[OrderState::Issued, OrderState::Voided],
     &[OrderState::Cancelled, OrderState::Expired],
 ];
