@@ -20,6 +20,7 @@ use stampede_transport::limits::{
 use stampede_transport::peers::{Cause, Fault};
 use stampede_transport::security::api_key::SecretKey;
 use stampede_transport::security::{self, Connector, Dialer, install_provider};
+use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
@@ -30,8 +31,10 @@ use crate::limits::CLI_CONNECT_TIMEOUT;
 const LOCAL_SOCKET: &str = "unix:";
 const HTTPS: &str = "https://";
 
-/// Open connections, by address.
-type Connections = Arc<Mutex<BTreeMap<String, Channel>>>;
+/// The result of opening a connection, for which concurrent calls wait together.
+type Connection = Arc<OnceCell<Result<Channel, Fault>>>;
+/// Connections by address.
+type Connections = Arc<Mutex<BTreeMap<String, Connection>>>;
 
 /// The TLS settings and the API key of a command. The default is plaintext without a key.
 #[derive(Debug, Clone, Default)]
@@ -219,14 +222,9 @@ impl Credentials {
 
     pub(crate) async fn connect(&self, address: &str, deadline: Instant) -> Result<Channel, Fault> {
         let Some(kept) = &self.kept else { return self.dial(address, deadline).await };
-        let open = kept.lock().get(address).cloned();
-        if let Some(channel) = open {
-            return Ok(channel);
-        }
-
-        let channel = self.dial(address, deadline).await?;
-        kept.lock().insert(address.to_owned(), channel.clone());
-        Ok(channel)
+        let connection: Connection = kept.lock().entry(address.to_owned()).or_default().clone();
+        let opened = connection.get_or_init(|| self.dial(address, deadline)).await;
+        opened.clone().inspect_err(|_| self.forget_connection(address))
     }
 
     async fn dial(&self, address: &str, deadline: Instant) -> Result<Channel, Fault> {

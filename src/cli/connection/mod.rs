@@ -560,6 +560,9 @@ mod tests {
         let (listener, address) = silent_listener().await;
         let mut servers = servers(&[&address]);
         servers.credentials.keep_connections();
+        let connect = || servers.credentials.connect(&address, Instant::now() + servers.timeout);
+        assert!(matches!(tokio::join!(connect(), connect()), (Ok(_), Ok(_))));
+
         let attempts = std::cell::Cell::new(0);
         let write = write();
         for _ in 0..5 {
