@@ -25,8 +25,8 @@ impl DrillLedgerService for Admin {
             real.check_original_key(key, Instant::now() + deadline::budget(request.metadata()))
                 .await?;
             let [secret, _] = webhook_secrets(key, drill);
-            Ok(Response::new(GetWebhookSecretResponse { secret }))
+            Ok(GetWebhookSecretResponse { secret })
         };
-        self.calls.get_webhook_secret.count(secret).await
+        self.calls.get_webhook_secret.respond(secret).await
     }
 }

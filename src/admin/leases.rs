@@ -108,9 +108,6 @@ impl LeaseService for Admin {
         &self,
         request: Request<AbandonLeasesRequest>,
     ) -> Result<Response<AbandonLeasesResponse>, Status> {
-        self.calls
-            .abandon_leases
-            .count(async { Ok(Response::new(self.abandon(&request).await?)) })
-            .await
+        self.calls.abandon_leases.respond(self.abandon(&request)).await
     }
 }

@@ -104,14 +104,14 @@ impl QuotaService for Quotas {
             let (receipt, outcome) =
                 self.handler.execute(command, deadline::budget(request.metadata())).await?;
             if let Outcome::Refused(refusal) = outcome {
-                return Err(Failure::refused(refusal, Some(receipt)).into());
+                return Err(Failure::refused(refusal, Some(receipt)));
             }
             if outcome != Outcome::PortalUpdated {
-                return Err(unexpected_reply().into());
+                return Err(unexpected_reply());
             }
-            Ok(Response::new(admin::SetQuotaResponse { receipt: Some(receipt) }))
+            Ok(admin::SetQuotaResponse { receipt: Some(receipt) })
         };
-        self.calls.set_quota.count(set).await
+        self.calls.set_quota.respond(set).await
     }
 
     async fn list_quotas(
@@ -125,8 +125,8 @@ impl QuotaService for Quotas {
                 .handler
                 .read(Consistency::Linearizable, within, move |view| list(view, only))
                 .await?;
-            Ok(Response::new(admin::ListQuotasResponse { mark: Some(mark), ..listed }))
+            Ok(admin::ListQuotasResponse { mark: Some(mark), ..listed })
         };
-        self.calls.list_quotas.count(listed).await
+        self.calls.list_quotas.respond(listed).await
     }
 }

@@ -222,8 +222,7 @@ impl RecoveryService for Admin {
         request: Request<admin::GetRecoveryRequest>,
     ) -> Result<Response<admin::GetRecoveryResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        let summarized = async { Ok(Response::new(self.read_recovery(within).await?)) };
-        self.calls.get_recovery.count(summarized).await
+        self.calls.get_recovery.respond(self.read_recovery(within)).await
     }
 
     async fn list_held_refunds(
@@ -236,9 +235,9 @@ impl RecoveryService for Admin {
             let admin::ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
                 .refunds_page(Listed::Held, "", (request.page_size, &request.page_token), within)
                 .await?;
-            Ok(Response::new(admin::ListHeldRefundsResponse { mark, refunds, next_page_token }))
+            Ok(admin::ListHeldRefundsResponse { mark, refunds, next_page_token })
         };
-        self.calls.list_held_refunds.count(listed).await
+        self.calls.list_held_refunds.respond(listed).await
     }
 
     async fn resume_traffic(
@@ -254,19 +253,16 @@ impl RecoveryService for Admin {
                     "the restored cluster accepts orders, payments and stampings again"
                 );
             }
-            Ok(Response::new(admin::ResumeTrafficResponse { receipt: Some(receipt) }))
+            Ok(admin::ResumeTrafficResponse { receipt: Some(receipt) })
         };
-        self.calls.resume_traffic.count(resumed).await
+        self.calls.resume_traffic.respond(resumed).await
     }
 
     async fn record_lost_payout(
         &self,
         request: Request<admin::RecordLostPayoutRequest>,
     ) -> Result<Response<admin::RecordLostPayoutResponse>, Status> {
-        self.calls
-            .record_lost_payout
-            .count(async { Ok(Response::new(self.record_payout(request).await?)) })
-            .await
+        self.calls.record_lost_payout.respond(self.record_payout(request)).await
     }
 
     async fn finish_recovery(
@@ -286,8 +282,8 @@ impl RecoveryService for Admin {
                     "the recovery is finished, so refunds and voids are released"
                 );
             }
-            Ok(Response::new(admin::FinishRecoveryResponse { receipt: Some(receipt) }))
+            Ok(admin::FinishRecoveryResponse { receipt: Some(receipt) })
         };
-        self.calls.finish_recovery.count(finished).await
+        self.calls.finish_recovery.respond(finished).await
     }
 }

@@ -250,13 +250,13 @@ impl RefundService for Admin {
             let context = |view: &RocksView| Ok(wire::refund_context(&view.totals()?));
             let (mark, context) =
                 self.handler.read(Consistency::Linearizable, within, context).await?;
-            Ok(Response::new(admin::GetRefundPolicyResponse {
+            Ok(admin::GetRefundPolicyResponse {
                 mark: Some(mark),
                 policy: Some(wire::refund_policy(&context.payouts.policy)),
                 spent_today_idr: wire::idr(context.payouts.spent_on(context.now)),
-            }))
+            })
         };
-        self.calls.get_refund_policy.count(found).await
+        self.calls.get_refund_policy.respond(found).await
     }
 
     async fn set_refund_policy(
@@ -276,7 +276,7 @@ impl RefundService for Admin {
         let within = deadline::budget(request.metadata());
         let request = request.get_ref();
         let listed = async {
-            let (filter, policy) = validate_refunds::list(request).map_err(Failure::from)?;
+            let (filter, policy) = validate_refunds::list(request)?;
             let ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
                 .refunds_page(
                     Listed::Matching(filter, policy),
@@ -285,19 +285,16 @@ impl RefundService for Admin {
                     within,
                 )
                 .await?;
-            Ok(Response::new(admin::ListRefundsResponse { mark, refunds, next_page_token }))
+            Ok(admin::ListRefundsResponse { mark, refunds, next_page_token })
         };
-        self.calls.list_refunds.count(listed).await
+        self.calls.list_refunds.respond(listed).await
     }
 
     async fn claim_refund(
         &self,
         request: Request<admin::ClaimRefundRequest>,
     ) -> Result<Response<ClaimRefundResponse>, Status> {
-        self.calls
-            .claim_refund
-            .count(async { Ok(Response::new(self.claim(&request).await?)) })
-            .await
+        self.calls.claim_refund.respond(self.claim(&request)).await
     }
 
     async fn unclaim_refund(
@@ -339,15 +336,15 @@ impl RefundService for Admin {
             let (receipt, outcome, present) =
                 self.execute_refund_command(&request, validate_refunds::fail_transfer).await?;
             let RefundOutcome::TransferFailed(failed) = outcome else {
-                return Err(unexpected_reply().status());
+                return Err(unexpected_reply());
             };
-            Ok(Response::new(admin::FailTransferResponse {
+            Ok(admin::FailTransferResponse {
                 receipt: Some(receipt),
                 failed: Some(wire::transfer_failed(&failed)),
                 present,
-            }))
+            })
         };
-        self.calls.fail_transfer.count(failed).await
+        self.calls.fail_transfer.respond(failed).await
     }
 
     async fn approve_entry(
@@ -364,7 +361,7 @@ impl RefundService for Admin {
         let within = deadline::budget(request.metadata());
         let request = request.get_ref();
         let listed = async {
-            let size = validate::page_size(request.page_size).map_err(Failure::from)?;
+            let size = validate::page_size(request.page_size)?;
             let shown = format!("corrected entries {:?}", self.handler.drill());
             let read = move |view: &RocksView, from: &[u8]| view.corrected_entries_page(from, size);
             let (mark, records, next_page_token) =
@@ -376,13 +373,9 @@ impl RefundService for Admin {
                 entries.extend(own.map(|entry| wire::corrected_entry(&record.payment, entry)));
             }
             let mark = Some(mark);
-            Ok(Response::new(admin::ListCorrectedEntriesResponse {
-                mark,
-                entries,
-                next_page_token,
-            }))
+            Ok(admin::ListCorrectedEntriesResponse { mark, entries, next_page_token })
         };
-        self.calls.list_corrected_entries.count(listed).await
+        self.calls.list_corrected_entries.respond(listed).await
     }
 
     async fn allow_entry(

@@ -24,137 +24,115 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::InitRequest>,
     ) -> Result<Response<admin::InitResponse>, Status> {
-        self.calls
-            .init
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let deadline = tokio::time::Instant::now() + within;
-                let named = Some(request.into_inner().cluster_name).filter(|name| !name.is_empty());
-                let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
-                validate::cluster_name(&name).map_err(Failure::from)?;
-                let cluster_id = self.initialize(name, within).await?;
-                self.raise_initial_level(deadline).await;
-                let status = self.node().status();
-                let level = status.level.0;
-                let supported_level = status.supported_level.0;
-                Ok(Response::new(admin::InitResponse { cluster_id, level, supported_level }))
-            })
-            .await
+        let initialized = async {
+            let within = deadline::budget(request.metadata());
+            let deadline = tokio::time::Instant::now() + within;
+            let named = Some(request.into_inner().cluster_name).filter(|name| !name.is_empty());
+            let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
+            validate::cluster_name(&name)?;
+            let cluster_id = self.initialize(name, within).await?;
+            self.raise_initial_level(deadline).await;
+            let status = self.node().status();
+            let level = status.level.0;
+            let supported_level = status.supported_level.0;
+            Ok(admin::InitResponse { cluster_id, level, supported_level })
+        };
+        self.calls.init.respond(initialized).await
     }
 
     async fn get_status(
         &self,
         _request: Request<admin::GetStatusRequest>,
     ) -> Result<Response<admin::GetStatusResponse>, Status> {
-        self.calls
-            .get_status
-            .count(async {
-                let status =
-                    status::status(&self.handler, &self.identity.data().identity(), self.started)
-                        .await;
-                Ok(Response::new((self.complete_status)(status)))
-            })
-            .await
+        let read = async {
+            let status =
+                status::status(&self.handler, &self.identity.data().identity(), self.started).await;
+            Ok((self.complete_status)(status))
+        };
+        self.calls.get_status.respond(read).await
     }
 
     async fn transfer_leader(
         &self,
         request: Request<admin::TransferLeaderRequest>,
     ) -> Result<Response<admin::TransferLeaderResponse>, Status> {
-        self.calls
-            .transfer_leader
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let to = Some(request.into_inner().to_node_id).filter(|to| *to != 0);
-                let leader_id = self.node().transfer_leader(to, within).await.map_err(|error| {
-                    let leader = match &error {
-                        TransferError::NotLeader { leader } => *leader,
-                        _ => None,
-                    };
-                    let mut failure = Failure::from(error);
-                    if let Some(why) = self.node().why_no_successor(to) {
-                        failure.message = format!("{}: {why}", failure.message);
-                    }
-                    self.handler.with_leader(failure, leader)
-                })?;
-                Ok(Response::new(admin::TransferLeaderResponse { leader_id }))
-            })
-            .await
+        let transferred = async {
+            let within = deadline::budget(request.metadata());
+            let to = Some(request.into_inner().to_node_id).filter(|to| *to != 0);
+            let leader_id = self.node().transfer_leader(to, within).await.map_err(|error| {
+                let leader = match &error {
+                    TransferError::NotLeader { leader } => *leader,
+                    _ => None,
+                };
+                let mut failure = Failure::from(error);
+                if let Some(why) = self.node().why_no_successor(to) {
+                    failure.message = format!("{}: {why}", failure.message);
+                }
+                self.handler.with_leader(failure, leader)
+            })?;
+            Ok(admin::TransferLeaderResponse { leader_id })
+        };
+        self.calls.transfer_leader.respond(transferred).await
     }
 
     async fn set_drained(
         &self,
         request: Request<admin::SetDrainedRequest>,
     ) -> Result<Response<admin::SetDrainedResponse>, Status> {
-        self.calls
-            .set_drained
-            .count(async {
-                let drained = request.get_ref().drained;
-                match self.handler.drill() {
-                    None => self.node().set_drained(drained),
-                    Some(_) => self.node().set_drained_by_drill(drained).map_err(|cause| {
-                        let rule = "a drill may drain only the leader, and only while all voters \
-                                    are in service";
-                        Failure::new(Reason::NotEligible, format!("{cause}: {rule}"))
-                    })?,
-                }
-                Ok(Response::new(admin::SetDrainedResponse {}))
-            })
-            .await
+        let set = async {
+            let drained = request.get_ref().drained;
+            match self.handler.drill() {
+                None => self.node().set_drained(drained),
+                Some(_) => self.node().set_drained_by_drill(drained).map_err(|cause| {
+                    let rule = "a drill may drain only the leader, and only while all voters \
+                                are in service";
+                    Failure::new(Reason::NotEligible, format!("{cause}: {rule}"))
+                })?,
+            }
+            Ok(admin::SetDrainedResponse {})
+        };
+        self.calls.set_drained.respond(set).await
     }
 
     async fn trigger_snapshot(
         &self,
         request: Request<admin::TriggerSnapshotRequest>,
     ) -> Result<Response<admin::TriggerSnapshotResponse>, Status> {
-        self.calls
-            .trigger_snapshot
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let snapshot_index =
-                    self.node().trigger_snapshot(within).await.map_err(Failure::from)?;
-                Ok(Response::new(admin::TriggerSnapshotResponse { snapshot_index }))
-            })
-            .await
+        let taken = async {
+            let within = deadline::budget(request.metadata());
+            let snapshot_index = self.node().trigger_snapshot(within).await?;
+            Ok(admin::TriggerSnapshotResponse { snapshot_index })
+        };
+        self.calls.trigger_snapshot.respond(taken).await
     }
 
     async fn open_series(
         &self,
         request: Request<admin::OpenSeriesRequest>,
     ) -> Result<Response<admin::OpenSeriesResponse>, Status> {
-        self.calls
-            .open_series
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let receipt = self
-                    .open_with_current_key(
-                        request.get_ref(),
-                        &Rights::from_request(&request),
-                        within,
-                    )
-                    .await?;
-                Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
-            })
-            .await
+        let opened = async {
+            let within = deadline::budget(request.metadata());
+            let receipt = self
+                .open_with_current_key(request.get_ref(), &Rights::from_request(&request), within)
+                .await?;
+            Ok(admin::OpenSeriesResponse { receipt: Some(receipt) })
+        };
+        self.calls.open_series.respond(opened).await
     }
 
     async fn set_series_state(
         &self,
         request: Request<admin::SetSeriesStateRequest>,
     ) -> Result<Response<admin::SetSeriesStateResponse>, Status> {
-        self.calls
-            .set_series_state
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command =
-                    validate::set_series_state(request.get_ref()).map_err(Failure::from)?;
-                let command = Rights::from_request(&request).attribute(command)?;
-                let about = ("series", request.get_ref().series_code.clone());
-                let receipt =
-                    self.execute(command, &Outcome::SeriesStateSet, about, within).await?;
-                Ok(Response::new(admin::SetSeriesStateResponse { receipt: Some(receipt) }))
-            })
-            .await
+        let set = async {
+            let within = deadline::budget(request.metadata());
+            let command = validate::set_series_state(request.get_ref())?;
+            let command = Rights::from_request(&request).attribute(command)?;
+            let about = ("series", request.get_ref().series_code.clone());
+            let receipt = self.execute(command, &Outcome::SeriesStateSet, about, within).await?;
+            Ok(admin::SetSeriesStateResponse { receipt: Some(receipt) })
+        };
+        self.calls.set_series_state.respond(set).await
     }
 
     async fn get_serial_keys(
@@ -162,10 +140,7 @@ impl AdminService for Admin {
         request: Request<admin::GetSerialKeysRequest>,
     ) -> Result<Response<admin::GetSerialKeysResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        self.calls
-            .get_serial_keys
-            .count(async { Ok(Response::new(self.serial_keys(within).await?)) })
-            .await
+        self.calls.get_serial_keys.respond(self.serial_keys(within)).await
     }
 
     async fn rotate_serial_key(
@@ -173,82 +148,69 @@ impl AdminService for Admin {
         request: Request<admin::RotateSerialKeyRequest>,
     ) -> Result<Response<admin::RotateSerialKeyResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        self.calls
-            .rotate_serial_key
-            .count(async {
-                Ok(Response::new(
-                    self.rotate(request.get_ref(), &Rights::from_request(&request), within).await?,
-                ))
-            })
-            .await
+        let rights = Rights::from_request(&request);
+        self.calls.rotate_serial_key.respond(self.rotate(request.get_ref(), &rights, within)).await
     }
 
     async fn set_policy(
         &self,
         request: Request<admin::SetPolicyRequest>,
     ) -> Result<Response<admin::SetPolicyResponse>, Status> {
-        self.calls
-            .set_policy
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command = Rights::from_request(&request)
-                    .attribute(validate::set_policy(request.get_ref()).map_err(Failure::from)?)?;
-                let about = ("policy", request.get_ref().version.to_string());
-                let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
-                Ok(Response::new(admin::SetPolicyResponse { receipt: Some(receipt) }))
-            })
-            .await
+        let set = async {
+            let within = deadline::budget(request.metadata());
+            let command = Rights::from_request(&request)
+                .attribute(validate::set_policy(request.get_ref())?)?;
+            let about = ("policy", request.get_ref().version.to_string());
+            let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
+            Ok(admin::SetPolicyResponse { receipt: Some(receipt) })
+        };
+        self.calls.set_policy.respond(set).await
     }
 
     async fn get_policy(
         &self,
         request: Request<admin::GetPolicyRequest>,
     ) -> Result<Response<admin::GetPolicyResponse>, Status> {
-        self.calls
-            .get_policy
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let in_force = |view: &RocksView| {
-                    let totals = view.totals()?;
-                    let version = totals.policy_version;
-                    let policy = view.policy(version)?;
-                    if version > 0 && policy.is_none() {
-                        return Err(corrupt(
-                            "policies",
-                            format_args!("version {version} is in force and missing"),
-                        ));
-                    }
-                    Ok((policy, recovery::state(&totals)))
-                };
-                let (mark, (policy, recovery)) =
-                    self.handler.read(Consistency::Linearizable, within, in_force).await?;
-                let policy = Some(wire::policy(policy.as_ref()));
-                Ok(Response::new(admin::GetPolicyResponse { mark: Some(mark), policy, recovery }))
-            })
-            .await
+        let read = async {
+            let within = deadline::budget(request.metadata());
+            let in_force = |view: &RocksView| {
+                let totals = view.totals()?;
+                let version = totals.policy_version;
+                let policy = view.policy(version)?;
+                if version > 0 && policy.is_none() {
+                    return Err(corrupt(
+                        "policies",
+                        format_args!("version {version} is in force and missing"),
+                    ));
+                }
+                Ok((policy, recovery::state(&totals)))
+            };
+            let (mark, (policy, recovery)) =
+                self.handler.read(Consistency::Linearizable, within, in_force).await?;
+            let policy = Some(wire::policy(policy.as_ref()));
+            Ok(admin::GetPolicyResponse { mark: Some(mark), policy, recovery })
+        };
+        self.calls.get_policy.respond(read).await
     }
 
     async fn settle_refund(
         &self,
         request: Request<admin::SettleRefundRequest>,
     ) -> Result<Response<admin::SettleRefundResponse>, Status> {
-        self.calls
-            .settle_refund
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
-                let (receipt, outcome, present) = self
-                    .handler
-                    .execute_with_state(command, &Rights::from_request(&request), within)
-                    .await?;
-                if let Outcome::Refused(refusal) = outcome {
-                    return Err(Failure::refused(refusal, Some(receipt))
-                        .about("payment", request.into_inner().payment_id)
-                        .status());
-                }
-                Ok(Response::new(admin::SettleRefundResponse { receipt: Some(receipt), present }))
-            })
-            .await
+        let settled = async {
+            let within = deadline::budget(request.metadata());
+            let command = validate::settle_refund(request.get_ref())?;
+            let (receipt, outcome, present) = self
+                .handler
+                .execute_with_state(command, &Rights::from_request(&request), within)
+                .await?;
+            if let Outcome::Refused(refusal) = outcome {
+                return Err(Failure::refused(refusal, Some(receipt))
+                    .about("payment", request.into_inner().payment_id));
+            }
+            Ok(admin::SettleRefundResponse { receipt: Some(receipt), present })
+        };
+        self.calls.settle_refund.respond(settled).await
     }
 
     async fn list_refunds_due(
@@ -263,48 +225,42 @@ impl AdminService for Admin {
             (request.page_size, &request.page_token),
             within,
         );
-        self.calls.list_refunds_due.count(async { Ok(Response::new(page.await?)) }).await
+        self.calls.list_refunds_due.respond(page).await
     }
 
     async fn list_orders(
         &self,
         request: Request<admin::ListOrdersRequest>,
     ) -> Result<Response<admin::ListOrdersResponse>, Status> {
-        self.calls
-            .list_orders
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let request = request.get_ref();
-                let size = validate::page_size(request.page_size).map_err(Failure::from)?;
-                let filter = validate::order_filter(request).map_err(Failure::from)?;
-                let token = &request.page_token;
-                let shown = format!("{filter:?} {:?}", self.handler.drill());
-                let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
-                    let is_wanted = |order: &Order| filter.matches(order);
-                    let ended = |state| view.ended_orders_page(state, from, size, is_wanted);
-                    match (&filter.account, filter.states.as_slice()) {
-                        (Some(account), _) => {
-                            view.account_orders_page(account, sorted, from, size, is_wanted)
-                        }
-                        (None, [v1::OrderState::AwaitingPayment]) => {
-                            view.unpaid_orders_page(sorted, from, size, is_wanted)
-                        }
-                        (None, [v1::OrderState::Cancelled]) => ended(EndedState::Cancelled),
-                        (None, [v1::OrderState::Expired]) => ended(EndedState::Expired),
-                        (None, [v1::OrderState::Voided]) => ended(EndedState::Voided),
-                        (None, _) => view.orders_page(from, size, is_wanted),
+        let listed = async {
+            let within = deadline::budget(request.metadata());
+            let request = request.get_ref();
+            let size = validate::page_size(request.page_size)?;
+            let filter = validate::order_filter(request)?;
+            let token = &request.page_token;
+            let shown = format!("{filter:?} {:?}", self.handler.drill());
+            let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
+                let is_wanted = |order: &Order| filter.matches(order);
+                let ended = |state| view.ended_orders_page(state, from, size, is_wanted);
+                match (&filter.account, filter.states.as_slice()) {
+                    (Some(account), _) => {
+                        view.account_orders_page(account, sorted, from, size, is_wanted)
                     }
-                };
-                let (mark, orders, next_page_token) =
-                    self.lists.sorted_page(&self.handler, token, shown, within, read).await?;
-                let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
-                Ok(Response::new(admin::ListOrdersResponse {
-                    mark: Some(mark),
-                    orders,
-                    next_page_token,
-                }))
-            })
-            .await
+                    (None, [v1::OrderState::AwaitingPayment]) => {
+                        view.unpaid_orders_page(sorted, from, size, is_wanted)
+                    }
+                    (None, [v1::OrderState::Cancelled]) => ended(EndedState::Cancelled),
+                    (None, [v1::OrderState::Expired]) => ended(EndedState::Expired),
+                    (None, [v1::OrderState::Voided]) => ended(EndedState::Voided),
+                    (None, _) => view.orders_page(from, size, is_wanted),
+                }
+            };
+            let (mark, orders, next_page_token) =
+                self.lists.sorted_page(&self.handler, token, shown, within, read).await?;
+            let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
+            Ok(admin::ListOrdersResponse { mark: Some(mark), orders, next_page_token })
+        };
+        self.calls.list_orders.respond(listed).await
     }
 
     async fn list_payments(
@@ -312,26 +268,23 @@ impl AdminService for Admin {
         request: Request<admin::ListPaymentsRequest>,
     ) -> Result<Response<admin::ListPaymentsResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        let page = self.payments_page(request.get_ref(), within);
-        self.calls.list_payments.count(async { Ok(Response::new(page.await?)) }).await
+        self.calls.list_payments.respond(self.payments_page(request.get_ref(), within)).await
     }
 
     async fn list_series(
         &self,
         request: Request<admin::ListSeriesRequest>,
     ) -> Result<Response<admin::ListSeriesResponse>, Status> {
-        self.calls
-            .list_series
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let (mark, series) = self
-                    .handler
-                    .read(Consistency::Linearizable, within, |view| view.all_series())
-                    .await?;
-                let series = series.iter().map(wire::series).collect();
-                Ok(Response::new(admin::ListSeriesResponse { mark: Some(mark), series }))
-            })
-            .await
+        let listed = async {
+            let within = deadline::budget(request.metadata());
+            let (mark, series) = self
+                .handler
+                .read(Consistency::Linearizable, within, |view| view.all_series())
+                .await?;
+            let series = series.iter().map(wire::series).collect();
+            Ok(admin::ListSeriesResponse { mark: Some(mark), series })
+        };
+        self.calls.list_series.respond(listed).await
     }
 
     type ScanLedgerStream = BoxStream<'static, Result<admin::ScanLedgerResponse, Status>>;
@@ -460,20 +413,18 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ListDigestsRequest>,
     ) -> Result<Response<admin::ListDigestsResponse>, Status> {
-        self.calls
-            .list_digests
-            .count(async {
-                let digests = self.node().recent_digests(request.into_inner().from_index);
-                let digests = digests.into_iter().take(limits::DIGESTS_LISTED_MAX);
-                let digests = digests
-                    .map(|(log_index, digest)| admin::IndexDigest {
-                        log_index,
-                        digest: digest.to_string(),
-                    })
-                    .collect();
-                Ok(Response::new(admin::ListDigestsResponse { digests }))
-            })
-            .await
+        let listed = async {
+            let digests = self.node().recent_digests(request.into_inner().from_index);
+            let digests = digests.into_iter().take(limits::DIGESTS_LISTED_MAX);
+            let digests = digests
+                .map(|(log_index, digest)| admin::IndexDigest {
+                    log_index,
+                    digest: digest.to_string(),
+                })
+                .collect();
+            Ok(admin::ListDigestsResponse { digests })
+        };
+        self.calls.list_digests.respond(listed).await
     }
 }
 

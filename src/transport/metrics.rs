@@ -13,8 +13,9 @@ use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
 use stampede_base::metrics::publish::{Label, Page, US_PER_SECOND};
 use stampede_base::metrics::{Counter, Latencies};
-use tonic::{Code, Status};
+use tonic::{Code, Response, Status};
 
+use crate::errors::Failure;
 pub use crate::methods::CallMetrics;
 
 /// Names of the codes as go-grpc-prometheus spells them, by number.
@@ -92,6 +93,14 @@ impl MethodCalls {
         let answer = call.await;
         counted.end(answer.as_ref().err().map_or(Code::Ok, Status::code));
         answer
+    }
+
+    /// Like [`Self::count`], for a call that yields the response's message.
+    pub async fn respond<T>(
+        self: &Arc<Self>,
+        call: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<Response<T>, Status> {
+        self.count(async { Ok(Response::new(call.await?)) }).await
     }
 }
 

@@ -70,20 +70,18 @@ impl ConsoleService for Console {
             .caller()
             .map(|caller| caller.to_string())
             .unwrap_or_default();
-        let respond = async {
+        let answer = async {
             let (cluster, _) = self.surveyed().await;
-            Ok(Response::new(admin::GetClusterResponse { caller, ..cluster }))
+            Ok(admin::GetClusterResponse { caller, ..cluster })
         };
-        self.admin.calls.get_cluster.count(respond).await
+        self.admin.calls.get_cluster.respond(answer).await
     }
 
     async fn get_money(
         &self,
         _request: Request<admin::GetMoneyRequest>,
     ) -> Result<Response<admin::GetMoneyResponse>, Status> {
-        let respond =
-            async { Ok(Response::new(self.money.get(money::read(self.admin.clone())).await?)) };
-        self.admin.calls.get_money.count(respond).await
+        self.admin.calls.get_money.respond(self.money.get(money::read(self.admin.clone()))).await
     }
 
     async fn search(
@@ -92,12 +90,8 @@ impl ConsoleService for Console {
     ) -> Result<Response<admin::SearchResponse>, Status> {
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        let respond = async {
-            Ok(Response::new(
-                search::run(&self.admin, &request.get_ref().query, &rights, within).await?,
-            ))
-        };
-        self.admin.calls.search.count(respond).await
+        let answer = search::run(&self.admin, &request.get_ref().query, &rights, within);
+        self.admin.calls.search.respond(answer).await
     }
 
     async fn get_order_history(
@@ -105,9 +99,7 @@ impl ConsoleService for Console {
         request: Request<admin::GetOrderHistoryRequest>,
     ) -> Result<Response<admin::GetOrderHistoryResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        let respond = async {
-            Ok(Response::new(history::get(&self.admin, &request.get_ref().order_id, within).await?))
-        };
-        self.admin.calls.get_order_history.count(respond).await
+        let answer = history::get(&self.admin, &request.get_ref().order_id, within);
+        self.admin.calls.get_order_history.respond(answer).await
     }
 }

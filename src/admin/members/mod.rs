@@ -252,7 +252,7 @@ impl MemberService for Members {
         &self,
         _request: Request<admin::ListMembersRequest>,
     ) -> Result<Response<admin::ListMembersResponse>, Status> {
-        self.calls.list_members.count(async { Ok(Response::new(self.list()?)) }).await
+        self.calls.list_members.respond(async { self.list() }).await
     }
 
     async fn create_join_token(
@@ -260,9 +260,7 @@ impl MemberService for Members {
         request: Request<admin::CreateJoinTokenRequest>,
     ) -> Result<Response<admin::CreateJoinTokenResponse>, Status> {
         let context = CallContext::from_request(&request);
-        let created =
-            async { Ok(Response::new(self.create_token(request.into_inner(), context).await?)) };
-        self.calls.create_join_token.count(created).await
+        self.calls.create_join_token.respond(self.create_token(request.into_inner(), context)).await
     }
 
     async fn promote_member(
@@ -274,9 +272,9 @@ impl MemberService for Members {
         let promoted = async {
             let change = MemberChange::Promote { node_id: node_id("node_id", request.node_id)? };
             let plan = Some(self.change(change, request.dry_run, context).await?);
-            Ok(Response::new(admin::PromoteMemberResponse { plan }))
+            Ok(admin::PromoteMemberResponse { plan })
         };
-        self.calls.promote_member.count(promoted).await
+        self.calls.promote_member.respond(promoted).await
     }
 
     async fn remove_member(
@@ -288,9 +286,9 @@ impl MemberService for Members {
         let removed = async {
             let change = MemberChange::Remove { node_id: node_id("node_id", request.node_id)? };
             let plan = Some(self.change(change, request.dry_run, context).await?);
-            Ok(Response::new(admin::RemoveMemberResponse { plan }))
+            Ok(admin::RemoveMemberResponse { plan })
         };
-        self.calls.remove_member.count(removed).await
+        self.calls.remove_member.respond(removed).await
     }
 
     async fn replace_member(
@@ -307,14 +305,12 @@ impl MemberService for Members {
                 new: node_id("new_node_id", new)?,
             };
             if old == new {
-                return Err(
-                    Failure::invalid("new_node_id", "must differ from old_node_id").status()
-                );
+                return Err(Failure::invalid("new_node_id", "must differ from old_node_id"));
             }
             let plan = Some(self.change(change, request.dry_run, context).await?);
-            Ok(Response::new(admin::ReplaceMemberResponse { plan }))
+            Ok(admin::ReplaceMemberResponse { plan })
         };
-        self.calls.replace_member.count(replaced).await
+        self.calls.replace_member.respond(replaced).await
     }
 
     async fn set_member_address(
@@ -322,19 +318,14 @@ impl MemberService for Members {
         request: Request<admin::SetMemberAddressRequest>,
     ) -> Result<Response<admin::SetMemberAddressResponse>, Status> {
         let context = CallContext::from_request(&request);
-        let set =
-            async { Ok(Response::new(self.set_address(request.into_inner(), context).await?)) };
-        self.calls.set_member_address.count(set).await
+        self.calls.set_member_address.respond(self.set_address(request.into_inner(), context)).await
     }
 
     async fn get_upgrade_status(
         &self,
         _request: Request<admin::GetUpgradeStatusRequest>,
     ) -> Result<Response<admin::GetUpgradeStatusResponse>, Status> {
-        self.calls
-            .get_upgrade_status
-            .count(async { Ok(Response::new(self.upgrade_status().await?)) })
-            .await
+        self.calls.get_upgrade_status.respond(self.upgrade_status()).await
     }
 
     async fn finalize_upgrade(
@@ -354,12 +345,9 @@ impl MemberService for Members {
                 // level was raised.
                 self.record(&format!("finalize the upgrade to level {after}"), context).await?;
             }
-            Ok(Response::new(admin::FinalizeUpgradeResponse {
-                previous_level: before.0,
-                level: after.0,
-            }))
+            Ok(admin::FinalizeUpgradeResponse { previous_level: before.0, level: after.0 })
         };
-        self.calls.finalize_upgrade.count(finalized).await
+        self.calls.finalize_upgrade.respond(finalized).await
     }
 }
 

@@ -165,9 +165,7 @@ impl RepairService for Members {
         request: Request<GiveUpMembersRequest>,
     ) -> Result<Response<GiveUpMembersResponse>, Status> {
         let context = CallContext::from_request(&request);
-        let given_up =
-            async { Ok(Response::new(self.give_up(request.into_inner(), context).await?)) };
-        self.calls.give_up_members.count(given_up).await
+        self.calls.give_up_members.respond(self.give_up(request.into_inner(), context)).await
     }
 
     async fn trust_disks(
@@ -176,8 +174,7 @@ impl RepairService for Members {
     ) -> Result<Response<TrustDisksResponse>, Status> {
         let context = CallContext::from_request(&request);
         let dry_run = request.into_inner().dry_run;
-        let trusted = async { Ok(Response::new(self.trust(dry_run, context).await?)) };
-        self.calls.trust_disks.count(trusted).await
+        self.calls.trust_disks.respond(self.trust(dry_run, context)).await
     }
 
     async fn trust_clocks(
@@ -186,8 +183,7 @@ impl RepairService for Members {
     ) -> Result<Response<TrustClocksResponse>, Status> {
         let context = CallContext::from_request(&request);
         let dry_run = request.into_inner().dry_run;
-        let trusted = async { Ok(Response::new(self.confirm_date(dry_run, context).await?)) };
-        self.calls.trust_clocks.count(trusted).await
+        self.calls.trust_clocks.respond(self.confirm_date(dry_run, context)).await
     }
 
     async fn choose_ledger(
@@ -195,7 +191,6 @@ impl RepairService for Members {
         request: Request<ChooseLedgerRequest>,
     ) -> Result<Response<ChooseLedgerResponse>, Status> {
         let context = CallContext::from_request(&request);
-        let chosen = async { Ok(Response::new(self.choose(request.into_inner(), context).await?)) };
-        self.calls.choose_ledger.count(chosen).await
+        self.calls.choose_ledger.respond(self.choose(request.into_inner(), context)).await
     }
 }

@@ -24,8 +24,7 @@ impl BookService for Reports {
         request: Request<admin::GetBooksRequest>,
     ) -> Result<Response<admin::GetBooksResponse>, Status> {
         let deadline = deadline_of(&request);
-        let respond = async { Ok(Response::new(self.books(request.get_ref(), deadline).await?)) };
-        self.console.admin.calls.get_books.count(respond).await
+        self.console.admin.calls.get_books.respond(self.books(request.get_ref(), deadline)).await
     }
 
     async fn list_movements(
@@ -33,9 +32,8 @@ impl BookService for Reports {
         request: Request<admin::ListMovementsRequest>,
     ) -> Result<Response<admin::ListMovementsResponse>, Status> {
         let deadline = deadline_of(&request);
-        let respond =
-            async { Ok(Response::new(self.movements(request.get_ref(), deadline).await?)) };
-        self.console.admin.calls.list_movements.count(respond).await
+        let answer = self.movements(request.get_ref(), deadline);
+        self.console.admin.calls.list_movements.respond(answer).await
     }
 }
 

@@ -84,13 +84,7 @@ impl Reports {
         request: Request<admin::ListNewestRequest>,
     ) -> Result<Response<admin::ListNewestResponse>, Status> {
         let deadline = deadline_of(&request);
-        calls
-            .count(async {
-                Ok(Response::new(
-                    lists::page(&self.pacer, list, request.get_ref(), deadline).await?,
-                ))
-            })
-            .await
+        calls.respond(lists::page(&self.pacer, list, request.get_ref(), deadline)).await
     }
 
     /// Returns the time of the restore, or `None` if the ledger was never restored. If the read
@@ -139,12 +133,8 @@ impl ReportService for Reports {
         request: Request<admin::GetAccountRequest>,
     ) -> Result<Response<admin::GetAccountResponse>, Status> {
         let deadline = deadline_of(&request);
-        let respond = async {
-            Ok(Response::new(
-                account::read(&self.pacer, &request.get_ref().account_id, deadline).await?,
-            ))
-        };
-        self.console.admin.calls.get_account.count(respond).await
+        let answer = account::read(&self.pacer, &request.get_ref().account_id, deadline);
+        self.console.admin.calls.get_account.respond(answer).await
     }
 
     async fn list_used_stamps(
@@ -156,10 +146,8 @@ impl ReportService for Reports {
         let within = deadline::budget(request.metadata());
         let issuance =
             Issuance::new(admin.handler.clone(), admin.calls.clone(), admin.stop.clone());
-        let respond = async {
-            Ok(Response::new(issuance.account_stamps(request.get_ref(), &rights, within).await?))
-        };
-        admin.calls.list_used_stamps.count(respond).await
+        let answer = issuance.account_stamps(request.get_ref(), &rights, within);
+        admin.calls.list_used_stamps.respond(answer).await
     }
 
     async fn find(
@@ -168,10 +156,8 @@ impl ReportService for Reports {
     ) -> Result<Response<admin::FindResponse>, Status> {
         let rights = Rights::from_request(&request);
         let deadline = deadline_of(&request);
-        let respond = async {
-            Ok(Response::new(find::page(&self.pacer, request.get_ref(), &rights, deadline).await?))
-        };
-        self.console.admin.calls.find_records.count(respond).await
+        let answer = find::page(&self.pacer, request.get_ref(), &rights, deadline);
+        self.console.admin.calls.find_records.respond(answer).await
     }
 
     async fn get_sales(
@@ -179,20 +165,19 @@ impl ReportService for Reports {
         request: Request<admin::GetSalesRequest>,
     ) -> Result<Response<admin::GetSalesResponse>, Status> {
         let deadline = deadline_of(&request);
-        let respond =
-            async { Ok(Response::new(self.sales.report(request.get_ref(), deadline).await?)) };
-        self.console.admin.calls.get_sales.count(respond).await
+        let answer = self.sales.report(request.get_ref(), deadline);
+        self.console.admin.calls.get_sales.respond(answer).await
     }
 
     async fn get_nodes(
         &self,
         _request: Request<admin::GetNodesRequest>,
     ) -> Result<Response<admin::GetNodesResponse>, Status> {
-        let respond = async {
+        let answer = async {
             let ((_, nodes), restored_at_ms) =
                 tokio::join!(self.console.surveyed(), self.restored_at_ms());
-            Ok(Response::new(admin::GetNodesResponse { nodes, restored_at_ms }))
+            Ok(admin::GetNodesResponse { nodes, restored_at_ms })
         };
-        self.console.admin.calls.get_nodes.count(respond).await
+        self.console.admin.calls.get_nodes.respond(answer).await
     }
 }
