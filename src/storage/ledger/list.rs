@@ -315,34 +315,6 @@ impl RocksView {
         Ok(self.only_page(all, limit, |value| decode_refund(value).map(Some))?.records)
     }
 
-    /// Returns up to `limit` accounts whose id starts with `prefix`. Each costs one seek.
-    pub fn accounts_starting_with(
-        &self,
-        prefix: &AccountId,
-        limit: usize,
-    ) -> Result<Vec<AccountId>, StorageError> {
-        let mut from = [&Table::OrderPages.start(), prefix.as_str().as_bytes()].concat();
-        let end = [&from[..], &[u8::MAX]].concat();
-        let mut found = Vec::new();
-        while found.len() < limit
-            && let Some(account) = self.first_account(from, end.clone())?
-        {
-            (_, from) = keys::account_range(Table::OrderPages, &account);
-            found.push(account);
-        }
-        Ok(found)
-    }
-
-    fn first_account(
-        &self,
-        from: Vec<u8>,
-        end: Vec<u8>,
-    ) -> Result<Option<AccountId>, StorageError> {
-        let account_of =
-            |key: &[u8], _: &[u8]| keys::decode_account(key).map(|(account, _)| account);
-        self.records().range(from, end).read_first(account_of)?.transpose()
-    }
-
     /// Returns the webhook endpoints that are not removed, by portal.
     pub fn endpoints(&self) -> Result<Vec<Endpoint>, StorageError> {
         let all = (Table::Endpoints.start().to_vec(), Table::Endpoints.end().to_vec());
@@ -432,7 +404,7 @@ impl RocksView {
         self.page_within(PageBudget::new(), range, from, size, pick)
     }
 
-    fn page_within<R>(
+    pub(super) fn page_within<R>(
         &self,
         mut budget: PageBudget,
         (start, end): (Vec<u8>, Vec<u8>),

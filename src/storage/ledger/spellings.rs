@@ -37,6 +37,17 @@ impl<'a> SpellingSearch<'a> {
         self.is_complete
     }
 
+    /// Returns the first accounts whose id starts with exactly `prefix`. Each costs one seek.
+    ///
+    /// # Errors
+    /// The index could not be read.
+    pub fn accounts_starting_with(
+        &mut self,
+        prefix: &AccountId,
+    ) -> Result<Vec<AccountId>, StorageError> {
+        self.accounts_at(&[&Table::OrderPages.start()[..], prefix.as_str().as_bytes()].concat())
+    }
+
     /// Returns the accounts whose id starts with `quoted`, either directly or after its first dot,
     /// and those whose id ends with a separator and `quoted`.
     ///

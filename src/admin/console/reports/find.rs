@@ -246,10 +246,10 @@ fn add_similar(found: &mut FindResponse, accounts: BTreeSet<AccountId>, quoted: 
 
 fn by_prefix(view: &RocksView, query: &Query) -> Result<FindResponse, StorageError> {
     let max = limits::SEARCH_MATCHES_MAX;
-    let mut accounts = query
-        .account
-        .as_ref()
-        .map_or(Ok(Vec::new()), |prefix| view.accounts_starting_with(prefix, max + 1))?;
+    let mut accounts = match &query.account {
+        Some(prefix) => SpellingSearch::new(view, max + 1).accounts_starting_with(prefix)?,
+        None => Vec::new(),
+    };
     let mut orders = Vec::new();
     if let Some(prefix) = &query.order_prefix {
         let mut lowest = [0; 16];

@@ -4,8 +4,8 @@ use stampede_domain::{Payment, ReversalKind};
 
 use crate::StorageError;
 use crate::codec::{corrupt, decode_payment};
-use crate::files::rocks;
 use crate::keys::{self, Table};
+use crate::ledger::PageBudget;
 use crate::ledger::list::Page;
 use crate::ledger::view::RocksView;
 
@@ -27,20 +27,11 @@ impl RocksView {
         size: usize,
     ) -> Result<Page<Payment>, StorageError> {
         let table = Table::DisputedPayments;
-        let start = table.start().to_vec().max(from.to_vec());
-        let records = self.records();
-        let mut cursor = records.range(start, table.end());
-        let mut payments = Vec::new();
-        cursor.seek_to_first();
-        while payments.len() < size
-            && let Some(key) = cursor.key()
-        {
+        let all = (table.start().to_vec(), table.end().to_vec());
+        self.page_within(PageBudget::untimed(), all, from, size, |key, _| {
             let payment_key = [&Table::Payments.start()[..], &key[1..]].concat();
-            let payment = records.read(payment_key, decode_payment)?;
-            payments.push(payment.ok_or_else(|| corrupt("index", "a dispute has no payment"))?);
-            cursor.next();
-        }
-        cursor.status().map_err(rocks("list the ledger"))?;
-        Ok(Page { records: payments, next: cursor.key().map(<[u8]>::to_vec) })
+            let payment = self.records().read(payment_key, decode_payment)?;
+            payment.ok_or_else(|| corrupt("index", "a dispute has no payment")).map(Some)
+        })
     }
 }
