@@ -204,6 +204,8 @@ pub struct Ledger {
     pub has_level_six: bool,
     /// Whether the run recorded a release that does not report the payouts of refunds.
     pub may_omit_payouts: bool,
+    /// Whether the run recorded a release that ignores the account in `ListRefunds`.
+    pub lists_all_refunds: bool,
     /// Version n is at index n - 1.
     pub policies: Vec<Policy>,
     pub totals: LedgerTotals,

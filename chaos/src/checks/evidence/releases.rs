@@ -12,6 +12,8 @@ use super::Evidence;
 pub(crate) const PAYOUTS_AND_INDEX_CHECKS: Release = Release::new(0, 3);
 /// The first release that numbers its events, and has all their types.
 pub(crate) const NUMBERED_EVENTS: Release = Release::new(0, 4);
+/// The first release that filters its list of refunds by account.
+pub(crate) const REFUNDS_BY_ACCOUNT: Release = Release::new(0, 7);
 /// The first release that repairs every start on a copy of a disk.
 const DISTRUSTS_COPIES: Release = Release::new(0, 7);
 /// The first tool that refuses old nodes, and clusters below feature level 5.

@@ -35,7 +35,7 @@ use self::watch_stream::WatchCheck;
 use super::Finding;
 use crate::case::log_is_short;
 use crate::evidence::reads::{AT_THE_END, ReadAt};
-use crate::evidence::releases::{NUMBERED_EVENTS, PAYOUTS_AND_INDEX_CHECKS};
+use crate::evidence::releases::{NUMBERED_EVENTS, PAYOUTS_AND_INDEX_CHECKS, REFUNDS_BY_ACCOUNT};
 use crate::evidence::{
     Evidence, Expiry, Parts, Reads, ScanSorter, Scratch, ShardKeys, Sorter, ahead,
 };
@@ -162,6 +162,7 @@ impl Replay {
         let mut replay = Self::default();
         let mut ledger = Ledger::with_room(evidence.placings, evidence.payments);
         ledger.may_omit_payouts = evidence.may_predate(PAYOUTS_AND_INDEX_CHECKS);
+        ledger.lists_all_refunds = evidence.predates(REFUNDS_BY_ACCOUNT);
         let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
         let scanned: BTreeSet<u64> =
             evidence.scans.values().map(|scan| scan.header.applied_index).collect();

@@ -71,9 +71,10 @@ pub(super) fn mismatch(
             Query::ListRefunds { account, page_size },
             Report::Refunds { refunds, next_page_token },
         ) => {
+            let has_all = account.is_empty() || ledger.lists_all_refunds;
             let due = ledger.refunds_due.values().filter(|name| {
                 let order = ledger.orders.get(&ledger.refunds[*name].order);
-                account.is_empty() || order.is_some_and(|order| order.account == *account)
+                has_all || order.is_some_and(|order| order.account == *account)
             });
             let expected: Vec<_> = due.take(refunds.len() + 1).collect();
             return page_mismatch(
@@ -297,11 +298,13 @@ mod tests {
 
         let empty = Report::Refunds { refunds: Vec::new(), next_page_token: Text::new() };
         let answer = ReadAnswer::Report(Box::new(empty));
-        let is_right = |account: &str| {
+        let mut is_right = |account: &str, is_old_release: bool| {
+            ledger.lists_all_refunds = is_old_release;
             let query = Query::ListRefunds { account: account.into(), page_size: 1 };
             mismatch(&ledger, &query, &answer, &SerialCodes::new([0; 32])).is_none()
         };
-        assert_eq!(["", "a", "b"].map(is_right), [false, false, true]);
+        assert_eq!(["", "a", "b"].map(|account| is_right(account, false)), [false, false, true]);
+        assert!(!is_right("b", true));
     }
 
     #[test]

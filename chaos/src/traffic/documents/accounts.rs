@@ -146,7 +146,7 @@ impl AccountBuyer {
         let purchases =
             [1, 2].map(|nth| draw_purchase(scenario, (number, &account), nth, now_ms, &mut rng));
         let other_account = format!("{prefix}{}", nth % scenario.traffic.accounts).into();
-        let may_meet_old_node = scenario.faults.upgrade();
+        let may_meet_old_node = scenario.faults.upgrade() || !workload.client.is_local;
         let workload = Arc::clone(workload);
         Self { workload, number, rng, account, purchases, other_account, may_meet_old_node }
     }
