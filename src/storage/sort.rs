@@ -20,7 +20,7 @@ pub(super) type Insert<'a> = &'a mut dyn FnMut(Vec<u8>, &[u8]) -> Result<(), Sto
 pub(super) fn sorted<'a, T: 'a>(
     dir: &'a Path,
     fill: impl FnOnce(Insert<'_>) -> Result<(), StorageError>,
-    decode: impl Fn(&[u8], &[u8]) -> Result<T, StorageError> + 'a,
+    mut decode: impl FnMut(&[u8], &[u8]) -> Result<T, StorageError> + 'a,
 ) -> Rows<'a, T, StorageError> {
     let mut builder = SorterBuilder::new(NoEqualKeys);
     builder

@@ -4,7 +4,6 @@
 use super::findings::{Findings, Predicate};
 use super::money::idr;
 use super::{Tables, Violation};
-use crate::ledger::LedgerView as _;
 use crate::order::Order;
 use crate::payment::{Correction, Payment, ReversalKind};
 use crate::refund::Refund;
@@ -15,8 +14,8 @@ pub(super) fn find_shared_aliases<T: Tables>(
 ) -> Result<(), T::Error> {
     let mut previous = None;
     for row in tables.aliases() {
-        let (alias, payment) = row?;
-        if previous.as_ref() == Some(&alias) || tables.view().payment(&alias)?.is_some() {
+        let (alias, payment, is_taken) = row?;
+        if is_taken || previous.as_ref() == Some(&alias) {
             let changed = "has an alias that names another payment";
             found.add(Predicate::Reversals, [Violation::PaymentChanged { payment, changed }]);
         }

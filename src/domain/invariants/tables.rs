@@ -34,8 +34,9 @@ pub trait Tables {
     fn stampings_by_stamp(&self) -> Rows<'_, Stamping, Self::Error>;
     /// The stamps of each order that has any, in ascending order.
     fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), Self::Error>;
-    /// Each alias, and then the name of its payment. Equal aliases are adjacent.
-    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), Self::Error>;
+    /// Each alias, the name of its payment, and whether the alias is the name of a payment too.
+    /// Equal aliases are adjacent.
+    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName, bool), Self::Error>;
     /// The stampings that have a reference and an order, each with its account. Those of one
     /// account and reference are adjacent, oldest first.
     fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), Self::Error>;
@@ -102,11 +103,14 @@ impl Tables for MemoryLedger {
         Box::new(sorted(ranges, |(range, _)| *range).map(Ok))
     }
 
-    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), Infallible> {
+    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName, bool), Infallible> {
         let aliases = self
             .all_payments()
             .flat_map(|payment| payment.alias_names().map(|alias| (alias, payment.name.clone())));
-        Box::new(sorted(aliases, |(alias, _)| alias.clone()).map(Ok))
+        Box::new(sorted(aliases, |(alias, _)| alias.clone()).map(|(alias, payment)| {
+            let is_taken = self.peek_payment(&alias).is_some();
+            Ok((alias, payment, is_taken))
+        }))
     }
 
     fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), Infallible> {

@@ -94,6 +94,26 @@ impl LedgerScan {
         })
     }
 
+    /// Returns a function that finds the value at a key of `table`. The keys lack the table's tag,
+    /// and must come in ascending order. One pass over the table answers them all, whereas each
+    /// look-up would probe every file of the table.
+    pub(crate) fn ascending_finder(
+        &self,
+        table: Table,
+    ) -> impl FnMut(&[u8]) -> Result<Option<Vec<u8>>, StorageError> {
+        let mut cursor = self.view.records().scan(table.start(), table.end());
+        cursor.seek_to_first();
+        move |wanted: &[u8]| {
+            while cursor.key().is_some_and(|key| key[1..] < *wanted) {
+                cursor.next();
+            }
+            let Some((key, value)) = cursor.item() else {
+                return cursor.status().map(|()| None).map_err(rocks("scan the ledger"));
+            };
+            Ok((key[1..] == *wanted).then(|| value.to_vec()))
+        }
+    }
+
     /// Calls `visit` on every record except the totals, until `visit` returns `Break`. The order is
     /// key order: series, orders, payments, refunds, stampings, policies, corrections, approvals,
     /// seals, quotas, endpoints.

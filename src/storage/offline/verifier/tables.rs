@@ -89,20 +89,11 @@ impl Tables for DiskTables<'_> {
 
     fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), StorageError> {
         let fill = |insert: Insert<'_>| {
-            // After the tag of its table, a refund has the same key as its payment.
-            let mut refunds = self
-                .scan
-                .rows(Table::Refunds, |key, value| Ok((key[1..].to_vec(), value.to_vec())));
-            let mut next = refunds.next().transpose()?;
+            let mut find_refund = self.scan.ascending_finder(Table::Refunds);
             self.for_each(Table::Payments, |key, payment| {
-                while next.as_ref().is_some_and(|(name, _)| name[..] < key[1..]) {
-                    next = refunds.next().transpose()?;
-                }
-                let refund = next
-                    .as_ref()
-                    .filter(|(name, _)| name[..] == key[1..])
-                    .map_or(&[][..], |(_, refund)| refund);
-                insert(decode_payment(payment)?.order.as_bytes().to_vec(), &pair(payment, refund))
+                // After the tag of its table, a refund has the same key as its payment.
+                let refund = find_refund(&key[1..])?.unwrap_or_default();
+                insert(decode_payment(payment)?.order.as_bytes().to_vec(), &pair(payment, &refund))
             })
         };
         sorted(self.dir, fill, |_, value| {
@@ -143,22 +134,24 @@ impl Tables for DiskTables<'_> {
         })
     }
 
-    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), StorageError> {
+    fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName, bool), StorageError> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Payments, |_, value| {
                 let payment = decode_payment(value)?;
                 let id = payment.name.payment_id.as_str().as_bytes();
-                // End the key with a space, which no name contains, so that no sort key is a prefix
-                // of another.
+                // End the key with a space, so that no sort key is a prefix of another. It sorts
+                // before every character of a name, so the aliases are in the payments' key order.
                 payment
                     .alias_names()
-                    .try_for_each(|alias| insert(format!("{alias} ").into_bytes(), id))
+                    .try_for_each(|alias| insert([&Key::payment(&alias)[1..], b" "].concat(), id))
             })
         };
-        sorted(self.dir, fill, |alias, id| {
-            let alias = decode_alias_key(alias).ok_or_else(malformed)?;
+        let mut find_payment = self.scan.ascending_finder(Table::Payments);
+        sorted(self.dir, fill, move |key, id| {
+            let key = key.trim_ascii_end();
+            let alias = decode_alias_key(key).ok_or_else(malformed)?;
             let payment = alias.with_id(keys::decode_alias_value(id)?);
-            Ok((alias, payment))
+            Ok((alias, payment, find_payment(key)?.is_some()))
         })
     }
 
@@ -242,7 +235,7 @@ fn decode_range_key(key: &[u8]) -> Option<SerialRange> {
 }
 
 fn decode_alias_key(key: &[u8]) -> Option<PaymentName> {
-    let (gateway, id) = str::from_utf8(key).ok()?.trim_end().split_once('/')?;
+    let (gateway, id) = str::from_utf8(key).ok()?.split_once('/')?;
     Some(PaymentName { gateway: Gateway::new(gateway).ok()?, payment_id: PaymentId::new(id).ok()? })
 }
 
