@@ -29,6 +29,7 @@ pub mod log;
 mod memory_budget;
 pub mod metrics;
 pub mod offline;
+mod parallel;
 mod planted;
 pub mod proto;
 mod sort;

@@ -12,8 +12,8 @@ pub const LOG_READ_ENTRIES_MAX: u64 = 64;
 /// Bytes of audit records that a verification replays in one apply. They hold a few thousand
 /// commands, so the fixed cost of an apply is negligible.
 pub const VERIFY_PAGE_BYTES: usize = 256 * 1024;
-/// The buffer of an external sort. A verification or a rebuild uses only one at a time.
-pub(crate) const VERIFY_SORT_BYTES: usize = 64 * 1024 * 1024;
+/// The buffer of an external sort. A verification uses two at a time, and a rebuild one.
+pub(crate) const VERIFY_SORT_BYTES: usize = 32 * 1024 * 1024;
 /// Sorted runs that an external sort keeps before it merges them into one. Each run needs an open
 /// file and an index in memory.
 pub(crate) const VERIFY_SORT_RUNS_MAX: usize = 128;

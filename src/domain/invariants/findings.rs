@@ -32,7 +32,8 @@ pub(super) enum Predicate {
     Totals,
 }
 
-pub(super) struct Findings {
+/// The violations that a part of the checks has found.
+pub struct Findings {
     found: BTreeMap<Predicate, Vec<Violation>>,
     /// Violations kept of each predicate, because one fault may affect every record.
     kept_max: usize,
@@ -56,12 +57,18 @@ impl Findings {
         }
     }
 
+    /// Adds the findings of a later part, and returns all violations in the order of the
+    /// predicates.
+    #[must_use]
+    pub fn followed_by(mut self, later: Self) -> Vec<Violation> {
+        for (predicate, violations) in later.found {
+            self.add(predicate, violations);
+        }
+        self.found.into_values().flatten().collect()
+    }
+
     #[cfg(test)]
     pub(super) fn found_by(mut self, predicate: Predicate) -> Vec<Violation> {
         self.found.remove(&predicate).unwrap_or_default()
-    }
-
-    pub(super) fn all(self) -> Vec<Violation> {
-        self.found.into_values().flatten().collect()
     }
 }

@@ -2,9 +2,9 @@
 //!
 //! The predicates count from the records alone and share no code with the commands that they check.
 //! Only [`contradictions`] uses the stored totals instead. Each predicate checks one state, and
-//! [`violations`] runs them all. [`violations_in`] runs the predicates that need only records, on
-//! any [`Tables`], in bounded memory. The predicates that compare two states are in
-//! `tests/domain/transitions.rs`.
+//! [`violations`] runs them all. [`check_across_orders`] and [`check_each_order`] run those that
+//! need only records, on any [`Tables`], in bounded memory. The predicates that compare two states
+//! are in `tests/domain/transitions.rs`.
 //!
 //! Properties that are visible only from outside, such as lost acknowledgements or inconsistent
 //! responses, are checked by the drills.
@@ -25,7 +25,9 @@ mod tables;
 mod totals;
 
 pub use accounts::account_indexes_match_records;
+pub use findings::Findings;
 pub use sums::{Contradiction, contradictions};
+pub use sweep::{check_across_orders, check_each_order};
 pub use tables::{Rows, Tables};
 
 use super::ledger::MemoryLedger;
@@ -88,20 +90,17 @@ pub enum Violation {
 /// Runs every single-state predicate, on each drill ledger too. Empty if all hold.
 #[must_use]
 pub fn violations(ledger: &MemoryLedger) -> Vec<Violation> {
-    let Ok(mut found) = violations_in(ledger, usize::MAX);
+    let mut found = violations_of_records(ledger, usize::MAX);
     let Ok(index_violations) = account_indexes_match_records(ledger, ledger);
     found.extend(index_violations);
     found.extend(ledger.all_drills().flat_map(|(_, drill)| violations(drill)));
     found
 }
 
-/// Runs every single-state predicate on one ledger's records, and returns the first `kept_max`
-/// violations of each.
-///
-/// # Errors
-/// The ledger could not be read.
-pub fn violations_in<T: Tables>(tables: &T, kept_max: usize) -> Result<Vec<Violation>, T::Error> {
-    Ok(sweep::run(tables, kept_max)?.all())
+fn violations_of_records(ledger: &MemoryLedger, kept_max: usize) -> Vec<Violation> {
+    let Ok(across_orders) = check_across_orders(ledger, kept_max);
+    let Ok(of_each_order) = check_each_order(ledger, kept_max);
+    across_orders.followed_by(of_each_order)
 }
 
 /// A small ledger with an order in every state, made by the commands, for the predicates' own
@@ -109,7 +108,7 @@ pub fn violations_in<T: Tables>(tables: &T, kept_max: usize) -> Result<Vec<Viola
 #[cfg(test)]
 mod fixture {
     use super::findings::Predicate;
-    use super::{Violation, sweep};
+    use super::{Violation, check_across_orders, check_each_order};
     use crate::series::SeriesTerms;
     use crate::{
         AccountId, Change, Command, DocumentDigest, FeatureLevel, Gateway, LedgerTime,
@@ -127,8 +126,8 @@ mod fixture {
 
     /// Returns the violations of one predicate.
     pub(super) fn found_by(predicate: Predicate, ledger: &MemoryLedger) -> Vec<Violation> {
-        let Ok(findings) = sweep::run(ledger, usize::MAX);
-        findings.found_by(predicate)
+        let parts = [check_across_orders(ledger, usize::MAX), check_each_order(ledger, usize::MAX)];
+        parts.into_iter().flatten().flat_map(|findings| findings.found_by(predicate)).collect()
     }
 
     pub(super) fn series() -> SeriesCode {
@@ -241,7 +240,7 @@ mod tests {
     fn records_of_missing_orders_are_reported_up_to_the_limit() {
         let ledger = fixture::clean().without(|record| matches!(record, crate::Change::Order(_)));
         for (kept_max, expected) in [(usize::MAX, 3), (2, 2)] {
-            let Ok(found) = violations_in(&ledger, kept_max);
+            let found = violations_of_records(&ledger, kept_max);
             assert_eq!(
                 found
                     .iter()

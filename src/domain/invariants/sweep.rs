@@ -1,4 +1,4 @@
-//! Streaming evaluation of all single-state predicates.
+//! Streaming evaluation of all single-state predicates, in two parts that can run in parallel.
 //!
 //! A merge join brings each order together with its payments, their refunds and its stampings. Only
 //! what operators enter by hand is held in memory: series, policies and corrections.
@@ -19,7 +19,31 @@ use crate::{
 
 type WithRefund = (Payment, Option<Refund>);
 
-pub(super) fn run<T: Tables>(tables: &T, kept_max: usize) -> Result<Findings, T::Error> {
+/// Runs the predicates that compare the records of different orders, and keeps the first `kept_max`
+/// violations of each.
+///
+/// # Errors
+/// The ledger could not be read.
+pub fn check_across_orders<T: Tables>(tables: &T, kept_max: usize) -> Result<Findings, T::Error> {
+    let is_restored = tables.view().totals()?.recovery.has_begun();
+    let mut found = Findings::new(kept_max);
+    serials::find_overlaps(tables, &mut found)?;
+    reversals::find_shared_aliases(tables, &mut found)?;
+    stampings::find_reused_stamps(tables, &mut found)?;
+    stampings::find_reused_references(tables, &mut found)?;
+    seals::find_wrong_seals(tables, is_restored, &mut found)?;
+    quotas::find_wrong_quotas(tables, &mut found)?;
+    if is_restored {
+        stampings::find_foreign_serials(tables, &mut found)?;
+    }
+    Ok(found)
+}
+
+/// Like [`check_across_orders`], for the predicates of each order's own records, and of their sums.
+///
+/// # Errors
+/// The ledger could not be read.
+pub fn check_each_order<T: Tables>(tables: &T, kept_max: usize) -> Result<Findings, T::Error> {
     let mut sweep = Sweep {
         tables,
         series: tables
@@ -37,15 +61,6 @@ pub(super) fn run<T: Tables>(tables: &T, kept_max: usize) -> Result<Findings, T:
         counted: Counted::default(),
         found: Findings::new(kept_max),
     };
-    serials::find_overlaps(tables, &mut sweep.found)?;
-    reversals::find_shared_aliases(tables, &mut sweep.found)?;
-    stampings::find_reused_stamps(tables, &mut sweep.found)?;
-    stampings::find_reused_references(tables, &mut sweep.found)?;
-    seals::find_wrong_seals(tables, sweep.is_restored, &mut sweep.found)?;
-    quotas::find_wrong_quotas(tables, &mut sweep.found)?;
-    if sweep.is_restored {
-        stampings::find_foreign_serials(tables, &mut sweep.found)?;
-    }
     sweep.join_orders()?;
     sweep.check_refunds()?;
     sweep.check_sums()

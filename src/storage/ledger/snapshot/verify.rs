@@ -5,10 +5,8 @@
 
 use std::fs::{File, Metadata};
 use std::io::{ErrorKind, Read as _};
-use std::panic::resume_unwind;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::thread;
 
 use bytes::Bytes;
 
@@ -18,7 +16,7 @@ use crate::codec::corrupt;
 use crate::files::io;
 use crate::ledger::{IndexFault, digest_of_checkpoint, index_faults_of_checkpoint};
 use crate::proto::SnapshotFile;
-use crate::{StorageError, limits};
+use crate::{StorageError, limits, parallel};
 
 impl RocksSnapshot {
     /// Verifies the files, the state digest and the indexes, each once per snapshot. The files of a
@@ -78,18 +76,11 @@ impl RocksSnapshot {
 
     fn scan_records(&self) -> Result<Vec<IndexFault>, StorageError> {
         let dir = self.dir();
-        thread::scope(|scope| {
-            let indexes = thread::Builder::new()
-                .name("index-check".to_owned())
-                .spawn_scoped(scope, || index_faults_of_checkpoint(&dir))
-                .map_err(io("start a thread"))?;
-            let digest = self.verify_digest();
-            let faults = indexes.join();
-            // Report a wrong digest first, because the check of the indexes assumes that the
-            // records are intact.
-            digest?;
-            faults.unwrap_or_else(|panic| resume_unwind(panic))
-        })
+        let check_indexes = || index_faults_of_checkpoint(&dir);
+        // Report a wrong digest first, because the check of the indexes assumes that the records
+        // are intact.
+        let ((), faults) = parallel::join("index-check", || self.verify_digest(), check_indexes)?;
+        Ok(faults)
     }
 
     fn verify_digest(&self) -> Result<(), StorageError> {

@@ -20,7 +20,7 @@ use crate::files::io;
 use crate::ledger::snapshot::backup::adopt_checkpoint;
 use crate::{
     AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, MemoryBudget,
-    RocksLedger, StorageError, limits,
+    RocksLedger, StorageError, limits, parallel,
 };
 
 pub(super) struct DiskReplay {
@@ -78,14 +78,22 @@ impl DiskReplay {
     }
 
     fn submit(&mut self) -> Result<(), VerifyError> {
-        self.wait()?;
         let page = std::mem::take(&mut self.page);
-        let ledger = self.ledger.clone();
-        self.in_flight = Some(
-            thread::Builder::new()
-                .spawn(move || page.apply(&ledger))
-                .map_err(io("start a thread"))?,
-        );
+        self.start(page.apply(self.ledger.clone()))
+    }
+
+    /// Waits for the previous job, and then starts `job` on a thread of its own, because the
+    /// caller's thread may belong to another runtime.
+    fn start(
+        &mut self,
+        job: impl Future<Output = Result<(), VerifyError>> + Send + 'static,
+    ) -> Result<(), VerifyError> {
+        self.wait()?;
+        let run = move || -> Result<(), VerifyError> {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+            runtime.map_err(io("start a runtime"))?.block_on(job)
+        };
+        self.in_flight = Some(thread::Builder::new().spawn(run).map_err(io("start a thread"))?);
         Ok(())
     }
 
@@ -96,22 +104,24 @@ impl DiskReplay {
     }
 
     /// Checks the invariants. It also checks that the stored records match the state digest.
-    pub(super) fn violations(&self) -> Result<Vec<Violation>, StorageError> {
+    pub(super) fn violations(&mut self) -> Result<Vec<Violation>, VerifyError> {
+        // Write the buffers to disk now instead of on closing. A scan of a buffer searches it under
+        // a lock for every key.
+        let ledger = self.ledger.clone();
+        self.start(async move { ledger.flush().await.map_err(VerifyError::Local) })?;
+        self.wait()?;
+
         let scan = self.ledger.scan();
-        thread::scope(|scope| {
-            let digest = thread::Builder::new()
-                .spawn_scoped(scope, || scan.digest())
-                .map_err(io("start a thread"))?;
-            let found = violations_on_disk(&scan, &self.dir);
-            let scanned = digest.join().unwrap_or_else(|panic| resume_unwind(panic))?;
-            if scanned != scan.meta().digest {
-                return Err(corrupt(
-                    &self.dir.display().to_string(),
-                    "its records differ from its state digest",
-                ));
+        let dir = self.dir.as_path();
+        let check_digest = || {
+            if scan.digest()? == scan.meta().digest {
+                return Ok(());
             }
-            found
-        })
+            Err(corrupt(&dir.display().to_string(), "its records differ from its state digest"))
+        };
+        let check_invariants = || violations_on_disk(&scan, dir);
+        let ((), found) = parallel::join("invariants", check_digest, check_invariants)?;
+        Ok(found)
     }
 }
 
@@ -132,20 +142,16 @@ struct ReplayBatch {
 }
 
 impl ReplayBatch {
-    fn apply(self, ledger: &RocksLedger) -> Result<(), VerifyError> {
+    async fn apply(self, ledger: RocksLedger) -> Result<(), VerifyError> {
         let (Some(first), Some(last)) = (self.entries.first(), self.entries.last()) else {
             return Ok(());
         };
         let first = first.position.index;
         let index = last.position.index;
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_time()
-            .build()
-            .map_err(io("start a runtime"))?;
-        runtime.block_on(ledger.apply(self.entries))?;
+        ledger.apply(self.entries).await?;
         let meta = ledger.meta();
         if self.records.last().map(|record| AuditHash::of(record)) != Some(meta.audit_head) {
-            return Err(first_difference(ledger, first, &self.records)?);
+            return Err(first_difference(&ledger, first, &self.records)?);
         }
         let level = meta.cluster.level;
         if level > FeatureLevel::LATEST {

@@ -234,13 +234,14 @@ impl Verifier {
     /// As [`Self::feed`], or the state folder has a longer history.
     pub fn check(&mut self) -> Result<Replayed, VerifyError> {
         let meta = self.end()?;
-        match &self.store {
+        match &mut self.store {
             Store::Memory(replay) => {
                 Replayed::from_view(replay.ledger(), meta, replay.violations())
                     .map_err(|never| match never {})
             }
             Store::Disk(replay) => {
-                Ok(Replayed::from_view(&replay.ledger.view(), meta, replay.violations()?)?)
+                let violations = replay.violations()?;
+                Ok(Replayed::from_view(&replay.ledger.view(), meta, violations)?)
             }
         }
     }

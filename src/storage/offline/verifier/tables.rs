@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use stampede_domain::invariants::{Rows, Tables, Violation, violations_in};
+use stampede_domain::invariants::{Rows, Tables, Violation, check_across_orders, check_each_order};
 use stampede_domain::portal::{Quota, QuotaHolder};
 use stampede_domain::stamping::Seals;
 use stampede_domain::{
@@ -18,20 +18,23 @@ use crate::codec::{
 use crate::keys::{self, Key, Table};
 use crate::limits::VERIFY_VIOLATIONS_MAX;
 use crate::sort::{Insert, sorted};
-use crate::{LedgerScan, StorageError};
+use crate::{LedgerScan, StorageError, parallel};
 
 /// Checks every invariant on the real ledger and on each drill's, and returns at most
-/// [`VERIFY_VIOLATIONS_MAX`] violations. Sorts in `dir`, and blocks.
+/// [`VERIFY_VIOLATIONS_MAX`] violations. Sorts in `dir`, uses two threads, and blocks.
 ///
 /// # Errors
 /// A record could not be read, or `dir` could not be written.
 pub fn violations_on_disk(scan: &LedgerScan, dir: &Path) -> Result<Vec<Violation>, StorageError> {
     let mut found = Vec::new();
     for drill in [None].into_iter().chain(scan.drills()?.into_iter().map(Some)) {
-        found.extend(violations_in(
-            &DiskTables { scan: scan.of_ledger(drill), dir },
-            VERIFY_VIOLATIONS_MAX,
-        )?);
+        let tables = DiskTables { scan: scan.of_ledger(drill), dir };
+        let (across_orders, of_each_order) = parallel::join(
+            "order-check",
+            || check_across_orders(&tables, VERIFY_VIOLATIONS_MAX),
+            || check_each_order(&tables, VERIFY_VIOLATIONS_MAX),
+        )?;
+        found.extend(across_orders.followed_by(of_each_order));
         found.truncate(VERIFY_VIOLATIONS_MAX);
     }
     Ok(found)
