@@ -13,7 +13,7 @@ use stampede_storage::audit::{AuditHash, Chain};
 use stampede_storage::codec::decode_audit_record;
 
 use super::failed;
-use super::line::{LineError, parse_record, render_line};
+use super::line::{LineError, parse_record, render_decoded};
 use super::saved::Entries;
 use crate::limits;
 
@@ -112,9 +112,8 @@ impl<'a> ExportFile<'a> {
                 Err(history_mismatch("the file's last record differs from the node's"))
             };
         }
-        self.chain.follow(record).map_err(history_mismatch)?;
-        let line = render_line(record).map_err(history_mismatch)?;
-        self.write_line(&line).map_err(unwritable(self.path))
+        let decoded = self.chain.follow(record).map_err(history_mismatch)?;
+        self.write_line(&render_decoded(record, &decoded)).map_err(unwritable(self.path))
     }
 
     fn write_line(&mut self, line: &str) -> io::Result<()> {
@@ -217,6 +216,7 @@ mod tests {
     use stampede_storage::codec::encode_audit_record;
 
     use super::*;
+    use crate::render_line;
 
     fn line(index: u64) -> (String, AuditHash) {
         let position = LogPosition { term: 1, index };

@@ -4,46 +4,91 @@
 //! Every other field is derived from `record`, so a line is genuine if rendering its own record
 //! gives the same members and values. For the same reason, the rendering must never change.
 
+use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
 use stampede_domain::stamping::StampSource;
 use stampede_domain::{Caller, Command, Outcome, PaymentOutcome, SerialRange};
+use stampede_storage::StorageError;
 use stampede_storage::access::AccessChange;
 use stampede_storage::access::life_cycle::LifeCycleChange;
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 use stampede_storage::cluster::{ClusterCommand, ClusterOutcome};
 use stampede_storage::codec::decode_audit_record;
-use stampede_storage::{LogPosition, StorageError};
 
 use super::{documents, money, portals, recovery, refunds};
 
+/// The members of a line, in the alphabetical order that the format has.
+#[derive(Serialize)]
+struct Line<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cluster: Option<Value>,
+    #[serde(serialize_with = "serialize_commands")]
+    commands: &'a [AuditedCommand],
+    index: u64,
+    ledger_time_ms: u64,
+    name: String,
+    previous: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    proposed_at_ms: Option<u64>,
+    record: String,
+    term: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    voters: Option<Value>,
+}
+
+/// Writes one command at a time, so that a batch's JSON values are never in memory together.
+fn serialize_commands<S: Serializer>(all: &[AuditedCommand], out: S) -> Result<S::Ok, S::Error> {
+    out.collect_seq((0..).zip(all).map(|(offset, audited)| command(offset, audited)))
+}
+
 /// Renders a record as one line, without the line break.
 pub fn render_line(record: &[u8]) -> Result<String, StorageError> {
-    let decoded = decode_audit_record(record)?;
-    let AuditRecord { position: LogPosition { term, index }, previous, ledger_time, body } =
-        &decoded;
-    let mut line = json!({
-        "index": index,
-        "term": term,
-        "ledger_time_ms": ledger_time.0,
-        "name": AuditHash::of(record).to_string(),
-        "previous": previous.to_string(),
-        "commands": (0..).zip(body.commands()).map(|(offset, audited)| command(offset, audited)).collect::<Vec<Value>>(),
-    });
-    match body {
+    Ok(render_decoded(record, &decode_audit_record(record)?))
+}
+
+/// Like [`render_line`], for a record that is already `decoded`.
+pub(super) fn render_decoded(record: &[u8], decoded: &AuditRecord) -> String {
+    // `hex::encode` is slower, because it appends one character at a time.
+    let mut digits = vec![0; 2 * record.len()];
+    hex::encode_to_slice(record, &mut digits).expect("each byte has two digits");
+
+    let mut line = Line {
+        cluster: None,
+        commands: decoded.body.commands(),
+        index: decoded.position.index,
+        ledger_time_ms: decoded.ledger_time.0,
+        name: AuditHash::of(record).to_string(),
+        previous: decoded.previous.to_string(),
+        proposed_at_ms: None,
+        record: String::from_utf8(digits).expect("digits are ASCII"),
+        term: decoded.position.term,
+        voters: None,
+    };
+    match &decoded.body {
         AuditBody::Commands { batch, cluster, .. } => {
-            line["proposed_at_ms"] = json!(batch.proposed_at.0);
+            line.proposed_at_ms = Some(batch.proposed_at.0);
             if let (Some(command), Some(outcome)) = (batch.cluster, *cluster) {
-                line["cluster"] = cluster_fields(command, outcome);
+                line.cluster = Some(cluster_fields(command, outcome));
             }
         }
         AuditBody::Membership(membership) => {
             let voters = membership.voter_sets.iter().map(|set| json!(set.node_ids));
-            line["voters"] = voters.collect();
+            line.voters = Some(voters.collect());
         }
         AuditBody::Blank => {}
     }
-    line["record"] = json!(hex::encode(record));
-    Ok(line.to_string())
+    serde_json::to_string(&line).expect("every key is a string")
+}
+
+/// Returns the record of a line that is byte for byte the rendering of that record. This needs no
+/// JSON parser, because all lines but those of memberships end in `"record":"…","term":N}`.
+pub(super) fn parse_unchanged(line: &[u8]) -> Option<(Vec<u8>, AuditRecord)> {
+    let digits = line.rsplit(|byte| *byte == b'"').nth(3)?;
+    let mut record = vec![0; digits.len() / 2];
+    hex::decode_to_slice(digits, &mut record).ok()?;
+
+    let decoded = decode_audit_record(&record).ok()?;
+    (render_decoded(&record, &decoded).as_bytes() == line).then_some((record, decoded))
 }
 
 /// Reason why no record could be read from a line.
@@ -163,9 +208,8 @@ fn caller_fields(caller: &Caller) -> Value {
 }
 
 fn command(offset: u32, audited: &AuditedCommand) -> Value {
-    let mut fields = Map::new();
+    let mut fields = command_fields(&audited.command);
     fields.insert("offset".into(), json!(offset));
-    fields.extend(command_fields(&audited.command));
     fields.extend(
         audited.command.caller().map(|caller| ("caller".to_owned(), caller_fields(caller))),
     );

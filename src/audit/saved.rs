@@ -39,10 +39,7 @@ impl<R: BufRead> Entries<R> {
             let length = match (text[start..].last(), buffer) {
                 (Some(b'\r'), [b'\n', ..]) => 1,
                 (Some(b'\r' | b'\n'), _) | (_, []) => return Ok(&text[start..]),
-                _ => buffer
-                    .iter()
-                    .position(|byte| matches!(byte, b'\r' | b'\n'))
-                    .map_or(buffer.len(), |at| at + 1),
+                _ => memchr::memchr2(b'\r', b'\n', buffer).map_or(buffer.len(), |at| at + 1),
             };
             text.extend_from_slice(&buffer[..length]);
             self.file.consume(length);

@@ -1,15 +1,15 @@
 //! Offline check that an exported file is a complete and valid history.
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufReader, Read};
 
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use stampede_base::exit::{Code, Failure, counted};
-use stampede_storage::audit::{AuditHash, Chain};
-use stampede_storage::codec::decode_audit_link;
+use stampede_storage::audit::{AuditHash, AuditRecord, Chain};
+use stampede_storage::codec::{decode_audit_link, decode_audit_record};
 use stampede_storage::offline::{Replayed, Verifier, VerifyError};
 
 use super::failed;
-use super::line::{LineError, parse_record, render_line};
+use super::line::{LineError, parse_record, parse_unchanged, render_decoded};
 use super::saved::{Entries, Entry, says_the_same};
 
 #[derive(Default)]
@@ -55,16 +55,13 @@ pub fn caveat(verified: &Verified) -> String {
 /// # Errors
 /// Returns the number of the first invalid or misplaced line, and what is wrong with it.
 pub fn verify(
-    file: impl Read,
+    mut file: impl Read,
     known_head: Option<AuditHash>,
     verifier: &mut Verifier,
     advance: impl Fn(u64),
 ) -> Result<Verified, Failure> {
-    let file = BufReader::new(
-        DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(file),
-    );
     let mut one_per_line = 0;
-    let read = read_lines(file, known_head, verifier, advance, &mut one_per_line);
+    let read = read_lines(&mut file, known_head, verifier, &advance, &mut one_per_line);
     let replay_failed = |error| replay_failed(error, one_per_line);
     // The replay lags behind the reading, so it may yet find a fault in an earlier line.
     verifier.flush().map_err(replay_failed)?;
@@ -86,48 +83,26 @@ fn replay_failed(error: VerifyError, one_per_line: u64) -> Failure {
     }
 }
 
+/// This function is not generic, so that it is optimised even if its caller's crate is not.
 fn read_lines(
-    file: impl BufRead,
+    file: &mut dyn Read,
     known_head: Option<AuditHash>,
     verifier: &mut Verifier,
-    advance: impl Fn(u64),
+    advance: &dyn Fn(u64),
     one_per_line: &mut u64,
 ) -> Result<Verified, Failure> {
     let mut chain = Chain::from_anywhere();
     let mut verified: Option<Verified> = None;
-    let mut lines = Entries::new(file);
+    let text = DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(file);
+    let mut lines = Entries::new(BufReader::new(text));
     let mut shown = 0;
     while let Some(Entry { line: number, text: line, end }) = lines.next() {
         let at_line = |what: &dyn std::fmt::Display| failed(format!("line {number}: {what}"));
         let line = line.map_err(|error| at_line(&error))?;
-        let record = parse_record(&line).map_err(|no_record| match no_record {
-            LineError::Truncated if lines.next().is_none() => {
-                let next = "if the export was interrupted, run the same `stampede audit export` \
-                            to complete it";
-                Failure::new(
-                    Code::VerificationFailed,
-                    format!("line {number}, the last, is truncated"),
-                    next,
-                )
-            }
-            LineError::Truncated => failed(format!("line {number} is truncated")),
-            LineError::Malformed => {
-                let next = "keep this file, and verify a copy without what an editor added, such \
-                            as a comment, a comma or the brackets of an array (`jq -c '.[]'`)";
-                Failure::new(
-                    Code::VerificationFailed,
-                    format!("line {number} is not an audit line"),
-                    next,
-                )
-            }
-        })?;
-        // Check this before trusting anything else in the line.
-        if !says_the_same(&line, &render_line(&record).map_err(|error| at_line(&error))?) {
-            return Err(failed(format!(
-                "line {number} was edited: it does not match its own record"
-            )));
-        }
-        let (position, previous) = decode_audit_link(&record).map_err(|error| at_line(&error))?;
+        let (record, AuditRecord { position, previous, body, .. }) = match parse_unchanged(&line) {
+            Some(parsed) => parsed,
+            None => parse_saved(&line, number, || lines.next().is_none())?,
+        };
         let now = match &mut verified {
             Some(now) if position.index != now.next_index() => {
                 let rest = lines.map_while(|entry| Some((entry.line, entry.text.ok()?)));
@@ -145,12 +120,12 @@ fn read_lines(
         if number == now.entries + 1 {
             *one_per_line = number;
         }
-        let fed = match now.first_index {
+        match now.first_index {
             0 => verifier.feed(&record).map_err(|error| replay_failed(error, *one_per_line))?,
-            _ => chain.follow(&record).map_err(|error| at_line(&error))?,
+            _ => chain.follow_unread(&record).map_err(|error| at_line(&error))?,
         };
         now.entries += 1;
-        now.commands += fed.body.commands().len() as u64;
+        now.commands += body.commands().len() as u64;
         now.last_line = number;
         now.last_index = position.index;
         now.head = AuditHash::of(&record);
@@ -160,6 +135,40 @@ fn read_lines(
         advance(end - std::mem::replace(&mut shown, end));
     }
     verified.ok_or_else(|| failed("the file is empty".to_owned()))
+}
+
+/// Reads the record of line `number`, which a tool may have saved in another form, and checks that
+/// the line says the same as its record.
+fn parse_saved(
+    line: &[u8],
+    number: u64,
+    is_last: impl FnOnce() -> bool,
+) -> Result<(Vec<u8>, AuditRecord), Failure> {
+    let with_advice =
+        |message: String, next: &'static str| Failure::new(Code::VerificationFailed, message, next);
+    let record = match parse_record(line) {
+        Ok(record) => record,
+        Err(LineError::Truncated) => {
+            if !is_last() {
+                return Err(failed(format!("line {number} is truncated")));
+            }
+            let next = "if the export was interrupted, run the same `stampede audit export` to \
+                        complete it";
+            return Err(with_advice(format!("line {number}, the last, is truncated"), next));
+        }
+        Err(LineError::Malformed) => {
+            let next = "keep this file, and verify a copy without what an editor added, such as a \
+                        comment, a comma or the brackets of an array (`jq -c '.[]'`)";
+            return Err(with_advice(format!("line {number} is not an audit line"), next));
+        }
+    };
+
+    let decoded =
+        decode_audit_record(&record).map_err(|error| failed(format!("line {number}: {error}")))?;
+    if !says_the_same(line, &render_decoded(&record, &decoded)) {
+        return Err(failed(format!("line {number} was edited: it does not match its own record")));
+    }
+    Ok((record, decoded))
 }
 
 /// Explains why line `number` holds entry `index` instead of the expected one. `rest` yields the
@@ -231,18 +240,19 @@ fn check_result(verified: &Verified, has_known_head: bool, chain_only: bool) -> 
 #[cfg(test)]
 mod tests {
     use std::fs::File;
-    use std::io;
+    use std::io::{self, BufRead as _};
 
     use serde_json::{Value, json};
     use stampede_domain::series::SeriesTerms;
     use stampede_domain::{LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber};
     use stampede_storage::audit::{AuditBody, Replay};
-    use stampede_storage::codec::{decode_audit_record, encode_audit_record};
+    use stampede_storage::codec::encode_audit_record;
     use stampede_storage::{
         CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LogPosition, apply_entry,
     };
 
     use super::*;
+    use crate::render_line;
 
     /// Builds a history of four entries.
     fn history() -> Vec<Vec<u8>> {
@@ -309,6 +319,7 @@ mod tests {
             .replace("PREVIOUS", &AuditHash::of(&first).to_string())
             .replace("RECORD", &hex::encode(&second));
         assert_eq!(render_line(&second).expect("an audit record"), expected);
+        assert_eq!(parse_unchanged(expected.as_bytes()).map(|(record, _)| record), Some(second));
     }
 
     #[test]

@@ -88,6 +88,13 @@ fn replay_over_several_pages_matches_memory_and_names_the_forged_entry() {
     }
     let unlinked = [&forged(&all[..51], 50), &all[51..]].concat();
     assert_eq!(on_disk(&unlinked), Err(forgery_at(50)), "the earlier fault is reported");
+    // The last entry gets one more reply, which is empty.
+    let mut damaged = all[..3].to_vec();
+    damaged[2].extend([0x2a, 2, 0x12, 0]);
+    let cause = ReplayError::Damaged(decode_audit_record(&damaged[2]).unwrap_err());
+    for records in [damaged.clone(), [&damaged, &all[3..]].concat()] {
+        assert_eq!(on_disk(&records), Err(VerifyError::Record { index: 2, cause: cause.clone() }));
+    }
     assert_eq!(dir.path().read_dir().unwrap().count(), 0);
 }
 

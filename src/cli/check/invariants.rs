@@ -39,7 +39,7 @@ async fn check(global: &Global, verifier: &mut Verifier) -> Result<ScanHeader, F
     let scan = Scan::start(global.admins()).await?;
     let mut replayed_digest = None;
     let streamed = stream_records(global, verifier.first_needed(), |record| {
-        if verifier.feed(record).map_err(replay_failed)?.position.index == scan.applied_index {
+        if verifier.feed(record).map_err(replay_failed)?.index == scan.applied_index {
             replayed_digest = Some(verifier.flush().map_err(replay_failed)?.digest.to_string());
         }
         Ok(())

@@ -1,5 +1,7 @@
 //! Encoding of audit records. The hash chain is computed over these bytes.
 
+use bytes::Bytes;
+use prost::Message;
 use stampede_domain::{LedgerTime, OrderId, Reply};
 
 use super::cluster::{outcome_from_proto, outcome_to_proto};
@@ -9,7 +11,7 @@ use super::{corrupt, fixed_bytes, message, order_id, order_id_bytes, reply_from_
 use crate::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
 use crate::cluster::ClusterOutcome;
 use crate::proto::audit_record::Body;
-use crate::{CommandBatch, LogPosition, StorageError, limits, proto};
+use crate::{CommandBatch, CommittedEntry, EntryBody, LogPosition, StorageError, limits, proto};
 
 const WHAT: &str = "audit record";
 
@@ -105,6 +107,31 @@ pub fn decode_audit_link(bytes: &[u8]) -> Result<(LogPosition, AuditHash), Stora
         required(WHAT, "position", link.position)?,
         AuditHash(fixed_bytes(WHAT, "previous", &link.previous)?),
     ))
+}
+
+/// The fields of an `AuditRecord` that hold an entry with commands.
+#[derive(Message)]
+struct EntryFields {
+    #[prost(message, optional, tag = "1")]
+    position: Option<LogPosition>,
+    #[prost(message, optional, tag = "5")]
+    commands: Option<CommandFields>,
+}
+
+#[derive(Message)]
+struct CommandFields {
+    #[prost(bytes = "bytes", tag = "1")]
+    batch: Bytes,
+}
+
+/// Decodes the log entry that produced a record, and skips the replies.
+pub(crate) fn decode_audit_entry(bytes: &[u8]) -> Result<CommittedEntry, StorageError> {
+    let EntryFields { position: Some(position), commands: Some(commands) } = message(WHAT, bytes)?
+    else {
+        return Ok(decode_audit_record(bytes)?.entry());
+    };
+    let body = EntryBody::Commands(CommandBatch::decode(commands.batch)?);
+    Ok(CommittedEntry { position, body })
 }
 
 fn expired_to_proto((offset, orders): (u32, &[OrderId])) -> proto::Expired {

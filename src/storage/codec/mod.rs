@@ -41,7 +41,7 @@ mod totals;
 
 use std::fmt::Display;
 
-pub(crate) use audit::{AuditBodyRef, encode_audit_parts};
+pub(crate) use audit::{AuditBodyRef, decode_audit_entry, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
 pub use audit_outline::AuditOutline;
 pub(crate) use books::{decode_movement, decode_running_sum, encode_movement, encode_running_sum};
@@ -56,17 +56,16 @@ pub use correction::decode_correction;
 pub(crate) use correction::encode_correction;
 pub(crate) use entry::{decode_commands, encode_commands};
 pub use entry::{decode_entry, entry_to_proto};
-pub(crate) use payment::write_payment;
+pub(crate) use payment::{decode_order_of_payment, write_payment};
 pub use payment::{decode_payment, encode_payment};
 pub(crate) use portal::{
     decode_endpoint, decode_quota, encode_endpoint, encode_quota, write_quota,
 };
-pub(crate) use record::meta_from_proto;
-pub(crate) use record::write_order;
 pub use record::{
     decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series,
     meta_to_proto,
 };
+pub(crate) use record::{decode_unpaid_order, meta_from_proto, write_order};
 pub use refund::{decode_policy, decode_refund, encode_policy, encode_refund};
 pub use reply::{reply_from_proto, reply_to_proto};
 use stampede_domain::names::InvalidValue;

@@ -4,7 +4,7 @@ use prost::Message as _;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::failure::FailedTransfer;
 use stampede_domain::{
-    LedgerTime, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah,
+    LedgerTime, OrderId, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah,
     SettlementReference,
 };
 
@@ -94,6 +94,19 @@ pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
         paid_links: references(&record.paid_links)?,
         failures: record.failures.iter().map(failure_from_proto).collect::<Result<_, _>>()?,
     })
+}
+
+/// The field of a `PaymentRecord` that names its order.
+#[derive(prost::Message)]
+struct OrderField {
+    #[prost(bytes = "vec", tag = "3")]
+    order_id: Vec<u8>,
+}
+
+/// Decodes only the id of the order that a payment is for.
+pub(crate) fn decode_order_of_payment(bytes: &[u8]) -> Result<OrderId, StorageError> {
+    let what = "payment record";
+    order_id(what, &message::<OrderField>(what, bytes)?.order_id)
 }
 
 pub(super) fn method_name(method: Option<PaymentMethod>) -> &'static str {

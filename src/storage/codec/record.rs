@@ -227,6 +227,19 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
     }
 }
 
+/// The field of an `OrderRecord` that is set while the order awaits payment.
+#[derive(Message)]
+struct AwaitingField {
+    #[prost(message, optional, tag = "9")]
+    awaiting: Option<proto::Awaiting>,
+}
+
+/// Decodes an order only if it awaits payment.
+pub(crate) fn decode_unpaid_order(bytes: &[u8]) -> Result<Option<Order>, StorageError> {
+    let AwaitingField { awaiting } = message("order record", bytes)?;
+    Ok(awaiting.map(|_| decode_order(bytes)).transpose()?.filter(Order::is_awaiting_payment))
+}
+
 fn write_issue(issued: &mut Fields<'_>, issue: &Issue, stamped: u32) {
     issued.number(1, issue.first.get());
     issued.bytes(2, issue.paid_by.gateway.as_str());

@@ -3,7 +3,7 @@
 //!
 //! Each replayed entry produces its audit record again. The records form a hash chain, so the last
 //! hash matches the original only if all records so far match. One comparison therefore verifies a
-//! whole page.
+//! whole page. The recorded replies are decoded only to explain a difference.
 
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use stampede_domain::invariants::Violation;
 
 use super::VerifyError;
 use super::tables::violations_on_disk;
-use crate::audit::{AuditRecord, ReplayError, difference};
+use crate::audit::{ReplayError, difference};
 use crate::codec::{corrupt, decode_audit_record};
 use crate::files::io;
 use crate::ledger::snapshot::backup::adopt_checkpoint;
@@ -54,8 +54,7 @@ impl DiskReplay {
 
     /// Queues the next record. Records are replayed in the background, so an error may concern an
     /// earlier record.
-    pub(super) fn feed(&mut self, record: &AuditRecord, bytes: &[u8]) -> Result<(), VerifyError> {
-        let entry = record.entry();
+    pub(super) fn feed(&mut self, entry: CommittedEntry, bytes: &[u8]) -> Result<(), VerifyError> {
         let raises_level = matches!(&entry.body, EntryBody::Commands(batch) if matches!(batch.cluster, Some(ClusterCommand::RaiseLevel { .. })));
         self.page.entries.push(entry);
         self.page.records.push(bytes.to_vec());
@@ -175,10 +174,9 @@ fn first_difference(
             page = ledger.view().audit_page(index)?.into_iter();
         }
         if let Some(replayed) = page.next().filter(|replayed| replayed != recorded) {
-            return Ok(VerifyError::Record {
-                index,
-                cause: difference(&decode_audit_record(recorded)?, &replayed),
-            });
+            let cause = decode_audit_record(recorded)
+                .map_or_else(ReplayError::Damaged, |recorded| difference(&recorded, &replayed));
+            return Ok(VerifyError::Record { index, cause });
         }
     }
     Err(corrupt("the replay", "its audit trail does not end at its head"))

@@ -20,8 +20,9 @@ pub use tables::violations_on_disk;
 use self::disk_replay::DiskReplay;
 use self::state_dir::{Head, StateDir};
 use super::ScratchDir;
-use crate::audit::{AuditRecord, Chain, Replay, ReplayError};
-use crate::{LedgerMeta, LedgerStore as _, StorageError};
+use crate::audit::{Chain, Replay, ReplayError};
+use crate::codec::{decode_audit_entry, decode_audit_record};
+use crate::{CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, StorageError};
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum VerifyError {
@@ -168,37 +169,52 @@ impl Verifier {
     ///
     /// # Errors
     /// The first fault of this record or an earlier one.
-    pub fn feed(&mut self, bytes: &[u8]) -> Result<AuditRecord, VerifyError> {
+    pub fn feed(&mut self, bytes: &[u8]) -> Result<LogPosition, VerifyError> {
         self.unless_failed(|this| {
-            let record = this.follow(bytes).or_else(|error| this.flush().and(Err(error)))?;
-            let index = record.position.index;
+            let entry = this.follow(bytes).or_else(|error| {
+                // An earlier fault comes first, and then damage anywhere in this record.
+                this.flush()?;
+                decode_audit_record(bytes).map_err(|damage| this.next_is_damaged(damage))?;
+                Err(error)
+            })?;
+            let position = entry.position;
+            let index = position.index;
             this.last_index = Some(index);
             match &mut this.store {
                 _ if Some(index) <= this.resumed_after => {}
                 Store::Memory(replay) => {
                     drop(replay.feed(bytes).map_err(|cause| VerifyError::Record { index, cause })?)
                 }
-                Store::Disk(replay) => replay.feed(&record, bytes)?,
+                Store::Disk(replay) => replay.feed(entry, bytes)?,
             }
-            Ok(record)
+            Ok(position)
         })
     }
 
-    fn follow(&mut self, bytes: &[u8]) -> Result<AuditRecord, VerifyError> {
-        let index = self.last_index.map_or(0, |last| last + 1);
-        let record = self
-            .chain
-            .follow(bytes)
-            .map_err(|error| VerifyError::Record { index, cause: error.into() })?;
+    fn follow(&mut self, bytes: &[u8]) -> Result<CommittedEntry, VerifyError> {
+        let position =
+            self.chain.follow_unread(bytes).map_err(|damage| self.next_is_damaged(damage))?;
         // Compare with `<=`, so that a history that starts after an expected head also fails.
         for Head { index, hash } in
-            self.expected.extract_if(.., |head| head.index <= record.position.index)
+            self.expected.extract_if(.., |head| head.index <= position.index)
         {
             if hash != self.chain.head() {
                 return Err(VerifyError::OtherHistory { index });
             }
         }
-        Ok(record)
+
+        // A replay must reproduce the replies byte for byte, so they need no other check.
+        let entry = if Some(position.index) > self.resumed_after {
+            decode_audit_entry(bytes)
+        } else {
+            decode_audit_record(bytes).map(|record| record.entry())
+        };
+        entry.map_err(|damage| self.next_is_damaged(damage))
+    }
+
+    fn next_is_damaged(&self, damage: StorageError) -> VerifyError {
+        let index = self.last_index.map_or(0, |last| last + 1);
+        VerifyError::Record { index, cause: damage.into() }
     }
 
     /// Replays all records fed so far, and returns the position and the digest that they reach.

@@ -12,8 +12,9 @@ use stampede_domain::{
 };
 
 use crate::codec::{
-    corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_quota,
-    decode_refund, decode_seals, decode_series, decode_stamping, encode_quota, encode_stamping,
+    corrupt, decode_correction, decode_order, decode_order_of_payment, decode_payment,
+    decode_policy, decode_quota, decode_refund, decode_seals, decode_series, decode_stamping,
+    decode_unpaid_order, encode_quota, encode_stamping,
 };
 use crate::keys::{self, Key, Table};
 use crate::limits::VERIFY_VIOLATIONS_MAX;
@@ -96,7 +97,10 @@ impl Tables for DiskTables<'_> {
             self.for_each(Table::Payments, |key, payment| {
                 // After the tag of its table, a refund has the same key as its payment.
                 let refund = find_refund(&key[1..])?.unwrap_or_default();
-                insert(decode_payment(payment)?.order.as_bytes().to_vec(), &pair(payment, &refund))
+                insert(
+                    decode_order_of_payment(payment)?.as_bytes().to_vec(),
+                    &pair(payment, &refund),
+                )
             })
         };
         sorted(self.dir, fill, |_, value| {
@@ -192,21 +196,14 @@ impl Tables for DiskTables<'_> {
     fn unpaid_by_holder(&self) -> Rows<'_, (QuotaHolder, u64), StorageError> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Orders, |_, value| {
-                let order = decode_order(value)?;
-                order.quota_holders().filter(|_| order.is_awaiting_payment()).try_for_each(
-                    |holder| {
-                        // End the key with a space, which no name contains, so that no sort key is
-                        // a prefix of another.
-                        let key = [&Key::quota(&holder)[..], b" "].concat();
-                        insert(
-                            key,
-                            &encode_quota(&Quota {
-                                unpaid: order.quantity.get().into(),
-                                ..Quota::unused(holder)
-                            }),
-                        )
-                    },
-                )
+                let Some(order) = decode_unpaid_order(value)? else { return Ok(()) };
+                let unpaid: u64 = order.quantity.get().into();
+                order.quota_holders().try_for_each(|holder| {
+                    // End the key with a space, which no name contains, so that no sort key is a
+                    // prefix of another.
+                    let key = [&Key::quota(&holder)[..], b" "].concat();
+                    insert(key, &encode_quota(&Quota { unpaid, ..Quota::unused(holder) }))
+                })
             })
         };
         sorted(self.dir, fill, |_, value| decode_quota(value).map(|row| (row.holder, row.unpaid)))
