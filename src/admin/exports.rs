@@ -65,7 +65,7 @@ pub(crate) fn send_scan(
             Change::Series(series) => Item::Series(wire::series(&series)),
             Change::Order(order) => Item::Order(wire::order(&order, Vec::new())),
             Change::Payment(payment) => Item::Payment(wire::payment(&payment, None)),
-            Change::Refund(refund) => match wire::refund_in(scan.records(), &refund, &context) {
+            Change::Refund(refund) => match wire::refund_in(scan.view(), &refund, &context) {
                 Ok(refund) => Item::Refund(refund),
                 Err(error) => {
                     unread = Err(error);

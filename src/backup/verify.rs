@@ -50,20 +50,6 @@ pub async fn fetch(
     check_ledger(backup, dir)
 }
 
-/// Fetches a backup and replays its history, both in temporary folders inside `work_dir`, and
-/// checks the invariants. The verifier is ready for [`super::archive::follow`].
-///
-/// # Errors
-/// As [`fetch`].
-pub async fn verify(
-    target: &Target,
-    backup: &Backup,
-    work_dir: &Path,
-    observer: &dyn Observer,
-) -> Result<(Verifier, Replayed), Failure> {
-    Fetched::new(target, backup, work_dir, observer).await?.replay(None)
-}
-
 /// A backup that has passed.
 pub struct Verified {
     /// The verifier at the backup's state, ready for [`super::archive::follow`].

@@ -3,7 +3,6 @@
 
 use std::path::Path;
 
-use rocksdb::DB;
 use stampede_domain::{LedgerTime, LedgerView as _};
 
 use super::RocksView;
@@ -113,9 +112,7 @@ pub(super) fn audit_record_in_checkpoint(
     dir: &Path,
     index: u64,
 ) -> Result<Option<Vec<u8>>, StorageError> {
-    let mut options = super::generation::options();
-    options.set_max_open_files(limits::SNAPSHOT_OPEN_FILES_MAX);
-    let db = DB::open_for_read_only(&options, dir, false).map_err(rocks("open a snapshot"))?;
+    let db = super::scan::open_checkpoint(dir)?;
     db.get(keys::audit(index)).map_err(rocks("read the audit record"))
 }
 

@@ -36,7 +36,7 @@ impl LedgerScan {
     }
 
     /// Returns the scanned state, for look-ups of single records.
-    pub const fn records(&self) -> &RocksView {
+    pub const fn view(&self) -> &RocksView {
         &self.view
     }
 
@@ -65,10 +65,6 @@ impl LedgerScan {
         let mut digest = StateDigest::default();
         add_ledger(&mut digest, &records)?;
         Ok(digest)
-    }
-
-    pub const fn view(&self) -> &RocksView {
-        &self.view
     }
 
     /// Returns the drills that have a ledger.
@@ -154,10 +150,6 @@ impl LedgerScan {
     }
 }
 
-pub(super) fn digest_of_database(db: &DB) -> Result<StateDigest, StorageError> {
-    digest_of(db)
-}
-
 /// Computes the digest of a checkpoint without modifying `dir`.
 pub(crate) fn digest_of_checkpoint(dir: &Path) -> Result<StateDigest, StorageError> {
     digest_of(&open_checkpoint(dir)?)
@@ -170,7 +162,7 @@ pub(super) fn open_checkpoint(dir: &Path) -> Result<DB, StorageError> {
     DB::open_for_read_only(&options, dir, false).map_err(rocks("open a ledger for reading"))
 }
 
-fn digest_of(source: &impl ReadSource) -> Result<StateDigest, StorageError> {
+pub(super) fn digest_of(source: &impl ReadSource) -> Result<StateDigest, StorageError> {
     let mut digest = StateDigest::default();
     for drill in all_drills(source)?.into_iter().map(Some).chain([None]) {
         add_ledger(&mut digest, &Records { source, drill })?;

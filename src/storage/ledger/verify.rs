@@ -5,7 +5,7 @@ use std::path::Path;
 use rocksdb::{DB, IteratorMode};
 
 use super::generation::Generation;
-use super::scan::{digest_of_database, open_checkpoint};
+use super::scan::{digest_of, open_checkpoint};
 use super::view;
 use crate::codec::corrupt;
 use crate::files::rocks;
@@ -26,7 +26,7 @@ pub(crate) fn verify_closed(ledger_dir: &Path) -> Result<LedgerMeta, StorageErro
 /// Checks that the records hash to the stored digest, and returns the stored metadata.
 pub(super) fn verify_digest(db: &DB) -> Result<LedgerMeta, StorageError> {
     let meta = view::stored_meta(db)?;
-    let scanned = digest_of_database(db)?;
+    let scanned = digest_of(db)?;
     if scanned != meta.digest {
         let cause = format!("it has digest {}, but its records hash to {scanned}", meta.digest);
         return Err(corrupt("the ledger", cause));

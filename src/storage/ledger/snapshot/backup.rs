@@ -19,10 +19,10 @@ use super::super::worker::Job;
 use super::super::{RocksLedger, generation, history, scan, view};
 use super::{hash_file, is_missing_file, validate_manifest};
 use crate::codec::{corrupt, decode_meta};
-use crate::files::{io, list_dir, remove_dir, rocks, spawn_blocking_or_run};
+use crate::files::{io, list_dir, remove_dir, spawn_blocking_or_run};
 use crate::format::format_of;
 use crate::proto::{SnapshotFile, SnapshotManifest};
-use crate::{AuditHash, LedgerMeta, StateDigest, StorageError, keys, limits};
+use crate::{AuditHash, LedgerMeta, StateDigest, StorageError, keys};
 
 /// The facts about one state of the ledger that a backup records.
 #[derive(Debug, Clone, PartialEq)]
@@ -173,9 +173,7 @@ impl OfflineLedger {
     /// # Errors
     /// `dir` is not a complete database.
     pub fn open(dir: &Path) -> Result<Self, StorageError> {
-        let mut options = generation::options();
-        options.set_max_open_files(limits::SNAPSHOT_OPEN_FILES_MAX);
-        DB::open_for_read_only(&options, dir, false).map(Self).map_err(rocks("open a checkpoint"))
+        scan::open_checkpoint(dir).map(Self)
     }
 
     /// # Errors
@@ -201,7 +199,7 @@ impl OfflineLedger {
     /// # Errors
     /// A record could not be read, or the chain is broken.
     pub fn digest(&self) -> Result<StateDigest, StorageError> {
-        scan::digest_of_database(&self.0)
+        scan::digest_of(&self.0)
     }
 
     /// Returns consecutive audit records from log index `from`, or none beyond the last.
