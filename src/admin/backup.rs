@@ -20,6 +20,7 @@ use stampede_storage::{AuditHash, LedgerStore as _, RocksView, StorageError};
 use stampede_transport::connection::shutdown::stopped;
 use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::Handler;
+use stampede_transport::handler::read_pool::Lane;
 use stampede_transport::ledger_node::ClusterNode;
 use stampede_transport::metrics::CallMetrics;
 use stampede_transport::peers::ClusterIdentity;
@@ -196,7 +197,8 @@ impl BackupSource {
         self.check_not_diverged()?;
         let view = self.handler.node().ledger().view();
         self.handler
-            .look_up_page(
+            .look_up_in(
+                Lane::Archive,
                 Instant::now() + stampede_consensus::limits::CALL_DEADLINE_DEFAULT,
                 move || view.audit_page(from),
             )
@@ -209,7 +211,8 @@ impl BackupSource {
         let view = self.handler.node().ledger().view();
         let look_up = move || Ok(view.audit_record(index)?.map(|record| AuditHash::of(&record)));
         self.handler
-            .look_up_page(
+            .look_up_in(
+                Lane::Archive,
                 Instant::now() + stampede_consensus::limits::CALL_DEADLINE_DEFAULT,
                 look_up,
             )

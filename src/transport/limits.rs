@@ -343,11 +343,14 @@ pub(crate) const JOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 /// itself. Each command needs up to four look-ups. A larger call uses the read pool: its reads
 /// would delay other calls, and they cost far more than the hand-off.
 pub(crate) const INLINE_READ_COMMANDS_MAX: usize = 16;
-/// Threads that may read pages of lists or of history at a time. The pages about one subject use
-/// only one, so the second serves other subjects meanwhile. More would take CPU time from sales.
+/// Threads that read pages of lists, and threads that may read other pages at a time. The pages
+/// about one subject use only one, so the second serves other subjects meanwhile.
 pub(crate) const PAGE_READ_THREADS: usize = 2;
-/// Threads that serve ledger reads. One is left for point reads, which take microseconds.
+/// Threads for all reads but lists. One is left for point reads, which take microseconds.
 pub(crate) const READ_THREADS: usize = PAGE_READ_THREADS + 1;
+/// What the threads that read lists add to their nice value. On a busy core, such a thread gets a
+/// tenth of another thread's CPU time.
+pub(crate) const LIST_NICENESS: i32 = 10;
 /// Maximum number of payments in the response to `GetOrder`. A normal order has only a few. This
 /// many payments with all their reversals take under 400 KiB, which leaves room for the order's
 /// codes.

@@ -8,7 +8,8 @@
 //!
 //! A point read goes straight to the threads, and one thread is always left for such reads. A page
 //! of a list or of history first passes three [gates](Gate), so that slow pages delay other pages
-//! as little as possible.
+//! as little as possible. Lists have threads of their own, at a lower priority, so that on a busy
+//! machine they leave the CPU to sales.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -41,6 +42,7 @@ pub enum Lane {
     Lists,
     Feed,
     Deliveries,
+    Archive,
 }
 
 /// A queue that admits one page read at a time. A read passes the gates in this order.
@@ -61,9 +63,9 @@ type OpenGate = (Gate, Weak<Semaphore>);
 /// Handle to the pool. Clones are cheap, and the threads exit when the last one is dropped.
 #[derive(Clone)]
 pub(crate) struct ReadPool {
-    jobs: Arc<Sender>,
-    /// One permit for each thread that may read a page.
-    page_threads: Arc<Semaphore>,
+    /// They serve point reads, and all lanes but that of lists.
+    urgent: Arc<Threads>,
+    lists: Arc<Threads>,
     gates: Arc<Mutex<Vec<OpenGate>>>,
     /// Each waiting job holds a permit, which bounds the queue.
     queue_slots: Arc<Semaphore>,
@@ -75,16 +77,9 @@ impl ReadPool {
     /// # Errors
     /// A thread could not be spawned.
     pub(crate) fn start() -> std::io::Result<Self> {
-        let jobs = Arc::new(Sender(Arc::default()));
-        for number in 0..limits::READ_THREADS {
-            let queue = Arc::clone(&jobs.0);
-            std::thread::Builder::new()
-                .name(format!("ledger-read-{number}"))
-                .spawn(move || work(&queue))?;
-        }
         Ok(Self {
-            jobs,
-            page_threads: Arc::new(Semaphore::new(limits::PAGE_READ_THREADS)),
+            urgent: Threads::start("ledger-read", limits::READ_THREADS, || ())?,
+            lists: Threads::start("ledger-list", limits::PAGE_READ_THREADS, lower_priority)?,
             gates: Arc::default(),
             queue_slots: Arc::new(Semaphore::new(stampede_consensus::limits::READS_WAITING_MAX)),
             records_read: Arc::default(),
@@ -105,9 +100,11 @@ impl ReadPool {
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
-        let slot =
-            self.queue_slots.clone().try_acquire_owned().map_err(|_| ReadPoolError::Overloaded)?;
-        self.run_in(slot, read).await
+        self.run_in(&self.urgent, self.free_slot()?, read).await
+    }
+
+    fn free_slot(&self) -> Result<OwnedSemaphorePermit, ReadPoolError> {
+        self.queue_slots.clone().try_acquire_owned().map_err(|_| ReadPoolError::Overloaded)
     }
 
     /// Like [`Self::run`], but waits for room in the queue instead of failing. It serves the
@@ -117,11 +114,12 @@ impl ReadPool {
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
-        self.run_in(acquire(self.queue_slots.clone()).await, read).await
+        self.run_in(&self.urgent, acquire(self.queue_slots.clone()).await, read).await
     }
 
     async fn run_in<T: Send + 'static>(
         &self,
+        threads: &Threads,
         slot: OwnedSemaphorePermit,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
@@ -137,12 +135,12 @@ impl ReadPool {
                 drop(done.send(found));
             }
         });
-        self.jobs.send(job);
+        threads.send(job);
         result.await.map_err(|_| ReadPoolError::Panicked)
     }
 
-    /// Runs the read of a page of history or of a list, once it has passed its gates. Page reads
-    /// use at most [`limits::PAGE_READ_THREADS`] threads at a time.
+    /// Runs the read of a page of history or of a list, once it has passed its gates. Lists use at
+    /// most [`limits::PAGE_READ_THREADS`] threads at a time, and so do the other lanes together.
     ///
     /// # Errors
     /// See [`ReadPoolError`].
@@ -152,16 +150,17 @@ impl ReadPool {
         subject: String,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
+        let threads = if lane == Lane::Lists { &self.lists } else { &self.urgent };
         let caller = Sharer::current();
         let subjects_turn = acquire(self.gate(Gate::Subject(lane, caller, subject))).await;
         let callers_turn = acquire(self.gate(Gate::Caller(lane, caller))).await;
         let lanes_turn = acquire(self.gate(Gate::Lane(lane))).await;
-        let thread = acquire(self.page_threads.clone()).await;
+        let thread = acquire(threads.pages.clone()).await;
         drop((lanes_turn, callers_turn));
 
         // Hold the permits until the page has been read, even if the caller stops waiting.
         let held = (thread, subjects_turn);
-        self.run(move || (read(), held).0).await
+        self.run_in(threads, self.free_slot()?, move || (read(), held).0).await
     }
 
     /// Returns the semaphore of a gate, creating it if needed.
@@ -209,20 +208,52 @@ impl Queue {
     }
 }
 
-/// The sending end of a queue. Dropping it closes the queue.
-struct Sender(Arc<Queue>);
+/// Threads that share a queue. Dropping this handle closes the queue.
+struct Threads {
+    queue: Arc<Queue>,
+    /// One permit for each thread that may read a page.
+    pages: Arc<Semaphore>,
+}
 
-impl Sender {
+impl Threads {
+    /// Each thread calls `prepare` before its first job.
+    fn start(name: &str, count: usize, prepare: fn()) -> std::io::Result<Arc<Self>> {
+        let pages = Arc::new(Semaphore::new(limits::PAGE_READ_THREADS));
+        let threads = Self { queue: Arc::default(), pages };
+        for number in 0..count {
+            let queue = Arc::clone(&threads.queue);
+            std::thread::Builder::new().name(format!("{name}-{number}")).spawn(move || {
+                prepare();
+                work(&queue);
+            })?;
+        }
+        Ok(Arc::new(threads))
+    }
+
     fn send(&self, job: Job) {
-        self.0.state.lock().jobs.push_back(job);
-        self.0.changed.notify_one();
+        self.queue.state.lock().jobs.push_back(job);
+        self.queue.changed.notify_one();
     }
 }
 
-impl Drop for Sender {
+impl Drop for Threads {
     fn drop(&mut self) {
-        self.0.state.lock().is_closed = true;
-        self.0.changed.notify_all();
+        self.queue.state.lock().is_closed = true;
+        self.queue.changed.notify_all();
+    }
+}
+
+/// Lowers the priority of this thread. Other systems than Linux would lower the whole process's.
+fn lower_priority() {
+    if cfg!(target_os = "linux")
+        && let Err(error) = rustix::process::nice(limits::LIST_NICENESS)
+    {
+        tracing::warn!(
+            event = "list_priority_kept",
+            %error,
+            next = "allow the system call setpriority, as the packaged systemd unit does",
+            "failed to lower the priority of lists, so they compete with sales for the CPU"
+        );
     }
 }
 
@@ -243,14 +274,15 @@ mod tests {
     use super::*;
 
     /// Leaves one thread for pages, so that they run in the order of their turns, and occupies it.
-    fn occupy_page_threads(threads: &ReadPool) -> OwnedSemaphorePermit {
-        threads.page_threads.forget_permits(limits::PAGE_READ_THREADS - 1);
-        threads.page_threads.clone().try_acquire_owned().unwrap()
+    fn occupy_page_threads(threads: &Threads) -> OwnedSemaphorePermit {
+        threads.pages.forget_permits(limits::PAGE_READ_THREADS - 1);
+        threads.pages.clone().try_acquire_owned().unwrap()
     }
 
     /// Returns the result of `quick`, which runs while pages about `subjects` block their threads.
     async fn beside_slow_pages(
         threads: &ReadPool,
+        lane: Lane,
         subjects: impl Iterator<Item = String>,
         quick: impl Future<Output = Result<u8, ReadPoolError>>,
     ) -> Result<u8, ReadPoolError> {
@@ -258,7 +290,7 @@ mod tests {
         let held = Arc::new(Mutex::new(held));
         let pages = subjects.map(|subject| {
             let held = held.clone();
-            threads.run_page(Lane::Lists, subject, move || held.lock().recv().is_err())
+            threads.run_page(lane, subject, move || held.lock().recv().is_err())
         });
         let other = async {
             let read = tokio::time::timeout(Duration::from_secs(20), quick).await;
@@ -286,7 +318,7 @@ mod tests {
     async fn callers_take_turns_with_their_pages() {
         let threads = ReadPool::start().unwrap();
         let order = Arc::new(Mutex::new(Vec::new()));
-        let busy = occupy_page_threads(&threads);
+        let busy = occupy_page_threads(&threads.lists);
         let pages = [(1_u8, "a"), (1, "b"), (1, "c"), (2, "a")].map(|(host, subject)| {
             let order = order.clone();
             let page =
@@ -313,25 +345,42 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn flood_of_lists_starves_no_other_lane() {
+    async fn flood_in_one_lane_starves_no_other_lane() {
         let threads = ReadPool::start().unwrap();
         let order = Arc::new(Mutex::new(Vec::new()));
-        let busy = occupy_page_threads(&threads);
-        let lanes = [Lane::Lists; 20].into_iter().chain([Lane::Feed, Lane::Deliveries]);
+        let busy = occupy_page_threads(&threads.urgent);
+        let lanes = [Lane::Feed; 20].into_iter().chain([Lane::Archive, Lane::Deliveries]);
         let pages = lanes.enumerate().map(|(subject, lane)| {
             let order = order.clone();
             threads.run_page(lane, subject.to_string(), move || order.lock().push(lane))
         });
         // The pages are polled first, so all of them wait when the thread becomes free.
         join(join_all(pages), async { drop(busy) }).await;
-        assert_eq!(order.lock()[..4], [Lane::Lists, Lane::Feed, Lane::Deliveries, Lane::Lists]);
+        assert_eq!(order.lock()[..4], [Lane::Feed, Lane::Archive, Lane::Deliveries, Lane::Feed]);
     }
 
     #[tokio::test]
     async fn slow_pages_leave_a_thread_for_point_reads() {
         let threads = ReadPool::start().unwrap();
-        let subjects = (0..limits::READ_THREADS).map(|subject| subject.to_string());
-        assert_eq!(beside_slow_pages(&threads, subjects, threads.run(|| 7)).await, Ok(7));
+        for lane in [Lane::Lists, Lane::Feed] {
+            let subjects = (0..limits::READ_THREADS).map(|subject| subject.to_string());
+            let read = beside_slow_pages(&threads, lane, subjects, threads.run(|| 7));
+            assert_eq!(read.await, Ok(7));
+        }
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn only_lists_are_read_at_a_lower_priority() {
+        let niceness = || rustix::process::getpriority_process(None).unwrap();
+        let normal = niceness();
+        let threads = ReadPool::start().unwrap();
+
+        let lowered = (normal + limits::LIST_NICENESS).min(19);
+        assert_eq!(threads.run_page(Lane::Lists, String::new(), niceness).await, Ok(lowered));
+        assert_eq!(threads.run_page(Lane::Archive, String::new(), niceness).await, Ok(normal));
+        assert_eq!(threads.run(niceness).await, Ok(normal));
+        assert_eq!(niceness(), normal);
     }
 
     #[tokio::test]
@@ -339,6 +388,6 @@ mod tests {
         let threads = ReadPool::start().unwrap();
         let large = std::iter::repeat_n("large".to_owned(), 16);
         let small = threads.run_page(Lane::Lists, "small".to_owned(), || 7);
-        assert_eq!(beside_slow_pages(&threads, large, small).await, Ok(7));
+        assert_eq!(beside_slow_pages(&threads, Lane::Lists, large, small).await, Ok(7));
     }
 }
