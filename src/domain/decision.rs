@@ -23,10 +23,10 @@ pub enum Change {
     Series(Series),
     Order(Order),
     Payment(Payment),
-    Refund(Refund),
+    Refund(Box<Refund>),
     Stamping(Stamping),
     Policy(Policy),
-    Totals(Totals),
+    Totals(Box<Totals>),
     Correction(Box<Correction>),
     /// Only a correction removes a payment or a refund.
     PaymentRemoved(PaymentName),
@@ -41,6 +41,9 @@ pub enum Change {
     QuotaRemoved(QuotaHolder),
     Endpoint(Box<Endpoint>),
 }
+
+// A sale moves a dozen changes several times, so any record that is larger than an order is boxed.
+const _: () = assert!(size_of::<Change>() <= size_of::<Order>() + 8);
 
 impl Change {
     #[must_use]

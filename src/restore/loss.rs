@@ -182,7 +182,7 @@ impl Loss {
 /// that they are the ones that `recover status` shows afterwards.
 fn counts_after_restore(kept: &Committed) -> RecoveryCounts {
     let mut ledger = MemoryLedger::default();
-    ledger.absorb(Change::Totals(kept.totals.clone()));
+    ledger.absorb(Change::Totals(Box::new(kept.totals.clone())));
     kept.series.values().for_each(|series| ledger.absorb(Change::Series(series.clone())));
 
     let begin = Command::from(RecoveryCommand::Begin(RecoveryTerms::default()));

@@ -183,5 +183,5 @@ fn expired_order(change: &Change) -> Option<OrderId> {
 /// Whether `before` exists as a stored record. All-zero totals are the default of an empty ledger,
 /// and were never written.
 fn is_stored(before: &Change) -> bool {
-    !matches!(before.in_ledger().1, Change::Totals(totals) if *totals == domain::Totals::default())
+    !matches!(before.in_ledger().1, Change::Totals(totals) if **totals == domain::Totals::default())
 }

@@ -17,9 +17,10 @@ use crate::support::*;
 fn records(ledger: &MemoryLedger, drill: Option<DrillId>) -> Vec<Change> {
     let own = |change: Change| match change.in_ledger() {
         (of, _) if of != drill => None,
-        (_, Change::Totals(totals)) => {
-            Some(Change::Totals(Totals { ledger_time: LedgerTime(0), ..totals.clone() }))
-        }
+        (_, Change::Totals(totals)) => Some(Change::Totals(Box::new(Totals {
+            ledger_time: LedgerTime(0),
+            ..Totals::clone(totals)
+        }))),
         (_, change) => Some(change.clone()),
     };
     ledger.clone().into_changes().into_iter().filter_map(own).collect()

@@ -317,7 +317,7 @@ proptest! {
                 Change::Series(series) => base.peek_series(series.code).cloned().map(Change::Series),
                 Change::Order(order) => base.peek_order(order.id).cloned().map(Change::Order),
                 Change::Payment(payment) => base.peek_payment(&payment.name).cloned().map(Change::Payment),
-                Change::Refund(refund) => base.peek_refund(&refund.payment).cloned().map(Change::Refund),
+                Change::Refund(refund) => base.peek_refund(&refund.payment).cloned().map(Box::new).map(Change::Refund),
                 Change::Stamping(stamping) => {
                     let Ok(before) = base.stamping(stamping.order, stamping.document);
                     before.map(Change::Stamping)
@@ -326,7 +326,7 @@ proptest! {
                     let Ok(before) = base.policy(policy.terms.version());
                     before.map(Change::Policy)
                 }
-                Change::Totals(_) => base.totals().map(Change::Totals).ok(),
+                Change::Totals(_) => base.totals().map(Box::new).map(Change::Totals).ok(),
                 Change::Correction(_) | Change::PaymentRemoved(_) | Change::RefundRemoved(_) => unreachable!("see `money.rs`"),
                 Change::Drill(_) => unreachable!("see `drills.rs`"),
                 Change::Approval(_) => unreachable!("see `refunds.rs`"),

@@ -49,10 +49,10 @@ pub(crate) fn play(rows: Vec<Row>) -> MemoryLedger {
         if replayed || (matches!(outcome, Outcome::Refused(_)) && !is_early_void) {
             let Ok(totals) = before.totals();
             let mut unchanged = before;
-            unchanged.absorb(stampede_domain::Change::Totals(stampede_domain::Totals {
+            unchanged.absorb(stampede_domain::Change::Totals(Box::new(stampede_domain::Totals {
                 ledger_time: LedgerTime(ledger_time(&ledger)),
                 ..totals
-            }));
+            })));
             assert!(unchanged == ledger, "row {number} changed more than the clock: {command:?}");
         }
         assert_eq!(violations(&ledger), [], "after row {number}: {command:?}");

@@ -245,8 +245,8 @@ impl SimLedger {
         let set_at = LedgerTime(1);
         let mut state = self.lock();
         let Ok(totals) = state.now.records.totals();
-        let before = Change::Totals(totals.clone());
-        let after = Change::Totals(Totals { policy_version: 1, ..totals });
+        let before = Change::Totals(Box::new(totals.clone()));
+        let after = Change::Totals(Box::new(Totals { policy_version: 1, ..totals }));
         let before = EncodedRecord::of(&before);
         state.now.meta.digest.remove(&before.key, &before.value);
         for change in [Change::Policy(Policy { terms, set, set_at }), after] {

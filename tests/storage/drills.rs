@@ -20,7 +20,7 @@ fn contents(ledger: &RocksLedger) -> MemoryLedger {
     for drill in drills().map(Some).into_iter().chain([None]) {
         let scan = ledger.scan().of_ledger(drill);
         let mut keep = |record: Change| all.push(drill.into_iter().fold(record, Change::in_drill));
-        keep(Change::Totals(scan.totals().unwrap()));
+        keep(Change::Totals(Box::new(scan.totals().unwrap())));
         scan.visit(|record| {
             keep(record);
             ControlFlow::Continue(())

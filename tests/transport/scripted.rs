@@ -426,10 +426,10 @@ async fn code_of_an_unseen_series_is_not_forged_if_the_node_lacks_the_rotated_ke
         to: new_key.key_check(),
         place: Place { log_index: 2, offset: 0 },
     };
-    there
-        .view
-        .ledger
-        .absorb(Change::Totals(Totals { key_rotations: vec![rotation], ..Totals::default() }));
+    there.view.ledger.absorb(Change::Totals(Box::new(Totals {
+        key_rotations: vec![rotation],
+        ..Totals::default()
+    })));
     let (mut client, _port) = serve(there).await;
     let request = verify(&new_key, SeriesCode::new("ZZZ").unwrap());
     let status = client.verify_serial(request).await.unwrap_err();

@@ -42,6 +42,10 @@ pub(super) fn decide<V: LedgerView>(
     totals.count_order(Some(&before), &order);
     let mut changes = Vec::new();
     quota::release(view, std::slice::from_ref(&order), &mut changes)?;
-    changes.extend([Change::Series(series), Change::Order(order), Change::Totals(totals)]);
+    changes.extend([
+        Change::Series(series),
+        Change::Order(order),
+        Change::Totals(Box::new(totals)),
+    ]);
     Ok(Decision::done(step.place, Outcome::OrderCancelled, changes))
 }

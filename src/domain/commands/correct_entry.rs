@@ -193,7 +193,7 @@ fn undo_settlement(
 
     records.totals.refunds += 1;
     records.totals.refunded = records.totals.refunded.minus_or_zero(amount);
-    records.changes.push(Change::Refund(refund));
+    records.changes.push(Change::Refund(Box::new(refund)));
     Correction {
         entry,
         undone: Undone::Settlement,

@@ -22,7 +22,8 @@ pub(super) fn decide<V: LedgerView>(
     {
         totals.ledger_time = step.now;
     } else if !changes.is_empty() {
-        changes.push(Change::Totals(Totals { ledger_time: step.now, ..ledger.totals()? }));
+        let totals = Totals { ledger_time: step.now, ..ledger.totals()? };
+        changes.push(Change::Totals(Box::new(totals)));
     }
     Ok(Decision {
         reply,

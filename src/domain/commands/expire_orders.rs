@@ -54,6 +54,6 @@ pub(super) fn decide<V: LedgerView>(
         changes.push(Change::Order(order));
     }
     changes.extend(touched.into_values().map(Change::Series));
-    changes.push(Change::Totals(totals));
+    changes.push(Change::Totals(Box::new(totals)));
     Ok(Decision::done(step.place, Outcome::OrdersExpired { count }, changes))
 }

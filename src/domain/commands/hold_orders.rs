@@ -35,7 +35,7 @@ pub(super) fn decide<V: LedgerView>(
             } else {
                 [longest, hold(until.max(latest.until))]
             };
-            Some(Change::Totals(totals))
+            Some(Change::Totals(Box::new(totals)))
         }
     };
     Ok(Decision::done(

@@ -191,7 +191,7 @@ pub fn clamp_time<V: LedgerView>(
     if proposed_at <= totals.ledger_time {
         return Ok((totals.ledger_time, None));
     }
-    Ok((proposed_at, Some(Change::Totals(Totals { ledger_time: proposed_at, ..totals }))))
+    Ok((proposed_at, Some(Change::Totals(Box::new(Totals { ledger_time: proposed_at, ..totals })))))
 }
 
 /// Where, when and by which rules a command is executed.

@@ -44,7 +44,7 @@ pub(super) fn decide<V: LedgerView>(
 
     let mut changes = vec![Change::Series(series)];
     if totals.origin.is_none() && terms.origin().is_some() {
-        changes.push(Change::Totals(Totals { origin: terms.origin(), ..totals }));
+        changes.push(Change::Totals(Box::new(Totals { origin: terms.origin(), ..totals })));
     }
     Ok(Decision::done(step.place, Outcome::SeriesOpened, changes))
 }

@@ -72,7 +72,7 @@ impl PaidRecords {
     /// Stores a refund that is new or revised, and counts the difference.
     pub(super) fn replace_refund(&mut self, refund: Refund) {
         self.totals.count_revised_refund(self.refund.as_ref(), &refund);
-        self.changes.push(Change::Refund(refund.clone()));
+        self.changes.push(Change::Refund(Box::new(refund.clone())));
         self.refund = Some(refund);
     }
 
@@ -116,7 +116,7 @@ impl PaidRecords {
 
     /// Returns the changes, with the totals.
     pub(super) fn into_changes(mut self) -> Vec<Change> {
-        self.changes.push(Change::Totals(self.totals));
+        self.changes.push(Change::Totals(Box::new(self.totals)));
         self.changes
     }
 }

@@ -84,7 +84,7 @@ pub(super) fn decide<V: LedgerView>(
     let mut changes = Vec::with_capacity(5);
     changes.push(Change::Series(series));
     changes.push(Change::Order(order));
-    changes.push(Change::Totals(totals));
+    changes.push(Change::Totals(Box::new(totals)));
     if let Some(quotas) = charges {
         changes.extend(quotas.into_iter().map(Change::Quota));
     }

@@ -117,11 +117,11 @@ pub(super) fn record_new<V: LedgerView>(
     if let Some(reason) = refund_reason {
         let refund = Refund::new(&payment, reason, amount, step.place, step.now);
         totals.count_refund(&refund);
-        changes.push(Change::Refund(refund));
+        changes.push(Change::Refund(Box::new(refund)));
     }
 
     changes.push(Change::Payment(payment));
-    changes.push(Change::Totals(totals));
+    changes.push(Change::Totals(Box::new(totals)));
     Ok(Decision::done(step.place, Outcome::PaymentRecorded(outcome), changes))
 }
 

@@ -30,5 +30,5 @@ pub(super) fn decide<V: LedgerView>(
         totals.recovery.open.get_or_insert(open);
     }
 
-    Ok(Decision::done(step.place, Outcome::RestoreRecorded, vec![Change::Totals(totals)]))
+    Ok(Decision::done(step.place, Outcome::RestoreRecorded, vec![Change::Totals(Box::new(totals))]))
 }

@@ -206,7 +206,7 @@ fn pay_refund(
     if refund.payout.awaits(reference) {
         refund.payout.end_attempt(AttemptState::Paid);
     }
-    records.changes.push(Change::Refund(refund.clone()));
+    records.changes.push(Change::Refund(Box::new(refund.clone())));
     settles
 }
 

@@ -29,5 +29,9 @@ pub(super) fn decide<V: LedgerView>(
         return Ok(Decision::refused(step.place, Refusal::OtherSerialKey));
     }
     totals.key_rotations.push(KeyRotation { from, to, place: step.place });
-    Ok(Decision::done(step.place, Outcome::SerialKeyRotated, vec![Change::Totals(totals)]))
+    Ok(Decision::done(
+        step.place,
+        Outcome::SerialKeyRotated,
+        vec![Change::Totals(Box::new(totals))],
+    ))
 }

@@ -28,7 +28,7 @@ pub(super) fn decide<V: LedgerView>(
     Ok(Decision::done(
         step.place,
         Outcome::PolicySet,
-        vec![Change::Policy(policy), Change::Totals(totals)],
+        vec![Change::Policy(policy), Change::Totals(Box::new(totals))],
     ))
 }
 

@@ -144,9 +144,9 @@ pub(super) fn void<V: LedgerView>(
     }
     if amount > Rupiah::ZERO {
         totals.count_revised_refund(earlier.as_ref(), &refund);
-        changes.push(Change::Refund(refund));
+        changes.push(Change::Refund(Box::new(refund)));
     }
-    changes.push(Change::Totals(totals));
+    changes.push(Change::Totals(Box::new(totals)));
     Ok(Decision::done(step.place, Outcome::OrderVoided { refund: amount }, changes))
 }
 

@@ -184,7 +184,7 @@ mod tests {
         let mut ledger = clean();
         let mut refund = ledger.peek_refund(&payment(id)).expect("in the fixture").clone();
         damage(&mut refund);
-        ledger.absorb(Change::Refund(refund));
+        ledger.absorb(Change::Refund(Box::new(refund)));
         issued_or_refunded_never_both(&ledger)
     }
 
@@ -202,7 +202,7 @@ mod tests {
         let mut ledger = clean();
         let refund = ledger.peek_refund(&payment("p5")).expect("voided in the fixture").clone();
         let order = ledger.peek_payment(&payment("p1")).expect("in the fixture").order;
-        ledger.absorb(Change::Refund(Refund { payment: payment("p1"), order, ..refund }));
+        ledger.absorb(Change::Refund(Box::new(Refund { payment: payment("p1"), order, ..refund })));
         assert_eq!(
             issued_or_refunded_never_both(&ledger),
             named("p1", "has both issued stamps and a refund")

@@ -179,9 +179,9 @@ mod tests {
     #[test]
     fn refund_that_ignores_a_reversal_is_detected() {
         let mut ledger = undone();
-        ledger.absorb(Change::Refund(
+        ledger.absorb(Change::Refund(Box::new(
             clean().peek_refund(&payment("p4")).expect("in the fixture").clone(),
-        ));
+        )));
         let changed = "has reversals that disagree with its refund";
         assert_eq!(
             reversals_and_corrections_add_up(&ledger),

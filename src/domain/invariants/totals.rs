@@ -167,7 +167,7 @@ mod tests {
         let mut ledger = clean();
         let Ok(mut totals) = ledger.totals();
         damage(&mut totals);
-        ledger.absorb(Change::Totals(totals));
+        ledger.absorb(Change::Totals(Box::new(totals)));
         totals_match_records(&ledger)
     }
 

@@ -92,12 +92,12 @@ impl MemoryLedger {
             Change::QuotaRemoved(holder) => {
                 self.quotas.remove(&holder);
             }
-            Change::Refund(refund) => self.absorb_refund(refund),
+            Change::Refund(refund) => self.absorb_refund(*refund),
             Change::Stamping(stamping) => self.absorb_stamping(stamping),
             Change::Policy(policy) => {
                 self.policies.insert(policy.terms.version(), policy);
             }
-            Change::Totals(totals) => self.totals = Some(totals),
+            Change::Totals(totals) => self.totals = Some(*totals),
         }
     }
 
@@ -244,10 +244,10 @@ impl MemoryLedger {
         let series = self.series.into_values().map(Change::Series);
         let orders = self.orders.into_values().map(Change::Order);
         let payments = self.payments.into_values().map(Change::Payment);
-        let refunds = self.refunds.into_values().map(Change::Refund);
+        let refunds = self.refunds.into_values().map(Box::new).map(Change::Refund);
         let stampings = self.stampings.into_values().map(Change::Stamping);
         let policies = self.policies.into_values().map(Change::Policy);
-        let totals = self.totals.map(Change::Totals);
+        let totals = self.totals.map(Box::new).map(Change::Totals);
         let corrections = self.corrections.into_values().map(Box::new).map(Change::Correction);
         let clerk_records = self.clerk_records.into_values().map(Box::new).map(Change::Approval);
         let drill_changes = |(id, ledger): (DrillId, Self)| {

@@ -198,7 +198,9 @@ impl Tables {
                 self.quotas.get_mut().remove(&holder, |holder| base.quota(holder))
             }
             Change::Refund(refund) => {
-                self.refunds.get_mut().put(refund.payment.clone(), refund, |name| base.refund(name))
+                self.refunds
+                    .get_mut()
+                    .put(refund.payment.clone(), *refund, |name| base.refund(name))
             }
             Change::Stamping(stamping) => {
                 if let Some(order) =
@@ -222,7 +224,7 @@ impl Tables {
                     .put(policy.terms.version(), policy, |version| base.policy(*version))
             }
             Change::Totals(totals) => {
-                self.totals.get_mut().put((), totals, |()| base.totals().map(Some))
+                self.totals.get_mut().put((), *totals, |()| base.totals().map(Some))
             }
             Change::Drill(_) => unreachable!("a drill ledger has no drills"),
         }
@@ -249,12 +251,14 @@ impl Tables {
         self.refunds.get_mut().take_edits_and_removals(
             is_last_use,
             visit,
-            Change::Refund,
+            |refund| Change::Refund(Box::new(refund)),
             Change::RefundRemoved,
         );
         self.stampings.get_mut().take_edits(is_last_use, visit, Change::Stamping);
         self.policies.get_mut().take_edits(is_last_use, visit, Change::Policy);
-        self.totals.get_mut().take_edits(is_last_use, visit, Change::Totals);
+        self.totals
+            .get_mut()
+            .take_edits(is_last_use, visit, |totals| Change::Totals(Box::new(totals)));
         self.corrections
             .get_mut()
             .take_edits(is_last_use, visit, |correction| Change::Correction(Box::new(correction)));

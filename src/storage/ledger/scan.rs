@@ -127,7 +127,9 @@ impl LedgerScan {
                 Some(&tag) if tag == Table::Payments as u8 => {
                     Change::Payment(decode_payment(value)?)
                 }
-                Some(&tag) if tag == Table::Refunds as u8 => Change::Refund(decode_refund(value)?),
+                Some(&tag) if tag == Table::Refunds as u8 => {
+                    Change::Refund(Box::new(decode_refund(value)?))
+                }
                 Some(&tag) if tag == Table::Stampings as u8 => {
                     Change::Stamping(decode_stamping(value)?)
                 }

@@ -168,8 +168,8 @@ fn reversals_and_corrections_round_trip() {
         let decoded = match &change {
             Change::Order(_) => codec::decode_order(&bytes).map(Change::Order),
             Change::Payment(_) => codec::decode_payment(&bytes).map(Change::Payment),
-            Change::Refund(_) => codec::decode_refund(&bytes).map(Change::Refund),
-            Change::Totals(_) => codec::decode_totals(&bytes).map(Change::Totals),
+            Change::Refund(_) => codec::decode_refund(&bytes).map(Box::new).map(Change::Refund),
+            Change::Totals(_) => codec::decode_totals(&bytes).map(Box::new).map(Change::Totals),
             Change::Correction(_) => {
                 codec::decode_correction(&bytes).map(Box::new).map(Change::Correction)
             }

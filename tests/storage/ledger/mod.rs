@@ -35,7 +35,7 @@ use crate::support::{
 
 pub(crate) fn contents(ledger: &RocksLedger) -> MemoryLedger {
     let scan = ledger.scan();
-    let mut all = vec![Change::Totals(scan.totals().unwrap())];
+    let mut all = vec![Change::Totals(Box::new(scan.totals().unwrap()))];
     scan.visit(|record| {
         all.push(record);
         ControlFlow::Continue(())

@@ -38,7 +38,7 @@ pub(super) fn begin<V: LedgerView>(
         .get_or_insert(OpenRecovery { since_index: step.place.log_index, since: step.now });
     recovery.leases =
         SerialLeases { revision: recovery.leases.revision + 1, target: None, record: 0 };
-    let changes = set_leases::without_ceilings(series).chain([Change::Totals(totals)]);
+    let changes = set_leases::without_ceilings(series).chain([Change::Totals(Box::new(totals))]);
     Ok(Decision::done(step.place, done(), changes.collect()))
 }
 
@@ -50,7 +50,7 @@ pub(super) fn resume<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V:
     if !std::mem::take(&mut totals.recovery.terms.holds_traffic) {
         return Ok(Decision::replayed(step.place, done()));
     }
-    Ok(Decision::done(step.place, done(), vec![Change::Totals(totals)]))
+    Ok(Decision::done(step.place, done(), vec![Change::Totals(Box::new(totals))]))
 }
 
 pub(super) fn finish<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V::Error> {
@@ -70,5 +70,5 @@ pub(super) fn finish<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V:
     recovery.finished_at = step.now;
     let open_for_ms = step.now.0.saturating_sub(open.since.0);
     recovery.void_delay_ms = recovery.void_delay_ms.saturating_add(open_for_ms);
-    Ok(Decision::done(step.place, done(), vec![Change::Totals(totals)]))
+    Ok(Decision::done(step.place, done(), vec![Change::Totals(Box::new(totals))]))
 }

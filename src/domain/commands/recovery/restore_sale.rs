@@ -78,7 +78,7 @@ pub(super) fn decide<V: LedgerView>(
         let mut totals = view.totals()?;
         totals.count_order(None, &order);
         effects.placed = Some(order.amount);
-        draft.add([Change::Order(order), Change::Totals(totals)])?;
+        draft.add([Change::Order(order), Change::Totals(Box::new(totals))])?;
     }
     let recorded = match found {
         None => record(&mut draft, step, &report, serials, &mut effects)?,
@@ -111,7 +111,7 @@ pub(super) fn decide<V: LedgerView>(
         counts.unconfirmed_stamps += u64::from(sale.serials.quantity.get());
         counts.unconfirmed_value = counts.unconfirmed_value.plus(price);
     }
-    draft.changes.push(Change::Totals(totals));
+    draft.changes.push(Change::Totals(Box::new(totals)));
     Ok(Decision::done(step.place, RecoveryOutcome::Sold(effects).into(), draft.changes))
 }
 
@@ -150,7 +150,7 @@ pub(super) fn reapply<V: LedgerView>(
     }
     let mut totals = draft.view.totals()?;
     totals.recovery.counts.payments_reapplied += 1;
-    draft.changes.push(Change::Totals(totals));
+    draft.changes.push(Change::Totals(Box::new(totals)));
     Ok(Decision::done(step.place, RecoveryOutcome::Sold(effects).into(), draft.changes))
 }
 

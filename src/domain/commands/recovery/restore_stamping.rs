@@ -90,7 +90,7 @@ pub(super) fn decide<V: LedgerView>(
         counts.unconfirmed_stamps = counts.unconfirmed_stamps.saturating_sub(1);
         counts.unconfirmed_value = counts.unconfirmed_value.minus_or_zero(order.value_of(1));
     }
-    changes.extend([Change::Stamping(stamping), Change::Totals(totals)]);
+    changes.extend([Change::Stamping(stamping), Change::Totals(Box::new(totals))]);
     Ok(Decision::done(step.place, done(), changes))
 }
 

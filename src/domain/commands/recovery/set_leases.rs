@@ -32,7 +32,7 @@ pub(super) fn decide<V: LedgerView>(
         target: change.target.clone(),
         record: change.record,
     };
-    changes.push(Change::Totals(totals));
+    changes.push(Change::Totals(Box::new(totals)));
     Ok(Decision::done(step.place, done(), changes))
 }
 

@@ -128,7 +128,7 @@ fn set_policy(
         return refused(Refusal::CallerUnknown);
     }
     totals.payouts.policy = policy;
-    Decision::done(step.place, done(), vec![Change::Totals(totals)])
+    Decision::done(step.place, done(), vec![Change::Totals(Box::new(totals))])
 }
 
 /// A refund and the records that its payout depends on.
@@ -153,7 +153,8 @@ impl Owed {
     /// Stores the refund and the totals.
     fn commit(mut self) -> Decision {
         self.refund.payout.note_step(self.step.rules, self.step.place);
-        let changes = vec![Change::Refund(self.refund), Change::Totals(self.totals)];
+        let changes =
+            vec![Change::Refund(Box::new(self.refund)), Change::Totals(Box::new(self.totals))];
         Decision::done(self.step.place, done(), changes)
     }
 }

@@ -44,9 +44,9 @@ pub(super) fn decide<V: LedgerView>(
         return Ok(decision);
     }
     if decision.reply.replayed {
-        return Ok(Decision::done(step.place, done(), vec![Change::Refund(refund)]));
+        return Ok(Decision::done(step.place, done(), vec![Change::Refund(Box::new(refund))]));
     }
-    decision.changes.insert(0, Change::Refund(refund));
+    decision.changes.insert(0, Change::Refund(Box::new(refund)));
     Ok(decision)
 }
 
@@ -54,7 +54,7 @@ pub(super) fn decide<V: LedgerView>(
 fn take_refund(changes: &mut Vec<Change>) -> Option<Refund> {
     let index = changes.iter().position(|change| matches!(change, Change::Refund(_)))?;
     let Change::Refund(refund) = changes.remove(index) else { return None };
-    Some(refund)
+    Some(*refund)
 }
 
 fn end_as_paid(payout: &mut Payout, number: u32, reference: &SettlementReference) {

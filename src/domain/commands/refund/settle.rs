@@ -92,7 +92,7 @@ pub(super) fn pay(
     assert!(refund.owed().plus(amount) == due_before, "the payout is no longer due");
     assert!(totals.refunded == refunded_before.plus(amount), "the payout is counted once");
 
-    let changes = vec![Change::Refund(refund), Change::Totals(totals)];
+    let changes = vec![Change::Refund(Box::new(refund)), Change::Totals(Box::new(totals))];
     Decision::done(step.place, Outcome::RefundSettled, changes)
 }
 

@@ -65,7 +65,7 @@ pub(super) fn use_next_stamp<V: LedgerView>(
     totals.stampings += 1;
     changes.push(Change::Order(order));
     changes.push(Change::Stamping(stamping));
-    changes.push(Change::Totals(totals));
+    changes.push(Change::Totals(Box::new(totals)));
     Ok(Ok((stamping, changes)))
 }
 
