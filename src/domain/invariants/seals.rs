@@ -121,7 +121,7 @@ mod tests {
             let mut found = Findings::new(usize::MAX);
             ledger.absorb(Change::Seals(first_files(count)));
             let Ok(()) = find_wrong_seals(&ledger, true, &mut found);
-            assert_eq!(found.all().len(), violations, "{count} files");
+            assert_eq!(found.found_by(Predicate::Seals).len(), violations, "{count} files");
         }
     }
 }

@@ -219,7 +219,7 @@ mod tests {
             });
             ledger.absorb_all([first, later].map(Change::Stamping));
             let Ok(()) = find_reused_references(&ledger, &mut found);
-            found.all()
+            found.found_by(Predicate::Stampings)
         };
         let conflict = "has the reference of an earlier stamp of its account";
         for origin in [SerialOrigin::Own, SerialOrigin::Replacement] {
