@@ -36,17 +36,17 @@ impl Payments {
         request: Request<Q>,
         validate: fn(&Q) -> Result<Command, BadField>,
         respond: fn(Option<v1::Receipt>, Outcome, Option<v1::PresentState>) -> Option<A>,
-    ) -> Result<Response<A>, Status> {
-        let command = validate(request.get_ref()).map_err(Failure::from)?;
+    ) -> Result<A, Failure> {
+        let command = validate(request.get_ref())?;
         let within = deadline::budget(request.metadata());
         let (receipt, outcome, present) = self
             .handler
             .execute_with_state(command, &Rights::from_request(&request), within)
             .await?;
         if let Outcome::Refused(refusal) = outcome {
-            return Err(Failure::refused(refusal, Some(receipt)).status());
+            return Err(Failure::refused(refusal, Some(receipt)));
         }
-        Ok(Response::new(respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)?))
+        respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)
     }
 }
 
@@ -64,10 +64,8 @@ impl PaymentService for Payments {
                 reversed: Some(wire::reversed_payment(&reversed)),
             })
         };
-        self.calls
-            .reverse_payment
-            .count(self.execute(request, validate::reverse_payment, respond))
-            .await
+        let executed = self.execute(request, validate::reverse_payment, respond);
+        self.calls.reverse_payment.respond(executed).await
     }
 
     async fn correct_entry(
@@ -82,10 +80,8 @@ impl PaymentService for Payments {
                 correction: Some(wire::correction(&correction)),
             })
         };
-        self.calls
-            .correct_entry
-            .count(self.execute(request, validate::correct_entry, respond))
-            .await
+        let executed = self.execute(request, validate::correct_entry, respond);
+        self.calls.correct_entry.respond(executed).await
     }
 
     async fn void_for_seller_fault(
@@ -96,9 +92,7 @@ impl PaymentService for Payments {
             let Outcome::OrderVoided { refund } = outcome else { return None };
             Some(v1::VoidOrderResponse { receipt, present, refund_idr: wire::idr(refund) })
         };
-        self.calls
-            .void_for_seller_fault
-            .count(self.execute(request, validate::void_for_seller_fault, respond))
-            .await
+        let executed = self.execute(request, validate::void_for_seller_fault, respond);
+        self.calls.void_for_seller_fault.respond(executed).await
     }
 }

@@ -209,9 +209,9 @@ impl Admin {
         &self,
         request: Request<Q>,
         validate: Validate<Q>,
-    ) -> Result<Response<RefundStepResponse>, Status> {
+    ) -> Result<RefundStepResponse, Failure> {
         let (receipt, _, present) = self.execute_refund_command(&request, validate).await?;
-        Ok(Response::new(RefundStepResponse { receipt: Some(receipt), present }))
+        Ok(RefundStepResponse { receipt: Some(receipt), present })
     }
 
     async fn claim(
@@ -263,10 +263,8 @@ impl RefundService for Admin {
         &self,
         request: Request<admin::SetRefundPolicyRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls
-            .set_refund_policy
-            .count(self.refund_step(request, validate_refunds::set_policy))
-            .await
+        let step = self.refund_step(request, validate_refunds::set_policy);
+        self.calls.set_refund_policy.respond(step).await
     }
 
     async fn list_refunds(
@@ -301,31 +299,32 @@ impl RefundService for Admin {
         &self,
         request: Request<admin::ClaimRefundRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls.unclaim_refund.count(self.refund_step(request, validate_refunds::unclaim)).await
+        let step = self.refund_step(request, validate_refunds::unclaim);
+        self.calls.unclaim_refund.respond(step).await
     }
 
     async fn retry_refund(
         &self,
         request: Request<admin::RetryRefundRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls.retry_refund.count(self.refund_step(request, validate_refunds::retry)).await
+        let step = self.refund_step(request, validate_refunds::retry);
+        self.calls.retry_refund.respond(step).await
     }
 
     async fn abandon_attempt(
         &self,
         request: Request<admin::AbandonAttemptRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls.abandon_attempt.count(self.refund_step(request, validate_refunds::abandon)).await
+        let step = self.refund_step(request, validate_refunds::abandon);
+        self.calls.abandon_attempt.respond(step).await
     }
 
     async fn open_dispute(
         &self,
         request: Request<admin::TransferRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls
-            .open_dispute
-            .count(self.refund_step(request, validate_refunds::open_dispute))
-            .await
+        let step = self.refund_step(request, validate_refunds::open_dispute);
+        self.calls.open_dispute.respond(step).await
     }
 
     async fn fail_transfer(
@@ -351,7 +350,8 @@ impl RefundService for Admin {
         &self,
         request: Request<admin::ApproveEntryRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls.approve_entry.count(self.refund_step(request, validate_refunds::approve)).await
+        let step = self.refund_step(request, validate_refunds::approve);
+        self.calls.approve_entry.respond(step).await
     }
 
     async fn list_corrected_entries(
@@ -382,6 +382,7 @@ impl RefundService for Admin {
         &self,
         request: Request<admin::AllowEntryRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls.allow_entry.count(self.refund_step(request, validate_refunds::allow)).await
+        let step = self.refund_step(request, validate_refunds::allow);
+        self.calls.allow_entry.respond(step).await
     }
 }

@@ -86,10 +86,9 @@ impl SupportService for Support {
         &self,
         _request: Request<admin::GetLogLevelRequest>,
     ) -> Result<Response<admin::GetLogLevelResponse>, Status> {
-        let answer = async {
-            Ok(Response::new(admin::GetLogLevelResponse { level: Some(self.node.log_level()) }))
-        };
-        self.calls.get_log_level.count(answer).await
+        let answer =
+            async { Ok(admin::GetLogLevelResponse { level: Some(self.node.log_level()) }) };
+        self.calls.get_log_level.respond(answer).await
     }
 
     async fn set_log_level(
@@ -98,9 +97,9 @@ impl SupportService for Support {
     ) -> Result<Response<admin::SetLogLevelResponse>, Status> {
         let answer = async {
             let level = self.set_log_level(request.get_ref())?;
-            Ok(Response::new(admin::SetLogLevelResponse { level: Some(level) }))
+            Ok(admin::SetLogLevelResponse { level: Some(level) })
         };
-        self.calls.set_log_level.count(answer).await
+        self.calls.set_log_level.respond(answer).await
     }
 
     async fn get_metrics(
@@ -112,9 +111,9 @@ impl SupportService for Support {
             let page = tokio::task::spawn_blocking(move || node.metrics_page()).await;
             let page = page.map_err(|lost| lost.to_string()).and_then(|page| page);
             let page = page.map_err(|problem| Failure::new(Reason::StorageFailed, problem))?;
-            Ok(Response::new(admin::GetMetricsResponse { page }))
+            Ok(admin::GetMetricsResponse { page })
         };
-        self.calls.get_metrics.count(answer).await
+        self.calls.get_metrics.respond(answer).await
     }
 
     type CollectDebugFilesStream =

@@ -430,9 +430,9 @@ impl EndpointService for Endpoints {
             let receipt = self
                 .change(request.get_ref(), &Rights::from_request(&request), deadline_of(&request))
                 .await?;
-            Ok(Response::new(admin::ChangeEndpointResponse { receipt: Some(receipt) }))
+            Ok(admin::ChangeEndpointResponse { receipt: Some(receipt) })
         };
-        self.calls.change_endpoint.count(changed).await
+        self.calls.change_endpoint.respond(changed).await
     }
 
     async fn list_endpoints(
@@ -447,9 +447,9 @@ impl EndpointService for Endpoints {
                 .handler
                 .read(Consistency::Linearizable, within, move |view| list(view, only))
                 .await?;
-            Ok(Response::new(admin::ListEndpointsResponse { mark: Some(mark), endpoints }))
+            Ok(admin::ListEndpointsResponse { mark: Some(mark), endpoints })
         };
-        self.calls.list_endpoints.count(listed).await
+        self.calls.list_endpoints.respond(listed).await
     }
 
     async fn get_endpoint_secret(
@@ -462,9 +462,9 @@ impl EndpointService for Endpoints {
             let secret = Secret::derive(self.handler.keys(), endpoint.secret);
             let secret =
                 secret.map_err(|why| Failure::new(Reason::SerialKeyMismatch, why))?.reveal();
-            Ok(Response::new(admin::GetEndpointSecretResponse { secret }))
+            Ok(admin::GetEndpointSecretResponse { secret })
         };
-        self.calls.get_endpoint_secret.count(secret).await
+        self.calls.get_endpoint_secret.respond(secret).await
     }
 
     async fn list_delivery_failures(
@@ -477,8 +477,8 @@ impl EndpointService for Endpoints {
             let reader = self.reader(deadline).await?;
             let failures =
                 self.handler.look_up_page(deadline, move || failures(&reader, &endpoint)).await?;
-            Ok(Response::new(admin::ListDeliveryFailuresResponse { mark: Some(mark), failures }))
+            Ok(admin::ListDeliveryFailuresResponse { mark: Some(mark), failures })
         };
-        self.calls.list_delivery_failures.count(listed).await
+        self.calls.list_delivery_failures.respond(listed).await
     }
 }

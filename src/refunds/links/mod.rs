@@ -42,7 +42,7 @@ impl<N: LedgerNode> PayoutLinkService for PayoutLinks<N> {
         let within = deadline::budget(request.metadata());
         let v1::RequestPayoutLinkRequest { gateway, payment_id, email } = request.into_inner();
         let requested = async {
-            let name = validate::payment_name(&gateway, &payment_id).map_err(Failure::from)?;
+            let name = validate::payment_name(&gateway, &payment_id)?;
             check_email(&email)?;
             let refunder = Arc::clone(&self.refunder);
             let shown = name.to_string();
@@ -59,9 +59,9 @@ impl<N: LedgerNode> PayoutLinkService for PayoutLinks<N> {
                 Ok(Ok(response)) => response,
                 Ok(Err(_)) | Err(_) => Err(unavailable(Source::Xendit, late)),
             };
-            Ok(Response::new(response.map_err(|failure| failure.about("payment", shown))?))
+            response.map_err(|failure| failure.about("payment", shown))
         };
-        self.calls.request_payout_link.count(requested).await
+        self.calls.request_payout_link.respond(requested).await
     }
 }
 

@@ -259,7 +259,7 @@ impl<N: LedgerNode> EventService for Events<N> {
         &self,
         request: Request<v1::ListEventsRequest>,
     ) -> Result<Response<v1::ListEventsResponse>, Status> {
-        self.calls.list_events.count(async { Ok(Response::new(self.poll(&request).await?)) }).await
+        self.calls.list_events.respond(self.poll(&request)).await
     }
 }
 

@@ -133,10 +133,8 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
     ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        let listed = async {
-            Ok(Response::new(self.account_stamps(request.get_ref(), &rights, within).await?))
-        };
-        self.calls.list_account_stamps.count(listed).await
+        let listed = self.account_stamps(request.get_ref(), &rights, within);
+        self.calls.list_account_stamps.respond(listed).await
     }
 
     async fn check_sealing(
@@ -145,10 +143,7 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
     ) -> Result<Response<v1::CheckSealingResponse>, Status> {
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        self.calls
-            .check_sealing
-            .count(async { Ok(Response::new(self.sealing(&rights, within).await?)) })
-            .await
+        self.calls.check_sealing.respond(self.sealing(&rights, within)).await
     }
 
     async fn record_seal(
@@ -157,11 +152,6 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
     ) -> Result<Response<v1::RecordSealResponse>, Status> {
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        self.calls
-            .record_seal
-            .count(async {
-                Ok(Response::new(self.seal(request.get_ref(), &rights, within).await?))
-            })
-            .await
+        self.calls.record_seal.respond(self.seal(request.get_ref(), &rights, within)).await
     }
 }

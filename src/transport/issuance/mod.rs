@@ -341,12 +341,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         note_ids(&request);
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        self.calls
-            .get_order
-            .count(async {
-                Ok(Response::new(self.order(request.get_ref(), rights, within).await?))
-            })
-            .await
+        let found = self.order(request.get_ref(), rights, within);
+        self.calls.get_order.respond(found).await
     }
 
     async fn get_payment(
@@ -356,12 +352,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         note_ids(&request);
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        self.calls
-            .get_payment
-            .count(async {
-                Ok(Response::new(self.payment(request.get_ref(), rights, within).await?))
-            })
-            .await
+        let found = self.payment(request.get_ref(), rights, within);
+        self.calls.get_payment.respond(found).await
     }
 
     async fn list_account_orders(
@@ -370,10 +362,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     ) -> Result<Response<v1::ListAccountOrdersResponse>, Status> {
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        let listed = async {
-            Ok(Response::new(self.account_orders(request.get_ref(), &rights, within).await?))
-        };
-        self.calls.list_account_orders.count(listed).await
+        let listed = self.account_orders(request.get_ref(), &rights, within);
+        self.calls.list_account_orders.respond(listed).await
     }
 
     async fn get_balance(
@@ -382,12 +372,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     ) -> Result<Response<v1::GetBalanceResponse>, Status> {
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        self.calls
-            .get_balance
-            .count(async {
-                Ok(Response::new(self.balance(request.get_ref(), &rights, within).await?))
-            })
-            .await
+        let balance = self.balance(request.get_ref(), &rights, within);
+        self.calls.get_balance.respond(balance).await
     }
 
     async fn get_stock(
@@ -395,10 +381,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         request: Request<v1::GetStockRequest>,
     ) -> Result<Response<v1::GetStockResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        self.calls
-            .get_stock
-            .count(async { Ok(Response::new(self.stock(*request.get_ref(), within).await?)) })
-            .await
+        self.calls.get_stock.respond(self.stock(*request.get_ref(), within)).await
     }
 
     async fn verify_serial(
@@ -407,29 +390,26 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     ) -> Result<Response<v1::VerifySerialResponse>, Status> {
         let rights = Rights::from_request(&request);
         let within = deadline::budget(request.metadata());
-        let verified =
-            async { Ok(Response::new(self.verify(request.get_ref(), &rights, within).await?)) };
-        self.calls.verify_serial.count(verified).await
+        let verified = self.verify(request.get_ref(), &rights, within);
+        self.calls.verify_serial.respond(verified).await
     }
 
     async fn submit_batch(
         &self,
         request: Request<v1::SubmitBatchRequest>,
     ) -> Result<Response<v1::SubmitBatchResponse>, Status> {
-        self.calls
-            .submit_batch
-            .count(async {
-                let within = deadline::budget(request.metadata());
-                let handler = self.handler.for_caller(&request);
-                let report = BatchReport::new("SubmitBatch", &request, &self.calls);
-                let rights = Rights::from_request(&request);
-                let batch = request.into_inner();
-                validate::batch_size(batch.commands.len()).map_err(Failure::from)?;
+        let submitted = async {
+            let within = deadline::budget(request.metadata());
+            let handler = self.handler.for_caller(&request);
+            let report = BatchReport::new("SubmitBatch", &request, &self.calls);
+            let rights = Rights::from_request(&request);
+            let batch = request.into_inner();
+            validate::batch_size(batch.commands.len())?;
 
-                let batch = handler.check_batch(batch, &rights, report, within).await;
-                Ok(Response::new(handler.submit_batch(batch, &rights, None).await))
-            })
-            .await
+            let batch = handler.check_batch(batch, &rights, report, within).await;
+            Ok(handler.submit_batch(batch, &rights, None).await)
+        };
+        self.calls.submit_batch.respond(submitted).await
     }
 
     type SubmitStreamStream = BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>;

@@ -274,8 +274,8 @@ impl<N: LedgerNode> ReceiptService for Issuance<N> {
             if redeemed.as_ref().is_err_and(|failure| failure.reason == Reason::ReceiptConflict) {
                 self.calls.receipt_conflicts.add(1);
             }
-            Ok(Response::new(redeemed?))
+            redeemed
         };
-        self.calls.redeem_receipt.count(redeemed).await
+        self.calls.redeem_receipt.respond(redeemed).await
     }
 }

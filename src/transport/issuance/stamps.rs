@@ -56,13 +56,9 @@ impl<N: LedgerNode> StampService for Issuance<N> {
                 self.verify(&request, &Rights::default(), within).await.map_err(for_the_public)?;
             // Omit the read position, because its log index would tell the public how busy the
             // seller is.
-            Ok(Response::new(v1::VerifySerialResponse {
-                order_id: String::new(),
-                mark: None,
-                ..verified
-            }))
+            Ok(v1::VerifySerialResponse { order_id: String::new(), mark: None, ..verified })
         };
-        self.calls.check_stamp.count(checked).await
+        self.calls.check_stamp.respond(checked).await
     }
 
     async fn get_stamp_qr(
@@ -87,15 +83,14 @@ impl<N: LedgerNode> StampService for Issuance<N> {
                 return Err(Failure::new(
                     Reason::StampUnknown,
                     "no issued stamp has this code: check it for typing errors",
-                )
-                .into());
+                ));
             }
             let why = "may be an address that the public cannot open: the operator must set \
                        serials.public_url";
             let PublicUrl(base) = base.ok_or_else(|| Failure::invalid("host", why))?;
-            Ok(Response::new(draw(format!("{base}/verify/{}", verified.code), format)?))
+            draw(format!("{base}/verify/{}", verified.code), format)
         };
-        self.calls.get_stamp_qr.count(drawn).await
+        self.calls.get_stamp_qr.respond(drawn).await
     }
 }
 
