@@ -12,7 +12,6 @@ use stampede_admin::console::summary;
 use stampede_admin::members::{self, JoinIds};
 use stampede_admin::support::Diagnostics;
 use stampede_base::descriptors::Share;
-use stampede_consensus::MemberError;
 use stampede_consensus::proto::peer_service_server::{PeerService, PeerServiceServer};
 use stampede_consensus::proto::{
     AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest,
@@ -22,6 +21,7 @@ use stampede_consensus::proto::{
     SnapshotRequest, SummaryRequest, SummaryResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse, admit_response,
 };
+use stampede_consensus::{MemberError, PeerError};
 use stampede_domain::FeatureLevel;
 use stampede_storage::LedgerStore as _;
 use stampede_storage::data_dir::NodeIdentity;
@@ -32,7 +32,7 @@ use stampede_transport::errors::{Failure, Reason};
 use stampede_transport::handler::{self, OnStorageError};
 use stampede_transport::ledger_node::ClusterNode;
 use stampede_transport::limits;
-use stampede_transport::metrics::CallMetrics;
+use stampede_transport::metrics::{CallMetrics, MethodCalls};
 use stampede_transport::peers::ClusterIdentity;
 use stampede_transport::peers::node_keys::{self, PeerGate};
 use stampede_transport::security::{Acceptor, Guarded, Tls};
@@ -98,6 +98,23 @@ impl Peers {
 
     fn check_member(&self, metadata: &MetadataMap) -> Result<(), Failure> {
         self.identity.admit(metadata, &self.node.ledger().meta())
+    }
+
+    /// Passes a unary call to consensus, if it comes from a member.
+    async fn serve_member<Q, A, F>(
+        &self,
+        calls: &Arc<MethodCalls>,
+        request: Request<Q>,
+        handle: impl FnOnce(Q) -> F,
+    ) -> Result<Response<A>, Status>
+    where
+        F: Future<Output = Result<A, PeerError>>,
+    {
+        let handled = async move {
+            self.check_member(request.metadata())?;
+            handle(request.into_inner()).await.map_err(Failure::from)
+        };
+        calls.respond(handled).await
     }
 
     async fn admit_joiner(
@@ -179,48 +196,44 @@ impl PeerService for Peers {
         &self,
         request: Request<IdentifyRequest>,
     ) -> Result<Response<IdentifyResponse>, Status> {
-        self.calls
-            .identify
-            .count(async {
-                let NodeIdentity { cluster_id, cluster_name, .. } =
-                    self.identity.identify(request.metadata())?;
-                let status = self.node.status();
-                // A term above 0 also shows that the cluster exists, because a vote is granted only
-                // after some member has started the log.
-                let made = status.initialized || status.term > 0;
-                let certificates = self.identity.tls().map(Tls::current);
-                let own = certificates.as_ref().map(|certificates| &certificates.own);
-                Ok(Response::new(IdentifyResponse {
-                    cluster_id,
-                    cluster_name,
-                    made,
-                    restored: self.node.restored_members().is_some(),
-                    serial_key_checks: self.identity.serial_key_checks.to_vec(),
-                    // Read `is_overriding` before the membership. In the other order, the response
-                    // could say that the address overrides have ended, but carry a membership with
-                    // the old addresses.
-                    overrides_addresses: self.identity.addresses().is_overriding(),
-                    membership: self.node.ledger().meta().membership,
-                    leads: self.node.hears_a_majority(),
-                    certificate_key_blake3: own
-                        .map(|own| own.public_key.to_vec().into())
-                        .unwrap_or_default(),
-                    certificate_expires_at_ms: own.map_or(0, |own| node_keys::expiry_of(own).0),
-                    gateway_secrets: (self.gateway_secrets)(),
-                }))
+        let identified = async {
+            let NodeIdentity { cluster_id, cluster_name, .. } =
+                self.identity.identify(request.metadata())?;
+            let status = self.node.status();
+            // A term above 0 also shows that the cluster exists, because a vote is granted only
+            // after some member has started the log.
+            let made = status.initialized || status.term > 0;
+            let certificates = self.identity.tls().map(Tls::current);
+            let own = certificates.as_ref().map(|certificates| &certificates.own);
+            Ok(IdentifyResponse {
+                cluster_id,
+                cluster_name,
+                made,
+                restored: self.node.restored_members().is_some(),
+                serial_key_checks: self.identity.serial_key_checks.to_vec(),
+                // Read `is_overriding` before the membership. In the other order, the response
+                // could say that the address overrides have ended, but carry a membership with
+                // the old addresses.
+                overrides_addresses: self.identity.addresses().is_overriding(),
+                membership: self.node.ledger().meta().membership,
+                leads: self.node.hears_a_majority(),
+                certificate_key_blake3: own
+                    .map(|own| own.public_key.to_vec().into())
+                    .unwrap_or_default(),
+                certificate_expires_at_ms: own.map_or(0, |own| node_keys::expiry_of(own).0),
+                gateway_secrets: (self.gateway_secrets)(),
             })
-            .await
+        };
+        self.calls.identify.respond(identified).await
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
-        self.calls
-            .join
-            .count(async {
-                let stop_for = |error| handler::stop_for(&self.on_storage_error, &error);
-                self.identity.join(request.metadata(), stop_for).await?;
-                Ok(Response::new(JoinResponse {}))
-            })
-            .await
+        let joined = async {
+            let stop_for = |error| handler::stop_for(&self.on_storage_error, &error);
+            self.identity.join(request.metadata(), stop_for).await?;
+            Ok(JoinResponse {})
+        };
+        self.calls.join.respond(joined).await
     }
 
     async fn admit(
@@ -228,36 +241,20 @@ impl PeerService for Peers {
         request: Request<AdmitRequest>,
     ) -> Result<Response<AdmitResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        let admitted =
-            async { Ok(Response::new(self.admit_joiner(request.into_inner(), within).await?)) };
-        self.calls.admit.count(admitted).await
+        self.calls.admit.respond(self.admit_joiner(request.into_inner(), within)).await
     }
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
-        self.calls
-            .vote
-            .count(async {
-                self.check_member(request.metadata())?;
-                Ok(Response::new(
-                    self.node.on_vote(request.into_inner()).await.map_err(Failure::from)?,
-                ))
-            })
-            .await
+        let handle = |message| self.node.on_vote(message);
+        self.serve_member(&self.calls.vote, request, handle).await
     }
 
     async fn pre_vote(
         &self,
         request: Request<VoteRequest>,
     ) -> Result<Response<VoteResponse>, Status> {
-        self.calls
-            .pre_vote
-            .count(async {
-                self.check_member(request.metadata())?;
-                Ok(Response::new(
-                    self.node.on_pre_vote(request.into_inner()).await.map_err(Failure::from)?,
-                ))
-            })
-            .await
+        let handle = |message| self.node.on_pre_vote(message);
+        self.serve_member(&self.calls.pre_vote, request, handle).await
     }
 
     async fn transfer_snapshot(
@@ -282,135 +279,73 @@ impl PeerService for Peers {
         &self,
         request: Request<TransferLeaderRequest>,
     ) -> Result<Response<TransferLeaderResponse>, Status> {
-        self.calls
-            .peer_transfer_leader
-            .count(async {
-                self.check_member(request.metadata())?;
-                Ok(Response::new(
-                    self.node
-                        .on_transfer_leader(request.into_inner())
-                        .await
-                        .map_err(Failure::from)?,
-                ))
-            })
-            .await
+        let handle = |message| self.node.on_transfer_leader(message);
+        self.serve_member(&self.calls.peer_transfer_leader, request, handle).await
     }
 
     async fn propose(
         &self,
         request: Request<ProposeRequest>,
     ) -> Result<Response<ProposeResponse>, Status> {
-        self.calls
-            .propose
-            .count(async {
-                self.check_member(request.metadata())?;
-                let within = deadline::budget(request.metadata());
-                Ok(Response::new(
-                    self.node
-                        .on_propose(request.into_inner(), within)
-                        .await
-                        .map_err(Failure::from)?,
-                ))
-            })
-            .await
+        let within = deadline::budget(request.metadata());
+        let handle = |message| self.node.on_propose(message, within);
+        self.serve_member(&self.calls.propose, request, handle).await
     }
 
     async fn read_index(
         &self,
         request: Request<ReadIndexRequest>,
     ) -> Result<Response<ReadIndexResponse>, Status> {
-        self.calls
-            .read_index
-            .count(async {
-                self.check_member(request.metadata())?;
-                let within = deadline::budget(request.metadata());
-                Ok(Response::new(
-                    self.node
-                        .on_read_index(request.into_inner(), within)
-                        .await
-                        .map_err(Failure::from)?,
-                ))
-            })
-            .await
+        let within = deadline::budget(request.metadata());
+        let handle = |message| self.node.on_read_index(message, within);
+        self.serve_member(&self.calls.read_index, request, handle).await
     }
 
     async fn level(
         &self,
         request: Request<LevelRequest>,
     ) -> Result<Response<LevelResponse>, Status> {
-        self.calls
-            .level
-            .count(async {
-                self.check_member(request.metadata())?;
-                Ok(Response::new(
-                    self.node.on_level(request.into_inner()).await.map_err(Failure::from)?,
-                ))
-            })
-            .await
+        let handle = |message| self.node.on_level(message);
+        self.serve_member(&self.calls.level, request, handle).await
     }
 
     async fn inspect(
         &self,
         request: Request<InspectRequest>,
     ) -> Result<Response<InspectResponse>, Status> {
-        self.calls
-            .inspect
-            .count(async {
-                self.check_member(request.metadata())?;
-                Ok(Response::new(
-                    self.node.on_inspect(request.into_inner()).await.map_err(Failure::from)?,
-                ))
-            })
-            .await
+        let handle = |message| self.node.on_inspect(message);
+        self.serve_member(&self.calls.inspect, request, handle).await
     }
 
     async fn summary(
         &self,
         request: Request<SummaryRequest>,
     ) -> Result<Response<SummaryResponse>, Status> {
-        self.calls
-            .summary
-            .count(async {
-                self.check_member(request.metadata())?;
-                Ok(Response::new(summary::node_summary(
-                    &self.node,
-                    &self.calls,
-                    self.diagnostics.as_deref(),
-                )))
-            })
-            .await
+        let summarized = async {
+            self.check_member(request.metadata())?;
+            Ok(summary::node_summary(&self.node, &self.calls, self.diagnostics.as_deref()))
+        };
+        self.calls.summary.respond(summarized).await
     }
 
     async fn fitness(
         &self,
         request: Request<FitnessReport>,
     ) -> Result<Response<FitnessReport>, Status> {
-        self.calls
-            .fitness
-            .count(async {
-                self.check_member(request.metadata())?;
-                Ok(Response::new(self.node.on_fitness(request.into_inner())))
-            })
-            .await
+        let exchanged = async {
+            self.check_member(request.metadata())?;
+            Ok(self.node.on_fitness(request.into_inner()))
+        };
+        self.calls.fitness.respond(exchanged).await
     }
 
     async fn digest(
         &self,
         request: Request<DigestRequest>,
     ) -> Result<Response<DigestResponse>, Status> {
-        self.calls
-            .digest
-            .count(async {
-                self.check_member(request.metadata())?;
-                let within = deadline::budget(request.metadata());
-                Ok(Response::new(
-                    self.node
-                        .on_digest(request.into_inner(), within)
-                        .await
-                        .map_err(Failure::from)?,
-                ))
-            })
-            .await
+        let within = deadline::budget(request.metadata());
+        let handle = |message| self.node.on_digest(message, within);
+        self.serve_member(&self.calls.digest, request, handle).await
     }
 }
 
