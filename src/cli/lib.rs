@@ -297,15 +297,13 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
 
 /// Runs a command on a single-threaded runtime, which is enough for a client.
 fn block_on<T>(command: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    let runtime =
-        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| {
-            Failure::new(
-                Code::Failed,
-                format!("cannot start: {error}"),
-                "check the machine's resource limits",
-            )
-        })?;
-    runtime.block_on(command)
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(cannot_start)?.block_on(command)
+}
+
+fn cannot_start(error: std::io::Error) -> Failure {
+    let next = "check the machine's resource limits";
+    Failure::new(Code::Failed, format!("cannot start: {error}"), next)
 }
 
 #[cfg(test)]

@@ -5,13 +5,14 @@ use std::os::unix::process::CommandExt as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 
-use stampede_base::exit::{Code, Failure};
+use stampede_base::exit::Failure;
 use stampede_input as input;
 use stampede_operations::config::LoadedConfig;
 use stampede_operations::node::stop::StopRequests;
 use stampede_operations::{node, telemetry};
 use tokio::runtime::Runtime;
 
+use super::cannot_start;
 use super::configuration::{self, ConfigArgs};
 use crate::limits::RUNTIME_SHUTDOWN_TIMEOUT;
 
@@ -59,23 +60,17 @@ pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
 fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     let log = telemetry::start(&loaded.config.log, Some(&loaded.config.traces));
     telemetry::queue_panics();
-    let cannot = |error| {
-        Failure::new(
-            Code::Failed,
-            format!("cannot start: {error}"),
-            "check the machine's resource limits",
-        )
-    };
     // Consensus, peer and admin traffic get their own runtime. A surge of clients fills every queue
     // of the client runtime, and heartbeats delayed there would make the leader step down. Half the
     // cores are enough for one Raft group: on two cores, a second thread costs more in wake-ups
     // than it contributes.
     let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-    let consensus = runtime((cores / 2).max(1), "consensus").map_err(cannot)?;
+    let consensus = runtime((cores / 2).max(1), "consensus").map_err(cannot_start)?;
     let asked = usize::try_from(loaded.config.node.worker_threads).unwrap_or(0);
-    let clients = runtime(if asked == 0 { cores } else { asked }, "clients").map_err(cannot)?;
+    let clients =
+        runtime(if asked == 0 { cores } else { asked }, "clients").map_err(cannot_start)?;
     let running = async {
-        let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot)?;
+        let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot_start)?;
         node::run(loaded, &log, args.token(), requests, clients.handle()).await
     };
     let ended = catch_unwind(AssertUnwindSafe(|| consensus.block_on(running)))

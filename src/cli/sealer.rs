@@ -17,10 +17,10 @@ use stampede_sealer as sealer;
 use stampede_sealer::limits::{SEALER_FILE_BYTES, SEALER_WORKERS, SEALER_WORKERS_DEFAULT};
 use stampede_sealer::{PairFiles, Settings, worker};
 
-use super::Global;
 use super::connection::addresses::SERVER;
 use super::connection::credentials::without_scheme;
 use super::security::context::Context;
+use super::{Global, cannot_start};
 use crate::limits::RUNTIME_SHUTDOWN_TIMEOUT;
 
 #[derive(Debug, clap::Args)]
@@ -202,20 +202,14 @@ pub(super) fn run(global: &Global, args: &SealerArgs) -> Result<(), Failure> {
         tracing::warn!(event = "configuration", "{warning}");
     }
 
-    let cannot = |error| {
-        Failure::new(
-            Code::Failed,
-            format!("cannot start: {error}"),
-            "check the machine's resource limits",
-        )
-    };
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .thread_name("sealer")
         .enable_all()
         .build()
-        .map_err(cannot)?;
+        .map_err(cannot_start)?;
     let ended = runtime.block_on(async {
-        sealer::run(settings, StopRequests::listen(args.exit_with_stdin).map_err(cannot)?).await
+        sealer::run(settings, StopRequests::listen(args.exit_with_stdin).map_err(cannot_start)?)
+            .await
     });
     runtime.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
     if let Err(failure @ Failure { code, message, next }) = &ended {

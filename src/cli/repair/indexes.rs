@@ -4,10 +4,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
-use stampede_base::exit::{Code, Failure};
+use stampede_base::exit::Failure;
 use stampede_storage::StorageError;
 use stampede_storage::offline::IndexRepair;
 
+use super::{check_cluster, storage_failure};
 use crate::output::progress::Progress;
 use crate::output::{self, Format};
 
@@ -31,16 +32,7 @@ pub(super) fn run(format: Format, args: &IndexesArgs) -> Result<(), Failure> {
     progress.finish();
 
     let cluster = &repair.identity.cluster_name;
-    if let Some(given) = args.confirm.as_ref().filter(|given| *given != cluster) {
-        let message = format!(
-            "the directory belongs to cluster {cluster:?}, not {given:?}: nothing was changed"
-        );
-        return Err(Failure::new(
-            Code::RefusedForSafety,
-            message,
-            "check that --data-dir is the intended directory",
-        ));
-    }
+    check_cluster(cluster, args.confirm.as_deref())?;
     let (outcome, advice) = match (repair.is_needed(), &args.confirm) {
         (false, _) => ("intact", "The indexes need no repair.".to_owned()),
         (true, None) => (
@@ -67,19 +59,7 @@ pub(super) fn run(format: Format, args: &IndexesArgs) -> Result<(), Failure> {
 }
 
 fn failure(error: StorageError) -> Failure {
-    let (code, next) = match error {
-        StorageError::Io { .. } => (
-            Code::Failed,
-            "check the disk and the directory's permissions, then run the command again",
-        ),
-        StorageError::Corrupt { .. } => (
-            Code::RefusedForSafety,
-            "nothing was changed: indexes can be rebuilt only in an otherwise intact ledger, so \
-             use `stampede member replace`",
-        ),
-        StorageError::Unusable(_) => {
-            (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir` as --data-dir")
-        }
-    };
-    Failure::new(code, error.to_string(), next)
+    let if_corrupt = "nothing was changed: indexes can be rebuilt only in an otherwise intact \
+                      ledger, so use `stampede member replace`";
+    storage_failure(&error, if_corrupt)
 }

@@ -4,10 +4,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
-use stampede_base::exit::{Code, Failure};
+use stampede_base::exit::Failure;
 use stampede_storage::StorageError;
 use stampede_storage::log::LogRepair;
 
+use super::{check_cluster, storage_failure};
 use crate::output::progress::Progress;
 use crate::output::{self, Format, Record};
 
@@ -35,16 +36,7 @@ pub(super) fn run(format: Format, args: &LogArgs) -> Result<(), Failure> {
     progress.finish();
 
     let cluster = &repair.identity.cluster_name;
-    if let Some(given) = args.confirm.as_ref().filter(|given| *given != cluster) {
-        let message = format!(
-            "the directory belongs to cluster {cluster:?}, not {given:?}: nothing was changed"
-        );
-        return Err(Failure::new(
-            Code::RefusedForSafety,
-            message,
-            "check that --data-dir is the intended directory",
-        ));
-    }
+    check_cluster(cluster, args.confirm.as_deref())?;
     let lost = repair
         .lost
         .as_ref()
@@ -88,19 +80,7 @@ fn record(repair: &LogRepair, outcome: &str) -> Record {
 }
 
 fn failure(error: StorageError) -> Failure {
-    let (code, next) = match error {
-        StorageError::Io { .. } => (
-            Code::Failed,
-            "check the disk and the directory's permissions, then run the command again",
-        ),
-        StorageError::Corrupt { .. } => (
-            Code::RefusedForSafety,
-            "nothing was changed: only a damaged last write can be cut, so use `stampede member \
-             replace`",
-        ),
-        StorageError::Unusable(_) => {
-            (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir` as --data-dir")
-        }
-    };
-    Failure::new(code, error.to_string(), next)
+    let if_corrupt = "nothing was changed: only a damaged last write can be cut, so use \
+                      `stampede member replace`";
+    storage_failure(&error, if_corrupt)
 }
