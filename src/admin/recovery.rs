@@ -21,6 +21,7 @@ use stampede_proto::admin::recovery_service_server::RecoveryService;
 use stampede_proto::{admin, v1};
 use stampede_storage::{RocksView, StorageError};
 use stampede_transport::errors::{Failure, Reason};
+use stampede_transport::handler::read_pool::Lane;
 use stampede_transport::handler::unexpected_reply;
 use stampede_transport::security::Rights;
 use stampede_transport::wire::{self, deadline, validate};
@@ -155,7 +156,8 @@ impl Admin {
         let deadline = Instant::now() + within;
         let (mark, view) =
             self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
-        let summary = self.handler.look_up_page(deadline, move || summarize(&view)).await?;
+        let read = move || summarize(&view);
+        let summary = self.handler.look_up_in(Lane::Recovery, deadline, read).await?;
         Ok(admin::GetRecoveryResponse { mark: Some(mark), ..summary })
     }
 

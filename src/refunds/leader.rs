@@ -17,6 +17,7 @@ use stampede_domain::{LedgerView, PaymentName, Place, Refund, Totals};
 use stampede_input::gateway::Source;
 use stampede_storage::StorageError;
 use stampede_storage::ledger::Page;
+use stampede_transport::handler::read_pool::Lane;
 use stampede_transport::ledger_node::LedgerNode;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
@@ -26,9 +27,6 @@ use crate::progress::Progress;
 use crate::records::Records;
 use crate::schedule::{Pace, RefundFingerprint, Schedule};
 use crate::{Refunder, Settings, limits};
-
-/// The subject of the refunder's page reads, which must not queue behind the node's other pages.
-const READ_SUBJECT: &str = "automatic refunds";
 
 /// The conditions under which the leader works. If one changes, every refund is read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -207,7 +205,7 @@ impl<N: LedgerNode> Refunder<N> {
             Ok((found, next))
         };
         let deadline = Instant::now() + CALL_DEADLINE_DEFAULT;
-        let looked_up = self.handler.look_up_page_about(READ_SUBJECT.to_owned(), deadline, read);
+        let looked_up = self.handler.look_up_in(Lane::Refunds, deadline, read);
         let Ok((found, next)) = looked_up.await else { return };
 
         let now = Instant::now();
@@ -236,7 +234,7 @@ impl<N: LedgerNode> Refunder<N> {
         };
         let mut cursor = Cursor { is_at_end: false, ..from };
         let deadline = Instant::now() + CALL_DEADLINE_DEFAULT;
-        let looked_up = self.handler.look_up_page_about(READ_SUBJECT.to_owned(), deadline, read);
+        let looked_up = self.handler.look_up_in(Lane::Refunds, deadline, read);
         let Ok(page) = looked_up.await else { return cursor };
         let now = Instant::now();
         for (due, name, fingerprint) in &page {

@@ -222,7 +222,7 @@ impl<N: LedgerNode> Handler<N> {
         if let Some(found) = Self::find_in_memory(&view, &|view: &N::View| view.order(order)) {
             return found;
         }
-        self.look_up_page(deadline, move || view.order(order)).await.ok()?
+        self.look_up_in(Lane::Labels, deadline, move || view.order(order)).await.ok()?
     }
 
     /// Runs `look_up` without touching the disk, and returns `None` on any failure. The caller then
@@ -347,7 +347,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Like [`Self::look_up`], for a page of history or a list, which must not delay point reads.
-    /// A caller's pages are read one at a time.
+    /// A caller's pages are read one at a time, at a lower priority than sales.
     pub async fn look_up_page<T: Send + 'static>(
         &self,
         deadline: tokio::time::Instant,
@@ -370,7 +370,7 @@ impl<N: LedgerNode> Handler<N> {
             .await
     }
 
-    /// Like [`Self::look_up_page`], but queues in `lane` instead of the lane for lists.
+    /// Like [`Self::look_up_page`], but queues in `lane`, which also sets the priority.
     pub async fn look_up_in<T: Send + 'static>(
         &self,
         lane: Lane,

@@ -39,10 +39,15 @@ pub(crate) enum ReadPoolError {
 /// starve the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lane {
+    /// The only lane that is read at a lower priority.
     Lists,
     Feed,
     Deliveries,
     Archive,
+    Refunds,
+    Recovery,
+    /// The orders that label the metrics and logs of payment notifications.
+    Labels,
 }
 
 /// A queue that admits one page read at a time. A read passes the gates in this order.
