@@ -4,7 +4,7 @@
 //! N writes. A hash table serves look-ups. A table's keys are sorted only when a range read or the
 //! flush needs them, which makes a write much cheaper than one to a RocksDB memtable.
 //!
-//! One thread writes. No lock is held between calls, so a slow reader cannot delay it.
+//! One thread writes. No lock is held between calls, so a reader delays it by one call at most.
 
 use std::hash::BuildHasher;
 use std::ops::Range;
