@@ -94,6 +94,10 @@ impl<N: LedgerNode> WebhookServer<N> {
         commands: Vec<Command>,
         deadline: &Deadline,
     ) -> WebhookResponse {
+        if let Err(response) = self.check_not_early(&commands, deadline).await {
+            return response;
+        }
+
         let (replies, term) = match self.handler.submit(commands, deadline.left()).await {
             Ok(submitted) => (submitted.replies, submitted.term),
             Err(failure) => return unavailable(failure),

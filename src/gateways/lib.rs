@@ -14,6 +14,7 @@ mod commit;
 mod confirm;
 mod connections;
 mod deadline;
+mod early_refund;
 pub mod endpoint;
 pub mod fields;
 #[cfg(test)]

@@ -127,8 +127,10 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
 
     shop.turn_on();
     parts.into_iter().for_each(|(id, part)| shop.assert_paid_once(id, part));
-    let lost_part = shop.owe_part("t-lost", QRIS, &[]);
-    shop.assert_paid_once("t-lost", lost_part);
+    let lost = [("midtrans", "t-lost"), ("xendit", "py-lost")];
+    for (_, id) in lost {
+        shop.assert_paid_once(id, shop.owe_part(id, QRIS, &[]));
+    }
     for id in ["py-pending", "t-unseen"] {
         until("the gateway has the refund", || shop.gateways.charge(id).paid() == [AMOUNT]);
     }
@@ -142,12 +144,21 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
     shop.assert_paid_once("py-pending", AMOUNT);
 
     // A payment that overtakes its lost order still issues it, although its void was refunded.
-    let order = shop.gateways.charge("t-lost").order.clone();
-    shop.record("t-lost", &order, PRICE);
-    assert_eq!(shop.until("t-lost", "/state", "due")["reason"], "order_unknown");
-    until("the leader has looked it up", || shop.cluster.log(1).contains("books_differ"));
-    shop.place_as(&order);
-    until("the payment issues its order", || shop.refund("t-lost").is_null());
+    // Neither the leader's look-up nor a notification may record that refund first.
+    for (gateway, id) in lost {
+        let order = shop.gateways.charge(id).order.clone();
+        shop.record(id, &order, PRICE);
+        assert_eq!(shop.until(id, "/state", "due")["reason"], "order_unknown");
+        until("the leader has looked it up", || shop.cluster.log(1).contains("books_differ"));
+
+        let (status, body) = shop.notify_once(gateway, &shop.refund_notification(id, Succeeded));
+        assert_eq!(status, 503, "{body}");
+        assert!(body["message"].as_str().unwrap().contains("waits for an order"), "{body}");
+
+        shop.place_as(&order);
+        until("the payment issues its order", || shop.refund(id).is_null());
+        assert_eq!(shop.notify_refund(id, Succeeded), "reversed");
+    }
 
     // No attempt starts until the last requests of the lost history have had time to show.
     shop.run("recover finish --no-payouts");

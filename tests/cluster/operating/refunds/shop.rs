@@ -329,13 +329,16 @@ impl Shop {
 
     /// Notifies that a payment's first refund has this status, whatever the gateway's books say.
     pub(super) fn notify_refund(&self, id: &str, status: Status) -> Value {
+        self.notify(gateway_of(id), &self.refund_notification(id, status))
+    }
+
+    pub(super) fn refund_notification(&self, id: &str, status: Status) -> Value {
         let mut charge = self.gateways.charge(id).clone();
         charge.refunds[0].status = status;
-        let notification = match gateway_of(id) {
+        match gateway_of(id) {
             "midtrans" => midtrans::notification(&charge),
             _ => xendit::refunds::notification(&charge, &charge.refunds[0]),
-        };
-        self.notify(gateway_of(id), &notification)
+        }
     }
 
     /// Counts a payment's requests to pay.
