@@ -5,7 +5,10 @@
 //! which is recorded once the payment has reached its order or the recovery has finished.
 
 use stampede_consensus::Consistency;
-use stampede_domain::{Command, LedgerView, PaymentName, PaymentOutcome, ReversedAmount, Rupiah};
+use stampede_domain::{
+    Command, LedgerView, OrderState, Payment, PaymentName, PaymentOutcome, ReversalKind,
+    ReversedAmount, Rupiah,
+};
 use stampede_transport::ledger_node::LedgerNode;
 
 use super::confirm::{not_now, unavailable};
@@ -22,20 +25,9 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> Result<(), WebhookResponse> {
         let Some((name, returned)) = stated_part(commands) else { return Ok(()) };
         let name = name.clone();
-        // A Midtrans notification may record the payment together with its refund.
-        let reported = commands.iter().find_map(|command| command.action().as_payment());
-        let reported = reported.map(|(_, order, amount, _)| (order, amount));
-
         let look_up = move |view: &N::View| {
-            let Some(open) = view.totals()?.recovery.open else { return Ok(false) };
-            let Some(payment) = view.payment(&name)? else {
-                let Some((order, amount)) = reported else { return Ok(false) };
-                return Ok(returned < amount && view.order(order)?.is_none());
-            };
-            let is_waiting = payment.outcome == PaymentOutcome::OrderUnknown
-                && payment.recorded.log_index > open.since_index
-                && payment.reversals.is_empty();
-            Ok(is_waiting && returned < payment.amount)
+            let payment = view.payment(&name)?.filter(|payment| returned < payment.amount);
+            payment.map_or(Ok(false), |payment| may_still_issue(view, &payment))
         };
         let read = self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await;
         let (_, is_early) = read.map_err(unavailable)?;
@@ -48,12 +40,31 @@ impl<N: LedgerNode> WebhookServer<N> {
     }
 }
 
-/// Returns the payment and the amount of the last reversal, if it states an amount.
+/// Whether the payment arrived ahead of its order in the open recovery, and may yet issue it.
+fn may_still_issue<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Error> {
+    let Some(open) = view.totals()?.recovery.open else { return Ok(false) };
+    let is_waiting = payment.outcome == PaymentOutcome::OrderUnknown
+        && payment.recorded.log_index > open.since_index
+        && payment.reversals.is_empty();
+    if !is_waiting {
+        return Ok(false);
+    }
+
+    let Some(order) = view.order(payment.order)? else { return Ok(true) };
+    let is_payable =
+        matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. });
+    let without_fee = payment.amount.minus_or_zero(payment.fee);
+    Ok(is_payable && [payment.amount, without_fee].contains(&order.amount))
+}
+
+/// Returns the payment and the amount of the last reversal, if it is a refund that states an
+/// amount. A chargeback is never deferred, because no later look-up would find it.
 fn stated_part(commands: &[Command]) -> Option<(&PaymentName, Rupiah)> {
-    let (payment, amount) = commands.iter().rev().find_map(|command| match command.action() {
-        Command::ReversePayment { payment, amount, .. } => Some((payment, *amount)),
+    let last = commands.iter().rev().find_map(|command| match command.action() {
+        Command::ReversePayment { payment, kind, amount, .. } => Some((payment, *kind, *amount)),
         _ => None,
-    })?;
+    });
+    let (payment, ReversalKind::Refund, amount) = last? else { return None };
     match amount {
         ReversedAmount::Part(amount) | ReversedAmount::Total(amount) => Some((payment, amount)),
         ReversedAmount::Whole => None,
