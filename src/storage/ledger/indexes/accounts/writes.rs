@@ -94,8 +94,8 @@ impl AccountWriter {
 }
 
 impl Row {
-    /// Appends an order to the list. `store` is called with the key and value of a new page, and
-    /// of a new account's ending.
+    /// Appends an order to the list. `store` receives the key and value of each new index entry: a
+    /// page of orders, or the entry by which a search finds a new account from a suffix of its id.
     pub(super) fn push_placed(
         &mut self,
         account: &AccountId,
