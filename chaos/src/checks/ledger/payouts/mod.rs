@@ -138,7 +138,12 @@ impl Observed {
                 && self.began_in_lost_history(it)
         };
         let transfers = self.books.transfers_of(payment);
-        let has_key_in_use = recorded.is_duplicate && transfers.last().is_some_and(is_lost_link);
+        let has_last_key = |it: &Transfer| {
+            let last = self.books.requests.iter().rfind(|asked| asked.payment == *payment);
+            last.is_some_and(|asked| asked.key == it.key)
+        };
+        let has_key_in_use = recorded.is_duplicate
+            && transfers.iter().any(|it| is_lost_link(it) && has_last_key(it));
         let has_cause = transfers.iter().any(is_part)
             || has_key_in_use
             || self.is_held_for_stamps(payment, recorded)

@@ -15,6 +15,8 @@ use crate::fixtures::ORDER;
 
 const CHARGED_IDR: i64 = 20_000;
 const OWED_IDR: i64 = 10_000;
+const FIRST_LINK: &str = "stampede-refund-1-xendit_link";
+const SECOND_LINK: &str = "stampede-refund-2-xendit_link";
 const DAY_MS: i64 = 24 * HOUR_MS;
 
 /// The events of the books follow each other by one millisecond.
@@ -178,7 +180,7 @@ fn correct_run() -> Run {
     run.pay("api", "stp-0-1", "a");
     run.pay("link", "stp-0-1", "b");
     run.bounce("link", "b");
-    run.pay("link", "stampede-refund-1-xendit_link", "c");
+    run.pay("link", FIRST_LINK, "c");
     run
 }
 
@@ -570,6 +572,15 @@ fn restore_does_not_excuse_an_acknowledged_correction() {
     });
 }
 
+/// Leaves the refund of `link` in flight with its portal.
+fn wait_for_link(run: &mut Run, obstacle: &str) {
+    let mut due = refund(None).unwrap();
+    due.set_state(v1::RefundState::InFlight);
+    due.set_payer(RefundPayer::Portal);
+    due.obstacle = obstacle.into();
+    run.ledger.insert("link", (Payment::default(), Some(due)));
+}
+
 #[test]
 fn lost_link_waits_for_a_clerk_only_if_its_key_is_in_use() {
     for (is_restored, obstacle, violations) in
@@ -580,11 +591,27 @@ fn lost_link_waits_for_a_clerk_only_if_its_key_is_in_use() {
             if is_restored {
                 run.restore();
             }
-            let mut due = refund(None).unwrap();
-            due.set_state(v1::RefundState::InFlight);
-            due.set_payer(RefundPayer::Portal);
-            due.obstacle = obstacle.into();
-            run.ledger.insert("link", (Payment::default(), Some(due)));
+            wait_for_link(run, obstacle);
+        });
+        assert_eq!(finding.violations, violations, "{finding:?}");
+    }
+}
+
+/// From `refund-restore` with seed 20. Xendit shows a claimed link's result, so that one is no
+/// reason to wait.
+#[test]
+fn of_two_lost_links_only_the_one_whose_key_was_sent_again_counts() {
+    for (number, key, violations) in [(1, FIRST_LINK, 0), (2, SECOND_LINK, 1)] {
+        let (finding, _) = checked(|run| {
+            run.bounce("link", "c");
+            run.entries.push(start("link", 3, 2));
+            run.accept("link", SECOND_LINK, "d");
+            run.claim_link("d", "buyer");
+            run.bounce("link", "d");
+            run.restore();
+            run.entries.push(start("link", 1, number));
+            run.ask("link", key);
+            wait_for_link(run, "duplicate_request");
         });
         assert_eq!(finding.violations, violations, "{finding:?}");
     }
