@@ -144,7 +144,9 @@ pub(crate) const HISTORY_ENTRIES_AHEAD: usize = 8;
 pub const WATCH_PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// Paginated lists that are open at a time. Each pins a ledger state, with its old records and
 /// files.
-pub const OPEN_LISTS_MAX: usize = 16;
+pub const OPEN_LISTS_MAX: usize = 1_024;
+/// Open lists that keep sorted keys in memory at a time.
+pub const SORTED_LISTS_MAX: usize = 16;
 /// Maximum number of bytes of write buffers that open lists and scans may pin. Above this, a new
 /// list or scan must first evict a list. Even with two further buffers of the default size, the
 /// total stays below 1 GiB.

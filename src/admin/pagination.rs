@@ -4,6 +4,9 @@
 //! A page token names this node, the list and the position to continue from. Snapshots pin old
 //! records and files in the store, so their number is limited and idle ones expire. They also pin
 //! write buffers, for which lists and ledger scans share one limit.
+//!
+//! Many clients read only the start of a list. Such a list must not keep others out, so many lists
+//! may be open, and the few that keep sorted keys give them up to newer lists.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -37,6 +40,23 @@ struct OpenList {
     /// Whether the last page has been read. The list is still retained, in case the client did not
     /// receive that page.
     is_fully_read: bool,
+}
+
+impl OpenList {
+    fn looks_abandoned(&self) -> bool {
+        self.used_at.elapsed() >= limits::LIST_IDLE_BEFORE_EVICTION
+    }
+
+    /// A list whose page is being read may be adding keys, so it counts as having some.
+    fn has_keys(&self) -> bool {
+        self.state.sorted.try_lock().is_none_or(|sorted| sorted.has_keys())
+    }
+
+    /// A list that loses its keys sorts them again. If that could interrupt its walk, it might
+    /// never return a record.
+    fn can_lose_keys(&self) -> bool {
+        self.state.sorted.try_lock().is_some_and(|it| !it.is_walking() || self.looks_abandoned())
+    }
 }
 
 #[derive(Default)]
@@ -137,7 +157,10 @@ impl Paginator {
         let read_position = state.read_position;
         let page = read_page(state, token.from.clone()).await?;
         let next = match page.next {
-            Some(from) => token.followed_by(from).text(),
+            Some(from) => {
+                self.kept().limit_sorted_keys(token.list)?;
+                token.followed_by(from).text()
+            }
             None => {
                 if let Some(list) = self.kept().lists.get_mut(&token.list) {
                     list.is_fully_read = true;
@@ -224,6 +247,10 @@ impl Paginator {
                 list,
                 OpenList { state, filter, used_at: Instant::now(), is_fully_read: false },
             );
+            if let Err(failure) = kept.limit_sorted_keys(list) {
+                kept.lists.remove(&list);
+                return Err(failure);
+            }
         }
         tokio::spawn(self.clone().expire_when_idle(list));
         Ok(PageToken { node_id, list, pages_read: 1, from }.text())
@@ -265,13 +292,40 @@ impl PinnedStates {
         Ok(())
     }
 
+    /// Frees the sorted keys of the least recently used list, if too many lists have some since a
+    /// page of `latest` was read.
+    ///
+    /// # Errors
+    /// `OVERLOADED` if all those lists are still sorting. Then `latest` loses its keys.
+    fn limit_sorted_keys(&mut self, latest: Uuid) -> Result<(), Failure> {
+        let sorted = || self.lists.iter().filter(|(_, list)| list.has_keys());
+        if !self.lists.get(&latest).is_some_and(OpenList::has_keys)
+            || sorted().count() <= limits::SORTED_LISTS_MAX
+        {
+            return Ok(());
+        }
+
+        let idlest = sorted()
+            .filter(|(_, list)| list.can_lose_keys())
+            .min_by_key(|(_, list)| list.used_at)
+            .map(|(&id, _)| id);
+        if let Some(list) = self.lists.get_mut(&idlest.unwrap_or(latest)) {
+            list.state.sorted = Arc::default();
+        }
+        if idlest.is_none() {
+            let message = format!("{} lists are already being sorted", limits::SORTED_LISTS_MAX);
+            return Err(Failure::new(Reason::Overloaded, message));
+        }
+        Ok(())
+    }
+
     /// Evicts one list if possible, and returns whether it did. A fully read list goes first.
     /// Otherwise the least recently used list goes, but only if it has been idle long enough to
     /// look abandoned.
     fn try_evict_list(&mut self) -> bool {
         let idlest = self.lists.iter().min_by_key(|(_, list)| (!list.is_fully_read, list.used_at));
         let Some((&id, list)) = idlest else { return false };
-        if !list.is_fully_read && list.used_at.elapsed() < limits::LIST_IDLE_BEFORE_EVICTION {
+        if !list.is_fully_read && !list.looks_abandoned() {
             return false;
         }
         self.lists.remove(&id);
@@ -283,8 +337,13 @@ impl PinnedStates {
 mod tests {
     use std::path::Path;
 
+    use stampede_domain::series::SeriesTerms;
+    use stampede_domain::{
+        AccountId, Command, LedgerTime, OrderId, Quantity, SeriesCode, StampNumber,
+    };
     use stampede_storage::{
-        CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget, RocksLedger,
+        CommandBatch, CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget,
+        RocksLedger,
     };
 
     use super::*;
@@ -330,6 +389,74 @@ mod tests {
         }
         assert_eq!(kept.shrink_to(0).unwrap_err().reason, Reason::Overloaded);
         assert_eq!(kept.lists.len(), 1);
+    }
+
+    /// Returns `count` lists of an account with two orders, each after its first order.
+    async fn sorted_lists(ledger: &RocksLedger, count: usize) -> Vec<ListState> {
+        let series = SeriesCode::new("CPN").unwrap();
+        let first = StampNumber::new(0).unwrap();
+        let terms = SeriesTerms::new(series, first, 99, 10_000, 3_000, [7; 8]).unwrap();
+        let account = AccountId::new("shop.buyer").unwrap();
+        let place = |id| Command::PlaceOrder {
+            order: OrderId::from_bytes([id; 16]),
+            account: account.clone(),
+            series,
+            quantity: Quantity::new(1).unwrap(),
+        };
+        let commands = vec![Command::OpenSeries(terms), place(1), place(2)];
+        let body = EntryBody::Commands(CommandBatch::new(LedgerTime(1_000), commands));
+        let position = LogPosition { term: 1, index: 0 };
+        ledger.apply(vec![CommittedEntry { position, body }]).await.unwrap();
+
+        let begin = |_| {
+            let (view, mut sorted) = (ledger.view(), SortedKeys::default());
+            while sorted.is_walking() {
+                view.account_orders_page(&account, &mut sorted, &[], 1, |_| true).unwrap();
+            }
+            let sorted = Arc::new(Mutex::new(sorted));
+            ListState { view, read_position: v1::ReadMark::default(), sorted }
+        };
+        (0..count).map(begin).collect()
+    }
+
+    #[tokio::test]
+    async fn oldest_sorted_list_gives_its_keys_to_a_new_one_unless_all_are_sorting() {
+        let dir = tempfile::tempdir().unwrap();
+        let ledger = open_ledger(dir.path());
+        let states = sorted_lists(&ledger, limits::SORTED_LISTS_MAX + 2).await;
+        let paginator = Paginator::default();
+        let retain = |state: &ListState| paginator.retain(1, state.clone(), String::new(), vec![]);
+        let have_keys = || paginator.kept().lists.values().map(OpenList::has_keys).collect();
+
+        for state in &states[..=limits::SORTED_LISTS_MAX] {
+            retain(state).unwrap();
+        }
+        let kept: Vec<bool> = have_keys();
+        assert_eq!(kept, [&[false][..], &[true; limits::SORTED_LISTS_MAX]].concat());
+
+        let being_read: Vec<_> = states.iter().map(|state| state.sorted.lock()).collect();
+        assert_eq!(retain(states.last().unwrap()).unwrap_err().reason, Reason::Overloaded);
+        drop(being_read);
+        assert_eq!(have_keys(), kept);
+    }
+
+    #[tokio::test]
+    async fn new_list_is_refused_while_every_place_has_a_busy_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let ledger = open_ledger(dir.path());
+        let busy = busy_list(&ledger, 0).await;
+        let paginator = Paginator::default();
+        for _ in 0..limits::OPEN_LISTS_MAX {
+            let list = OpenList { state: busy.state.clone(), filter: String::new(), ..busy };
+            paginator.kept().lists.insert(Uuid::now_v7(), list);
+        }
+        let retain = || paginator.retain(1, busy.state.clone(), String::new(), Vec::new());
+        assert_eq!(retain().unwrap_err().reason, Reason::Overloaded);
+
+        let finished = *paginator.kept().lists.keys().last().unwrap();
+        paginator.kept().lists.get_mut(&finished).unwrap().is_fully_read = true;
+        retain().unwrap();
+        assert!(!paginator.kept().lists.contains_key(&finished));
     }
 
     #[tokio::test]

@@ -11,7 +11,7 @@ use stampede_proto::v1::{CancelOrderRequest, OrderState};
 use stampede_test_support::sales::{order_request, payment_request};
 use tonic::{Code, Status};
 
-use crate::support::{TestNode, assert_error, info, ok, settlement, start_with_series};
+use crate::support::{TestNode, info, ok, settlement, start_with_series};
 
 fn order_id(number: u32) -> String {
     format!("0192f8c0-0000-7000-8000-{number:012}")
@@ -262,26 +262,18 @@ async fn page_token_is_bound_to_its_list_and_node() {
 }
 
 #[tokio::test]
-async fn open_lists_are_limited_and_single_pages_are_exempt() {
+async fn lists_that_are_cut_short_keep_no_other_list_out() {
     let mut node = ten_orders().await;
-    let mut token = String::new();
-    for _ in 0..limits::OPEN_LISTS_MAX {
-        token = orders(&mut node, pages_of(3)).await.unwrap().next_page_token;
-        assert!(!token.is_empty());
+    let request = ListOrdersRequest { account_id: "even".to_owned(), ..pages_of(2) };
+    let first = orders(&mut node, request.clone()).await.unwrap();
+    for _ in 0..3 * limits::SORTED_LISTS_MAX {
+        assert_eq!(numbers(&orders(&mut node, request.clone()).await.unwrap()), [0, 2]);
     }
-    let one_more = orders(&mut node, pages_of(3)).await.unwrap_err();
-    assert_error(&one_more, Code::ResourceExhausted, "OVERLOADED");
-    assert_eq!(
-        orders(&mut node, pages_of(10)).await.unwrap().orders.len(),
-        10,
-        "one page needs nothing kept"
-    );
-    // A fully read list is evicted for a new one.
-    let read = ListOrdersRequest { page_token: token.clone(), ..pages_of(9) };
-    let read = async |node: &mut TestNode| orders(node, read.clone()).await;
-    assert!(read(&mut node).await.unwrap().next_page_token.is_empty());
-    assert!(!orders(&mut node, pages_of(3)).await.unwrap().next_page_token.is_empty());
-    assert_eq!(info(&read(&mut node).await.unwrap_err()).reason, "LIST_EXPIRED");
+
+    // The first list has lost its keys, but continues in its own snapshot.
+    place(&mut node, 10, "even").await;
+    let rest = ListOrdersRequest { page_token: first.next_page_token, page_size: 9, ..request };
+    assert_eq!(numbers(&orders(&mut node, rest).await.unwrap()), [4, 6, 8]);
     node.stop().await;
 }
 

@@ -40,6 +40,16 @@ impl SortedKeys {
         }
     }
 
+    /// Whether any keys are in memory.
+    pub fn has_keys(&self) -> bool {
+        !self.keys.is_empty()
+    }
+
+    /// Whether the walk must continue before the list can return a record.
+    pub const fn is_walking(&self) -> bool {
+        self.walk_from.is_some()
+    }
+
     /// Returns up to `size` records, starting at the key `from`. `walk` pages through the keys of
     /// the whole list in any order. `pick` reads and filters the record of one key.
     pub(super) fn page<R>(
