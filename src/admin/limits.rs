@@ -56,8 +56,8 @@ pub(crate) const CONSOLE_REPAIRS_MAX: usize = 5;
 /// Maximum number of seals shown in the history of one order. A large order may have more seals
 /// than fit into a response.
 pub(crate) const SEARCH_SEALS_MAX: usize = 1_000;
-/// Maximum number of commands or orders that one read examines for a list, a search or the sales
-/// report. Each costs a look-up, so such a read takes tens of milliseconds.
+/// Maximum number of commands that one read examines for a list or a search. Each costs a look-up,
+/// so such a read takes tens of milliseconds.
 pub(crate) const CONSOLE_COMMANDS_EXAMINED_MAX: usize = 10_000;
 /// Maximum number of payments or refunds that one call sorts in memory, at about four look-ups
 /// each. If there are more, the list is read from the audit trail instead.
@@ -65,9 +65,6 @@ pub(crate) const CONSOLE_PAYMENTS_SORTED_MAX: usize = 3_000;
 /// Maximum number of unpaid orders that one call sorts in memory, at one look-up each. If there are
 /// more, the list is read from the audit trail instead.
 pub(crate) const CONSOLE_UNPAID_SORTED_MAX: usize = 10_000;
-/// Maximum number of portals whose sales are counted separately. If callers have no roles, the
-/// portal's name comes from the account id, so clients can create any number of portals.
-pub const CONSOLE_SALES_PORTALS_MAX: usize = 200;
 /// Minimum number of hexadecimal digits that a search treats as the start of an order id. The first
 /// group of a UUID has this many.
 pub(crate) const SEARCH_ORDER_DIGITS_MIN: usize = 8;

@@ -87,6 +87,13 @@ impl Order {
         matches!(self.state, OrderState::Issued { .. })
     }
 
+    /// Returns the portal whose sale this is. If the order records none, the name is derived from
+    /// its account.
+    #[must_use]
+    pub fn portal_name(&self) -> PortalName {
+        self.portal.unwrap_or_else(|| PortalName::for_order(None, &self.account))
+    }
+
     /// Returns the quotas that the order counts against while it awaits payment.
     pub fn quota_holders(&self) -> impl Iterator<Item = QuotaHolder> {
         self.portal.into_iter().flat_map(|portal| {

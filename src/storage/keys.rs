@@ -52,6 +52,8 @@
 //!         23 reference 2f !place(12)    empty: index of commands, by reference in lower case
 //!         24 reversed account 2f        empty: index of accounts, by the end of their ids
 //!         25 state(1) order id(16)      empty: index of cancelled, expired and voided orders
+//!         26 day(8) [portal]            orders(8) stamps(8) value(16) void stamps(8) their
+//!                                       value(16): index of sales
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
@@ -123,6 +125,7 @@ pub enum Table {
     References = 35,
     AccountEndings = 36,
     EndedOrders = 37,
+    Sales = 38,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -140,7 +143,7 @@ pub(super) fn has_look_ups(tag: u8) -> bool {
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::EndedOrders;
+    pub(super) const LAST: Self = Self::Sales;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -433,6 +436,23 @@ pub(super) fn decode_running_sum(key: &[u8]) -> Result<(Line, u64), StorageError
         Some((Line { holder, kind }, u64::from_be_bytes(*day)))
     };
     decode().ok_or_else(|| corrupt("running sum", "its key names no line of the books"))
+}
+
+/// Returns a key in the index of sales. `None` stands for all portals without rows of their own.
+pub(super) fn sales(day: u64, portal: Option<PortalName>) -> Vec<u8> {
+    let name = portal.as_ref().map_or("", PortalName::as_str);
+    tagged(Table::Sales, &[&day.to_be_bytes(), name.as_bytes()])
+}
+
+/// Returns the day and the portal in a key of the index of sales.
+pub(super) fn decode_sales(key: &[u8]) -> Result<(u64, Option<PortalName>), StorageError> {
+    let decode = || {
+        let (day, name) = key.get(1..)?.split_first_chunk::<8>()?;
+        let name = str::from_utf8(name).ok()?;
+        let portal = if name.is_empty() { None } else { Some(PortalName::new(name).ok()?) };
+        Some((u64::from_be_bytes(*day), portal))
+    };
+    decode().ok_or_else(|| corrupt("index", "a key of the sales names no day and portal"))
 }
 
 pub(super) fn movement(at: Place) -> Vec<u8> {

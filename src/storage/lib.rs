@@ -50,8 +50,8 @@ pub use diagnostics::{StoreDiagnostics, read_file_tail};
 pub use ledger::snapshot::{RocksSnapshot, SnapshotReceiver};
 pub use ledger::{
     BalancePage, DueTotal, EndedState, LedgerScan, OrderPayments, Page, PageBudget, RefundsDue,
-    RocksLedger, RocksView, SortedKeys, SpellingSearch, StampCursor, StampQuery, TrailCommand,
-    TrailList, UsedStamp, count_reads,
+    RocksLedger, RocksView, SalesRows, SalesSum, SortedKeys, SpellingSearch, StampCursor,
+    StampQuery, TrailCommand, TrailList, UsedStamp, count_reads,
 };
 pub use log::RocksLog;
 pub use log::integrity::{NoRepair, RepairPolicy};

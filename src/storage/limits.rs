@@ -287,6 +287,10 @@ pub(crate) const ACCOUNT_ROW_SERIES_MAX: usize = 64;
 /// How many of an account's newest orders are read to confirm that it has no unused stamps, before
 /// a stamping is refused.
 pub(crate) const EMPTY_BALANCE_ORDERS_CHECKED: usize = 8;
+/// Maximum number of portals whose sales are summed separately. If callers have no roles, the
+/// portal's name comes from the account id, so clients can create any number of portals. A change
+/// needs a new layout of the indexes.
+pub const SALES_PORTALS_MAX: usize = 200;
 /// Payments of one order that a page for a statement holds. Such a page has whole orders, and may
 /// repeat an order once for each of its payments.
 pub(crate) const STATEMENT_ORDER_PAYMENTS_MAX: usize = 100;

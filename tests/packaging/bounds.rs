@@ -8,6 +8,7 @@ use stampede_domain::limits as domain;
 use stampede_input::limits as input;
 use stampede_operations::limits as operations;
 use stampede_pdf::limits as pdf;
+use stampede_storage::limits as storage;
 use stampede_testkit::manual::assert_table_is_current;
 use stampede_transport::limits as transport;
 use stampede_webhooks::limits as webhooks;
@@ -63,10 +64,7 @@ fn generated_table_of_bounds_is_current() {
         ("Event watches on one node", count(admin::WATCHES_MAX)),
         ("Webhook endpoints, one for each portal", count(webhooks::ENDPOINTS_MAX)),
         ("Portals that metrics count separately", count(transport::PORTAL_LABELS_MAX)),
-        (
-            "Portals whose sales the console counts separately",
-            count(admin::CONSOLE_SALES_PORTALS_MAX),
-        ),
+        ("Portals whose sales the console counts separately", count(storage::SALES_PORTALS_MAX)),
         (
             "A saved notification that a command reads",
             size(input::REPLAY_NOTIFICATION_BYTES_MAX as u64),

@@ -4,23 +4,27 @@
 use stampede_domain::ledger::Edit;
 use stampede_domain::{Change, LedgerView, Order, Overlay};
 
-use super::RefundsDue;
 use super::buffer::WriteBuffer;
-use super::indexes::IndexWriter;
+use super::indexes::references::reference_key;
+use super::indexes::{IndexWriter, SalesKeeper};
 use super::source::ReadSource;
 use super::write_behind::WriteBehind;
+use super::{RefundsDue, trail_index};
+use crate::apply::DecidedEntry;
 use crate::digest::EncodedRecord;
 use crate::keys::Key;
-use crate::{StateDigest, StorageError, crash_point, keys};
+use crate::{CommittedEntry, EntryBody, StateDigest, StorageError, crash_point, keys};
 
-/// Moves the overlay's edits to the write buffer, and updates `digest` and `refunds_due`. After an
-/// error the buffer must not be flushed.
+/// Moves the overlay's edits to the write buffer, and updates `digest`, `refunds_due` and `sales`.
+/// After an error the buffer must not be flushed.
 pub(super) fn write_entry(
     store: &WriteBehind,
     overlay: Overlay<'_, impl LedgerView>,
-    audit: &EncodedRecord,
+    entry: &CommittedEntry,
+    decided: &DecidedEntry,
     digest: &mut StateDigest,
     refunds_due: &mut RefundsDue,
+    sales: &mut SalesKeeper,
 ) -> Result<(), StorageError> {
     crash_point::reach("ledger.apply.before_write");
 
@@ -54,8 +58,20 @@ pub(super) fn write_entry(
         secondary.edit(buffer, &edit);
     });
 
-    deferred.iter().chain([audit]).for_each(|record| buffer.put(&record.key, &record.value));
-    result.and_then(|()| secondary.finish(store))
+    for record in deferred.iter().chain([&decided.audit]) {
+        buffer.put(&record.key, &record.value);
+    }
+    result?;
+
+    if let EntryBody::Commands(batch) = &entry.body {
+        for (command, reply) in batch.commands.iter().zip(&decided.replies) {
+            trail_index::add(buffer, command, reply);
+            if let Some(key) = reference_key(command, reply) {
+                buffer.put(&key, &[]);
+            }
+        }
+    }
+    secondary.finish(store, sales)
 }
 
 /// Writes `record`, the stored form of `edit.after`, and replaces the old record in `digest`.

@@ -69,7 +69,9 @@ pub(super) use generation::{Generation, reject_leftover_files};
 pub(crate) use indexes::check::IndexFault;
 pub(super) use indexes::check::index_faults_of_checkpoint;
 pub(super) use indexes::repair::{examine_indexes, rebuild_indexes};
-pub use indexes::{BalancePage, EndedState, OrderPayments, StampCursor, StampQuery, UsedStamp};
+pub use indexes::{
+    BalancePage, EndedState, OrderPayments, SalesRows, SalesSum, StampCursor, StampQuery, UsedStamp,
+};
 pub use list::Page;
 pub use page_budget::PageBudget;
 use parking_lot::Mutex;

@@ -23,7 +23,7 @@ use super::source::{ReadSource as _, Records};
 use super::view::RocksView;
 use crate::codec::{AuditOutline, corrupt, decode_audit_record};
 use crate::files::rocks;
-use crate::{CommittedEntry, EntryBody, LedgerMeta, StorageError, keys};
+use crate::{LedgerMeta, StorageError, keys};
 
 /// A list of commands in the index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,15 +72,8 @@ pub struct TrailCommand {
     pub at: LedgerTime,
 }
 
-/// Indexes the commands of an entry that was just applied.
-pub(super) fn write(buffer: &WriteBuffer, entry: &CommittedEntry, replies: &[Reply]) {
-    let EntryBody::Commands(batch) = &entry.body else { return };
-    for (command, reply) in batch.commands.iter().zip(replies) {
-        add(buffer, command, reply);
-    }
-}
-
-fn add(buffer: &WriteBuffer, command: &Command, reply: &Reply) {
+/// Indexes an executed command, if it belongs to a list.
+pub(super) fn add(buffer: &WriteBuffer, command: &Command, reply: &Reply) {
     if let Some((drill, list)) = TrailList::of(command, reply) {
         let mut key = list.prefix(drill);
         key.extend_from_slice(&keys::place(reply.place));

@@ -24,7 +24,7 @@ use self::rebuild::{Faults, Upkeep, load_or_rebuild};
 use super::books::{self, BookKeeper, backfill};
 use super::derived::{RebuildRequests, is_faulty_row};
 use super::entry_writer::write_entry;
-use super::indexes::{self, read_for_sale};
+use super::indexes::{self, SalesKeeper, read_for_sale};
 use super::planted;
 use super::prefetch::prefetch;
 use super::source::Records;
@@ -99,6 +99,7 @@ pub(super) struct Worker {
     meta: LedgerMeta,
     refunds_due: RefundsDue,
     books: BookKeeper,
+    sales: SalesKeeper,
     pub(super) published: Arc<ArcSwap<PublishedState>>,
     recent_digests: RecentDigests,
     snapshots: Arc<Snapshots>,
@@ -120,6 +121,7 @@ fn is_unapplied_payment(reply: &Reply) -> bool {
 struct Loaded {
     store: WriteBehind,
     books: BookKeeper,
+    sales: SalesKeeper,
     state: PublishedState,
 }
 
@@ -131,10 +133,11 @@ fn load(generation: &Arc<Generation>) -> Result<Loaded, StorageError> {
     trail_index::complete(generation, &meta)?;
     let store = WriteBehind::new(generation)?;
     let books = BookKeeper::load(&store)?;
+    let sales = SalesKeeper::load(&store)?;
     let watermarks = Watermarks::default();
     let refunds_due = RefundsDue::count(&Records::real(&store.pinned()), &watermarks)?;
     let state = PublishedState::new(store.pinned(), meta, refunds_due, watermarks)?;
-    Ok(Loaded { store, books, state })
+    Ok(Loaded { store, books, sales, state })
 }
 
 impl Worker {
@@ -145,7 +148,8 @@ impl Worker {
         snapshots: &Arc<Snapshots>,
     ) -> Result<Self, StorageError> {
         planted::on_restart(&generation)?;
-        let Loaded { store, books, state } = load_or_rebuild(generation, ledger_dir, snapshots)?;
+        let Loaded { store, books, sales, state } =
+            load_or_rebuild(generation, ledger_dir, snapshots)?;
         reset_digests(recent_digests, &state.meta);
         let worker = Self {
             ledger_dir: ledger_dir.to_owned(),
@@ -153,6 +157,7 @@ impl Worker {
             meta: state.meta.clone(),
             refunds_due: state.refunds_due,
             books,
+            sales,
             published: Arc::new(ArcSwap::from_pointee(state)),
             recent_digests: Arc::clone(recent_digests),
             snapshots: Arc::clone(snapshots),
@@ -293,13 +298,13 @@ impl Worker {
             write_entry(
                 &self.store,
                 overlay,
-                &decided.audit,
+                entry,
+                &decided,
                 &mut self.meta.digest,
                 &mut self.refunds_due,
+                &mut self.sales,
             )?;
             self.books.write(self.store.buffer(), &decided.movements);
-            trail_index::write(self.store.buffer(), entry, &decided.replies);
-            indexes::references::write(self.store.buffer(), entry, &decided.replies);
             digests.push((entry.position.index, self.meta.digest));
             replies.push(decided.replies);
         }
@@ -361,9 +366,11 @@ impl Worker {
         let written = write_entry(
             &self.store,
             overlay,
-            &decided.audit,
+            entry,
+            &decided,
             &mut self.meta.digest,
             &mut self.refunds_due,
+            &mut self.sales,
         );
         self.store.drop_cache();
         if written.as_ref().is_err_and(is_faulty_row) {
@@ -371,8 +378,6 @@ impl Worker {
             return None;
         }
         self.books.write(self.store.buffer(), &decided.movements);
-        trail_index::write(self.store.buffer(), entry, &decided.replies);
-        indexes::references::write(self.store.buffer(), entry, &decided.replies);
         self.failed = written.and_then(|()| self.publish(self.published.load().watermarks())).err();
         if let Some(error) = &self.failed {
             return Some(Err(error.clone()));
@@ -461,6 +466,7 @@ impl Worker {
         self.upkeep.scrub = None;
         self.store = loaded.store;
         self.books = loaded.books;
+        self.sales = loaded.sales;
         self.meta = loaded.state.meta.clone();
         self.refunds_due = loaded.state.refunds_due;
         self.published.store(Arc::new(loaded.state));

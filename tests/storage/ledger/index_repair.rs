@@ -20,8 +20,8 @@ use crate::support::{
     stamp_document,
 };
 
-pub(super) const INDEXES: [u8; 14] =
-    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22, 0x23, 0x25];
+pub(super) const INDEXES: [u8; 15] =
+    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22, 0x23, 0x25, 0x26];
 
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 pub(super) type Damage = fn(&rocksdb::DB, &[u8], &[u8]);
@@ -141,7 +141,7 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
     for (tag, is_of_drill) in INDEXES
         .into_iter()
         .flat_map(|tag| [(tag, false), (tag, true)])
-        .filter(|it| ![(0x10, true), (0x23, true)].contains(it))
+        .filter(|it| ![(0x10, true), (0x23, true), (0x26, true)].contains(it))
     {
         for (damage, finding) in
             [(LOSE, "lacks entries"), (ADD, "has extra entries"), (CHANGE, "has wrong entries")]

@@ -435,7 +435,7 @@ async fn layout_is_frozen() {
 
     assert_eq!(
         open_database(dir.path()).get(b"\x00groups").unwrap(),
-        Some(vec![0, 0, 0, 0, 0, 0, 0, 3, 2])
+        Some(vec![0, 0, 0, 0, 0, 0, 0, 3, 3])
     );
     let shop = hex::encode("shop/");
     let [three, six, nine] = [3, 6, 9].map(|id| format!("{id:032x}"));
@@ -457,10 +457,12 @@ async fn layout_is_frozen() {
     ];
     assert_eq!(rows(dir.path(), Table::AccountRows as u8..=Table::OrderPages as u8), expected);
 
+    let sold = format!("{:016x}{:016x}{:032x}", 3, 6, 60_000);
     let before = |offset: u32| format!("fffffffffffffffc{:08x}", !offset);
     let expected = [
         format!("21{shop}{}{}={six}{document}", before(2), before(8)),
         format!("21{shop}{}{}={three}{document}", before(0), before(7)),
+        format!("26{:016x}{}={sold}{}", 0, hex::encode("_none"), "00".repeat(24)),
     ];
     assert_eq!(rows(dir.path(), Table::StampingLists as u8..=u8::MAX), expected);
 }

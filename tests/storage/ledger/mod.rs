@@ -9,6 +9,7 @@ mod indexes;
 mod lists;
 mod lost_snapshots;
 mod period;
+mod portals;
 mod quotas;
 mod rebuilds;
 mod recovery;

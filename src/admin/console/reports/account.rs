@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use stampede_domain::portal::QuotaHolder;
-use stampede_domain::{AccountId, LedgerView as _, SeriesCode};
+use stampede_domain::{AccountId, LedgerView as _, Order, SeriesCode};
 use stampede_proto::admin::GetAccountResponse;
 use stampede_proto::v1::SeriesBalance;
 use stampede_storage::{RocksView, StorageError};
@@ -12,7 +12,6 @@ use stampede_transport::wire::validate;
 use tokio::time::Instant;
 
 use super::pacer::Pacer;
-use super::portal_of;
 
 pub(super) async fn read(
     pacer: &Pacer,
@@ -56,7 +55,7 @@ pub(super) async fn read(
 
 fn quota(view: &RocksView, account: AccountId) -> Result<GetAccountResponse, StorageError> {
     let (newest, _) = view.newest_orders_page(&account, None, 1, |_| true)?;
-    let Some(portal) = newest.first().map(portal_of) else {
+    let Some(portal) = newest.first().map(Order::portal_name) else {
         return Ok(GetAccountResponse::default());
     };
     let limit_of = |holder| view.quota_or_unused(holder).map(|quota| quota.terms().account);

@@ -25,7 +25,12 @@ impl Day {
     const LAST: Self = Self(2_932_896);
 
     pub(super) fn containing(time: LedgerTime) -> Self {
-        u32::try_from(day_of(time)).map_or(Self::LAST, Self).min(Self::LAST)
+        Self::from_number(day_of(time))
+    }
+
+    /// Takes a day as the ledger counts it.
+    pub(super) fn from_number(day: u64) -> Self {
+        u32::try_from(day).map_or(Self::LAST, Self).min(Self::LAST)
     }
 
     fn parse(field: &str, text: &str, unset: Self) -> Result<Self, Failure> {

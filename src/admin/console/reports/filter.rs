@@ -10,7 +10,7 @@ use stampede_proto::v1::{OrderState, RefundState};
 use stampede_transport::errors::Failure;
 use stampede_transport::wire;
 
-use super::{days, disputes, portal_of};
+use super::{days, disputes};
 
 // Two extra states by which payments can be filtered. A payment has them in addition to its
 // `PaymentState`, so their numbers are negative to avoid that enum's values.
@@ -139,7 +139,7 @@ impl Filter {
     /// Whether the order matches the filters by portal, series and account. An unknown order
     /// matches only if none of these filters is set.
     pub(super) fn has_order(&self, order: Option<&Order>) -> bool {
-        self.portal.is_none_or(|portal| order.is_some_and(|order| portal_of(order) == portal))
+        self.portal.is_none_or(|portal| order.is_some_and(|order| order.portal_name() == portal))
             && self.series.is_none_or(|series| order.is_some_and(|order| order.series == series))
             && self
                 .account

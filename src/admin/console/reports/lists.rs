@@ -25,7 +25,6 @@ use tokio::time::Instant;
 
 use super::filter::{Filter, List};
 use super::pacer::Pacer;
-use super::portal_of;
 use super::trail::{self, Executed, Next};
 use crate::limits;
 use crate::recovery::holds_refunds;
@@ -275,7 +274,7 @@ impl Reader<'_> {
         Ok(ListedRecord {
             at_ms: wire::ms(at.0),
             order: order.map(|order| wire::order(order, Vec::new())),
-            portal: order.map(|order| portal_of(order).to_string()).unwrap_or_default(),
+            portal: order.map(|order| order.portal_name().to_string()).unwrap_or_default(),
             payment: payment.transpose()?,
             payment_state: paid.map_or(0, |(payment, refund)| {
                 wire::payment_state_of(payment, refund.as_ref()).into()

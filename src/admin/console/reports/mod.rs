@@ -1,8 +1,8 @@
 //! `stampede.admin.v1.ReportService`: the console's lists, accounts, sales and node details.
 //!
 //! No index orders the records by time, because every write would pay for it. The audit trail is in
-//! that order already, so the lists and the search read it backwards ([`trail`]), and the sales
-//! follow it forwards ([`tally`]). All of these reads take turns ([`pacer`]).
+//! that order already, so the lists and the search read it backwards ([`trail`]). All of these
+//! reads take turns ([`pacer`]).
 
 mod account;
 mod books;
@@ -13,16 +13,13 @@ mod find;
 mod lists;
 mod pacer;
 mod sales;
-mod tally;
 mod trail;
 
 use std::sync::Arc;
 
 use filter::List;
 use pacer::Pacer;
-use sales::SalesCounter;
-use stampede_domain::portal::PortalName;
-use stampede_domain::{Command, LedgerView as _, Order};
+use stampede_domain::{Command, LedgerView as _};
 use stampede_proto::admin::report_service_server::ReportService;
 use stampede_proto::{admin, v1};
 use stampede_storage::codec::decode_audit_record;
@@ -41,23 +38,14 @@ use crate::limits;
 pub(crate) struct Reports {
     console: Console,
     pacer: Pacer,
-    sales: Arc<SalesCounter>,
 }
 
 impl Console {
     /// Creates the handler that implements both `ReportService` and `BookService` on the admin
     /// port.
     pub(crate) fn reports(&self) -> Reports {
-        let pacer = Pacer::new(self.admin.handler.clone());
-        let sales = Arc::new(SalesCounter::new(pacer.clone(), self.admin.stop.clone()));
-        Reports { console: self.clone(), pacer, sales }
+        Reports { console: self.clone(), pacer: Pacer::new(self.admin.handler.clone()) }
     }
-}
-
-/// Returns the order's portal. An order placed below feature level 2 does not record a portal, so
-/// the name is derived from its account.
-fn portal_of(order: &Order) -> PortalName {
-    order.portal.unwrap_or_else(|| PortalName::for_order(None, &order.account))
 }
 
 fn deadline_of<T>(request: &Request<T>) -> Instant {
@@ -165,7 +153,7 @@ impl ReportService for Reports {
         request: Request<admin::GetSalesRequest>,
     ) -> Result<Response<admin::GetSalesResponse>, Status> {
         let deadline = deadline_of(&request);
-        let answer = self.sales.report(request.get_ref(), deadline);
+        let answer = sales::read(&self.pacer, request.get_ref(), deadline);
         self.console.admin.calls.get_sales.respond(answer).await
     }
 

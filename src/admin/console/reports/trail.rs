@@ -24,7 +24,7 @@ pub(super) struct Executed<'a> {
 }
 
 /// Returns the commands of a record, except those that were refused, replayed or sent by a drill.
-pub(super) fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = Executed<'_>> {
+fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = Executed<'_>> {
     record.body.commands().iter().filter_map(|audited| {
         let (drill, command) = audited.command.in_ledger();
         let reply = &audited.reply;
@@ -37,11 +37,6 @@ pub(super) fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = 
             at: record.ledger_time,
         })
     })
-}
-
-/// The work of reading a record, in commands.
-pub(super) fn cost(record: &AuditRecord) -> usize {
-    1 + record.body.commands().len()
 }
 
 impl Executed<'_> {
@@ -136,7 +131,7 @@ pub(super) fn walk_back(
         if examined >= limits::CONSOLE_COMMANDS_EXAMINED_MAX || !budget.spend() {
             return Ok(Some((end_of(record.position.index), record.ledger_time)));
         }
-        examined += cost(&record);
+        examined += 1 + record.body.commands().len();
         for command in executed(&record).rev().filter(|command| command.place <= from) {
             if !budget.spend() || visit(&command)?.is_break() {
                 return Ok(Some((command.place, command.at)));

@@ -22,7 +22,7 @@ use crate::ledger::view;
 use crate::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
-pub(super) const INDEXES: [(Table, &str); 13] = [
+pub(super) const INDEXES: [(Table, &str); 14] = [
     (Table::Expiry, "unpaid orders"),
     (Table::Holders, "stamp holders"),
     (Table::RefundsDue, "refunds due"),
@@ -36,6 +36,7 @@ pub(super) const INDEXES: [(Table, &str); 13] = [
     (Table::DisputedPayments, "disputed payments"),
     (Table::References, "commands by reference"),
     (Table::EndedOrders, "ended orders"),
+    (Table::Sales, "sales"),
 ];
 
 /// An index that differs from the records.

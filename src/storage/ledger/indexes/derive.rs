@@ -7,6 +7,7 @@ use super::accounts::plain;
 use super::disputes::disputed_key;
 use super::ended_orders::ended_key;
 use super::references::reference_key;
+use super::sales::SalesCount;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
 use crate::codec::{AuditOutline, decode_order, decode_payment, decode_refund, decode_stamping};
@@ -60,9 +61,15 @@ pub(super) fn for_each_entry(
         visit(&keys::unpaid_drill(drill), &[])?;
     }
     let mut add = |key, value: &[u8]| visit(&keys::in_ledger(records.drill, key), value);
+    let mut sales = SalesCount::default();
     for_each_row(records, Table::Orders, |_, value| {
-        add_order_entries(&decode_order(value)?, &mut add)
+        let order = decode_order(value)?;
+        sales.count(&order);
+        add_order_entries(&order, &mut add)
     })?;
+    if records.drill.is_none() {
+        sales.finish(records, &mut add)?;
+    }
     for_each_row(records, Table::Payments, |key, value| {
         let payment = decode_payment(value)?;
         payment.alias_names().try_for_each(|alias| {

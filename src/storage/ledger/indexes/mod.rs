@@ -19,6 +19,7 @@ mod reads;
 pub(super) mod rebuild;
 pub(super) mod references;
 pub(super) mod repair;
+mod sales;
 mod stamps;
 
 pub(super) use accounts::AccountIndex;
@@ -26,6 +27,8 @@ pub use ended_orders::EndedState;
 use hashbrown::HashMap;
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, has_unapplied_payments, next_unused, unapplied_payments};
+pub(super) use sales::SalesKeeper;
+pub use sales::{SalesRows, SalesSum};
 use stampede_domain::ledger::Edit;
 use stampede_domain::{Change, DrillId, Order, OrderId, Payment, PaymentOutcome, Stamping};
 pub use stamps::{StampCursor, StampQuery, UsedStamp};
@@ -33,6 +36,7 @@ pub use stamps::{StampCursor, StampQuery, UsedStamp};
 use self::accounts::writes::AccountWriter;
 use self::disputes::disputed_key;
 use self::ended_orders::ended_key;
+use self::sales::Sale;
 use super::buffer::WriteBuffer;
 use super::source::Records;
 use super::view;
@@ -54,6 +58,7 @@ pub(super) struct IndexWriter {
     replaced: Vec<(Option<DrillId>, Stamping)>,
     /// The order of each new payment that issued no stamps.
     unapplied: Vec<(Option<DrillId>, OrderId)>,
+    sales: Vec<Sale>,
 }
 
 impl IndexWriter {
@@ -63,43 +68,53 @@ impl IndexWriter {
         if let Some(Change::Payment(payment)) = before {
             remove_payment(buffer, drill, payment);
         }
-        if let Some(Change::Order(order)) = before
-            && let Some(key) = ended_key(order)
-        {
-            buffer.delete(&keys::in_ledger(drill, key));
-        }
-        if let Change::Order(order) = after
-            && let Some(key) = ended_key(order)
-        {
-            buffer.put(&keys::in_ledger(drill, key), &[]);
+        if let Change::Order(order) = after {
+            let before = if let Some(Change::Order(before)) = before { Some(before) } else { None };
+            self.edit_order(buffer, drill, before, order);
         }
         if let Some(Change::Stamping(stamping)) = before {
             self.replaced.push((drill, *stamping));
         }
-        if let (None, Change::Payment(payment)) = (before, after)
-            && payment.outcome.serials().is_none()
-        {
-            self.unapplied.push((drill, payment.order));
+        if let Change::Stamping(stamping) = after {
+            self.stampings.push((drill, *stamping, before.is_none()));
         }
-        match (before, after) {
-            (Some(Change::Order(before)), Change::Order(order)) => {
-                if order.stamped() > before.stamped() {
-                    self.stamped.insert((drill, order.id), order.clone());
-                }
-                self.accounts.edit(drill, Some(before), order);
+        if let Change::Payment(payment) = after {
+            if before.is_none() && payment.outcome.serials().is_none() {
+                self.unapplied.push((drill, payment.order));
             }
-            (None, Change::Order(order)) => self.accounts.edit(drill, None, order),
-            (_, Change::Payment(payment)) => add_payment(buffer, drill, payment),
-            (_, Change::Stamping(stamping)) => {
-                self.stampings.push((drill, *stamping, before.is_none()))
-            }
-            _ => {}
+            add_payment(buffer, drill, payment);
+        }
+    }
+
+    fn edit_order(
+        &mut self,
+        buffer: &WriteBuffer,
+        drill: Option<DrillId>,
+        before: Option<&Order>,
+        order: &Order,
+    ) {
+        if let Some(key) = before.and_then(ended_key) {
+            buffer.delete(&keys::in_ledger(drill, key));
+        }
+        if let Some(key) = ended_key(order) {
+            buffer.put(&keys::in_ledger(drill, key), &[]);
+        }
+        if before.is_some_and(|before| order.stamped() > before.stamped()) {
+            self.stamped.insert((drill, order.id), order.clone());
+        }
+        self.accounts.edit(drill, before, order);
+        if drill.is_none() {
+            self.sales.extend(Sale::since(before, order));
         }
     }
 
     /// Writes the index entries that depend on other records. Call it after all edits have been
     /// written to `store`.
-    pub(super) fn finish(mut self, store: &WriteBehind) -> Result<(), StorageError> {
+    pub(super) fn finish(
+        mut self,
+        store: &WriteBehind,
+        sales: &mut SalesKeeper,
+    ) -> Result<(), StorageError> {
         for (drill, before) in self.replaced {
             cross_check::replaced_stamping(&Records { source: store, drill }, &before)?;
         }
@@ -123,6 +138,7 @@ impl IndexWriter {
                 buffer.put(&keys::in_ledger(drill, key), &keys::holder_value(order.id, 1));
             }
         }
+        sales.write(buffer, self.sales);
         self.accounts.finish(store, buffer)
     }
 }

@@ -42,7 +42,7 @@ pub(super) const RETIRED: [Table; 5] = [
 ];
 
 /// The version of the indexes' stored form.
-const LAYOUT: u8 = 2;
+const LAYOUT: u8 = 3;
 
 fn marker(applied_index: u64) -> [u8; 9] {
     let mut value = [LAYOUT; 9];

@@ -5,8 +5,7 @@
 
 use stampede_domain::{Command, Outcome, Reply};
 
-use crate::ledger::buffer::WriteBuffer;
-use crate::{CommittedEntry, EntryBody, keys};
+use crate::keys;
 
 /// Returns the command's key in the index, or `None` if the index does not list the command.
 pub(in crate::ledger) fn reference_key(command: &Command, reply: &Reply) -> Option<Vec<u8>> {
@@ -15,14 +14,4 @@ pub(in crate::ledger) fn reference_key(command: &Command, reply: &Reply) -> Opti
     let has_effect =
         drill.is_none() && !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
     has_effect.then(|| keys::reference(reference, reply.place))
-}
-
-/// Indexes the commands of an entry that was just applied.
-pub(in crate::ledger) fn write(buffer: &WriteBuffer, entry: &CommittedEntry, replies: &[Reply]) {
-    let EntryBody::Commands(batch) = &entry.body else { return };
-    for (command, reply) in batch.commands.iter().zip(replies) {
-        if let Some(key) = reference_key(command, reply) {
-            buffer.put(&key, &[]);
-        }
-    }
 }

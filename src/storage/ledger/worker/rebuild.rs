@@ -21,7 +21,7 @@ use crate::ledger::derived::{DerivedData, is_faulty_row};
 use crate::ledger::generation::Generation;
 use crate::ledger::index_scrub::IndexScrub;
 use crate::ledger::indexes::check::IndexFault;
-use crate::ledger::indexes::repair;
+use crate::ledger::indexes::{SalesKeeper, repair};
 use crate::ledger::snapshot::Snapshots;
 use crate::ledger::threads::spawn;
 use crate::ledger::view::RocksView;
@@ -163,6 +163,7 @@ impl Worker {
         self.meta = published.meta.clone();
         self.refunds_due = published.refunds_due;
         self.books = BookKeeper::load(&self.store)?;
+        self.sales = SalesKeeper::load(&self.store)?;
         self.publish(published.watermarks())
     }
 

@@ -7,8 +7,7 @@ use stampede_test_support::block_on;
 use crate::harness::Cluster;
 use crate::support::steps::Steps as _;
 
-/// Checks the sales and the lists against the ledger's totals. The node keeps its count of the
-/// sales, so a later call checks how that follows the commands in between.
+/// Checks the sales and the lists against the ledger's totals.
 pub(super) fn assert_reports_agree(cluster: &Cluster) {
     // This fails unless the books equal the totals.
     cluster.ok("books");

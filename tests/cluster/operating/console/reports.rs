@@ -99,11 +99,11 @@ fn sales(cluster: &Cluster, [first_day, last_day, portal]: [&str; 3]) -> GetSale
     reports(cluster, async |client| client.get_sales(unhurried(request)).await).unwrap()
 }
 
-/// Waits for a complete count, and checks it against the ledger's totals.
+/// Returns all sales, and checks them against the ledger's totals.
 fn counted(cluster: &Cluster) -> SalesReport {
-    let mut last = None;
-    until("the sales are counted", || !last.insert(sales(cluster, [""; 3])).counting);
-    let report = last.unwrap().report.unwrap();
+    let response = sales(cluster, [""; 3]);
+    assert_eq!((response.counting, response.orders_read), (false, response.orders));
+    let report = response.report.unwrap();
     let all = report.all.unwrap();
     let totals = report.totals.unwrap();
     assert_eq!(
@@ -268,15 +268,12 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
         })
     );
 
-    // More orders and refunds than one call examines or sorts. A restart forgets the count.
+    // More orders and refunds than one call examines or sorts.
     submit(&cluster, (100..10_200).map(|order| place(order, &format!("bulk.{order}"), "CPN", 1)));
     submit(&cluster, (0..3_100).map(|nth| pay(&format!("bulk/p-{nth}"), 98, 1)));
     cluster.kill(1);
     cluster.start_and_wait(1);
     until("the node serves reads", || page(&cluster, "orders", 1, "").is_ok());
-    let first = sales(&cluster, [""; 3]);
-    assert!((1..=10_000).contains(&first.orders_read), "{first:?}");
-    assert_eq!((first.counting, first.orders, first.report), (true, 10_106, None));
     let large = counted(&cluster);
     assert_eq!((large.days, large.portals), (small.days, small.portals));
 
@@ -337,7 +334,6 @@ fn disputes_and_chargebacks_are_counted_and_listed_until_they_are_won() {
         ["payments states=disputed", "payments states=charged_back"].map(|it| list(&cluster, it))
     };
 
-    // The first count finds these by its scan, and later ones follow the audit trail.
     cluster.ok("payment dispute card/lost --reference d-1");
     cluster.ok("payment dispute card/won --reference d-2");
     assert_eq!(sums(), [(2, 30_005), (0, 0)]);
