@@ -198,6 +198,12 @@ impl Caller {
         self.accounts.as_ref().map(ShortText::as_str)
     }
 
+    /// Returns the prefix of a portal's account ids, also if it is the default.
+    #[must_use]
+    pub fn account_prefix(&self) -> String {
+        self.accounts().map_or_else(|| format!("{}.", self.name()), str::to_owned)
+    }
+
     /// Whether the caller may know of this account's orders.
     #[must_use]
     pub fn sees_account(&self, account: &AccountId) -> bool {

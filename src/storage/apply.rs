@@ -9,7 +9,7 @@ use stampede_domain::{
 };
 
 use super::audit_record::AuditHash;
-use super::codec::{AuditBodyRef, encode_audit_parts};
+use super::codec::{AuditBodyRef, Expired, encode_audit_parts};
 use super::digest::EncodedRecord;
 use super::{AppliedMembership, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, keys};
 
@@ -61,6 +61,7 @@ pub(super) struct DecidedEntry {
     pub(super) replies: Vec<Reply>,
     pub(super) audit: EncodedRecord,
     pub(super) movements: Vec<Movement>,
+    pub(super) expired: Vec<Expired>,
 }
 
 /// Like [`apply_entry`], but the caller must update the digest with the edits.
@@ -125,11 +126,8 @@ pub(super) fn decide_entry<V: LedgerView>(
     let head = AuditHash::of(&audit.value);
     meta.digest.replace_audit_head(meta.audit_head, head);
     meta.audit_head = head;
-    Ok(DecidedEntry { replies, audit, movements })
+    Ok(DecidedEntry { replies, audit, movements, expired })
 }
-
-/// The offset of an `ExpireOrders` command, and the orders that it expired.
-type Expired = (u32, Vec<OrderId>);
 
 fn apply_batch<V: LedgerView>(
     overlay: &mut Overlay<'_, V>,

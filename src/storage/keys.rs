@@ -54,6 +54,7 @@
 //!         25 state(1) order id(16)      empty: index of cancelled, expired and voided orders
 //!         26 day(8) [portal]            orders(8) stamps(8) value(16) void stamps(8) their
 //!                                       value(16): index of sales
+//!         27 group(2) log index(8)      empty: index of the entries with events for a portal
 //! ```
 //!
 //! A key without its `[place]` is the head of a group (`indexes::groups`).
@@ -126,6 +127,7 @@ pub enum Table {
     AccountEndings = 36,
     EndedOrders = 37,
     Sales = 38,
+    EventEntries = 39,
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
@@ -143,7 +145,7 @@ pub(super) fn has_look_ups(tag: u8) -> bool {
 }
 
 impl Table {
-    pub(super) const LAST: Self = Self::Sales;
+    pub(super) const LAST: Self = Self::EventEntries;
 
     /// The inclusive lower bound of the table's keys.
     #[must_use]
@@ -453,6 +455,18 @@ pub(super) fn decode_sales(key: &[u8]) -> Result<(u64, Option<PortalName>), Stor
         Some((u64::from_be_bytes(*day), portal))
     };
     decode().ok_or_else(|| corrupt("index", "a key of the sales names no day and portal"))
+}
+
+pub(super) fn event_entry(group: u16, log_index: u64) -> Vec<u8> {
+    tagged(Table::EventEntries, &[&group.to_be_bytes(), &log_index.to_be_bytes()])
+}
+
+/// Returns the log index in a key of the index of events.
+pub(super) fn decode_event_entry(key: &[u8]) -> Result<u64, StorageError> {
+    match key.get(3..).map(<[u8; 8]>::try_from) {
+        Some(Ok(log_index)) => Ok(u64::from_be_bytes(log_index)),
+        _ => Err(corrupt("index", "a key of the events names no log entry")),
+    }
 }
 
 pub(super) fn movement(at: Place) -> Vec<u8> {

@@ -49,9 +49,9 @@ pub use data_dir::DataDir;
 pub use diagnostics::{StoreDiagnostics, read_file_tail};
 pub use ledger::snapshot::{RocksSnapshot, SnapshotReceiver};
 pub use ledger::{
-    BalancePage, DueTotal, EndedState, LedgerScan, OrderPayments, Page, PageBudget, RefundsDue,
-    RocksLedger, RocksView, SalesRows, SalesSum, SortedKeys, SpellingSearch, StampCursor,
-    StampQuery, TrailCommand, TrailList, UsedStamp, count_reads,
+    BalancePage, DueTotal, EndedState, EventEntries, LedgerScan, OrderPayments, Page, PageBudget,
+    RefundsDue, RocksLedger, RocksView, SalesRows, SalesSum, SortedKeys, SpellingSearch,
+    StampCursor, StampQuery, TrailCommand, TrailList, UsedStamp, count_reads,
 };
 pub use log::RocksLog;
 pub use log::integrity::{NoRepair, RepairPolicy};

@@ -69,9 +69,13 @@ pub(super) async fn run(node: Deliveries, portal: PortalName, version: u32) {
     worker.run().await;
 }
 
+fn account_prefix(target: &EndpointTarget) -> &str {
+    if PortalBug::DeliverToEveryPortal.is_active() { "" } else { &target.account_prefix }
+}
+
 fn is_for(target: &EndpointTarget, event: &Event) -> bool {
-    let covers = |account| target.covers(account) || PortalBug::DeliverToEveryPortal.is_active();
-    let is_own = event.account.as_ref().is_some_and(covers);
+    let prefix = account_prefix(target);
+    let is_own = event.account.as_ref().is_some_and(|account| account.as_str().starts_with(prefix));
     event.is_for_all() || (is_own && target.wants(&event.message.r#type))
 }
 
@@ -203,8 +207,6 @@ impl Worker {
         has_type: impl Fn(&str) -> bool + Send + 'static,
     ) -> Option<EventPage> {
         let target = Arc::clone(&self.target);
-        let is_wanted =
-            move |event: &Event| has_type(&event.message.r#type) && is_for(&target, event);
         let portal = self.endpoint.portal;
         let version = self.endpoint.version;
         let page = self.node.read(move |reader| {
@@ -212,7 +214,11 @@ impl Worker {
             // secret.
             let is_current =
                 reader.view.endpoint(portal)?.is_some_and(|endpoint| endpoint.version == version);
-            is_current.then(|| reader.page(from, size, is_wanted)).transpose()
+            let is_wanted =
+                |event: &Event| has_type(&event.message.r#type) && is_for(&target, event);
+            is_current
+                .then(|| reader.page(from, size, account_prefix(&target), is_wanted))
+                .transpose()
         });
         // If the read was shed or failed, the next poll tries again.
         page.await.ok().flatten()

@@ -8,7 +8,7 @@
 use std::fmt;
 
 use super::name::PortalName;
-use crate::names::{AccountId, LedgerTime, Place};
+use crate::names::{LedgerTime, Place};
 use crate::series::KeyCheck;
 
 /// A portal's webhook endpoint. The record stays after a removal, so that no version is used twice.
@@ -75,10 +75,6 @@ pub struct EndpointTarget {
 }
 
 impl EndpointTarget {
-    pub fn covers(&self, account: &AccountId) -> bool {
-        account.as_str().starts_with(&self.account_prefix)
-    }
-
     pub fn wants(&self, event_type: &str) -> bool {
         self.event_types.is_empty() || self.event_types.iter().any(|chosen| chosen == event_type)
     }

@@ -15,6 +15,9 @@ use crate::{CommandBatch, CommittedEntry, EntryBody, LogPosition, StorageError, 
 
 const WHAT: &str = "audit record";
 
+/// The offset of an `ExpireOrders` command, and the orders that it expired.
+pub(crate) type Expired = (u32, Vec<OrderId>);
+
 /// A borrowed form of [`AuditBody`], for encoding without copies.
 pub(crate) enum AuditBodyRef<'a> {
     Blank,
@@ -138,6 +141,11 @@ fn expired_to_proto((offset, orders): (u32, &[OrderId])) -> proto::Expired {
     proto::Expired { offset, order_ids: orders.iter().map(|id| order_id_bytes(*id)).collect() }
 }
 
+pub(super) fn expired_from_proto(expired: &proto::Expired) -> Result<Expired, StorageError> {
+    let orders = expired.order_ids.iter().map(|id| order_id(WHAT, id));
+    Ok((expired.offset, orders.collect::<Result<_, _>>()?))
+}
+
 /// Checks that every command has one reply, and that every list of expired orders refers to a
 /// command.
 fn audited_commands(audited: proto::AuditedCommands) -> Result<AuditBody, StorageError> {
@@ -161,12 +169,10 @@ fn audited_commands(audited: proto::AuditedCommands) -> Result<AuditBody, Storag
         .map(with_reply)
         .collect::<Result<_, StorageError>>()?;
     for expired in &audited.expired {
-        let orders =
-            expired.order_ids.iter().map(|id| order_id(WHAT, id)).collect::<Result<_, _>>()?;
-        let command = commands.get_mut(expired.offset as usize);
-        let command = command.ok_or_else(|| {
-            corrupt(WHAT, format_args!("has no command {} to expire", expired.offset))
-        })?;
+        let (offset, orders) = expired_from_proto(expired)?;
+        let command = commands
+            .get_mut(offset as usize)
+            .ok_or_else(|| corrupt(WHAT, format_args!("has no command {offset} to expire")))?;
         command.expired = orders;
     }
     let cluster = audited.cluster.map(outcome_from_proto).transpose()?;

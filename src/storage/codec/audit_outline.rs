@@ -9,6 +9,7 @@ use prost::Message;
 use prost::encoding::decode_key;
 use stampede_domain::{Command, LedgerTime, Reply};
 
+use super::audit::{Expired, expired_from_proto};
 use super::{command_from_proto, corrupt, message, reply_from_proto};
 use crate::StorageError;
 
@@ -24,6 +25,7 @@ pub struct AuditOutline {
     pub ledger_time: LedgerTime,
     commands: Vec<Bytes>,
     replies: Vec<Bytes>,
+    expired: Vec<Bytes>,
 }
 
 #[derive(Message)]
@@ -40,6 +42,8 @@ struct BodyFields {
     batch: Option<BatchFields>,
     #[prost(bytes = "bytes", repeated, tag = "2")]
     replies: Vec<Bytes>,
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    expired: Vec<Bytes>,
 }
 
 #[derive(Message)]
@@ -60,6 +64,7 @@ impl AuditOutline {
             ledger_time: LedgerTime(record.ledger_time_ms),
             commands: body.batch.unwrap_or_default().commands,
             replies: body.replies,
+            expired: body.expired,
         })
     }
 
@@ -81,6 +86,10 @@ impl AuditOutline {
         let command = command_from_proto(&message(WHAT, command)?)?;
         let reply = reply_from_proto(&message(WHAT, reply)?)?;
         Ok(Some((command, reply)))
+    }
+
+    pub(crate) fn expired(&self) -> Result<Vec<Expired>, StorageError> {
+        self.expired.iter().map(|bytes| expired_from_proto(&message(WHAT, bytes)?)).collect()
     }
 
     /// Decodes all commands but the [`FREQUENT_COMMANDS`], each with its reply.

@@ -41,7 +41,7 @@ mod totals;
 
 use std::fmt::Display;
 
-pub(crate) use audit::{AuditBodyRef, decode_audit_entry, encode_audit_parts};
+pub(crate) use audit::{AuditBodyRef, Expired, decode_audit_entry, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
 pub use audit_outline::AuditOutline;
 pub(crate) use books::{decode_movement, decode_running_sum, encode_movement, encode_running_sum};

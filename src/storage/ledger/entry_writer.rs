@@ -5,7 +5,6 @@ use stampede_domain::ledger::Edit;
 use stampede_domain::{Change, LedgerView, Order, Overlay};
 
 use super::buffer::WriteBuffer;
-use super::indexes::references::reference_key;
 use super::indexes::{IndexWriter, SalesKeeper};
 use super::source::ReadSource;
 use super::write_behind::WriteBehind;
@@ -32,7 +31,7 @@ pub(super) fn write_entry(
     let mut record = EncodedRecord::default();
     let mut deferred = Vec::new();
     let mut result = Ok(());
-    let mut secondary = IndexWriter::default();
+    let mut secondary = IndexWriter::new(entry.position.index);
     overlay.finish(|edit| {
         record.encode(&edit.after);
         if let Err(error) = write_record(store, &edit, &record, digest) {
@@ -66,9 +65,7 @@ pub(super) fn write_entry(
     if let EntryBody::Commands(batch) = &entry.body {
         for (command, reply) in batch.commands.iter().zip(&decided.replies) {
             trail_index::add(buffer, command, reply);
-            if let Some(key) = reference_key(command, reply) {
-                buffer.put(&key, &[]);
-            }
+            secondary.command(store, command, reply, &decided.expired)?;
         }
     }
     secondary.finish(store, sales)

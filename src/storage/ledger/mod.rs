@@ -70,7 +70,8 @@ pub(crate) use indexes::check::IndexFault;
 pub(super) use indexes::check::index_faults_of_checkpoint;
 pub(super) use indexes::repair::{examine_indexes, rebuild_indexes};
 pub use indexes::{
-    BalancePage, EndedState, OrderPayments, SalesRows, SalesSum, StampCursor, StampQuery, UsedStamp,
+    BalancePage, EndedState, EventEntries, OrderPayments, SalesRows, SalesSum, StampCursor,
+    StampQuery, UsedStamp,
 };
 pub use list::Page;
 pub use page_budget::PageBudget;

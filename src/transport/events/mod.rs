@@ -1,8 +1,10 @@
 //! Event feed: the events of portals, derived from the audit trail as they are read.
 //!
-//! Nothing is stored for the feed, so it adds no cost to writes and covers the whole history.
-//! Readers near the end of the log share one cache, so a node derives each new entry only once. All
-//! reads here block, so they must run on the handler's read pool.
+//! No event is stored, so the feed covers the whole history. An index of the ledger tells a reader
+//! of one portal's events which entries it can skip, so a new kind of event must be listed there
+//! too (`storage::ledger::indexes::events`). Readers near the end of the log share one cache, so a
+//! node derives each new entry only once. All reads here block, so they must run on the handler's
+//! read pool.
 
 mod cursor;
 mod derive;
@@ -78,13 +80,17 @@ impl Reader {
         self.view.index().map_or(0, |applied| applied + 1)
     }
 
-    /// Returns up to `size` wanted events, starting at `from`.
+    /// Returns up to `size` wanted events, starting at `from`. Every wanted event must be for all
+    /// portals, or of an account that starts with `prefix`, which may be empty.
     pub fn page(
         &self,
         from: FeedPosition,
         size: usize,
+        prefix: &str,
         is_wanted: impl Fn(&Event) -> bool,
     ) -> Result<EventPage, StorageError> {
+        let is_real = self.drill.is_none();
+        let mut index = is_real.then(|| self.view.event_entries(prefix, from.log_index)).flatten();
         let mut events = Vec::new();
         let mut next = from;
         let mut examined = 0;
@@ -92,8 +98,13 @@ impl Reader {
         while events.len() < size
             && examined < EVENTS_EXAMINED_PER_PAGE_MAX
             && derived < EVENT_COMMANDS_PER_PAGE_MAX
-            && let Some((entry, was_cached)) = self.entry(next.log_index)?
         {
+            if let Some(index) = &mut index {
+                let listed = index.first_from(next.log_index)?.unwrap_or_else(|| self.end());
+                next = next.max(FeedPosition::start_of(listed));
+            }
+            let Some((entry, was_cached)) = self.entry(next.log_index)? else { break };
+
             examined += entry.weight();
             derived += if was_cached { 0 } else { 1 + entry.commands };
             let log_index = next.log_index;

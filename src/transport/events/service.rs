@@ -174,7 +174,9 @@ fn list(
     let is_visible = |event: &Event| {
         event.account.as_ref().map_or(role != Some(Role::Portal), |it| rights.sees_account(it))
     };
-    let page = reader.page(from, size, |event| event.is_for_all() || is_visible(event))?;
+    let portal = rights.caller().filter(|caller| caller.role == Role::Portal);
+    let prefix = portal.map(|caller| caller.account_prefix()).unwrap_or_default();
+    let page = reader.page(from, size, &prefix, |event| event.is_for_all() || is_visible(event))?;
     let Some(next) = reader.cursor(page.next)? else {
         return Ok(Err(Failure::new(Reason::NoLeader, "the cluster is not initialised")));
     };

@@ -43,10 +43,7 @@ impl Identified {
     }
 
     fn deny_account(&self, verb: &str) -> Failure {
-        let prefix = self
-            .caller
-            .accounts()
-            .map_or_else(|| format!("{}.", self.caller.name()), str::to_owned);
+        let prefix = self.caller.account_prefix();
         self.deny(&format!("{verb} accounts that start with {prefix}"))
             .with("account_prefix", prefix)
     }

@@ -1,5 +1,6 @@
 //! The portals' events: a table of every command that causes one. After each row, the whole feed is
-//! read again, and must begin with exactly what was read before.
+//! read again, and must begin with exactly what was read before. Each portal must find all its
+//! events through the index.
 
 #[expect(dead_code, reason = "the domain tests use the rest")]
 #[path = "../../domain/support.rs"]
@@ -25,7 +26,7 @@ use stampede_proto::v1::Event;
 use stampede_storage::{LedgerStore as _, RocksLedger, RocksView};
 use stampede_transport::events::Reader;
 
-use crate::support::{entry, new_ledger, raise_level, reference};
+use crate::support::{entry, index_faults, new_ledger, raise_level, reference};
 
 const RELEASED: &str = "ledger.refunds_released - 0 - 0";
 
@@ -40,7 +41,8 @@ struct Story {
 /// The type, account, order, payment and amount. The last byte of an order's id is its number.
 fn describe(event: &Event) -> String {
     let order = event.order_id.get(34..).map_or(0, |last| u8::from_str_radix(last, 16).unwrap());
-    let account = Some(event.account_id.as_str()).filter(|it| !it.is_empty()).unwrap_or("-");
+    let account =
+        Some(event.account_id.trim_end_matches('.')).filter(|it| !it.is_empty()).unwrap_or("-");
     let payment = event.payment.as_ref().map_or("-", |name| &name.payment_id);
     format!("{} {account} {order} {payment} {}", event.r#type, event.amount_idr)
 }
@@ -69,10 +71,16 @@ impl Story {
             replies[0].iter().all(|reply| !matches!(reply.outcome, Outcome::Refused(_))),
             "{commands:?}: {replies:?}"
         );
-        let events = portal_events(&self.ledger.view(), None, 1_000);
+        let events = events_of(&self.ledger.view(), None, "", 1_000);
         let (earlier, new) = events.split_at(self.seen.len());
         assert_eq!(earlier, self.seen, "{commands:?} changed an earlier event");
         assert_eq!(new.iter().map(describe).collect::<Vec<_>>(), expected, "{commands:?}");
+        for prefix in ["a.", "b."] {
+            let is_own = |it: &&Event| it.account_id == prefix || it.r#type.starts_with("ledger.");
+            let own: Vec<_> = events.iter().filter(is_own).cloned().collect();
+            assert_eq!(events_of(&self.ledger.view(), None, prefix, 1), own, "{commands:?}");
+        }
+        assert_eq!(index_faults(&self.ledger.scan()), [""; 0], "{commands:?}");
         self.seen = events;
         self.index - 1
     }
@@ -89,9 +97,9 @@ impl Story {
         context.status_in(&view, &refund, &payment).unwrap().state == RefundState::NeedsDestination
     }
 
-    /// Buys one stamp for the account `a`, with the payment of the order's number.
+    /// Buys one stamp for the portal `a`, with the payment of the order's number.
     async fn buy(&mut self, order: u8) -> u64 {
-        self.one(place(order, "a", "A24", 1), &[]).await;
+        self.one(place(order, "a.", "A24", 1), &[]).await;
         self.one(
             pay(&format!("p{order}"), order, 10_000),
             &[&format!("order.paid a {order} p{order} 10000")],
@@ -112,10 +120,10 @@ fn bounce(payment: &str, transfer: &str) -> Command {
 async fn sales_and_voids_have_their_events() {
     let mut story = Story::new().await;
     let sale = vec![
-        place(1, "a", "A24", 3),
+        place(1, "a.", "A24", 3),
         pay("p1", 1, 30_000),
         stamp_document(1, 7),
-        stamp_from("a", 8),
+        stamp_from("a.", 8),
     ];
     story
         .all(
@@ -145,9 +153,9 @@ async fn sales_and_voids_have_their_events() {
     story
         .all(
             vec![
-                place(7, "a", "A24", 1),
-                place(8, "b", "A24", 1),
-                place(9, "b", "A24", 1),
+                place(7, "a.", "A24", 1),
+                place(8, "b.", "A24", 1),
+                place(9, "b.", "A24", 1),
                 cancel(9),
             ],
             &["order.cancelled b 9 - 0"],
@@ -163,11 +171,11 @@ async fn sales_and_voids_have_their_events() {
     story.all(in_drill.into(), &[]).await;
     let view = story.ledger.view();
     assert_eq!(
-        portal_events(&view, drill, 9).iter().map(describe).collect::<Vec<_>>(),
+        events_of(&view, drill, "", 9).iter().map(describe).collect::<Vec<_>>(),
         ["order.paid d 1 p1 10000"]
     );
     for page_size in [1, 2] {
-        assert_eq!(portal_events(&view, None, page_size), story.seen);
+        assert_eq!(events_of(&view, None, "", page_size), story.seen);
     }
     assert_eq!(
         story.seen.iter().map(|event| &event.id).collect::<BTreeSet<_>>().len(),
@@ -186,7 +194,9 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
     story.one(bounce("twice", "never-recorded"), &["refund.updated a 1 twice 0"]).await;
 
     // An order that is placed after its payment gets only the later events.
-    story.all(vec![pay("early", 2, 5), place(2, "b", "A24", 1)], &["refund.due - 2 early 5"]).await;
+    story
+        .all(vec![pay("early", 2, 5), place(2, "b.", "A24", 1)], &["refund.due - 2 early 5"])
+        .await;
     story.one(settle("early", 5, "t1"), &["refund.paid b 2 early 5"]).await;
     story
         .all(
@@ -194,7 +204,7 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
             &["refund.due - 3 e 5", "refund.paid - 3 e 5"],
         )
         .await;
-    story.one(place(3, "b", "A24", 1), &[]).await;
+    story.one(place(3, "b.", "A24", 1), &[]).await;
 
     // A correction frees the id of a payment, and the true one is of another account.
     let recorded = story.one(pay("typo", 1, 7), &["refund.due a 1 typo 7"]).await;
@@ -226,7 +236,7 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
 #[tokio::test]
 async fn portal_hears_of_every_stamp_that_a_reversal_or_a_correction_voids() {
     let mut story = Story::new().await;
-    story.all(vec![place(1, "a", "A24", 4), place(2, "a", "A24", 4)], &[]).await;
+    story.all(vec![place(1, "a.", "A24", 4), place(2, "a.", "A24", 4)], &[]).await;
     story.one(pay("p1", 1, 40_000), &["order.paid a 1 p1 40000"]).await;
     story.one(stamp_document(1, 1), &["document.stamped a 1 - 0"]).await;
     story.one(reverse("p1", "r1", Part(idr(9_000))), &[]).await;
@@ -247,7 +257,7 @@ async fn portal_hears_of_every_stamp_that_a_reversal_or_a_correction_voids() {
 #[tokio::test]
 async fn portal_hears_whenever_a_refund_comes_to_need_a_destination() {
     let mut story = Story::new().await;
-    story.one(place(1, "a", "A24", 1), &[]).await;
+    story.one(place(1, "a.", "A24", 1), &[]).await;
     story.one(with_details(pay("va", 1, 9), 0, &["alias"]), &["refund.due a 1 va 9"]).await;
     let policy = |version, payout_links| {
         let policy = RefundPolicy {
@@ -296,7 +306,7 @@ async fn portal_hears_whenever_a_refund_comes_to_need_a_destination() {
 async fn events_can_be_sorted_and_newer_types_move_no_cursor_of_a_release() {
     let mut story = Story::new().await;
     story.buy(1).await;
-    let commands = vec![place(2, "a", "A24", 1), cancel(2), void(1)];
+    let commands = vec![place(2, "a.", "A24", 1), cancel(2), void(1)];
     let listed = ["order.voided a 1 p1 0", "refund.due a 1 p1 7500", "order.cancelled a 2 - 0"];
     let index = story.all(commands, &listed).await;
     let key = |event: &Event| {
@@ -311,7 +321,7 @@ async fn events_can_be_sorted_and_newer_types_move_no_cursor_of_a_release() {
 async fn recovery_has_the_events_of_the_commands_that_it_stands_for() {
     let mut story = Story::new().await;
     story.buy(1).await;
-    story.one(place(2, "a", "A24", 1), &[]).await;
+    story.one(place(2, "a.", "A24", 1), &[]).await;
     story
         .one(with_details(pay("p2", 2, 10_000), 0, &["alias"]), &["order.paid a 2 p2 10000"])
         .await;
@@ -328,7 +338,7 @@ async fn recovery_has_the_events_of_the_commands_that_it_stands_for() {
 
     let sale = LostSale {
         order: order_id(3),
-        account: AccountId::new("b").ok(),
+        account: AccountId::new("b.").ok(),
         serials: SerialRange { series, first: stamp(40), quantity: quantity(1) },
         payment: payment_name("p3"),
         amount: idr(10_000),
@@ -357,7 +367,7 @@ async fn recovery_has_the_events_of_the_commands_that_it_stands_for() {
         .await;
     story.one(payout("alias"), &["refund.paid a 2 p2 7500"]).await;
     story
-        .all(vec![pay("p4", 4, 10_000), place(4, "b", "A24", 1)], &["refund.due - 4 p4 10000"])
+        .all(vec![pay("p4", 4, 10_000), place(4, "b.", "A24", 1)], &["refund.due - 4 p4 10000"])
         .await;
     story
         .one(
@@ -373,7 +383,7 @@ async fn same_event_at_the_same_position_has_another_id_in_another_history() {
     let mut events = Vec::new();
     for other in [2, 3] {
         let mut story = Story::new().await;
-        story.one(place(other, "b", "A24", 1), &[]).await;
+        story.one(place(other, "b.", "A24", 1), &[]).await;
         story.buy(1).await;
         events.extend(story.seen);
     }
@@ -381,13 +391,23 @@ async fn same_event_at_the_same_position_has_another_id_in_another_history() {
     assert!(events[0].id != events[1].id && !events[0].id.contains('.'), "{events:?}");
 }
 
-/// Returns the events of a drill's ledger or the real one, read in pages of `page_size`.
-fn portal_events(view: &RocksView, drill: Option<DrillId>, page_size: usize) -> Vec<Event> {
+/// Returns the events of a drill's ledger or the real one, read in pages of `page_size`. A prefix
+/// limits them to the events that a portal with this prefix gets.
+pub(super) fn events_of(
+    view: &RocksView,
+    drill: Option<DrillId>,
+    prefix: &str,
+    page_size: usize,
+) -> Vec<Event> {
     let reader = Reader { feed: Arc::default(), view: view.of_ledger(drill), drill };
     let mut events = Vec::new();
     let mut from = FeedPosition::start_of(0);
     loop {
-        let page = reader.page(from, page_size, |_| true).unwrap();
+        let page = reader
+            .page(from, page_size, prefix, |it| {
+                it.is_for_all() || it.message.account_id.starts_with(prefix)
+            })
+            .unwrap();
         events.extend(page.events.iter().map(|(_, event)| event.message.clone()));
         if !page.has_more {
             return events;

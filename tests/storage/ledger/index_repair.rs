@@ -6,7 +6,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use stampede_domain::{
-    Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, ReversalKind, ReversedAmount, Rupiah,
+    AccountId, Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Quantity, ReversalKind,
+    ReversedAmount, Rupiah,
 };
 use stampede_storage::keys::{DRILL_PREFIX_BYTES, Table, in_ledger};
 use stampede_storage::{DataDir, LedgerStore, RocksLedger, crash_point};
@@ -17,11 +18,12 @@ use crate::snapshot::names;
 use crate::support::{
     Twin, assert_sound, entries, entry, index_faults, open_database, open_ledger, open_series_with,
     order_id, payment_name, place_order, price_of, raise_level, record_payment, reference,
-    stamp_document,
+    series_code, stamp_document,
 };
 
-pub(super) const INDEXES: [u8; 15] =
-    [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22, 0x23, 0x25, 0x26];
+pub(super) const INDEXES: [u8; 16] = [
+    0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x1b, 0x1e, 0x1f, 0x21, 0x22, 0x23, 0x25, 0x26, 0x27,
+];
 
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 pub(super) type Damage = fn(&rocksdb::DB, &[u8], &[u8]);
@@ -36,7 +38,13 @@ pub(super) const CHANGE: Damage = |db, key, value| {
 /// Gives every index an entry.
 fn trade() -> Vec<Command> {
     let mut commands = vec![open_series_with(0, 0, 99), open_series_with(1, 0, 99), place_order(2)];
-    commands.extend([place_order(9), Command::CancelOrder { order: order_id(9) }]);
+    let of_portal = Command::PlaceOrder {
+        order: order_id(9),
+        account: AccountId::new("kiosk.ani").unwrap(),
+        series: series_code(1),
+        quantity: Quantity::new(3).unwrap(),
+    };
+    commands.extend([of_portal, Command::CancelOrder { order: order_id(9) }]);
     for order in [0, 7, 14, 1] {
         commands.extend([
             place_order(order),
@@ -141,7 +149,7 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
     for (tag, is_of_drill) in INDEXES
         .into_iter()
         .flat_map(|tag| [(tag, false), (tag, true)])
-        .filter(|it| ![(0x10, true), (0x23, true), (0x26, true)].contains(it))
+        .filter(|it| ![(0x10, true), (0x23, true), (0x26, true), (0x27, true)].contains(it))
     {
         for (damage, finding) in
             [(LOSE, "lacks entries"), (ADD, "has extra entries"), (CHANGE, "has wrong entries")]

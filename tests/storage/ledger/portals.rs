@@ -7,6 +7,7 @@ use stampede_storage::limits::SALES_PORTALS_MAX;
 use stampede_storage::{CommittedEntry, LedgerStore as _, RocksLedger, SalesSum, count_reads};
 use tempfile::TempDir;
 
+use super::events::events_of;
 use crate::support::{
     Twin, assert_sound, entries, entry, new_ledger, open_database, open_ledger, open_series_with,
     order_id, record_payment, series_code,
@@ -51,6 +52,19 @@ async fn sales_cost_a_read_for_each_day_and_portal() {
 }
 
 #[tokio::test]
+async fn events_of_a_small_portal_cost_the_same_reads_on_a_larger_ledger() {
+    let mut costs = Vec::new();
+    for orders in [100, 1_000] {
+        let (_dir, ledger) = two_portals(orders).await;
+        let (events, reads) = count_reads(|| events_of(&ledger.view(), None, "small.", 50));
+        assert_eq!(events.len(), 2);
+        assert_eq!(events_of(&ledger.view(), None, "sma", 50), events, "this prefix has no index");
+        costs.push(reads);
+    }
+    assert_eq!(costs[0], costs[1]);
+}
+
+#[tokio::test]
 async fn late_portals_share_a_row_and_a_void_counts_on_the_day_of_the_sale() {
     let portals = SALES_PORTALS_MAX as u64 + 2;
     let mut log = sales_log(portals + 1, |nth| format!("p{}", nth % portals));
@@ -83,4 +97,7 @@ async fn late_portals_share_a_row_and_a_void_counts_on_the_day_of_the_sale() {
     let upgraded = open_ledger(old_dir.path()).unwrap();
     assert_sound(&upgraded);
     assert_eq!(upgraded.view().sales().unwrap(), rows);
+    let events = events_of(&upgraded.view(), None, "p0.", 50);
+    assert_eq!(events.len(), 4, "two sales, the void and its refund");
+    assert_eq!(events, events_of(&ledger.view(), None, "p0.", 50));
 }

@@ -2,8 +2,8 @@
 //!
 //! For each index it compares two sums of hashes, as the digest builds them: one over the stored
 //! entries, and one over the entries derived from the records. Order does not matter to a sum, so
-//! the check needs no sorting and no memory for entries. It trusts the records: verify their digest
-//! first.
+//! the check needs no sorting. It holds only the sums of sales and a bitmap of the entries with
+//! events in memory. It trusts the records: verify their digest first.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,7 +22,7 @@ use crate::ledger::view;
 use crate::{StateDigest, StorageError};
 
 /// Every index, with its name in messages.
-pub(super) const INDEXES: [(Table, &str); 14] = [
+pub(super) const INDEXES: [(Table, &str); 15] = [
     (Table::Expiry, "unpaid orders"),
     (Table::Holders, "stamp holders"),
     (Table::RefundsDue, "refunds due"),
@@ -37,6 +37,7 @@ pub(super) const INDEXES: [(Table, &str); 14] = [
     (Table::References, "commands by reference"),
     (Table::EndedOrders, "ended orders"),
     (Table::Sales, "sales"),
+    (Table::EventEntries, "events by portal"),
 ];
 
 /// An index that differs from the records.

@@ -6,11 +6,14 @@ use stampede_domain::{DrillId, Order};
 use super::accounts::plain;
 use super::disputes::disputed_key;
 use super::ended_orders::ended_key;
+use super::events::EventRows;
 use super::references::reference_key;
 use super::sales::SalesCount;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
-use crate::codec::{AuditOutline, decode_order, decode_payment, decode_refund, decode_stamping};
+use crate::codec::{
+    AuditOutline, decode_correction, decode_order, decode_payment, decode_refund, decode_stamping,
+};
 use crate::files::rocks;
 use crate::keys::{self, Key, Table};
 use crate::ledger::source::{ReadSource, Records};
@@ -62,16 +65,17 @@ pub(super) fn for_each_entry(
     }
     let mut add = |key, value: &[u8]| visit(&keys::in_ledger(records.drill, key), value);
     let mut sales = SalesCount::default();
+    let mut events = EventRows::default();
     for_each_row(records, Table::Orders, |_, value| {
         let order = decode_order(value)?;
         sales.count(&order);
+        events.add_order(&order);
         add_order_entries(&order, &mut add)
     })?;
-    if records.drill.is_none() {
-        sales.finish(records, &mut add)?;
-    }
     for_each_row(records, Table::Payments, |key, value| {
         let payment = decode_payment(value)?;
+        events.add_payment(&payment);
+        events.look_up_orders(records)?;
         payment.alias_names().try_for_each(|alias| {
             add(keys::alias(&alias), payment.name.payment_id.as_str().as_bytes())
         })?;
@@ -82,9 +86,6 @@ pub(super) fn for_each_entry(
         let refund = decode_refund(value)?;
         if refund.settled.is_none() { add(keys::refund_due(refund.due), key) } else { Ok(()) }
     })?;
-    if is_wanted(Index::with_table(records.drill, Table::References)) {
-        add_reference_entries(records, &mut add)?;
-    }
     let mut order = None::<Order>;
     for_each_row(records, Table::Stampings, |_, value| {
         let stamping = decode_stamping(value)?;
@@ -93,6 +94,7 @@ pub(super) fn for_each_entry(
             order = view::order(records, stamping.order)?;
         }
         let order = order.as_ref().ok_or_else(stamping_without_order)?;
+        events.add_event(&order.account, stamping.place);
         holder_keys(order, &stamping)
             .try_for_each(|key| add(key, &keys::holder_value(order.id, 1)))?;
         let listed = keys::listed_stamping(&order.account, order.placed, stamping.place);
@@ -103,24 +105,44 @@ pub(super) fn for_each_entry(
         stamping.serials().try_for_each(|(series, number)| {
             add(keys::document(series, number), stamping.key().as_bytes())
         })
-    })
+    })?;
+
+    // The remaining indexes cover only the real ledger.
+    if records.drill.is_some() {
+        return Ok(());
+    }
+    sales.finish(records, &mut add)?;
+    let of_trail = [Table::References, Table::EventEntries];
+    if of_trail.into_iter().any(|table| is_wanted(Index::with_table(None, table))) {
+        add_trail_entries(records, events, &mut add)?;
+    }
+    Ok(())
 }
 
-fn add_reference_entries(
+/// Adds the references, and completes the events that the other records gave.
+fn add_trail_entries(
     records: &Records<'_, impl ReadSource>,
+    mut events: EventRows,
     add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {
+    for_each_row(records, Table::Corrections, |_, value| {
+        events.add_correction(&decode_correction(value)?);
+        events.look_up_orders(records)
+    })?;
     for_each_row(records, Table::Audit, |_, value| {
         let record = AuditOutline::decode(value.to_vec())?;
+        let expired = record.expired()?;
         for decoded in record.rare_commands() {
             records.source.throttle()?;
             let (command, reply) = decoded?;
+            events.add_command(records, &command, &reply, &expired)?;
             if let Some(key) = reference_key(&command, &reply) {
                 add(key, &[])?;
             }
         }
-        Ok(())
-    })
+        events.look_up_orders(records)
+    })?;
+    events.into_keys().try_for_each(|key| add(key, &[]))
 }
 
 fn add_order_entries(

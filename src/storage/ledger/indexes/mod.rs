@@ -13,6 +13,7 @@ pub(super) mod cross_check;
 pub(super) mod derive;
 mod disputes;
 mod ended_orders;
+mod events;
 pub(super) mod expiries;
 mod groups;
 mod reads;
@@ -24,24 +25,29 @@ mod stamps;
 
 pub(super) use accounts::AccountIndex;
 pub use ended_orders::EndedState;
+pub use events::EventEntries;
 use hashbrown::HashMap;
 pub use reads::{BalancePage, OrderPayments};
 pub(super) use reads::{account_stamping, has_unapplied_payments, next_unused, unapplied_payments};
 pub(super) use sales::SalesKeeper;
 pub use sales::{SalesRows, SalesSum};
 use stampede_domain::ledger::Edit;
-use stampede_domain::{Change, DrillId, Order, OrderId, Payment, PaymentOutcome, Stamping};
+use stampede_domain::{
+    Change, Command, DrillId, Order, OrderId, Payment, PaymentOutcome, Reply, Stamping,
+};
 pub use stamps::{StampCursor, StampQuery, UsedStamp};
 
 use self::accounts::writes::AccountWriter;
 use self::disputes::disputed_key;
 use self::ended_orders::ended_key;
+use self::events::EventRows;
+use self::references::reference_key;
 use self::sales::Sale;
 use super::buffer::WriteBuffer;
 use super::source::Records;
 use super::view;
 use super::write_behind::WriteBehind;
-use crate::codec::corrupt;
+use crate::codec::{Expired, corrupt};
 use crate::keys::Key;
 use crate::{StorageError, keys};
 
@@ -59,9 +65,14 @@ pub(super) struct IndexWriter {
     /// The order of each new payment that issued no stamps.
     unapplied: Vec<(Option<DrillId>, OrderId)>,
     sales: Vec<Sale>,
+    events: EventRows,
 }
 
 impl IndexWriter {
+    pub(super) fn new(log_index: u64) -> Self {
+        Self { events: EventRows::since(log_index), ..Self::default() }
+    }
+
     pub(super) fn edit(&mut self, buffer: &WriteBuffer, edit: &Edit) {
         let before = edit.before.as_ref().map(|change| change.in_ledger().1);
         let (drill, after) = edit.after.in_ledger();
@@ -83,6 +94,12 @@ impl IndexWriter {
                 self.unapplied.push((drill, payment.order));
             }
             add_payment(buffer, drill, payment);
+            if drill.is_none() {
+                self.events.add_payment(payment);
+            }
+        }
+        if let (None, Change::Correction(correction)) = (drill, after) {
+            self.events.add_correction(correction);
         }
     }
 
@@ -105,7 +122,22 @@ impl IndexWriter {
         self.accounts.edit(drill, before, order);
         if drill.is_none() {
             self.sales.extend(Sale::since(before, order));
+            self.events.add_order(order);
         }
+    }
+
+    /// Indexes one command of the entry. Call it after all edits have been written to `store`.
+    pub(super) fn command(
+        &mut self,
+        store: &WriteBehind,
+        command: &Command,
+        reply: &Reply,
+        expired: &[Expired],
+    ) -> Result<(), StorageError> {
+        if let Some(key) = reference_key(command, reply) {
+            store.buffer().put(&key, &[]);
+        }
+        self.events.add_command(&Records::real(store), command, reply, expired)
     }
 
     /// Writes the index entries that depend on other records. Call it after all edits have been
@@ -134,10 +166,16 @@ impl IndexWriter {
             if is_new {
                 add_stamping(&records, order, &stamping)?;
             }
+            if drill.is_none() {
+                self.events.add_event(&order.account, stamping.place);
+            }
             for key in holder_keys(order, &stamping) {
                 buffer.put(&keys::in_ledger(drill, key), &keys::holder_value(order.id, 1));
             }
         }
+
+        self.events.look_up_orders(&Records::real(store))?;
+        self.events.into_keys().for_each(|key| buffer.put(&key, &[]));
         sales.write(buffer, self.sales);
         self.accounts.finish(store, buffer)
     }
