@@ -102,17 +102,14 @@ def test_reference_leads_to_the_order_and_its_account(cluster: Cluster, tabs: Ta
     expect(region(page, "Quotas").get_by_role("row").nth(1)).to_contain_text("bulkAt its limit1,0101,010")
 
 
-def test_unfinished_search_and_count_say_so(cluster: Cluster, tabs: Tabs) -> None:
-    """The node's responses are altered in the browser, which saves filling a large ledger."""
+def test_unfinished_search_says_so(cluster: Cluster, tabs: Tabs) -> None:
+    """The node's response is altered in the browser, which saves filling a large ledger."""
     page = tabs.open(cluster.url("admin", "/console/"))
     unfinished = page.request.get(cluster.url("admin", "/console/api/find?query=none")).json() | {"next_page_token": "1.0"}
     page.route("**/api/find?*", lambda route: route.fulfill(json=unfinished))
-    page.route("**/api/sales?*", lambda route: route.fulfill(json={"counting": True, "orders_read": 1, "orders": 9}))
     search(page, "none")
     expect(page.get_by_text("This search is incomplete.")).to_be_visible()
     expect(page.get_by_role("link", name="Search further back")).to_have_attribute("href", re.compile("page_token=1.0"))
-    page.get_by_role("link", name="Sales").click()
-    expect(page.get_by_text("The node is still counting. It has read 1 of 9 orders.")).to_be_visible()
 
 
 def catalogue() -> dict[str, str]:

@@ -321,9 +321,6 @@ export interface Matches {
 }
 
 export interface SalesCount {
-  counting: boolean;
-  orders_read: number;
-  orders: number;
   report?: SalesReport;
 }
 

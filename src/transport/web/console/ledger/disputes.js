@@ -2,20 +2,9 @@
 
 import { el } from "../../shared/dom.js";
 import * as commands from "../commands.js";
-import { count, dateTime, rupiah } from "../format.js";
+import { count, rupiah } from "../format.js";
 import { t } from "../text.js";
-import {
-  address,
-  empty,
-  note,
-  numeric,
-  panel,
-  paymentLink,
-  paymentText,
-  step,
-  table,
-  wide,
-} from "../widgets.js";
+import { address, note, numeric, panel, paymentLink, paymentText, step, table, wide } from "../widgets.js";
 
 /** @import { Payment, SalesCount } from "../../shared/api.d.ts" */
 
@@ -44,16 +33,14 @@ function openPanel(payments) {
 }
 
 /** @param {SalesCount} sales */
-export function disputePanels({ counting, report }) {
-  const title = t("Disputes and chargebacks");
-  if (!report) return [panel(title, "", empty(t("The node is still counting.")))];
+export function disputePanels({ report }) {
+  if (!report) return [];
   const { open_payments, open_idr, oldest_open, charged_back_payments, charged_back_idr } = report.disputes;
   const rows = [
     [listLink("disputed", t("Disputed")), count(open_payments), rupiah(open_idr)],
     [listLink("charged_back", t("Charged back")), count(charged_back_payments), rupiah(charged_back_idr)],
   ];
   const titles = [t("State"), numeric(t("Payments")), numeric(t("Amount"))];
-  const time = dateTime(report.mark.ledger_time_ms);
-  const scope = counting ? t("These sums are from {time}.", { time }) : t("All time");
-  return [panel(title, scope, table(titles, rows)), oldest_open.length > 0 && openPanel(oldest_open)];
+  const sums = panel(t("Disputes and chargebacks"), t("All time"), table(titles, rows));
+  return [sums, oldest_open.length > 0 && openPanel(oldest_open)];
 }

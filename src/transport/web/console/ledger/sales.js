@@ -3,7 +3,7 @@
 import { el } from "../../shared/dom.js";
 import { barChart } from "../chart.js";
 import { Feed, withQuery } from "../feed.js";
-import { count, DAY_MS, dateTime, dayName, rupiah, stamps } from "../format.js";
+import { count, DAY_MS, dayName, rupiah, stamps } from "../format.js";
 import { portalName } from "../terms.js";
 import { counted, t } from "../text.js";
 import { address, figure, group, heading, meter, note, notice, numeric, panel, table } from "../widgets.js";
@@ -125,15 +125,6 @@ function openWork({ totals, disputes }) {
   return text ? notice("warn", t("Still open:"), el("a", { href: "#money" }, text)) : null;
 }
 
-/** @param {SalesCount} sales */
-function progress({ counting, orders_read, orders, report }) {
-  if (!counting) return null;
-  const detail = report
-    ? t("These sums are from {time}.", { time: dateTime(report.mark.ledger_time_ms) })
-    : t("It has read {read} of {orders} orders.", { read: count(orders_read), orders: count(orders) });
-  return notice("info", t("The node is still counting."), detail);
-}
-
 /**
  * @param {Context} context
  * @returns {View}
@@ -153,7 +144,7 @@ export function salesView({ parameters, render }) {
   save.addEventListener("click", () => download("sales", CSV, [lines(CSV, feed.data?.report?.days ?? [])]));
   const title = group("titled", heading(t("Sales"), null, ""), group("actions", save));
   const top = () => {
-    save.disabled = feed.data?.counting !== false;
+    save.disabled = !feed.data?.report;
     return [
       title,
       filterForm("sales", filters, [textField(filters, "portal", t("Portal"))], { period: "chosen" }),
@@ -161,10 +152,7 @@ export function salesView({ parameters, render }) {
   };
   const draw = () => {
     const report = feed.data?.report;
-    const parts = report
-      ? [openWork(report), stats(report), chart(report, filters), tables(report, filters)]
-      : [];
-    return [feed.data && progress(feed.data), ...parts];
+    return report ? [openWork(report), stats(report), chart(report, filters), tables(report, filters)] : [];
   };
   return { tab: "sales", feeds: [feed], top, draw };
 }
