@@ -12,7 +12,7 @@ use std::ops::Range;
 
 use stampede_chaos_history::{
     CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName,
-    PaymentOutcome, Place, RefundReason, Request, ReversalSeen, SeriesCode, Text,
+    PaymentOutcome, Place, RefundReason, Request, ReversalSeen, SeriesCode, Text, read_requests,
 };
 use stampede_chaos_proto::v1::SeriesState;
 use stampede_chaos_util::hash::{Map, Table};
@@ -358,14 +358,7 @@ impl Ledger {
             Request::RedeemReceipt { .. } | Request::Document(_) => {
                 unreachable!("the log has other commands for these")
             }
-            Request::GetOrder { .. }
-            | Request::GetPayment { .. }
-            | Request::VerifySerial { .. }
-            | Request::GetPolicy
-            | Request::ListRefundsDue { .. }
-            | Request::ListOrders(_)
-            | Request::ListPayments(_)
-            | Request::Query(_) => unreachable!("the log holds only writes"),
+            read_requests!() => unreachable!("the log holds only writes"),
         }
     }
 

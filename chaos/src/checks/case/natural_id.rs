@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 use stampede_chaos_history::{
     Digest, DocumentCall, OrderId, PaymentName, Place, Purpose, RefundStep, Request, SeriesCode,
-    Text,
+    Text, read_requests,
 };
 use stampede_chaos_util::hash::Map;
 
@@ -67,15 +67,7 @@ impl<'a> NaturalId<'a> {
                 Some(Self::SeriesState(*series, *version))
             }
             Request::RotateSerialKey { to, .. } => Some(Self::KeyRotation(to)),
-            Request::RedeemReceipt { .. }
-            | Request::Query(_)
-            | Request::GetOrder { .. }
-            | Request::GetPayment { .. }
-            | Request::VerifySerial { .. }
-            | Request::GetPolicy
-            | Request::ListRefundsDue { .. }
-            | Request::ListOrders(_)
-            | Request::ListPayments(_) => None,
+            Request::RedeemReceipt { .. } | read_requests!() => None,
         }
     }
 

@@ -10,7 +10,7 @@
 
 use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, is_direct};
 use stampede_chaos_history::{
-    DocumentCall, Invoke, Outcome, Place, Purpose, Query, RefundStep, Request,
+    DocumentCall, Invoke, Outcome, Place, Purpose, Query, RefundStep, Request, read_requests,
 };
 use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, describe};
 
@@ -340,14 +340,7 @@ fn refusals(request: &Request) -> &'static [&'static str] {
         Request::Query(query) if matches!(**query, Query::GetStampQr { .. }) => &["INVALID_FIELD"],
         Request::ListOrders(list) if list.as_of.is_some() => &["LIST_EXPIRED"],
         Request::ListPayments(list) if list.as_of.is_some() => &["LIST_EXPIRED"],
-        Request::GetOrder { .. }
-        | Request::GetPayment { .. }
-        | Request::VerifySerial { .. }
-        | Request::GetPolicy
-        | Request::ListRefundsDue { .. }
-        | Request::ListOrders(_)
-        | Request::ListPayments(_)
-        | Request::Query(_) => &[],
+        read_requests!() => &[],
     }
 }
 
