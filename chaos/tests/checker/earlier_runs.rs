@@ -5,10 +5,11 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::Value;
-use stampede_chaos_history::{FaultStage, Outcome, Phase, Record, RunFolder};
+use stampede_chaos_history::{FaultStage, Phase, Record, RunFolder};
 use stampede_chaos_run::recheck::recheck;
 
 use crate::fixtures::{Run, clean};
+use crate::mutations::{faults, invokes, writes};
 
 fn tool(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_stampede-chaos"))
@@ -92,13 +93,11 @@ fn headline_orders_leave_out_the_probe_and_match_their_rate() {
     let mut run = clean(7, 600, 12);
     let whole = recheck(&run.write(&drills.path().join("whole"))).unwrap();
     // Everything before the first fault now comes before the warm-up, as a probe does.
-    let first_fault_ns = run.records.iter().find_map(|record| match record {
-        Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns),
-        _ => None,
-    });
+    let first_fault_ns =
+        faults(&mut run).find(|it| it.stage == FaultStage::Injected).unwrap().at_ns;
     for record in &mut run.records {
         if let Record::Phase { at_ns, phase: Phase::WarmUp | Phase::Faults } = record {
-            *at_ns = first_fault_ns.unwrap();
+            *at_ns = first_fault_ns;
         }
     }
     let probed = recheck(&run.write(&drills.path().join("probed"))).unwrap();
@@ -229,10 +228,8 @@ fn diff_ignores_reworded_titles() {
 
 /// Lengthens every call of the run.
 fn delay(run: &mut Run, by_ns: u64) {
-    for record in &mut run.records {
-        if let Record::Invoke(invoke) = record {
-            invoke.intended_ns = invoke.intended_ns.saturating_sub(by_ns);
-        }
+    for invoke in invokes(run) {
+        invoke.intended_ns = invoke.intended_ns.saturating_sub(by_ns);
     }
 }
 
@@ -290,13 +287,7 @@ fn diff_reports_differences_and_ratios() {
     let mut other = clean(7, 600, 12);
     other.facts.versions.insert("stampede".into(), "version 2".into());
     // Make one response impossible.
-    let written = other.records.iter_mut().find_map(|record| match record {
-        Record::Return(answer) => match &mut answer.outcome {
-            Outcome::Written(written) if written.receipt.place.log_index > 50 => Some(written),
-            _ => None,
-        },
-        _ => None,
-    });
+    let written = writes(&mut other).find(|written| written.receipt.place.log_index > 50);
     written.unwrap().receipt.place.log_index += 1;
     // Double every latency.
     delay(&mut other, 4_500_000);

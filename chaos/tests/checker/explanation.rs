@@ -12,7 +12,7 @@ use stampede_chaos_run::recheck::recheck;
 use stampede_chaos_util::stats::{MS, ms, wall_time};
 
 use crate::fixtures::{Run, clean};
-use crate::mutations::{header_of, verdict_of};
+use crate::mutations::{answers, faults, header_of, verdict_of};
 
 fn printed(command: &str, run: &RunFolder) -> String {
     let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
@@ -23,9 +23,8 @@ fn printed(command: &str, run: &RunFolder) -> String {
 /// Gives every response beyond entry 50 a wrong position, and returns the time of the first.
 fn fork(run: &mut Run) -> u64 {
     let mut first_ns = u64::MAX;
-    for record in &mut run.records {
-        if let Record::Return(answer) = record
-            && let Outcome::Written(written) = &mut answer.outcome
+    for answer in answers(run) {
+        if let Outcome::Written(written) = &mut answer.outcome
             && written.receipt.place.log_index > 50
         {
             written.receipt.place.log_index += 1;
@@ -118,11 +117,9 @@ fn incomplete_scan_is_the_cause_only_if_the_ledger_is_intact() {
 fn fault_of_an_earlier_release_gets_its_true_name_and_still_counts() {
     let mut run = clean(7, 600, 12);
     let mut number = 0;
-    for record in &mut run.records {
-        if let Record::Fault(event) = record {
-            event.kind = "isolate-leader".into();
-            number = event.fault;
-        }
+    for event in faults(&mut run) {
+        event.kind = "isolate-leader".into();
+        number = event.fault;
     }
     let last =
         json!({ "number": number, "kind": "isolate-leader", "parameters": { "point": "machine" } });

@@ -11,6 +11,7 @@ use stampede_chaos_proto::admin::{ManualEntry, manual_entry, refund_command};
 use stampede_chaos_proto::v1::{PresentOrder, PresentStamp, PresentState};
 
 use crate::fixtures::{Rehearsal, Run, Shape, clean, restored};
+use crate::mutations::answers;
 
 const MANUAL: &str = include_str!("../../../docs/drills/export.md");
 const END_RECORD: Record = Record::Phase { at_ns: 9_000, phase: Phase::End };
@@ -286,10 +287,8 @@ fn another_checker_finds_violations_in_the_lines_alone() {
 
     let with_outcomes = |change: fn(&mut Outcome)| {
         let mut run = clean(7, 600, 12);
-        for record in &mut run.records {
-            if let Record::Return(answer) = record {
-                change(&mut answer.outcome);
-            }
+        for answer in answers(&mut run) {
+            change(&mut answer.outcome);
         }
         Vec::from_iter(violations(&Export::from_run(&run)))
     };

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
-use stampede_chaos_history::{Outcome, Record};
 use stampede_chaos_run::recheck::recheck;
 
 use crate::fixtures::{Run, clean};
+use crate::mutations::writes;
 use crate::skip::skip;
 
 const PROGRAMS: [&str; 4] =
@@ -144,14 +144,7 @@ fn time_range(observed: &Value, when: &str) -> (f64, f64) {
 fn runs() -> [(&'static str, Run); 2] {
     let held = clean(7, 3_000, 24);
     let mut violated = clean(8, 3_000, 24);
-    let written = violated.records.iter_mut().filter_map(|record| match record {
-        Record::Return(answer) => match &mut answer.outcome {
-            Outcome::Written(written) => Some(written),
-            _ => None,
-        },
-        _ => None,
-    });
-    for written in written.skip(500).take(3) {
+    for written in writes(&mut violated).skip(500).take(3) {
         written.receipt.place.log_index += 1;
     }
     [("held", held), ("violated", violated)]
@@ -164,8 +157,7 @@ fn report_renders_and_zooms_in_a_browser() {
     let screenshots = std::env::var_os("SCREENSHOTS").map(PathBuf::from);
 
     for (name, run) in runs() {
-        let folder = tempfile::tempdir().unwrap();
-        let written = run.write(&folder.path().join("run"));
+        let (_root, written) = run.write_temporary();
         assert_eq!(recheck(&written).unwrap().verdict.word(), name);
         for (window, width, height, is_dark) in WINDOWS {
             if let Some(folder) = &screenshots {

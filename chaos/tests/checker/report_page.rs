@@ -7,40 +7,20 @@ use stampede_chaos_run::recheck::recheck;
 use stampede_chaos_util::stats::MS;
 
 use crate::fixtures::{Run, clean};
+use crate::mutations::{answer, faults, is_issue, serials};
 
 /// What would be a tag, an attribute's end, or the script's end if it were not escaped.
 const HOSTILE: &str = "</script><img src=x onerror=\"alert(1)\">'&";
 
 fn page_of(run: &Run) -> String {
-    let folder = tempfile::tempdir().unwrap();
-    let written = run.write(&folder.path().join("run"));
+    let (_root, written) = run.write_temporary();
     recheck(&written).unwrap();
     std::fs::read_to_string(written.report()).unwrap()
 }
 
 fn broken_run() -> Run {
     let mut run = clean(7, 600, 12);
-    let is_issue = |outcome: &Outcome| {
-        matches!(
-            outcome,
-            Outcome::Written(Written {
-                answer: WriteAnswer::Recorded { serials: Some(_), .. },
-                ..
-            })
-        )
-    };
-    let issue = run.records.iter_mut().find_map(|record| match record {
-        Record::Return(answer) if is_issue(&answer.outcome) => Some(answer),
-        _ => None,
-    });
-    let Outcome::Written(Written {
-        answer: WriteAnswer::Recorded { serials: Some(serials), .. },
-        ..
-    }) = &mut issue.unwrap().outcome
-    else {
-        panic!("it was picked as one")
-    };
-    serials.first_number += 100_000;
+    serials(answer(&mut run, 0, is_issue)).first_number += 100_000;
     run
 }
 
@@ -183,11 +163,8 @@ fn only_a_deliberate_overload_is_kept_out_of_the_figures_for_buyers() {
     let mut run = clean(7, 600, 12);
     assert!(!page_of(&run).contains("the surge"));
 
-    let first_kill_ms = run.records.iter().find_map(|record| match record {
-        Record::Fault(event) if event.stage == FaultStage::Injected => Some(event.at_ns / MS),
-        _ => None,
-    });
-    let lasts_ms = first_kill_ms.unwrap() - phase_ms(&run, Phase::Faults) + 100;
+    let first_kill = faults(&mut run).find(|event| event.stage == FaultStage::Injected);
+    let lasts_ms = first_kill.unwrap().at_ns / MS - phase_ms(&run, Phase::Faults) + 100;
     run.facts.plan = json!({ "surge": {
         "at": "0s", "ramp": "0s", "lasts": format!("{lasts_ms}ms"), "orders": "9/s",
         "drained_within": "100ms",

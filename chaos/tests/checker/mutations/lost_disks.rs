@@ -4,22 +4,12 @@ use super::*;
 
 /// Turns the first kill into a lost disk. Returns the node and the time of its restart.
 fn lose_disk(run: &mut Run) -> (u16, u64) {
-    let first = faults(run).next().expect("a node was killed");
-    let fault = first.fault;
-    let node = first.node;
-    for event in faults(run).filter(|event| (event.fault, event.node) == (fault, node)) {
+    let (node, started_ns) = first_restart(run);
+    for event in faults(run).filter(|event| event.fault == 1) {
         event.kind = "lose-disk-follower".into();
     }
     run.facts.required_faults.clear();
-    let started = run.records.iter().find_map(|record| match record {
-        Record::Process(ProcessEvent {
-            at_ns,
-            node: of,
-            step: ProcessStep::Started { pid: 9 },
-        }) if *of == node => Some(*at_ns),
-        _ => None,
-    });
-    (node, started.expect("it was started again"))
+    (node, started_ns)
 }
 
 /// The node's statuses from that time on.

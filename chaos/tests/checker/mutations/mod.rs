@@ -175,21 +175,28 @@ fn inconclusive(id: &str, alter: impl FnOnce(&mut Run)) -> Verdict {
     verdict
 }
 
-fn invokes(run: &mut Run) -> impl Iterator<Item = &mut Invoke> {
+pub(crate) fn invokes(run: &mut Run) -> impl Iterator<Item = &mut Invoke> {
     run.records.iter_mut().filter_map(|record| match record {
         Record::Invoke(invoke) => Some(invoke),
         _ => None,
     })
 }
 
-fn answers(run: &mut Run) -> impl Iterator<Item = &mut Return> {
+pub(crate) fn answers(run: &mut Run) -> impl Iterator<Item = &mut Return> {
     run.records.iter_mut().filter_map(|record| match record {
         Record::Return(answer) => Some(answer),
         _ => None,
     })
 }
 
-fn faults(run: &mut Run) -> impl Iterator<Item = &mut FaultEvent> {
+pub(crate) fn writes(run: &mut Run) -> impl Iterator<Item = &mut Written> {
+    answers(run).filter_map(|answer| match &mut answer.outcome {
+        Outcome::Written(written) => Some(written),
+        _ => None,
+    })
+}
+
+pub(crate) fn faults(run: &mut Run) -> impl Iterator<Item = &mut FaultEvent> {
     run.records.iter_mut().filter_map(|record| match record {
         Record::Fault(event) => Some(event),
         _ => None,
@@ -209,6 +216,17 @@ fn samples_since(
     from_ns: u64,
 ) -> impl Iterator<Item = &mut StatusSample> {
     samples(run).filter(move |sample| sample.node == node && sample.at_ns >= from_ns)
+}
+
+/// The first node that was started again, and the time of its restart.
+fn first_restart(run: &Run) -> (u16, u64) {
+    let restart = run.records.iter().find_map(|record| match record {
+        Record::Process(ProcessEvent { at_ns, node, step: ProcessStep::Started { pid: 9 } }) => {
+            Some((*node, *at_ns))
+        }
+        _ => None,
+    });
+    restart.expect("a node was killed")
 }
 
 fn last_totals(run: &mut Run) -> &mut LedgerTotals {

@@ -20,13 +20,7 @@ fn first_fault(run: &mut Run) -> impl Iterator<Item = &mut FaultEvent> {
 /// node's second sample.
 fn inject(run: &mut Run, kind: &str) -> Hit {
     run.facts.required_faults.clear();
-    let started = run.records.iter().find_map(|record| match record {
-        Record::Process(ProcessEvent { at_ns, node, step: ProcessStep::Started { pid: 9 } }) => {
-            Some((*node, *at_ns))
-        }
-        _ => None,
-    });
-    let (node, started_ns) = started.expect("a node was killed");
+    let (node, started_ns) = first_restart(run);
     let times: Vec<u64> = samples_since(run, node, started_ns).map(|sample| sample.at_ns).collect();
     for event in first_fault(run) {
         event.kind = kind.into();
