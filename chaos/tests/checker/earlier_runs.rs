@@ -8,14 +8,12 @@ use serde_json::Value;
 use stampede_chaos_history::{FaultStage, Phase, Record, RunFolder};
 use stampede_chaos_run::recheck::recheck;
 
+use crate::TOOL;
 use crate::fixtures::{Run, clean};
 use crate::mutations::{faults, invokes, writes};
 
 fn tool(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_stampede-chaos"))
-        .args(arguments)
-        .output()
-        .expect("the tool starts")
+    Command::new(TOOL).args(arguments).output().expect("the tool starts")
 }
 
 /// Runs the tool, asserts that it exits with 0, and returns its output.
@@ -139,8 +137,7 @@ fn closed_pipe_does_not_change_the_exit_code() {
     ] {
         let (reader, closed_pipe) = std::io::pipe().unwrap();
         drop(reader);
-        let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
-        let ended = tool
+        let ended = Command::new(TOOL)
             .args(arguments)
             .stdout(closed_pipe.try_clone().unwrap())
             .stderr(closed_pipe)
@@ -154,11 +151,7 @@ fn closed_pipe_does_not_change_the_exit_code() {
 #[cfg(target_os = "linux")]
 fn write_error_on_stdout_is_a_tool_failure() {
     let full = fs::File::options().write(true).open("/dev/full").unwrap();
-    let ended = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"))
-        .args(["plan", "smoke"])
-        .stdout(full)
-        .output()
-        .unwrap();
+    let ended = Command::new(TOOL).args(["plan", "smoke"]).stdout(full).output().unwrap();
     assert_eq!(ended.status.code(), Some(3));
     assert!(String::from_utf8_lossy(&ended.stderr).contains("failed to write the output"));
 }
@@ -344,7 +337,7 @@ fn show_finds_a_run_by_name_and_defaults_to_the_newest() {
         run.write(&drills.join(name));
     }
     let show = |arguments: &[&str]| {
-        let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
+        let mut tool = Command::new(TOOL);
         let output = tool.arg("show").args(arguments).current_dir(place.path()).output().unwrap();
         String::from_utf8(output.stdout).unwrap().lines().next().unwrap_or_default().to_owned()
     };

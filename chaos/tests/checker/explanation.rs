@@ -11,12 +11,12 @@ use stampede_chaos_proto::admin::scan_ledger_response::Item;
 use stampede_chaos_run::recheck::recheck;
 use stampede_chaos_util::stats::{MS, ms, wall_time};
 
+use crate::TOOL;
 use crate::fixtures::{Run, clean};
 use crate::mutations::{answers, faults, header_of, verdict_of};
 
 fn printed(command: &str, run: &RunFolder) -> String {
-    let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
-    let output = tool.arg(command).arg(run.root()).output().unwrap();
+    let output = Command::new(TOOL).arg(command).arg(run.root()).output().unwrap();
     String::from_utf8(output.stdout).unwrap()
 }
 

@@ -10,6 +10,7 @@ use stampede_chaos_history::*;
 use stampede_chaos_proto::admin::{ManualEntry, manual_entry, refund_command};
 use stampede_chaos_proto::v1::{PresentOrder, PresentStamp, PresentState};
 
+use crate::TOOL;
 use crate::fixtures::{Rehearsal, Run, Shape, clean, restored};
 use crate::mutations::answers;
 
@@ -17,7 +18,7 @@ const MANUAL: &str = include_str!("../../../docs/drills/export.md");
 const END_RECORD: Record = Record::Phase { at_ns: 9_000, phase: Phase::End };
 
 fn tool(run: &Path) -> Command {
-    let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
+    let mut tool = Command::new(TOOL);
     tool.arg("export").arg(run);
     tool
 }

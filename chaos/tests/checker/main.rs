@@ -12,3 +12,5 @@ mod mutations;
 mod order_counts;
 mod report_in_browser;
 mod report_page;
+
+const TOOL: &str = env!("CARGO_BIN_EXE_stampede-chaos");

@@ -9,15 +9,11 @@ use serde_json::{Value, json};
 
 use super::recovery::{answer_late_after_the_last_kill, last_kill_ns};
 use super::*;
+use crate::TOOL;
 
 /// The exit code and standard output.
 fn tool(command: &str, run: &Path, flags: &[&str]) -> (i32, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"))
-        .arg(command)
-        .arg(run)
-        .args(flags)
-        .output()
-        .unwrap();
+    let output = Command::new(TOOL).arg(command).arg(run).args(flags).output().unwrap();
     (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
 }
 
