@@ -1,10 +1,9 @@
 //! The quick tier's drill: the leader is killed under load, and no order is lost or issued twice.
 
 use stampede_chaos_checks::verdict::Verdict;
-use stampede_chaos_history::Record;
 
 use crate::scenarios_hold::{base, run_scenario};
-use crate::support::run_folder::history;
+use crate::support::run_folder::status_samples;
 use crate::support::verdict;
 
 #[test]
@@ -23,6 +22,5 @@ fn no_order_is_lost_or_issued_twice_when_the_leader_is_killed() {
     assert!(verdict.leader_kills > 0 && verdict.orders_issued > 0);
 
     // So the final comparison of the logs had to skip purged entries.
-    let has_purged = |record| matches!(record, Record::Status(node) if node.purged_index > 0);
-    assert!(history(&run).any(has_purged), "no node has purged its log");
+    assert!(status_samples(&run).any(|node| node.purged_index > 0), "no node has purged its log");
 }

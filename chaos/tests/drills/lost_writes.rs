@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use stampede_chaos_history::ProcessStep;
 use stampede_chaos_history::cluster::repair::RepairSample;
-use stampede_chaos_history::{ProcessEvent, ProcessStep, Record};
 
 use crate::scenarios_hold::{base, run_scenario};
-use crate::support::run_folder::history;
+use crate::support::run_folder::{process_steps, status_samples};
 use crate::support::scenario::ScenarioBuilder;
 
 /// Without snapshots, a purge cannot move the entries to lose out of the log's tail.
@@ -20,14 +20,7 @@ fn with_fault(kind: &str, lasts: &str, length: &str) -> ScenarioBuilder {
 
 /// The nodes with such a sample.
 fn nodes_with(run: &Path, is_wanted: impl Fn(&RepairSample) -> bool) -> BTreeSet<u16> {
-    let node = |record| {
-        if let Record::Status(sample) = record {
-            is_wanted(&sample.repair).then_some(sample.node)
-        } else {
-            None
-        }
-    };
-    history(run).filter_map(node).collect()
+    status_samples(run).filter(|sample| is_wanted(&sample.repair)).map(|it| it.node).collect()
 }
 
 fn has_finished(cause: &str) -> impl Fn(&RepairSample) -> bool {
@@ -62,12 +55,8 @@ fn node_exits_on_a_lost_tail_without_automatic_repair() {
         &with_fault("lose-tail-follower", "200ms", "5s")
             .with("cluster.config.repair.automatic = false"),
     );
-    let is_refusal = |record: &Record| {
-        matches!(
-            record,
-            Record::Process(ProcessEvent { step: ProcessStep::Exited { code: Some(21), .. }, .. })
-        )
-    };
-    assert_eq!(history(&run).filter(is_refusal).count(), 1);
+    let is_refusal =
+        |step: &ProcessStep| matches!(step, ProcessStep::Exited { code: Some(21), .. });
+    assert_eq!(process_steps(&run).filter(is_refusal).count(), 1);
     assert_eq!(nodes_with(&run, |sample| !sample.listed.is_empty()), [].into());
 }

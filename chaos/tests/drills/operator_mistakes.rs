@@ -1,10 +1,10 @@
 //! A short drill with each operator mistake, and with a member that is given up.
 
-use stampede_chaos_history::{FaultStage, Record};
+use stampede_chaos_history::FaultStage;
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::requires::has_disks;
-use crate::support::run_folder::history;
+use crate::support::run_folder::fault_events;
 
 const KINDS: [&str; 7] = [
     "denied-folder-all",
@@ -28,14 +28,8 @@ fn cluster_sells_again_after_each_mistake_and_without_a_lost_member() {
     }
     let (_folder, run) = run_scenario(&scenario);
     for stage in [FaultStage::Effective, FaultStage::Healed] {
-        let mut kinds = Vec::new();
-        for record in history(&run) {
-            if let Record::Fault(event) = record
-                && event.stage == stage
-            {
-                kinds.push(event.kind.as_str().to_owned());
-            }
-        }
+        let events = fault_events(&run).filter(|event| event.stage == stage);
+        let mut kinds: Vec<String> = events.map(|event| event.kind.as_str().to_owned()).collect();
         kinds.dedup();
         assert_eq!(kinds, KINDS, "{stage:?}");
     }

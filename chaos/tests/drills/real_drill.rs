@@ -17,7 +17,7 @@ use stampede_chaos_host::undo::{is_mounted, scan};
 
 use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;
-use crate::support::run_folder::{history, run_facts};
+use crate::support::run_folder::{run_facts, status_samples};
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{Killed, TOOL, machine, node_program, run_command, until, verdict};
 
@@ -232,13 +232,9 @@ fn wiped_follower_rejoins_as_a_new_voter() {
     let mut drill = Drill::start(&faults.with("phases.faults = '10s'"));
     drill.has_held();
 
-    let last: BTreeMap<u16, Box<StatusSample>> = history(&drill.run)
-        .filter_map(|record| {
-            if let Record::Status(sample) = record { Some((sample.node, sample)) } else { None }
-        })
-        .collect();
-    let new: Vec<&StatusSample> =
-        last.values().map(|sample| &**sample).filter(|sample| sample.member() > 3).collect();
+    let last: BTreeMap<u16, StatusSample> =
+        status_samples(&drill.run).map(|sample| (sample.node, sample)).collect();
+    let new: Vec<&StatusSample> = last.values().filter(|sample| sample.member() > 3).collect();
     assert!(new.len() == 1 && new[0].member() == 4 && new[0].role != NodeRole::Learner, "{last:?}");
     let verdict: Verdict = verdict::read(&drill.run);
     let v19 = verdict.invariants.iter().find(|finding| finding.id == "V19").unwrap();

@@ -18,7 +18,9 @@ use tempfile::TempDir;
 use crate::support::coverage::{DEFAULT_DRILL, assert_covers};
 use crate::support::output::text;
 use crate::support::requires::{has_disks, has_drill_controls, has_groups, has_network};
-use crate::support::run_folder::{assert_rechecked, history, html_report, run_facts};
+use crate::support::run_folder::{
+    assert_rechecked, history, html_report, refusal_reasons, run_facts, status_samples,
+};
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, machine, node_program, verdict};
 
@@ -284,7 +286,10 @@ fn certificate_rotation_holds_and_leaves_no_key() {
         history(&run).skip_while(|record| !is_effect(record)).any(is_arrival),
         "the load ended before the rotation"
     );
-    assert!(was_refused(&run, "APPROVAL_REQUIRED"), "no entry needed the second clerk");
+    assert!(
+        refusal_reasons(&run).contains("APPROVAL_REQUIRED"),
+        "no entry needed the second clerk"
+    );
     assert_covers("certificate-rotation", &run);
 
     let with_keys = Command::new("grep").args(["-rl", "PRIVATE KEY"]).arg(&run).output().unwrap();
@@ -385,18 +390,9 @@ fn reconciliation_recovers_the_payments_of_an_outage() {
     );
     let verdict: Verdict = verdict::read(&run);
     assert!(verdict.payments_recovered > Some(0), "{:?}", verdict.payments_recovered);
-    let sampled = history(&run).filter_map(|record| {
-        if let Record::Status(sample) = record { sample.totals } else { None }
-    });
-    let totals = sampled.last().unwrap();
+    let totals = status_samples(&run).filter_map(|sample| sample.totals).last().unwrap();
     assert!(totals.fees_idr > 0 && totals.reversals > 0 && totals.corrections > 0, "{totals:?}");
-    assert!(was_refused(&run, "TRANSFER_FAILED"), "no transfer failed");
-}
-
-fn was_refused(run: &Path, wanted: &str) -> bool {
-    history(run).any(
-        |record| matches!(record, Record::Return(Return { outcome: Outcome::Refused { reason, .. }, .. }) if reason == wanted),
-    )
+    assert!(refusal_reasons(&run).contains("TRANSFER_FAILED"), "no transfer failed");
 }
 
 /// Whether another node led in a later term during the fault, going only by the order of the

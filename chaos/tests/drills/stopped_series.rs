@@ -1,11 +1,7 @@
 //! A series is paused, resumed and closed while buyers order from it and the leader is killed.
 
-use std::collections::BTreeSet;
-
-use stampede_chaos_history::{Outcome, Record, Return};
-
 use crate::scenarios_hold::{base, run_scenario};
-use crate::support::run_folder::history;
+use crate::support::run_folder::refusal_reasons;
 
 const SERIES: &str = r#"
 [traffic]
@@ -29,13 +25,7 @@ fn series_is_stopped_under_load() {
     // This fails unless every safety check is conclusive and holds.
     let (_evidence, run) = run_scenario(&scenario);
 
-    let reason = |record| match record {
-        Record::Return(Return { outcome: Outcome::Refused { reason, .. }, .. }) => {
-            Some(reason.to_string())
-        }
-        _ => None,
-    };
-    let reasons: BTreeSet<String> = history(&run).filter_map(reason).collect();
+    let reasons = refusal_reasons(&run);
     for expected in ["SERIES_PAUSED", "SERIES_STALE", "SERIES_CLOSED"] {
         assert!(reasons.contains(expected), "no call was refused with {expected}: {reasons:?}");
     }

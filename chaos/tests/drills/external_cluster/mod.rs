@@ -12,13 +12,13 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos_history::{FaultStage, ProcessStep, Record, RunFolder};
+use stampede_chaos_history::{FaultStage, ProcessStep, RunFolder};
 use stampede_chaos_host::undo::{Undo, pending};
 
 use crate::support::output::{assert_ends, assert_says, text};
 use crate::support::ports::free_port;
 use crate::support::proxy::Relays;
-use crate::support::run_folder::{history, run_facts};
+use crate::support::run_folder::{fault_events, process_steps, run_facts};
 use crate::support::scenario::{LONG_ELECTION_TIMEOUTS, ScenarioBuilder};
 use crate::support::{Killed, TOOL, node_program, until, verdict, watchdog_of};
 
@@ -256,11 +256,7 @@ fn external_cluster_is_drilled_and_keeps_running() {
         "as the nodes say: {:?}",
         facts.versions
     );
-    let steps = history(&run).filter_map(|record| match record {
-        Record::Process(event) => Some(event.step),
-        _ => None,
-    });
-    let steps: Vec<ProcessStep> = steps.collect();
+    let steps: Vec<ProcessStep> = process_steps(&run).collect();
     let started = steps.iter().filter(|step| matches!(step, ProcessStep::Started { .. })).count();
     let ready = steps.iter().filter(|step| matches!(step, ProcessStep::Ready)).count();
     let exited = steps.iter().filter(|step| matches!(step, ProcessStep::Exited { .. })).count();
@@ -292,11 +288,8 @@ fn restart_by_a_supervisor_is_reported_when_it_happened() {
     let run = found.root.join("run");
     assert!(found.runs() && pending(&run).unwrap().is_empty(), "{}", text(&output));
     let time_of = |stage| {
-        let at_ns = history(&run).find_map(|record| match record {
-            Record::Fault(event) if event.stage == stage => Some(event.at_ns),
-            _ => None,
-        });
-        Duration::from_nanos(at_ns.expect("the fault went through every stage"))
+        let event = fault_events(&run).find(|event| event.stage == stage);
+        Duration::from_nanos(event.expect("the fault went through every stage").at_ns)
     };
     let injected = time_of(FaultStage::Injected);
     assert!(

@@ -5,12 +5,13 @@ mod planted;
 
 use serde_json::Value;
 use stampede_chaos_checks::verdict::Verdict;
-use stampede_chaos_history::{EarlierRun, LedgerTotals};
+use stampede_chaos_history::{EarlierRun, LedgerTotals, Record};
 
 use super::*;
 use crate::support::customer::{buying_during, client};
 use crate::support::output::succeeds;
 use crate::support::requires::has_drill_controls;
+use crate::support::run_folder::{history, status_samples};
 use crate::support::scenario::ScenarioBuilder;
 
 /// The log is purged every few seconds, and a node that was down needs a snapshot.
@@ -158,8 +159,7 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     let ([first, second], purchases) = buying_during(|| live.buy(), drill_twice);
     assert_leader_was_isolated_and_every_link_healed(&live.0, &second);
     crate::support::coverage::assert_covers("weekly", &second);
-    let first_sample = history(&first)
-        .find_map(|record| if let Record::Status(sample) = record { Some(sample) } else { None });
+    let first_sample = status_samples(&first).next();
     assert!(first_sample.unwrap().purged_index > 0, "the log was purged before the first drill");
     let ids = [&first, &second].map(|run| verdict_of(run).drill_id.unwrap());
     assert_ne!(ids[0], ids[1], "the seed was the same");
