@@ -211,6 +211,11 @@ fn planned_when(
 }
 
 impl Plan {
+    /// The timed faults, and then the faults of every condition's rounds.
+    pub fn all_faults(&self) -> impl Iterator<Item = &PlannedFault> {
+        self.faults.iter().chain(self.when.iter().flat_map(|when| when.rounds.iter().flatten()))
+    }
+
     /// The rounds of each condition that must take effect.
     #[must_use]
     pub fn required_by_conditions(&self) -> Vec<RequiredFault> {

@@ -19,8 +19,7 @@ pub(crate) fn notes(folder: &RunFolder, facts: &RunFacts, times: &[FaultTimes]) 
 
 /// The tool starts a killed or stopped node only when the fault's time is over.
 fn ended_early<'a>(plan: &'a Plan, times: &'a [FaultTimes]) -> impl Iterator<Item = String> {
-    let conditional = plan.when.iter().flat_map(|when| when.rounds.iter().flatten());
-    let faults = plan.faults.iter().chain(conditional);
+    let faults = plan.all_faults();
     let exits = [ActionKind::Kill, ActionKind::Stop];
     faults.filter(move |fault| exits.contains(&fault.kind().action)).filter_map(|fault| {
         let times = times.iter().find(|one| one.fault == fault.number)?;

@@ -378,11 +378,7 @@ impl Phases<'_> {
 
     fn rehearsal<'a>(&'a self, disaster: &'a Disaster, epoch_ms: u64) -> Rehearsal<'a> {
         let Self { options, folder, scenario, cluster, workload, planned, .. } = *self;
-        let faults = planned
-            .faults
-            .iter()
-            .chain(planned.when.iter().flat_map(|when| when.rounds.iter().flatten()));
-        let fault = faults.map(|fault| fault.number).max().unwrap_or(0) + 1;
+        let fault = planned.all_faults().map(|fault| fault.number).max().unwrap_or(0) + 1;
         Rehearsal {
             disaster,
             fault,

@@ -115,10 +115,7 @@ mod tests {
             let kept = Scenario::parse(&to_toml(&pieces.keep(&all)).unwrap()).unwrap();
             let again = plan(&kept, 8);
             let timings = |plan: &Plan| -> Vec<(u32, Fault, u64, u64)> {
-                let when = plan.when.iter().flat_map(|when| when.rounds.iter().flatten());
-                plan.faults
-                    .iter()
-                    .chain(when)
+                plan.all_faults()
                     .map(|one| (one.number, one.fault, one.at_ms, one.lasts_ms))
                     .collect()
             };

@@ -44,8 +44,7 @@ pub(super) struct Watcher<'a> {
 impl<'a> Watcher<'a> {
     pub(super) fn new(run: &'a RunHandles<'a>) -> Self {
         let plan = plan(run.scenario, run.seed);
-        let planned = plan.faults.len()
-            + plan.when.iter().flat_map(|when| &when.rounds).map(Vec::len).sum::<usize>();
+        let planned = plan.all_faults().count();
         // The faults that a condition requires: its required rounds times the faults in a round.
         let rounds =
             |required: u32, round: usize| required * u32::try_from(round).unwrap_or(u32::MAX);
