@@ -8,7 +8,6 @@ use anyhow::Context;
 use futures_util::future::{OptionFuture, join3};
 use stampede_chaos_client::limits::STATUS_INTERVAL;
 use stampede_chaos_cluster::Cluster;
-use stampede_chaos_proto::admin::NodeRole;
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_traffic::bulk::BulkLoad;
 use stampede_chaos_traffic::documents::{DocumentTraffic, accounts};
@@ -126,12 +125,7 @@ async fn run_bulk(load: Arc<BulkLoad>, cluster: Arc<Cluster>, is_done: watch::Se
 /// Directs the batches to the leader, which saves a follower the work of forwarding them.
 async fn follow_leader(load: &BulkLoad, cluster: &Cluster) -> Infallible {
     loop {
-        let leaders = cluster
-            .statuses()
-            .await
-            .into_iter()
-            .filter(|(_, status)| status.role() == NodeRole::Leader);
-        if let Some((node, _)) = leaders.max_by_key(|(_, status)| status.term) {
+        if let Some((node, _)) = cluster.leader().await {
             load.prefer(node);
         }
         sleep(STATUS_INTERVAL).await;

@@ -41,7 +41,7 @@ use super::disaster::Rehearsal;
 use super::load::Load;
 use super::monitoring::AlertWatch;
 use super::outage::OutageWatch;
-use super::reconcile::reconcile;
+use super::reconcile::{applied_index, reconcile};
 use super::retry::patiently;
 use super::settle::{converge, dead_end, revisit_earlier_runs, rotate_serial_key, serial_keys};
 use super::sizing::{provoked, size_load};
@@ -575,9 +575,8 @@ impl Phases<'_> {
             aftermath.note(documents.audit().await);
         }
         if let Some(portals) = self.portals {
-            let applied =
-                self.cluster.statuses().await.iter().map(|(_, status)| status.applied_index).max();
-            aftermath.note(portals.audit(applied.unwrap_or_default()).await);
+            let applied = applied_index(self.cluster).await;
+            aftermath.note(portals.audit(applied).await);
             aftermath.note(converge(self.cluster, Duration::ZERO).await);
         }
         if let Some(live) = self.cluster.live() {

@@ -66,7 +66,7 @@ async fn run_once(cluster: &Cluster, folder: &RunFolder, nth: u32) -> anyhow::Re
 
 /// The highest applied index of any node. It covers every acknowledged write, because the leader
 /// applies a write before it responds.
-async fn applied_index(cluster: &Cluster) -> u64 {
+pub(super) async fn applied_index(cluster: &Cluster) -> u64 {
     cluster
         .statuses()
         .await

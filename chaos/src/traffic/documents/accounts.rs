@@ -15,7 +15,7 @@ use stampede_chaos_client::{BatchCall, Gateway, Transport, consistency};
 use stampede_chaos_history::wire::uploads::{ACCOUNT_TAG, mark_direct};
 use stampede_chaos_history::{
     Consistency, Digest, DocumentCall, HistoryClosed, OrderId, OrderState, Outcome, Purpose, Query,
-    Read, ReadAnswer, Report, Request, Text, WriteAnswer, Written,
+    ReadAnswer, Report, Request, Text, WriteAnswer, Written,
 };
 use stampede_chaos_scenario::Scenario;
 use tokio::sync::{Mutex, MutexGuard};
@@ -373,13 +373,8 @@ impl AccountBuyer {
             return Ok(());
         };
         let order = *order;
-        let read = self
-            .send(
-                Purpose::Traffic,
-                Request::GetOrder { order, consistency: Consistency::Linearizable },
-            )
-            .await?;
-        if let Outcome::Read(Read { answer: ReadAnswer::Order(seen), .. }) = read {
+        let read = Request::GetOrder { order, consistency: Consistency::Linearizable };
+        if let Some(ReadAnswer::Order(seen)) = self.workload.look_up(read).await? {
             self.query(Query::ListEvents {
                 start_time_ms: seen.issued_at_ms,
                 page_size: limits::FEED_PAGE,
@@ -441,8 +436,7 @@ impl AccountBuyer {
     }
 
     async fn query(&self, query: Query) -> Result<Option<ReadAnswer>, HistoryClosed> {
-        let outcome = self.send(Purpose::Traffic, Request::Query(Box::new(query))).await?;
-        Ok(if let Outcome::Read(read) = outcome { Some(read.answer) } else { None })
+        self.workload.look_up(Request::Query(Box::new(query))).await
     }
 
     async fn send(&self, purpose: Purpose, request: Request) -> Result<Outcome, HistoryClosed> {

@@ -101,7 +101,10 @@ impl Workload {
         self.insist(Purpose::Traffic, settle, UNARY).await.map(drop)
     }
 
-    async fn look_up(&self, request: Request) -> Result<Option<ReadAnswer>, HistoryClosed> {
+    pub(crate) async fn look_up(
+        &self,
+        request: Request,
+    ) -> Result<Option<ReadAnswer>, HistoryClosed> {
         let outcome = self.insist(Purpose::Traffic, request, UNARY).await?;
         Ok(if let Outcome::Read(Read { answer, .. }) = outcome { Some(answer) } else { None })
     }
