@@ -74,7 +74,7 @@ pub use local::remove_data;
 pub use member_commands::MemberCommands;
 pub use node::{Clock, Node, NodeUnavailable};
 pub use origin::Nodes;
-pub use process_state::{Exit, UnexpectedExit};
+pub use process_state::Exit;
 pub use program::{Binaries, DRILL_CONTROLS, find_node_binary, node_version};
 pub(crate) use restore::Spare;
 pub use restore::{RestoreSource, RestoreTerms, Restored, Storage, archived_through};
@@ -391,12 +391,6 @@ impl Cluster {
         &self.gateways
     }
 
-    /// Exits that the tool did not cause.
-    #[must_use]
-    pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
-        self.nodes.iter().flat_map(Node::unexpected_exits).collect()
-    }
-
     /// Undoes every fault: restarts and resumes nodes, heals partitions, restores disks and resets
     /// clocks. Every node responds when this returns.
     ///
@@ -459,7 +453,7 @@ impl Cluster {
         let mut problems = self.stop_sealers(deadline).await;
         problems.extend(self.stop_balancer().await);
         let stops = self.running().map(|node| async move {
-            // Skip a node that has just exited by itself. `unexpected_exits` reports it.
+            // Skip a node that has just exited by itself. `Node::unexpected_exits` reports it.
             node.stop().ok().filter(|is_running| *is_running)?;
             match node.wait_down(deadline).await {
                 Some(exit) if exit.is_success() => None,

@@ -32,7 +32,7 @@ use tonic::{Code, Status};
 
 use super::commands::Commands;
 use super::local::{self, LocalProcess};
-use super::process_state::{Exit, ProcessState, UnexpectedExit};
+use super::process_state::{Exit, ProcessState};
 use super::{AdminApi, DrillClient, admin_client, config, drill_client, fetch_status};
 use crate::limits;
 
@@ -192,8 +192,9 @@ impl Node {
         self.state.is_running()
     }
 
+    /// Exits that the tool did not cause.
     #[must_use]
-    pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
+    pub fn unexpected_exits(&self) -> Vec<Exit> {
         self.state.unexpected_exits().into_iter().map(|(exit, _)| exit).collect()
     }
 

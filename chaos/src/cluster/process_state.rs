@@ -45,13 +45,6 @@ impl fmt::Display for Exit {
     }
 }
 
-/// An exit that the tool did not cause.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct UnexpectedExit {
-    pub node: u16,
-    pub exit: Exit,
-}
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Process {
     /// `None`: not started yet.
@@ -89,7 +82,7 @@ struct Shared {
     /// The last process exited unexpectedly.
     exited_unexpectedly: AtomicBool,
     /// The unexpected exits so far, each with its description.
-    unexpected: Mutex<Vec<(UnexpectedExit, String)>>,
+    unexpected: Mutex<Vec<(Exit, String)>>,
     /// What the last process printed as it ended.
     fatal_message: Mutex<Option<String>>,
     /// When the current process first responded.
@@ -143,7 +136,7 @@ impl ProcessState {
         !self.is_running() && self.shared.exited_unexpectedly.load(Ordering::SeqCst)
     }
 
-    pub(crate) fn unexpected_exits(&self) -> Vec<(UnexpectedExit, String)> {
+    pub(crate) fn unexpected_exits(&self) -> Vec<(Exit, String)> {
         self.shared.unexpected.lock().clone()
     }
 
@@ -208,8 +201,7 @@ impl ProcessState {
         and_then();
         if !self.is_exit_expected() {
             self.shared.exited_unexpectedly.store(true, Ordering::SeqCst);
-            let unexpected = UnexpectedExit { node: self.node, exit };
-            self.shared.unexpected.lock().push((unexpected, self.describe(exit)));
+            self.shared.unexpected.lock().push((exit, self.describe(exit)));
         }
         self.shared.process.send_replace(Process::Down(Some(exit)));
     }

@@ -143,9 +143,9 @@ fn is_serving(status: &GetStatusResponse) -> bool {
 /// the machine may have caused are not counted.
 fn keeps_exiting(node: &Node) -> bool {
     let exits = node.unexpected_exits();
-    let own = exits.iter().filter(|ended| {
+    let own = exits.iter().filter(|exit| {
         // A disk failure does not count, because the machine's own disk may be the cause.
-        ended.exit.signal != Some(Signal::SIGKILL as i32) && ended.exit.code != Some(STORAGE_IO)
+        exit.signal != Some(Signal::SIGKILL as i32) && exit.code != Some(STORAGE_IO)
     });
     node.ended_by_itself() && own.count() > limits::SUPERVISED_RESTARTS_MAX
 }

@@ -331,7 +331,7 @@ async fn node_that_ignores_sigterm_is_killed_and_reported() {
         cluster.node(1).wait_down(Duration::ZERO).await.map(|exit| exit.signal),
         Some(Some(9))
     );
-    assert_eq!(cluster.unexpected_exits(), [], "it was told to end");
+    assert_eq!(cluster.node(1).unexpected_exits(), [], "it was told to end");
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! The kill matrix: the checks that find each planted bug, and how fast.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::Context;
@@ -17,21 +17,19 @@ pub(super) struct Row {
     number: u8,
     what: &'static str,
     scenario: &'static str,
-    /// Number of times that each check found the bug.
-    by: BTreeMap<String, u32>,
+    /// The checks that found the bug.
+    by: BTreeSet<String>,
     seconds: Vec<u64>,
 }
 
 impl Row {
     pub(super) fn for_bug(bug: &PlantedBug) -> Self {
         let PlantedBug { number, what, scenario, .. } = *bug;
-        Self { number, what, scenario, by: BTreeMap::new(), seconds: Vec::new() }
+        Self { number, what, scenario, by: BTreeSet::new(), seconds: Vec::new() }
     }
 
     pub(super) fn add(&mut self, by: &[String], seconds: u64) {
-        for id in by {
-            *self.by.entry(id.clone()).or_default() += 1;
-        }
+        self.by.extend(by.iter().cloned());
         self.seconds.push(seconds);
         self.seconds.sort_unstable();
     }
@@ -72,7 +70,7 @@ fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {
 }
 
 fn line(row: &Row) -> String {
-    let by: Vec<String> = row.by.keys().cloned().collect();
+    let by: Vec<String> = row.by.iter().cloned().collect();
     let median = row.median_s().map_or_else(|| "-".to_owned(), |median| median.to_string());
     let found = how_often(row.seconds.len());
     format!(
