@@ -98,7 +98,7 @@ pub(crate) fn print_result(folder: &RunFolder, result: &RunResult, options: &Opt
 impl DrillArguments {
     /// Returns `None` for a drill of local nodes.
     pub(crate) fn cluster_file(&self, tool: &Path) -> Result<Option<ClusterFile>, NotStarted> {
-        let Some(found) = self.target.discover(tool, true).map_err(NotStarted::usage)? else {
+        let Some(found) = self.target.discover(tool).map_err(NotStarted::usage)? else {
             let file = self.cluster.as_deref().map(ClusterFile::load);
             return file.transpose().map_err(NotStarted::usage);
         };

@@ -99,15 +99,14 @@ impl Target {
     }
 
     /// Discovers the cluster, or returns `None` without `--target`. `tool` is this program, which
-    /// some commands run. With `is_for_run`, discovery may call the nodes, and uses the platform's
-    /// own credentials if the flags name none.
+    /// some commands run. Discovery may call the nodes, and uses the platform's own credentials if
+    /// the flags name none.
     ///
     /// # Errors
-    /// The platform's program is missing or fails, or the flags do not select exactly one cluster.
-    /// With `is_for_run`, an active fault of a running drill is an error too.
-    pub fn discover(&self, tool: &Path, is_for_run: bool) -> anyhow::Result<Option<Discovered>> {
-        let purpose = if is_for_run { Purpose::Run } else { Purpose::CleanUp };
-        self.find(tool, is_for_run, purpose)
+    /// The platform's program is missing or fails, the flags do not select exactly one cluster, or
+    /// a running drill has an active fault.
+    pub fn discover(&self, tool: &Path) -> anyhow::Result<Option<Discovered>> {
+        self.find(tool, true, Purpose::Run)
     }
 
     /// As [`Self::discover`], for a file that the user saves. A comment at its top names each pod

@@ -16,15 +16,12 @@ const AMOUNT_IDR: i64 = 1_000_000_000_000;
 const ORDER: OrderId = uuid::uuid!("00000000-0001-7000-8000-000000000001").into_bytes();
 
 /// Sets a refund policy that requires a second clerk. Then sends the wrong entry and its
-/// correction, each both before and after its approval. Does nothing unless the tool has the
-/// certificates of two clerks.
+/// correction, each both before and after its approval. The tool must have the certificates of two
+/// clerks.
 ///
 /// # Errors
 /// The history can no longer be written.
 pub async fn enter_with_approval(workload: &Workload) -> Result<(), HistoryClosed> {
-    if !workload.client.has_second_clerk {
-        return Ok(());
-    }
     let policy = RefundPolicy {
         version: 1,
         second_clerk_above_idr: Some(THRESHOLD_IDR),
