@@ -174,7 +174,7 @@ fn shrink_run(arguments: ShrinkArguments, revision: &str) -> Result<Exit, NotSta
         time_max: arguments.time_max.get(),
         out: arguments.out,
     };
-    Ok(shrink::shrink(&failed, &options, &Interrupt::listen()?, revision)?)
+    Ok(shrink::shrink(shrink::STDOUT, &failed, &options, &Interrupt::listen()?, revision)?)
 }
 
 fn show(run: Option<&Path>, output: Format) -> Result<Exit, NotStarted> {

@@ -54,8 +54,7 @@ impl BackgroundActors {
         });
         let series_operator = start_series_operator(workload, scenario);
         let share = scenario.traffic.shares.settle_refund;
-        let clerk = Clerk::new(workload, seed, share)
-            .with_mistakes(scenario.traffic.shares.wrong_settlement);
+        let clerk = Clerk::new(workload, seed, share, scenario.traffic.shares.wrong_settlement);
         let clerk_stopped = stopped.clone();
         // Approvals are not tested in three cases. A prefill makes the ledger too large, because
         // the model copies its ledger to check an entry that lacks approval. Automatic refunds set

@@ -63,7 +63,7 @@ pub struct Clerk {
     workload: Arc<Workload>,
     seed: u64,
     share: Share,
-    /// The share of refunds that are first settled by mistake.
+    /// The share of refunds that are first settled without being paid, and then corrected.
     wrong_share: Share,
     books: Mutex<Map<PaymentName, Stage>>,
     /// Refunds whose claim or settlement got no response. The clerk must remember them, because the
@@ -75,25 +75,17 @@ pub struct Clerk {
 
 impl Clerk {
     #[must_use]
-    pub fn new(workload: &Arc<Workload>, seed: u64, share: Share) -> Self {
-        let (wrong_share, books, unfinished, has_drawn_mishap) = Default::default();
+    pub fn new(workload: &Arc<Workload>, seed: u64, share: Share, wrong_share: Share) -> Self {
         Self {
             workload: Arc::clone(workload),
             seed,
             share,
             wrong_share,
-            books,
-            unfinished,
-            has_drawn_mishap,
+            books: Mutex::default(),
+            unfinished: Mutex::default(),
+            has_drawn_mishap: AtomicBool::new(false),
             has_made_mistake: AtomicBool::new(false),
         }
-    }
-
-    /// Makes the clerk first settle this share of its refunds without paying them, and then correct
-    /// those entries.
-    #[must_use]
-    pub fn with_mistakes(self, wrong_share: Share) -> Self {
-        Self { wrong_share, ..self }
     }
 
     /// Runs until `stop` is set. Refunds that are being handled are finished first.

@@ -47,10 +47,6 @@ impl Statement {
         }
     }
 
-    pub(crate) fn note_reversal(&self, charge: &Charge, reversal: &Reversal) {
-        self.note_return(charge, reversal.amount_idr, reversal.kind);
-    }
-
     pub(crate) fn note_return(&self, charge: &Charge, amount_idr: i64, kind: ReversalKind) {
         if let Some(row) = self.rows.lock().get_mut(&charge.payment.payment_id) {
             row.returned_idr += amount_idr;

@@ -216,8 +216,7 @@ impl Explorer<'_> {
             out: Some(out),
         };
         let print: shrink::Print = |line| say_aside!("  {line}");
-        let exit =
-            shrink::shrink_printing(print, &failed, &options, self.interrupt, self.revision)?;
+        let exit = shrink::shrink(print, &failed, &options, self.interrupt, self.revision)?;
         // Count these violations as shrunk only if the shrink reproduced them. Otherwise a later
         // seed gets another try, and may provoke them more reliably.
         if smallest.is_file() {

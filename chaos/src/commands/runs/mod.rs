@@ -84,14 +84,9 @@ impl PastRun {
             .map_or_else(|| root.display().to_string(), |name| name.to_string_lossy().into_owned())
     }
 
-    #[must_use]
-    pub(crate) fn ruling(&self) -> &'static str {
-        self.verdict.as_ref().map_or("not judged", |verdict| verdict.verdict.word())
-    }
-
-    /// Like [`Self::ruling`], but distinguishes a run in which only objectives failed.
+    /// The ruling, which distinguishes a run in which only objectives failed.
     fn headline(&self) -> String {
-        self.verdict.as_ref().map_or_else(|| self.ruling().to_owned(), Verdict::headline)
+        self.verdict.as_ref().map_or_else(|| "not judged".to_owned(), Verdict::headline)
     }
 
     /// The exit code with its meaning, or `-` if none was recorded.

@@ -48,8 +48,8 @@ pub const RUNS_MAX: u32 = 10_000;
 pub(crate) const FILE: &str = "smallest.toml";
 
 /// Prints one line of the search's progress.
-pub(crate) type Print = fn(&str);
-const STDOUT: Print = |line| say!("{line}");
+pub type Print = fn(&str);
+pub const STDOUT: Print = |line| say!("{line}");
 
 pub struct Options {
     pub binaries: Binaries,
@@ -152,15 +152,6 @@ fn scenario_of(run: &PastRun) -> anyhow::Result<Scenario> {
 /// # Errors
 /// The tool or its environment failed.
 pub fn shrink(
-    failed: &FailedRun,
-    options: &Options,
-    interrupt: &Interrupt,
-    revision: &str,
-) -> anyhow::Result<Exit> {
-    shrink_printing(STDOUT, failed, options, interrupt, revision)
-}
-
-pub(crate) fn shrink_printing(
     print: Print,
     failed: &FailedRun,
     options: &Options,

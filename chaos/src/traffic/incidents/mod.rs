@@ -113,7 +113,7 @@ impl Workload {
     pub async fn reverse(&self, charge: &Charge, reversal: &Reversal) -> Result<(), HistoryClosed> {
         let Reversal { reference, kind, amount_idr, way, is_repeated, .. } = reversal.clone();
         self.book(charge, amount_idr, ProviderStep::Returned { reference, kind })?;
-        self.provider.statement.note_reversal(charge, reversal);
+        self.provider.statement.note_return(charge, amount_idr, kind);
         let request = reversal.report(charge);
         self.keep_report(&charge.payment, charge.notice(), &request);
         self.insist(Purpose::Traffic, request.clone(), way).await?;
