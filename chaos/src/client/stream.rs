@@ -387,11 +387,12 @@ pub(crate) fn outcome(result: Option<CommandResult>, receipts: &Receipts) -> Out
 mod tests {
 
     use parking_lot::Mutex;
-    use stampede_chaos_history::{HistoryReader, HistoryWriter, Purpose, Request, RunClock};
+    use stampede_chaos_history::{HistoryReader, HistoryWriter, Request, RunClock};
     use stampede_chaos_util::task_group::TaskGroup;
 
     use super::*;
     use crate::Transport;
+    use crate::tests::test_call;
 
     /// A stream that sent one batch of two commands, and its history.
     struct Fixture {
@@ -421,12 +422,8 @@ mod tests {
         let mut sent = SentBatches::default();
         let item = |order: u8| Submission {
             call: Call {
-                session: 1,
-                intended_ns: 0,
                 node: 2,
-                purpose: Purpose::Traffic,
-                request: Request::CancelOrder { order: [order; 16] },
-                way: Transport::Stream,
+                ..test_call(Request::CancelOrder { order: [order; 16] }, Transport::Stream)
             },
             beside: None,
             answer: oneshot::channel().0,

@@ -69,12 +69,10 @@ fn run_without_scans_has_only_lower_bounds() {
 
 #[test]
 fn restore_shows_its_announced_loss_and_a_serial_that_it_sold_again() {
-    let shape =
-        || Shape { orders: 1_000, per_round: 8, capacity: 0, plain_percent: 0, audit_rounds: 15 };
-    let held = counts(&restored(7, shape(), Rehearsal::FLOOR));
+    let held = counts(&restored(7, Shape::mixed(1_000, 8), Rehearsal::FLOOR));
     assert!(held.ends_with("the restore announced, 0 lost otherwise, 0 issued twice"), "{held}");
     assert!(!held.contains(", 0 lost as"), "{held}");
 
     let low_floor = Rehearsal { floor_short_by: 1, ..Rehearsal::FLOOR };
-    assert_counts(&restored(7, shape(), low_floor), ", at least 2 issued twice");
+    assert_counts(&restored(7, Shape::mixed(1_000, 8), low_floor), ", at least 2 issued twice");
 }
