@@ -392,7 +392,6 @@ fn is_timeout(error: &axum::Error) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use stampede_consensus::admission::PriorityClass;
     use stampede_consensus::{
         Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
     };
@@ -422,6 +421,8 @@ mod tests {
     impl LedgerNode for AcceptingNode {
         type View = <ClusterNode as LedgerNode>::View;
 
+        stampede_testkit::stub_ledger_node!();
+
         async fn submit(
             &self,
             _: Vec<Command>,
@@ -438,41 +439,6 @@ mod tests {
         fn level(&self) -> FeatureLevel {
             if self.is_catching_up { FeatureLevel::BASE } else { FeatureLevel::LATEST }
         }
-
-        async fn submit_on(
-            &self,
-            _: &StreamOrder,
-            commands: Vec<Command>,
-            within: Duration,
-        ) -> Result<Submitted, SubmitError> {
-            self.submit(commands, within).await
-        }
-
-        fn view_of_drill(_: &Self::View, _: DrillId) -> Option<Self::View> {
-            None
-        }
-
-        fn indexed(_: &Self::View) -> Option<&Self::View> {
-            None
-        }
-
-        fn memory_only(_: &Self::View) -> Option<Self::View> {
-            None
-        }
-
-        fn applied_index(&self) -> Option<u64> {
-            None
-        }
-
-        fn suspect_gateway(&self, _: &str) {}
-
-        fn shed(&self, _: PriorityClass) {}
-
-        fn refuses_new_orders(&self) -> bool {
-            false
-        }
-
-        fn disk_low(&self) {}
 
         fn client_address(&self, _: u64) -> Option<String> {
             None

@@ -4,4 +4,5 @@
 pub mod fuzz;
 pub mod manual;
 pub mod runtime;
+mod stub_node;
 pub mod tables;

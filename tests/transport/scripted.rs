@@ -5,9 +5,8 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
-use stampede_consensus::admission::PriorityClass;
 use stampede_consensus::{
-    Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted, UnknownReason,
+    Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason,
 };
 use stampede_domain::ledger::DrillView;
 use stampede_domain::serial_code::{self, SerialKey};
@@ -20,7 +19,7 @@ use stampede_domain::{
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede_storage::{RocksView, StorageError};
+use stampede_storage::StorageError;
 use stampede_test_support::sales::payment_request;
 use stampede_transport::{CallMetrics, Handler, LedgerNode, Signals};
 use tokio::net::TcpListener;
@@ -86,6 +85,8 @@ impl LedgerView for ScriptedView {
 impl LedgerNode for ScriptedNode {
     type View = ScriptedView;
 
+    stampede_testkit::stub_ledger_node!();
+
     async fn submit(
         &self,
         commands: Vec<Command>,
@@ -107,44 +108,9 @@ impl LedgerNode for ScriptedNode {
         Ok(Read { view: self.view.clone(), index: 7, term: 3 })
     }
 
-    async fn submit_on(
-        &self,
-        _: &StreamOrder,
-        commands: Vec<Command>,
-        within: Duration,
-    ) -> Result<Submitted, SubmitError> {
-        self.submit(commands, within).await
-    }
-
-    fn view_of_drill(_: &ScriptedView, _: DrillId) -> Option<ScriptedView> {
-        None
-    }
-
-    fn indexed(_: &ScriptedView) -> Option<&RocksView> {
-        None
-    }
-
-    fn memory_only(_: &ScriptedView) -> Option<ScriptedView> {
-        None
-    }
-
-    fn applied_index(&self) -> Option<u64> {
-        None
-    }
-
     fn level(&self) -> FeatureLevel {
         FeatureLevel::LATEST
     }
-
-    fn suspect_gateway(&self, _: &str) {}
-
-    fn shed(&self, _: PriorityClass) {}
-
-    fn refuses_new_orders(&self) -> bool {
-        false
-    }
-
-    fn disk_low(&self) {}
 
     fn client_address(&self, node_id: u64) -> Option<String> {
         Some(format!("10.0.0.{node_id}:7700"))

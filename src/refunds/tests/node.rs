@@ -3,14 +3,13 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use stampede_consensus::admission::PriorityClass;
-use stampede_consensus::{Consistency, Read, ReadError, StreamOrder, SubmitError, Submitted};
+use stampede_consensus::{Consistency, Read, ReadError, SubmitError, Submitted};
 use stampede_domain::ledger::DrillView;
 use stampede_domain::{
     Command, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Place, Reply, Totals,
     apply, forward_look_ups,
 };
-use stampede_storage::{RocksView, StorageError};
+use stampede_storage::StorageError;
 use stampede_transport::ledger_node::LedgerNode;
 
 /// A time in 2100. The engine uses the later of the ledger's time and the wall clock.
@@ -62,6 +61,8 @@ pub(super) struct MemoryNode(pub(super) Arc<Mutex<State>>);
 impl LedgerNode for MemoryNode {
     type View = State;
 
+    stampede_testkit::stub_ledger_node!();
+
     async fn submit(&self, commands: Vec<Command>, _: Duration) -> Result<Submitted, SubmitError> {
         let mut state = self.0.lock().unwrap();
         let replies = commands.iter().map(|command| state.apply(command)).collect();
@@ -76,41 +77,6 @@ impl LedgerNode for MemoryNode {
     fn level(&self) -> FeatureLevel {
         FeatureLevel::LATEST
     }
-
-    async fn submit_on(
-        &self,
-        _: &StreamOrder,
-        commands: Vec<Command>,
-        within: Duration,
-    ) -> Result<Submitted, SubmitError> {
-        self.submit(commands, within).await
-    }
-
-    fn view_of_drill(_: &State, _: DrillId) -> Option<State> {
-        None
-    }
-
-    fn indexed(_: &State) -> Option<&RocksView> {
-        None
-    }
-
-    fn memory_only(_: &State) -> Option<State> {
-        None
-    }
-
-    fn applied_index(&self) -> Option<u64> {
-        None
-    }
-
-    fn suspect_gateway(&self, _: &str) {}
-
-    fn shed(&self, _: PriorityClass) {}
-
-    fn refuses_new_orders(&self) -> bool {
-        false
-    }
-
-    fn disk_low(&self) {}
 
     fn client_address(&self, _: u64) -> Option<String> {
         None

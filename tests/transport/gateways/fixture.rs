@@ -5,15 +5,12 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use stampede_consensus::admission::PriorityClass;
-use stampede_consensus::{
-    Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
-};
+use stampede_consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted};
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::{
-    Command, DrillId, FeatureLevel, Gateway, OrderId, PaymentId, PaymentName, ReversalKind,
-    ReversedAmount, Rupiah, SettlementReference,
+    Command, FeatureLevel, Gateway, OrderId, PaymentId, PaymentName, ReversalKind, ReversedAmount,
+    Rupiah, SettlementReference,
 };
 use stampede_gateways::http::{WebhookServer, serve};
 use stampede_gateways::{
@@ -52,6 +49,8 @@ pub(super) struct Observed {
 impl LedgerNode for Observed {
     type View = RocksView;
 
+    stampede_testkit::stub_ledger_node!();
+
     async fn submit(
         &self,
         commands: Vec<Command>,
@@ -82,41 +81,6 @@ impl LedgerNode for Observed {
         }
         LedgerNode::read(&self.node, consistency, within).await
     }
-
-    async fn submit_on(
-        &self,
-        _: &StreamOrder,
-        commands: Vec<Command>,
-        within: Duration,
-    ) -> Result<Submitted, SubmitError> {
-        self.submit(commands, within).await
-    }
-
-    fn view_of_drill(_: &RocksView, _: DrillId) -> Option<RocksView> {
-        None
-    }
-
-    fn indexed(_: &RocksView) -> Option<&RocksView> {
-        None
-    }
-
-    fn memory_only(_: &RocksView) -> Option<RocksView> {
-        None
-    }
-
-    fn applied_index(&self) -> Option<u64> {
-        None
-    }
-
-    fn suspect_gateway(&self, _: &str) {}
-
-    fn shed(&self, _: PriorityClass) {}
-
-    fn refuses_new_orders(&self) -> bool {
-        false
-    }
-
-    fn disk_low(&self) {}
 
     fn client_address(&self, _: u64) -> Option<String> {
         None
