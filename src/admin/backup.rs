@@ -324,10 +324,7 @@ impl BackupService for Backups {
         let mut requests = request.into_inner();
         let (permit, hashes) = match self.admit(&mut requests, within, indexes, &rights).await {
             Ok(admitted) => admitted,
-            Err(status) => {
-                call.end(status.code());
-                return Err(status);
-            }
+            Err(status) => return Err(call.fail(status)),
         };
         let (responses, stream) = mpsc::channel(1);
         let source = self.source.clone();

@@ -8,7 +8,6 @@ use stampede_proto::{admin, v1};
 use stampede_storage::codec::corrupt;
 use stampede_storage::{EndedState, RocksView, SortedKeys};
 use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::metrics::Call;
 use stampede_transport::security::{Export, Rights};
 use stampede_transport::wire::{self, deadline, validate};
 use tonic::{Request, Response, Status};
@@ -298,13 +297,13 @@ impl AdminService for Admin {
         let call = self.calls.scan_ledger.start();
         let permit = match self.exports.try_acquire() {
             Ok(permit) => permit,
-            Err(failure) => return Err(fail_call(call, failure)),
+            Err(failure) => return Err(call.fail(failure.status())),
         };
         Rights::from_request(&request).record_or_log_export(Export::Scan).await;
         let scan = self.node().ledger().scan().of_ledger(self.handler.drill());
         let scan = match self.lists.admit_scan(scan) {
             Ok(scan) => scan,
-            Err(failure) => return Err(fail_call(call, failure)),
+            Err(failure) => return Err(call.fail(failure.status())),
         };
         let applied_index = scan.meta().applied.map_or(0, |applied| applied.index);
         let node_id = self.node().status().node_id;
@@ -328,7 +327,7 @@ impl AdminService for Admin {
         let call = self.calls.export_log.start();
         let permit = match self.exports.try_acquire() {
             Ok(permit) => permit,
-            Err(failure) => return Err(fail_call(call, failure)),
+            Err(failure) => return Err(call.fail(failure.status())),
         };
         Rights::from_request(&request).record_or_log_export(Export::Log).await;
         let within = deadline::budget(request.metadata());
@@ -336,7 +335,7 @@ impl AdminService for Admin {
         if self.handler.drill().is_some() {
             let entries = match audit_stream::end_index(&self.handler, from, within).await {
                 Ok(end) => export_of_drill(self.handler.clone(), from, end),
-                Err(failure) => return Err(fail_call(call, failure)),
+                Err(failure) => return Err(call.fail(failure.status())),
             };
             let entries = permit.forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| {
                 entry.log_index + 1
@@ -349,7 +348,7 @@ impl AdminService for Admin {
         // Read the first page now, so that an unavailable start index fails the call itself.
         let first = match self.node().export_log(from, limits::EXPORT_ENTRIES_PAGE).await {
             Ok(first) => first,
-            Err(error) => return Err(fail_call(call, export_failure(&self.handler, error))),
+            Err(error) => return Err(call.fail(export_failure(&self.handler, error).status())),
         };
         let entries = export(self.handler.clone(), first, applied.index);
         let entries = permit
@@ -381,7 +380,7 @@ impl AdminService for Admin {
         };
         match begun.await {
             Ok(records) => Ok(Response::new(call.until_the_end_of(records))),
-            Err(failure) => Err(fail_call(call, failure)),
+            Err(failure) => Err(call.fail(failure.status())),
         }
     }
 
@@ -405,7 +404,7 @@ impl AdminService for Admin {
         };
         match begun.await {
             Ok(events) => Ok(Response::new(call.until_the_end_of(events))),
-            Err(failure) => Err(fail_call(call, failure)),
+            Err(failure) => Err(call.fail(failure.status())),
         }
     }
 
@@ -426,11 +425,4 @@ impl AdminService for Admin {
         };
         self.calls.list_digests.respond(listed).await
     }
-}
-
-/// Records a call that failed before its stream started.
-fn fail_call(call: Call, failure: Failure) -> Status {
-    let status = failure.status();
-    call.end(status.code());
-    status
 }

@@ -129,11 +129,7 @@ impl SupportService for Support {
             .and_then(|apart| Ok((apart, self.bundles.try_acquire()?)));
         let (apart, answer) = match begun {
             Ok(begun) => begun,
-            Err(failure) => {
-                let status = failure.status();
-                call.end(status.code());
-                return Err(status);
-            }
+            Err(failure) => return Err(call.fail(failure.status())),
         };
         let node = self.node.clone();
         let parts = answer.spawn_blocking(limits::DEBUG_CHUNKS_AHEAD, move |sender| {

@@ -117,6 +117,12 @@ impl Call {
         self.code = code;
     }
 
+    /// Counts a call that failed before its stream started, and returns its status.
+    pub fn fail(self, status: Status) -> Status {
+        self.end(status.code());
+        status
+    }
+
     /// Counts a response stream when it ends, under its final status. A stream that is dropped
     /// early counts as cancelled.
     pub fn until_the_end_of<T: Send + 'static>(
