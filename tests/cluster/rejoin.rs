@@ -8,9 +8,9 @@ use stampede_test_support::block_on;
 use stampede_test_support::sales::order_request;
 use tonic::transport::Channel;
 
-use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, until, until_some};
 use crate::support::output::{assert_ok, stderr_of};
-use crate::support::steps::{SHORT_LOG, Steps as _, until_some};
+use crate::support::steps::{SHORT_LOG, Steps as _};
 
 /// The smallest value that the configuration allows.
 const SNAPSHOT_AFTER: u64 = 100;

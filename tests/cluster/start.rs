@@ -11,10 +11,10 @@ use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client
 use stampede_proto::v1::{Command, SubmitBatchRequest};
 use stampede_test_support::sales::order_request;
 
-use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, until, until_some};
 use crate::support::output::stderr_of;
 use crate::support::programs::send_signal;
-use crate::support::steps::{Steps as _, until_some};
+use crate::support::steps::Steps as _;
 
 #[test]
 fn fresh_node_waits_for_init_and_exports_all_documented_metrics() {

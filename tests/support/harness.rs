@@ -17,7 +17,7 @@ use crate::http::Request;
 use crate::machine;
 pub use crate::ports::free_port;
 use crate::wait::block_on;
-pub use crate::wait::{WAIT_TIMEOUT, until};
+pub use crate::wait::{WAIT_TIMEOUT, until, until_some};
 
 #[derive(Debug, Clone, Copy)]
 struct Ports {
@@ -416,12 +416,7 @@ impl Cluster {
 
     pub fn wait(&mut self, node: u64) -> ExitStatus {
         let mut child = self.take_process(node);
-        let mut status = None;
-        until(&format!("node {node} has ended"), || {
-            status = child.try_wait().unwrap();
-            status.is_some()
-        });
-        status.unwrap()
+        until_some(&format!("node {node} has ended"), || child.try_wait().unwrap())
     }
 
     pub fn client_address(&self, node: u64) -> String {
@@ -515,12 +510,7 @@ impl Cluster {
     }
 
     pub fn until_leader(&self) -> u64 {
-        let leader = std::cell::Cell::new(None);
-        until("a leader", || {
-            leader.set(self.leader());
-            leader.get().is_some()
-        });
-        leader.get().unwrap()
+        until_some("a leader", || self.leader())
     }
 
     /// All nodes answer, and have applied the same entries to the same effect.
@@ -601,23 +591,18 @@ impl BackgroundCommand {
 
     /// The token that it prints for the node that it waits for.
     pub fn token(&self) -> String {
-        let mut token = None;
-        until("a token is printed", || {
+        until_some("a token is printed", || {
             let stderr = self.stderr();
-            let printed = stderr.rsplit_once("--join ").and_then(|(_, rest)| rest.split_once('\n'));
-            token = printed.map(|(token, _)| token.to_owned());
-            token.is_some()
-        });
-        token.unwrap()
+            let (_, rest) = stderr.rsplit_once("--join ")?;
+            let (token, _) = rest.split_once('\n')?;
+            Some(token.to_owned())
+        })
     }
 
     pub fn wait(mut self) -> (Option<i32>, String) {
-        let mut code = None;
-        until(&format!("the command ends, after {}", self.stderr()), || {
-            code = self.child.try_wait().unwrap();
-            code.is_some()
-        });
-        (code.and_then(|status| status.code()), self.stderr())
+        let what = format!("the command ends, after {}", self.stderr());
+        let status = until_some(&what, || self.child.try_wait().unwrap());
+        (status.code(), self.stderr())
     }
 }
 

@@ -8,10 +8,10 @@ use stampede_proto::admin::GetStatusRequest;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_test_support::block_on;
 
-use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
+use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until, until_some};
 use crate::membership::under_load;
 use crate::support::output::{assert_refused, stderr_of};
-use crate::support::steps::{Steps as _, until_some};
+use crate::support::steps::Steps as _;
 
 /// Starts a cluster with long election timeouts, so that the leader is stable on a busy machine.
 fn steady() -> Cluster {

@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::harness::{Cluster, until};
+use crate::harness::{Cluster, until, until_some};
 use crate::support::output::stderr_of;
-use crate::support::steps::until_some;
 
 pub(super) fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();

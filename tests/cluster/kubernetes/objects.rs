@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::api_server::ApiServer;
 use super::{BALANCER, CHART, EVERYTHING, PLATFORM, assert_fails, has, objects_in, run};
-use crate::harness::until;
+use crate::harness::{until, until_some};
+use crate::support::output::elements;
 
 /// Defines a kind of another project, without a schema.
 fn define(server: &ApiServer, group: &str, kind: &str) {
@@ -187,18 +188,12 @@ fn sync(server: &ApiServer, release: &str, set: &str) {
 
 /// Waits for the three pods of a release, and returns whether each has a scheduling gate.
 fn gates(server: &ApiServer, release: &str) -> Vec<bool> {
-    let mut gates = Vec::new();
-    until("the release has its pods", || {
+    until_some("the release has its pods", || {
         let pods = get(server, &format!("pods --selector app.kubernetes.io/instance={release}"));
-        gates = pods["items"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|pod| pod["spec"]["schedulingGates"].is_array())
-            .collect();
-        gates.len() == 3
-    });
-    gates
+        let is_gated = |pod: &Value| pod["spec"]["schedulingGates"].is_array();
+        let gates: Vec<bool> = elements(&pods["items"]).map(is_gated).collect();
+        (gates.len() == 3).then_some(gates)
+    })
 }
 
 fn assert_restore_without_lookup_holds_back_only_new_pods(server: &ApiServer) {

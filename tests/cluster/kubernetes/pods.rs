@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::one_node::OneNode;
 use super::{CHART, REPOSITORY, assert_fails, objects_in, run};
-use crate::harness::until;
+use crate::harness::{until, until_some};
 
 /// The jobs run when the test asks, and otherwise only on a leap day.
 const RARELY: &str = "0 0 29 2 *";
@@ -380,19 +380,13 @@ fn node_with_a_lost_volume_is_replaced(release: &Release) {
         .stampede(&format!("member replace 1 --with {}:7701 --confirm rush --wait 2m", host(0)));
     let mut replace =
         replace.stdout(Stdio::null()).stderr(File::create(&log).unwrap()).spawn().unwrap();
-    let mut token = None;
-    until("a token is printed", || {
+    let token = until_some("a token is printed", || {
         let text = fs::read_to_string(&log).unwrap();
-        token = text
-            .split_once("--join ")
-            .and_then(|(_, rest)| rest.split_once('\n'))
-            .map(|(token, _)| token.to_owned());
-        token.is_some()
+        let (_, rest) = text.split_once("--join ")?;
+        let (token, _) = rest.split_once('\n')?;
+        Some(token.to_owned())
     });
-    release.run(&format!(
-        "kubectl create secret generic rush-join --from-literal token={}",
-        token.unwrap()
-    ));
+    release.run(&format!("kubectl create secret generic rush-join --from-literal token={token}"));
     release.lose_volume(0);
     assert!(replace.wait().unwrap().success(), "{}", fs::read_to_string(&log).unwrap());
     release.run("kubectl delete secret rush-join");

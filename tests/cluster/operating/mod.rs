@@ -11,22 +11,11 @@ mod process;
 mod refunds;
 mod serial_key;
 
-use std::process::Output;
 use std::time::Duration;
 
 use crate::harness::{Cluster, until};
-use crate::support::output::stderr_of;
 use crate::support::proxy::Proxy;
-use crate::support::steps::until_some;
-
-/// Waits until the standard error of `command` has all `parts`, and returns that output.
-fn until_reported(cluster: &Cluster, command: &str, parts: &[&str]) -> Output {
-    until_some(&format!("`{command}` reports {parts:?}"), || {
-        let output = cluster.stampede(&[command]);
-        let text = stderr_of(&output);
-        parts.iter().all(|part| text.contains(part)).then_some(output)
-    })
-}
+use crate::support::steps::until_reported;
 
 fn until_healthy(cluster: &Cluster) {
     until("the cluster is healthy", || cluster.stampede(&["health"]).status.success());

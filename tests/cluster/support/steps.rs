@@ -4,7 +4,8 @@ use std::process::Output;
 
 use serde_json::Value;
 
-use crate::harness::{Cluster, WAIT_TIMEOUT, until};
+use super::output::stderr_of;
+use crate::harness::{Cluster, WAIT_TIMEOUT, until_some};
 
 /// Settings with which a node purges its log after as few entries as the configuration allows.
 pub(crate) const SHORT_LOG: [&str; 2] =
@@ -36,14 +37,13 @@ pub(crate) fn unhurried<T>(message: T) -> tonic::Request<T> {
     request
 }
 
-/// Waits until `look` finds a value, and returns it.
-pub(crate) fn until_some<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let mut found = None;
-    until(what, || {
-        found = look();
-        found.is_some()
-    });
-    found.unwrap()
+/// Waits until the standard error of `command` has all `parts`, and returns that output.
+pub(crate) fn until_reported(cluster: &Cluster, command: &str, parts: &[&str]) -> Output {
+    until_some(&format!("`{command}` reports {parts:?}"), || {
+        let output = cluster.stampede(&[command]);
+        let text = stderr_of(&output);
+        parts.iter().all(|part| text.contains(part)).then_some(output)
+    })
 }
 
 pub(crate) trait Steps {

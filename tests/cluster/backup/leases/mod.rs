@@ -15,8 +15,7 @@ use serde_json::Value;
 
 use super::Folder;
 use crate::harness::{Cluster, until};
-use crate::support::output::stderr_of;
-use crate::support::steps::{Steps as _, until_some};
+use crate::support::steps::{Steps as _, until_reported};
 
 const FREE: &str = "stampede_lease_free_serials{series=\"CPN\"}";
 /// Leases of 20 stamps, unless more were sold in the last second.
@@ -117,8 +116,5 @@ fn pay(cluster: &Cluster, order: &str) {
 
 /// Waits until `status` prints all of `phrases`, and returns its output.
 fn until_status_says(cluster: &Cluster, phrases: &[&str]) -> Output {
-    until_some(&format!("`status` says {phrases:?}"), || {
-        let output = cluster.run("status");
-        phrases.iter().all(|phrase| stderr_of(&output).contains(phrase)).then_some(output)
-    })
+    until_reported(cluster, "status", phrases)
 }

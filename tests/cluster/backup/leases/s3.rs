@@ -15,10 +15,10 @@ use super::{LEASES, pay, placed, until_status_says};
 use crate::backup::json_of;
 use crate::backup::restored::NewCluster;
 use crate::backup::s3::{SECRET, Server, start_node};
-use crate::harness::{Cluster, until};
+use crate::harness::{Cluster, until, until_some};
 use crate::support::output::assert_ok;
 use crate::support::proxy::Proxy;
-use crate::support::steps::{Steps as _, one_node, until_some};
+use crate::support::steps::{Steps as _, one_node};
 
 type Variables = Vec<(&'static str, String)>;
 

@@ -7,11 +7,11 @@ use serde_json::json;
 use super::super::restored::{NewCluster, restore, restored_from, serial_status, sold, started};
 use super::super::{Folder, assert_refused, backed_up, dir_of, fields, text};
 use super::{archiving, gap, run_cut_off, successor, until_archived};
-use crate::harness::{Cluster, until};
+use crate::harness::{Cluster, until, until_some};
 use crate::security::secure;
 use crate::support::output::stderr_of;
 use crate::support::programs::send_signal;
-use crate::support::steps::{Steps as _, one_node, until_some};
+use crate::support::steps::{Steps as _, one_node};
 
 /// Returns a target with the backup of a cluster that is gone.
 fn lost_cluster() -> Folder {

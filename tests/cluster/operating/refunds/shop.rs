@@ -9,7 +9,7 @@ use stampede_test_support::gateways::books::{Charge, Fate, Product, Status};
 use stampede_test_support::gateways::{Gateways, midtrans, xendit};
 use stampede_test_support::http::Request;
 
-use crate::harness::{Cluster, XENDIT_TOKEN, until};
+use crate::harness::{Cluster, XENDIT_TOKEN, until, until_some};
 use crate::support::drill_controls::jump_clocks;
 use crate::support::steps::{Steps as _, midtrans_keys};
 
@@ -190,13 +190,10 @@ impl Shop {
     /// Repeats a call while the cluster has no leader, as a portal does.
     #[track_caller]
     pub(super) fn rest(&self, path: &str, body: Option<&Value>) -> Value {
-        let mut last = (0, Value::Null);
-        until(path, || {
-            last = self.call(path, body);
-            last.0 < 500
-        });
-        assert_eq!(last.0, 200, "{path}: {}", last.1);
-        last.1
+        let (status, reply) =
+            until_some(path, || Some(self.call(path, body)).filter(|(status, _)| *status < 500));
+        assert_eq!(status, 200, "{path}: {reply}");
+        reply
     }
 
     pub(super) fn place(&self) -> String {
@@ -256,12 +253,11 @@ impl Shop {
 
     /// Asks again for as long as the result is unknown, as a portal does.
     pub(super) fn ask(&self, id: &str, email: &str) -> String {
-        let mut result = String::new();
-        until("the result is known", || {
-            result = self.ask_once(id, email);
-            !["GATEWAY_UNAVAILABLE", "OUTCOME_UNKNOWN"].contains(&result.as_str())
-        });
-        result
+        until_some("the result is known", || {
+            let result = self.ask_once(id, email);
+            let is_unknown = ["GATEWAY_UNAVAILABLE", "OUTCOME_UNKNOWN"].contains(&result.as_str());
+            (!is_unknown).then_some(result)
+        })
     }
 
     /// Asks for a link, and asserts that the answer is a new one that was sent to this address.
@@ -318,13 +314,11 @@ impl Shop {
     /// Posts a notification until it is taken, as a gateway does, and returns its outcome.
     #[track_caller]
     pub(super) fn notify(&self, gateway: &str, body: &Value) -> Value {
-        let mut last = (0, Value::Null);
-        until("the notification is taken", || {
-            last = self.notify_once(gateway, body);
-            last.0 != 503
+        let (status, reply) = until_some("the notification is taken", || {
+            Some(self.notify_once(gateway, body)).filter(|(status, _)| *status != 503)
         });
-        assert_eq!(last.0, 200, "{body}: {}", last.1);
-        last.1["outcome"].clone()
+        assert_eq!(status, 200, "{body}: {reply}");
+        reply["outcome"].clone()
     }
 
     /// Notifies that a payment's first refund has this status, whatever the gateway's books say.
@@ -360,12 +354,9 @@ impl Shop {
     #[track_caller]
     pub(super) fn until(&self, id: &str, pointer: &str, value: impl Into<Value>) -> Value {
         let value = value.into();
-        let mut refund = Value::Null;
-        until(&format!("the refund of {id} has {value} at {pointer}"), || {
-            refund = self.refund(id);
-            refund.pointer(pointer) == Some(&value)
-        });
-        refund
+        until_some(&format!("the refund of {id} has {value} at {pointer}"), || {
+            Some(self.refund(id)).filter(|refund| refund.pointer(pointer) == Some(&value))
+        })
     }
 
     pub(super) fn until_accepted(&self, id: &str) {
