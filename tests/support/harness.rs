@@ -183,13 +183,9 @@ impl Cluster {
 
     /// Starts a joining node that aborts at this crash point.
     pub fn start_joining_until(&mut self, node: u64, token: &str, point: &str) {
-        let child = self
-            .command(node)
-            .args(["--join", token])
-            .env("STAMPEDE_CRASH_POINT", point)
-            .spawn()
-            .unwrap();
-        self.processes[index(node)] = Some(child);
+        let mut command = self.command(node);
+        command.args(["--join", token]).env("STAMPEDE_CRASH_POINT", point);
+        self.start_as(node, command);
     }
 
     /// Starts a node that asks for its id by this token.
@@ -200,12 +196,9 @@ impl Cluster {
 
     /// Starts a node with more `--set key=value` than the others.
     pub fn start_with(&mut self, node: u64, settings: &[&str]) {
-        let child = self
-            .command(node)
-            .args(settings.iter().flat_map(|setting| ["--set", setting]))
-            .spawn()
-            .unwrap();
-        self.processes[index(node)] = Some(child);
+        let mut command = self.command(node);
+        command.args(settings.iter().flat_map(|setting| ["--set", setting]));
+        self.start_as(node, command);
     }
 
     /// A token of `member add`.
@@ -213,17 +206,21 @@ impl Cluster {
         self.json(None, &["member", "add"])["token"].as_str().unwrap().to_owned()
     }
 
+    /// Returns the rows that a command prints as JSON, or none if it prints no list.
+    fn rows(&self, args: &[&str]) -> Vec<Value> {
+        let output = self.stampede(&[args, &["-o", "json"]].concat());
+        serde_json::from_slice(&output.stdout).unwrap_or_default()
+    }
+
     /// What `member list` shows, if a leader answers: node and role.
     pub fn members(&self) -> Vec<(u64, String)> {
-        let output = self.stampede(&["member", "list", "-o", "json"]);
-        let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let member = |row: &Value| {
             (
                 row["node"].as_u64().unwrap(),
                 row["role"].as_str().unwrap().replace("leader", "voter"),
             )
         };
-        all.as_array().map(|rows| rows.iter().map(member).collect()).unwrap_or_default()
+        self.rows(&["member", "list"]).iter().map(member).collect()
     }
 
     pub fn voters(&self) -> Vec<u64> {
@@ -237,10 +234,7 @@ impl Cluster {
     /// Waits until `node` is reachable from the leader and has caught up.
     pub fn until_caught_up(&self, node: u64) {
         until(&format!("node {node} has caught up"), || {
-            let output = self.stampede(&["member", "list", "-o", "json"]);
-            let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-            let rows = all.as_array().cloned().unwrap_or_default();
-            rows.iter().any(|row| {
+            self.rows(&["member", "list"]).iter().any(|row| {
                 row["node"] == node && row["reachable"] == true && row["lag"].as_u64() < Some(100)
             })
         });
@@ -323,12 +317,8 @@ impl Cluster {
         let log = self.log_file(node);
         let log = fs::OpenOptions::new().create(true).append(true).open(log).unwrap();
         let mut command = Command::new(&self.program);
-        command
-            .arg("node")
-            .arg("--config")
-            .arg(self.folder.path().join("shared.toml"))
-            .arg("--config")
-            .arg(self.file(node));
+        command.arg("node").arg("--config").arg(self.path("shared.toml"));
+        command.arg("--config").arg(self.file(node));
         command.args(self.settings.iter().flat_map(|setting| ["--set", setting]));
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
         command
@@ -495,11 +485,7 @@ impl Cluster {
 
     /// What each running node says of itself; a node that does not answer is left out.
     pub fn statuses(&self) -> Vec<Value> {
-        let output = self.stampede(&["status", "-o", "json"]);
-        let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        all.as_array()
-            .map(|rows| rows.iter().filter(|row| !row["term"].is_null()).cloned().collect())
-            .unwrap_or_default()
+        self.rows(&["status"]).into_iter().filter(|row| !row["term"].is_null()).collect()
     }
 
     pub fn leader(&self) -> Option<u64> {
