@@ -7,7 +7,7 @@
 use std::cell::Cell;
 use std::ffi::OsStr;
 use std::fs;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -16,6 +16,7 @@ use http_body_util::{BodyExt, Full};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
+use stampede_test_support::process::Process;
 
 use super::cluster::Cluster;
 use super::failed::BenchError;
@@ -152,7 +153,7 @@ async fn buy(cluster: &Cluster, orders: u64) -> Result<(), BenchError> {
 
 /// A sealer with its default settings. It is killed on drop, and its workers end with it.
 struct Sealer {
-    child: Child,
+    child: Process,
     url: String,
     client: Client<HttpConnector, Full<Bytes>>,
 }
@@ -185,8 +186,9 @@ impl Sealer {
         let mut tcp = HttpConnector::new();
         tcp.set_nodelay(true);
         let url = format!("http://{address}/v1/accounts/{ACCOUNT}/documents");
-        let sealer = Self { child, url, client: Client::builder(TokioExecutor::new()).build(tcp) };
-        let has_exited = || process::has_exited(sealer.child.id());
+        let client = Client::builder(TokioExecutor::new()).build(tcp);
+        let sealer = Self { child: Process(child), url, client };
+        let has_exited = || process::has_exited(sealer.child.0.id());
         cluster
             .until("the sealer is ready", async || {
                 has_exited() || get(&metrics, "/readyz").await.is_some()
@@ -202,7 +204,7 @@ impl Sealer {
     }
 
     fn processes(&self) -> impl Iterator<Item = u32> {
-        process::with_children(&[self.child.id()]).into_iter()
+        process::with_children(&[self.child.0.id()]).into_iter()
     }
 
     /// Stamps `file` under a new reference, so that it uses a new stamp.
@@ -237,7 +239,7 @@ impl Sealer {
 
     /// Returns documents a second, and the milliseconds of CPU that the sealer spent on each.
     async fn window(&self, file: &Bytes, length: Duration) -> Result<(f64, f64), BenchError> {
-        let cpu_time = || process::cpu_time_with_children(&[self.child.id()]);
+        let cpu_time = || process::cpu_time_with_children(&[self.child.0.id()]);
         let cpu_before = cpu_time();
         let begun = Instant::now();
         let count = Cell::new(0.0);
@@ -251,12 +253,5 @@ impl Sealer {
         try_join_all((0..CALLERS).map(&caller)).await?;
         let rate = count.get() / begun.elapsed().as_secs_f64();
         Ok((rate, (cpu_time() - cpu_before).as_secs_f64() * 1e3 / count.get()))
-    }
-}
-
-impl Drop for Sealer {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }

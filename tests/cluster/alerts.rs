@@ -9,11 +9,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use stampede_test_support::http::Request;
 use stampede_test_support::machine;
+use stampede_test_support::process::Process;
 
 use crate::harness::{Cluster, free_port, until};
 use crate::support::output::elements;
@@ -48,7 +49,7 @@ pub(crate) fn has_prometheus() -> bool {
 }
 
 pub(crate) struct Prometheus {
-    process: Child,
+    _process: Process,
     port: u16,
     folder: tempfile::TempDir,
 }
@@ -59,8 +60,6 @@ impl Drop for Prometheus {
             let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
             eprintln!("--- alerts {:?}\n--- log of Prometheus\n{log}", self.alerts());
         }
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 
@@ -90,7 +89,7 @@ impl Prometheus {
         command.arg("--config.file=prometheus.yml").arg("--storage.tsdb.path=data");
         command.arg(format!("--web.listen-address=127.0.0.1:{port}")).current_dir(folder.path());
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
-        Self { process: command.spawn().unwrap(), port, folder }
+        Self { _process: Process(command.spawn().unwrap()), port, folder }
     }
 
     /// Returns the `data` of an API response, or `None` while Prometheus does not respond.

@@ -8,11 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 
 use serde_json::Value;
 use stampede_test_support::http::Request;
 use stampede_test_support::machine;
+use stampede_test_support::process::{printed, run};
 
 use crate::harness::until;
 use crate::support::skip;
@@ -23,18 +24,6 @@ const SEALER: [&str; 2] = ["sealer", "7705"];
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster-config")
-}
-
-fn combined_output(output: &Output) -> String {
-    [&output.stdout, &output.stderr]
-        .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
-        .concat()
-}
-
-fn run(command: &mut Command) -> String {
-    let output = command.output().unwrap();
-    assert!(output.status.success(), "{command:?}: {}", combined_output(&output));
-    String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
 
 fn docker(args: &[&str]) -> String {
@@ -70,10 +59,7 @@ struct Containers {
 impl Drop for Containers {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!(
-                "{}",
-                combined_output(&self.compose(&["logs", "--tail", "50"]).output().unwrap())
-            );
+            eprintln!("{}", printed(&self.compose(&["logs", "--tail", "50"]).output().unwrap()));
         }
         let _ = self.compose(&["down", "--volumes", "--timeout", "1"]).output();
         let _ = Command::new("docker")
@@ -235,7 +221,7 @@ fn assert_only_the_admin_has_access(all: &Containers, admin: &Path) {
     let open = ["series", "open", "CPN", "--capacity", "1000"];
     for tls_dir in [None, Some(only_ca.path())] {
         let denied = all.stampede_on_host(tls_dir, &open).output().unwrap();
-        assert_eq!(denied.status.code(), Some(4), "{}", combined_output(&denied));
+        assert_eq!(denied.status.code(), Some(4), "{}", printed(&denied));
     }
     run(&mut all.stampede_on_host(Some(admin), &open));
 }

@@ -9,11 +9,11 @@ use stampede_proto::v1::command::Command as Kind;
 use stampede_proto::v1::command_result::Result as Answer;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use stampede_proto::v1::{Command, SubmitBatchRequest};
+use stampede_test_support::process::send_signal;
 use stampede_test_support::sales::order_request;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, until, until_some};
 use crate::support::output::stderr_of;
-use crate::support::programs::send_signal;
 use crate::support::steps::Steps as _;
 
 #[test]

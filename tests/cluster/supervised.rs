@@ -6,10 +6,11 @@ use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use stampede_test_support::process::{Process, send_signal};
+
 use crate::harness::{Cluster, WAIT_TIMEOUT, free_port, until};
 use crate::security::secure;
 use crate::support::output::stderr_of;
-use crate::support::programs::{Process, send_signal};
 use crate::support::steps::Steps as _;
 
 struct Systemd {

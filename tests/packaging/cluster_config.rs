@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use stampede_base::exit::Code;
 use stampede_operations::config::{Config, Profile, Sources, load, reference};
 
-use crate::support::{output_of, said, stampede};
+use crate::support::{output_of, printed, stampede};
 
 fn folder() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("cluster-config")
@@ -121,20 +121,20 @@ fn sealer_unit_is_valid_and_hardened() {
     };
     // The program is not installed here.
     assert!(
-        said(&checked).lines().all(|line| line.contains("is not executable")),
+        printed(&checked).lines().all(|line| line.contains("is not executable")),
         "{}",
-        said(&checked)
+        printed(&checked)
     );
     let rated = output_of(
         "systemd-analyze",
         &["security", "--offline=true", SEALER_EXPOSURE_MAX, &path("service")],
     )
     .unwrap();
-    assert!(rated.status.success(), "{}", said(&rated));
+    assert!(rated.status.success(), "{}", printed(&rated));
     let Some(made) = output_of("systemd-sysusers", &["--dry-run", &path("sysusers.conf")]) else {
         return;
     };
-    assert!(made.status.success() && !said(&made).contains("ignoring"), "{}", said(&made));
+    assert!(made.status.success() && !printed(&made).contains("ignoring"), "{}", printed(&made));
 }
 
 #[test]

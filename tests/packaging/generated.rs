@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::{output_of, said, stampede};
+use crate::support::{output_of, printed, stampede};
 
 fn generated(args: &[&str]) -> String {
     let output = stampede(&[&["generate"], args].concat());
@@ -29,7 +29,12 @@ fn completions_cover_the_commands_in_each_shell() {
     let ask = "source \"$0\"; COMP_WORDS=(stampede hea) COMP_CWORD=1; _stampede stampede hea \
                stampede; echo \"${COMPREPLY[@]}\"";
     let completed = Command::new("bash").args(["-c", ask]).arg(&script).output().unwrap();
-    assert_eq!(String::from_utf8_lossy(&completed.stdout).trim(), "health", "{}", said(&completed));
+    assert_eq!(
+        String::from_utf8_lossy(&completed.stdout).trim(),
+        "health",
+        "{}",
+        printed(&completed)
+    );
 }
 
 #[test]
@@ -70,7 +75,7 @@ fn promtool_accepts_the_rules() {
     let Some(checked) = output_of("promtool", &["check", "rules", path.to_str().unwrap()]) else {
         return;
     };
-    assert!(checked.status.success(), "{}", said(&checked));
+    assert!(checked.status.success(), "{}", printed(&checked));
 }
 
 #[test]
@@ -81,7 +86,7 @@ fn amtool_accepts_the_alertmanager_configuration() {
     else {
         return;
     };
-    assert!(checked.status.success(), "{}", said(&checked));
+    assert!(checked.status.success(), "{}", printed(&checked));
 }
 
 #[test]
@@ -95,18 +100,19 @@ fn dashboards_are_listed_printed_and_written() {
     }
     let unknown = stampede(&["generate", "dashboards", "raff"]);
     assert!(
-        unknown.status.code() == Some(2) && said(&unknown).contains("overview, raft"),
+        unknown.status.code() == Some(2) && printed(&unknown).contains("overview, raft"),
         "{}",
-        said(&unknown)
+        printed(&unknown)
     );
     let folder = tempfile::tempdir().unwrap();
     generated(&["dashboards", "--dir", folder.path().to_str().unwrap()]);
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 7);
     let nowhere = stampede(&["generate", "dashboards", "--dir", "/no/such/folder"]);
     assert!(
-        nowhere.status.code() == Some(1) && said(&nowhere).contains("an existing, writable folder"),
+        nowhere.status.code() == Some(1)
+            && printed(&nowhere).contains("an existing, writable folder"),
         "{}",
-        said(&nowhere)
+        printed(&nowhere)
     );
 }
 
@@ -114,7 +120,7 @@ fn dashboards_are_listed_printed_and_written() {
 const EXPOSURE_MAX: f64 = 2.0;
 
 fn exposure(unit: &Path) -> Option<f64> {
-    let output = said(&output_of(
+    let output = printed(&output_of(
         "systemd-analyze",
         &["security", "--offline=true", unit.to_str().unwrap()],
     )?);
@@ -133,7 +139,7 @@ fn systemd_unit_is_valid_and_hardened() {
     };
     // Neither the binary nor its manual is installed here.
     let of_elsewhere = ["is not executable", "Command 'man "];
-    let output = said(&checked);
+    let output = printed(&checked);
     let others: Vec<&str> = output
         .lines()
         .filter(|line| !of_elsewhere.iter().any(|known| line.contains(known)))
@@ -145,7 +151,7 @@ fn systemd_unit_is_valid_and_hardened() {
     let Some(made) = output_of("systemd-sysusers", &["--dry-run", users.to_str().unwrap()]) else {
         return;
     };
-    assert!(made.status.success() && !said(&made).contains("ignoring"), "{}", said(&made));
+    assert!(made.status.success() && !printed(&made).contains("ignoring"), "{}", printed(&made));
 }
 
 #[test]

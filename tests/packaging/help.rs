@@ -2,13 +2,13 @@
 
 use std::process::{Command, Stdio};
 
-use crate::support::{said, stampede};
+use crate::support::{printed, stampede};
 
 fn help(command: &str, flag: &str) -> String {
     let mut process = Command::new(env!("CARGO_BIN_EXE_stampede"));
     process.args(command.split_whitespace()).arg(flag).env_clear().env("COLUMNS", "80");
     let output = process.stdin(Stdio::null()).output().unwrap();
-    assert!(output.status.success(), "{command}: {}", said(&output));
+    assert!(output.status.success(), "{command}: {}", printed(&output));
     String::from_utf8(output.stdout).unwrap()
 }
 
@@ -52,7 +52,7 @@ fn first_page_has_groups_and_points_to_the_demo() {
     let without_command =
         Command::new(env!("CARGO_BIN_EXE_stampede")).env_clear().output().unwrap();
     assert_eq!(without_command.status.code(), Some(2));
-    for page in [help("", "-h"), help("", "--help"), help("", "help"), said(&without_command)] {
+    for page in [help("", "-h"), help("", "--help"), help("", "help"), printed(&without_command)] {
         for part in
             ["\nGetting started:\n  demo ", "\nFinance:\n  payment ", "`stampede demo`", "--server"]
         {

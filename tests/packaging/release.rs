@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::support::said;
+use crate::support::printed;
 
 /// Compiles `src/base/lib.rs`, which holds the guard, and returns the errors. Its modules are left out,
 /// so that no dependency has to be built.
@@ -18,7 +18,7 @@ fn errors_of(feature: Option<&str>, debug_assertions: bool) -> Option<String> {
     rustc.arg(format!("-Cdebug-assertions={debug_assertions}"));
     rustc.args(feature.map(|feature| format!("--cfg=feature=\"{feature}\"")));
     let output = rustc.output().expect("rustc runs");
-    (!output.status.success()).then(|| said(&output))
+    (!output.status.success()).then(|| printed(&output))
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-use crate::support::{said, skip};
+use crate::support::{printed, skip};
 
 #[test]
 #[ignore = "the child process of the other tests in this file"]
@@ -27,7 +27,7 @@ fn each_skip_is_listed_with_its_test_and_reason() {
     for _ in 0..2 {
         let output = run_child("", list.path());
         assert!(output.status.success());
-        assert!(said(&output).contains("skipped packaging skips::child: needs a tool"));
+        assert!(printed(&output).contains("skipped packaging skips::child: needs a tool"));
     }
     assert_eq!(
         std::fs::read_to_string(list).unwrap(),
@@ -41,8 +41,8 @@ fn a_skip_fails_in_ci() {
     let output = run_child("true", list.path());
     assert!(
         !output.status.success()
-            && said(&output).contains("CI=true, but this machine lacks a tool"),
+            && printed(&output).contains("CI=true, but this machine lacks a tool"),
         "{}",
-        said(&output)
+        printed(&output)
     );
 }

@@ -16,6 +16,7 @@ use tonic_health::pb::health_client::HealthClient;
 use crate::http::Request;
 use crate::machine;
 pub use crate::ports::free_port;
+use crate::process::{Process, send_signal};
 use crate::wait::block_on;
 pub use crate::wait::{WAIT_TIMEOUT, until, until_some};
 
@@ -246,7 +247,7 @@ impl Cluster {
 
     pub fn signal(&self, node: u64, signal: &str) {
         let child = self.processes[index(node)].as_ref().expect("is running");
-        send_signal(child, signal);
+        send_signal(child.id(), signal);
 
         // The threads of a process go on until one of them has handled the signal.
         if signal == "-STOP" {
@@ -265,7 +266,7 @@ impl Cluster {
             .stderr(fs::File::create(&stderr_path).unwrap())
             .spawn()
             .unwrap();
-        BackgroundCommand { child, stderr_path }
+        BackgroundCommand { process: Process(child), stderr_path }
     }
 
     fn ports(&self, node: u64) -> Ports {
@@ -544,7 +545,7 @@ impl Cluster {
 
 /// A command running in the background. It is killed on drop.
 pub struct BackgroundCommand {
-    child: Child,
+    process: Process,
     stderr_path: PathBuf,
 }
 
@@ -553,14 +554,9 @@ fn is_stopped(child: &Child) -> bool {
     status.contains("State:\tT")
 }
 
-fn send_signal(child: &Child, signal: &str) {
-    let status = Command::new("kill").args([signal, &child.id().to_string()]).status().unwrap();
-    assert!(status.success());
-}
-
 impl BackgroundCommand {
     pub fn signal(&self, signal: &str) {
-        send_signal(&self.child, signal);
+        send_signal(self.process.0.id(), signal);
     }
 
     /// Returns its standard error so far.
@@ -587,15 +583,8 @@ impl BackgroundCommand {
 
     pub fn wait(mut self) -> (Option<i32>, String) {
         let what = format!("the command ends, after {}", self.stderr());
-        let status = until_some(&what, || self.child.try_wait().unwrap());
+        let status = until_some(&what, || self.process.0.try_wait().unwrap());
         (status.code(), self.stderr())
-    }
-}
-
-impl Drop for BackgroundCommand {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

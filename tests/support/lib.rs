@@ -10,6 +10,7 @@ pub mod harness;
 pub mod http;
 pub mod machine;
 mod ports;
+pub mod process;
 pub mod receiver;
 pub mod sales;
 mod skip;

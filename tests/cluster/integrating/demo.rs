@@ -6,10 +6,10 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use stampede_test_support::process::{Process, send_signal};
 
 use crate::harness::until;
 use crate::support::output::stderr_of;
-use crate::support::programs::{Process, send_signal};
 use crate::support::skip;
 
 /// Three nodes need 25 ports in a row. No other test of this binary uses these.

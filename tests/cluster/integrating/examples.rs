@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use serde_json::Value;
+use stampede_test_support::process::Process;
 
 use super::sealer::Sealer;
 use crate::harness::{Cluster, free_port, until};
 use crate::security::secure;
 use crate::support::output::stderr_of;
-use crate::support::programs::Process;
 use crate::support::skip;
 
 const PURCHASES: usize = 20;

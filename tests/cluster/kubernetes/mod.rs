@@ -13,10 +13,11 @@ mod pods;
 mod rendering;
 
 use std::path::PathBuf;
-use std::process::{Command, Output};
+use std::process::Command;
 
 use serde::Deserialize as _;
 use serde_json::Value;
+use stampede_test_support::process::{printed, run};
 
 const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/helm/stampede");
@@ -42,19 +43,6 @@ fn has(programs: &[&str]) -> bool {
 
     let missing = programs.iter().find(|program| find_program(program).is_none());
     missing.inspect(|program| crate::support::skip(program)).is_none()
-}
-
-fn printed(output: &Output) -> String {
-    [&output.stdout, &output.stderr]
-        .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
-        .concat()
-}
-
-/// Runs a command that must succeed, and returns its standard output.
-fn run(command: &mut Command) -> String {
-    let output = command.output().unwrap();
-    assert!(output.status.success(), "{command:?}: {}", printed(&output));
-    String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
 
 /// Runs a command that must fail and print `message`.

@@ -1,21 +1,7 @@
 //! Other programs that tests run beside a cluster.
 
 use std::io::Write as _;
-use std::process::{Child, Command, Stdio};
-
-/// A process that is killed on drop, so that it does not outlive a test that fails.
-pub(crate) struct Process(pub(crate) Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-pub(crate) fn send_signal(process: u32, signal: &str) {
-    assert!(Command::new("kill").args([signal, &process.to_string()]).status().unwrap().success());
-}
+use std::process::{Command, Stdio};
 
 /// Returns whether the program is installed and succeeds with these arguments.
 pub(crate) fn can_run(program: &str, args: &[&str]) -> bool {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
-use std::process::{Child, Command};
+use std::process::Command;
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
@@ -11,6 +11,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use stampede_test_support::harness::until;
 use stampede_test_support::http::Request;
+use stampede_test_support::process::Process;
 use tokio::runtime::Runtime;
 
 use super::files::{Rule, folder, read};
@@ -34,7 +35,7 @@ fn shipped_config() -> Value {
 }
 
 struct Alertmanager {
-    process: Child,
+    _process: Process,
     address: String,
     _folder: tempfile::TempDir,
 }
@@ -62,7 +63,7 @@ impl Alertmanager {
             .current_dir(folder.path())
             .spawn()
             .unwrap();
-        Self { process, address, _folder: folder }
+        Self { _process: Process(process), address, _folder: folder }
     }
 
     fn fire(&self, alerts: &[Value]) {
@@ -71,13 +72,6 @@ impl Alertmanager {
         let request = Request::post(&self.address, "/api/v2/alerts").json(json!(alerts));
         let reply = request.send().unwrap();
         assert_eq!(reply.status, 200, "{reply:?}");
-    }
-}
-
-impl Drop for Alertmanager {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use crate::support::said;
+use crate::support::printed;
 
 pub fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster-config/monitoring")
@@ -39,7 +39,7 @@ pub fn promtool(arguments: &[&str], files: &[PathBuf]) -> Output {
 
 /// Asserts that the command succeeded, and shows its output if it did not.
 pub fn assert_success(output: &Output) {
-    assert!(output.status.success(), "{}", said(output));
+    assert!(output.status.success(), "{}", printed(output));
 }
 
 /// A recording rule or an alert.

@@ -3,17 +3,11 @@
 use std::process::{Command, Output};
 
 pub(crate) use stampede_test_support::harness::free_port;
+pub(crate) use stampede_test_support::process::printed;
 pub(crate) use stampede_test_support::skip;
 
 pub fn stampede(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_stampede")).args(args).output().unwrap()
-}
-
-/// Standard output followed by standard error.
-pub fn said(output: &Output) -> String {
-    [&output.stdout, &output.stderr]
-        .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
-        .concat()
 }
 
 /// Runs an external tool. Returns `None` if it is not installed, and the test then skips its check.

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use stampede_test_support::files::copy;
+use stampede_test_support::process::printed;
 
 use super::{FREE, LEASES, Volume, formed, pay, place, placed, start_all, until_status_says};
 use crate::backup::restored::{NewCluster, started};
@@ -257,7 +258,7 @@ fn lost_or_damaged_newest_record_proves_no_ceiling() {
         lose(volume.records().last().unwrap());
         let target = volume.target().display().to_string();
         let output = NewCluster::of(1).run(&["backup", "restore", &target, "-o", "json"]);
-        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        let said = printed(&output);
         assert!(said.contains(reason) && !said.contains("\"lease\""), "{said}");
     }
 }

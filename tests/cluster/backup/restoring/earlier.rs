@@ -3,6 +3,7 @@
 use std::process::Stdio;
 
 use serde_json::json;
+use stampede_test_support::process::send_signal;
 
 use super::super::restored::{NewCluster, restore, restored_from, serial_status, sold, started};
 use super::super::{Folder, assert_refused, backed_up, dir_of, fields, text};
@@ -10,7 +11,6 @@ use super::{archiving, gap, run_cut_off, successor, until_archived};
 use crate::harness::{Cluster, until, until_some};
 use crate::security::secure;
 use crate::support::output::stderr_of;
-use crate::support::programs::send_signal;
 use crate::support::steps::{Steps as _, one_node};
 
 /// Returns a target with the backup of a cluster that is gone.

@@ -3,12 +3,12 @@
 use std::net::TcpListener;
 
 use sha2::{Digest as _, Sha256};
+use stampede_test_support::process::send_signal;
 
 use super::gate::{Gate, Held};
 use super::upload::{self, read_reply};
 use super::{Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, unused};
 use crate::harness::{free_port, until};
-use crate::support::programs::send_signal;
 
 /// The first field of RecordSeal: a code of 22 characters in the series CPN.
 const RECORD_SEAL: &[u8] = b"\x0a\x16CPN";

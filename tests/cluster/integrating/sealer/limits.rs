@@ -9,6 +9,7 @@ use std::sync::mpsc;
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use stampede_test_support::http::Reply;
+use stampede_test_support::process::send_signal;
 
 use super::upload::{self, read_reply};
 use super::{
@@ -16,7 +17,6 @@ use super::{
     unused,
 };
 use crate::harness::until;
-use crate::support::programs::send_signal;
 
 /// Returns the state and the parent of a process.
 fn stat(process: u32) -> Option<(char, u32)> {
