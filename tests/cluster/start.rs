@@ -14,7 +14,7 @@ use stampede_test_support::sales::order_request;
 
 use crate::harness::{Cluster, WAIT_TIMEOUT, until, until_some};
 use crate::support::output::stderr_of;
-use crate::support::steps::Steps as _;
+use crate::support::steps::{Steps as _, one_node};
 
 #[test]
 fn fresh_node_waits_for_init_and_exports_all_documented_metrics() {
@@ -120,11 +120,7 @@ fn ended_after_stdin_closed(mut node: Child) -> ExitStatus {
 
 #[test]
 fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
-    let mut cluster = Cluster::new(1);
-    cluster.start_and_wait(1);
-    assert!(cluster.stampede(&["init", "--name", "one"]).status.success());
-    until("it leads", || cluster.leader() == Some(1));
-    assert!(cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]).status.success());
+    let mut cluster = one_node();
     until("it is ready", || cluster.is_ready(1));
     let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
     let paid = cluster.pay(placed["order_id"].as_str().unwrap());
@@ -163,9 +159,7 @@ fn disk_failure_exits_with_io_code() {
     // A write beyond the limit fails as one to a full disk does.
     cluster.start_with_file_limit(1, FILE_KIB_MAX);
     cluster.until_started(1);
-    assert!(cluster.stampede(&["init", "--name", "one"]).status.success());
-    until("it leads", || cluster.leader() == Some(1));
-    assert!(cluster.stampede(&["series", "open", "CPN", "--capacity", "1000000"]).status.success());
+    cluster.form();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let sold = runtime.block_on(sell_until_it_fails(cluster.client_address(1)));
     assert!(!sold.is_empty(), "the node goes on without a disk");

@@ -10,21 +10,11 @@ use stampede_storage::{
 };
 use stampede_test_support::block_on;
 
-use crate::harness::{Cluster, until};
-use crate::support::steps::Steps as _;
+use crate::harness::Cluster;
+use crate::support::steps::{Steps as _, one_node};
 
 /// Exit code for corrupt storage.
 const EXIT_CORRUPT: Option<i32> = Some(21);
-
-/// Starts a single-node cluster that has applied its whole log.
-fn running_alone() -> Cluster {
-    let mut cluster = Cluster::new(1);
-    cluster.start_and_wait(1);
-    assert!(cluster.stampede(&["init", "--name", "one"]).status.success());
-    until("it leads", || cluster.leader() == Some(1));
-    assert!(cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]).status.success());
-    cluster
-}
 
 /// Modifies the log of a stopped node. All writes are complete on return.
 fn with_log(cluster: &Cluster, work: impl FnOnce(&RocksLog)) {
@@ -52,7 +42,7 @@ fn undecodable(position: LogPosition) -> LogRecord {
 
 #[test]
 fn undecodable_committed_entry_is_fatal_at_startup() {
-    let mut cluster = running_alone();
+    let mut cluster = one_node();
     cluster.kill(1);
     with_log(&cluster, |log| {
         let last = log.read_state().unwrap().last.unwrap();
@@ -72,7 +62,7 @@ fn undecodable_committed_entry_is_fatal_at_startup() {
 
 #[test]
 fn undecodable_applied_entry_is_fatal_on_export() {
-    let mut cluster = running_alone();
+    let mut cluster = one_node();
     cluster.stop(1);
     with_log(&cluster, |log| {
         let last = log.read_state().unwrap().last.unwrap();
@@ -97,7 +87,7 @@ fn undecodable_applied_entry_is_fatal_on_export() {
 #[test]
 #[cfg(target_env = "gnu")]
 fn fatal_exit_runs_no_static_destructors() {
-    let mut cluster = running_alone();
+    let mut cluster = one_node();
     cluster.kill(1);
     std::fs::write(cluster.data_dir(1).join("ledger/CURRENT"), "damaged").unwrap();
     cluster.start_in(1, &[("LD_DEBUG", "files".as_ref())]);

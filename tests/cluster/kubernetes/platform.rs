@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::rendering::{find, render, strings, template};
 use super::{CHART, PLATFORM, assert_fails, has, objects_in, run};
+use crate::support::output::elements;
 
 fn on_platform(set: &str) -> Command {
     let mut command = template(CHART, set);
@@ -22,11 +23,7 @@ pub(super) fn pod<'a>(objects: &'a [Value], kind: &str, name: &str) -> &'a Value
 fn claim_at<'a>(pod: &'a Value, path: &str) -> &'a Value {
     let mounts = pod["spec"]["containers"][0]["volumeMounts"].as_array().unwrap();
     let mount = mounts.iter().find(|mount| mount["mountPath"] == path).unwrap();
-    let volume = pod["spec"]["volumes"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .find(|volume| volume["name"] == mount["name"]);
+    let volume = elements(&pod["spec"]["volumes"]).find(|volume| volume["name"] == mount["name"]);
     &volume.unwrap()["persistentVolumeClaim"]["claimName"]
 }
 

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::one_node::OneNode;
 use super::{CHART, REPOSITORY, assert_fails, objects_in, run};
 use crate::harness::{until, until_some};
+use crate::support::output::elements;
 
 /// The jobs run when the test asks, and otherwise only on a leap day.
 const RARELY: &str = "0 0 29 2 *";
@@ -411,10 +412,7 @@ fn node_is_added_and_removed(release: &mut Release) {
     release.helm("upgrade", "--reuse-values --set nodes.count=4");
     until("node 5 has caught up", || {
         let members = release.ask("member list");
-        members
-            .as_array()
-            .unwrap()
-            .iter()
+        elements(&members)
             .any(|member| member["node"] == 5 && member["reachable"] == true && member["lag"] == 0)
     });
     release.count = 4;

@@ -91,16 +91,8 @@ fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_bac
     let socket = format!("unix:{}", cluster.data_dir(follower).join("admin.sock").display());
     let leader = cluster.until_leader();
     if leader != follower {
-        let rescue = cluster.stampede(&[
-            "key",
-            "create",
-            "admin",
-            "rescue",
-            "--admin",
-            &socket,
-            "--timeout",
-            "60s",
-        ]);
+        let rescue =
+            cluster.run(&format!("key create admin rescue --admin {socket} --timeout 60s"));
         assert_refused(&rescue, 8, &format!("the leader is node {leader}"));
     }
 

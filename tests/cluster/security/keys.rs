@@ -75,18 +75,10 @@ fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
     );
 
     let bundle = cluster.path("bundle.tgz");
-    cluster.json(
-        None,
-        &[
-            "debug",
-            "bundle",
-            "--unredacted",
-            "--metrics-apart",
-            "100ms",
-            "--file",
-            bundle.to_str().unwrap(),
-        ],
-    );
+    cluster.ok(&format!(
+        "debug bundle --unredacted --metrics-apart 100ms --file {}",
+        bundle.display()
+    ));
     let mut kept = Vec::new();
     flate2::read::GzDecoder::new(fs::File::open(bundle).unwrap()).read_to_end(&mut kept).unwrap();
     let history = serde_json::to_string(&audit(&cluster, &ca.folder("admin-ops"))).unwrap();
@@ -119,19 +111,7 @@ fn local_socket_gives_access_when_all_credentials_are_lost() {
     let file = cluster.path("rescue.key").display().to_string();
     assert_eq!(socket.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     cluster.tls_dir = None;
-    cluster.json(
-        None,
-        &[
-            "key",
-            "create",
-            "admin",
-            "rescue",
-            "--file",
-            &file,
-            "--admin",
-            &format!("unix:{}", socket.display()),
-        ],
-    );
+    cluster.ok(&format!("key create admin rescue --file {file} --admin unix:{}", socket.display()));
     assert_ok(&run_as(&cluster, &ca.anonymous(), &["key", "list", "--api-key-file", &file]));
     let lines = audit(&cluster, &ca.client("auditor", "books"));
     assert!(lines.iter().any(|line| line["cluster"]["caller"]["credential"] == "local_socket"));
@@ -223,10 +203,7 @@ fn renewed_certificate_leaves_its_predecessor_to_revoke() {
     let stolen = super::dialer(&folder);
     let renewed = ca.create_client(&cluster, "clerk desk --overwrite");
     let advice = String::from_utf8(renewed.stderr).unwrap();
-    cluster.json(
-        None,
-        &advice.split_once("run: stampede ").unwrap().1.split_whitespace().collect::<Vec<_>>(),
-    );
+    cluster.ok(advice.split_once("run: stampede ").unwrap().1);
     let denied = super::denials(
         &stolen,
         &cluster.client_address(1),

@@ -4,7 +4,8 @@
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{ListOrdersRequest, OpenSeriesRequest};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
-use stampede_proto::v1::{OrderState, PlaceOrderRequest, RecordPaymentRequest};
+use stampede_proto::v1::{OrderState, RecordPaymentRequest};
+use stampede_test_support::sales::{order_request, payment_request};
 use tonic::Request;
 
 use super::{Client, order_id, secure};
@@ -105,24 +106,10 @@ fn trade_in_drill(cluster: &Cluster, round: u8) {
     secure::call(cluster, &cluster.client_address(1), async |channel| {
         let mut client = IssuanceServiceClient::new(channel);
         for order_id in [1, 2].map(|number| order_id(round, number)) {
-            let order = PlaceOrderRequest {
-                order_id,
-                account_id: "tester".into(),
-                series_code: "AAA".into(),
-                quantity: 1,
-            };
+            let order = order_request(&order_id, "tester", "AAA", 1);
             client.place_order(request(Some(round), order)).await?;
         }
-        let gateway = "bank".into();
-        let payment_id = "paid".into();
-        let order_id = order_id(round, 1);
-        let payment = RecordPaymentRequest {
-            gateway,
-            payment_id,
-            order_id,
-            amount_idr: 10_000,
-            ..Default::default()
-        };
+        let payment = payment_request("bank", "paid", &order_id(round, 1), 10_000);
         client.record_payment(request(Some(round), payment)).await
     });
 }

@@ -7,6 +7,7 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::json;
 use stampede_domain::serial_code::SerialKey;
 use stampede_operations::tls_dir;
+use stampede_test_support::block_on;
 use stampede_transport::security::{Connector, Dialer};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Response, Status};
@@ -154,7 +155,7 @@ pub(crate) fn call<T>(
     let pair = tls_dir::key_pair(folder).unwrap();
     let connector =
         Connector::Tcp(HttpConnector::new(), Dialer::of_client(&trusted, Some(&pair)).unwrap());
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+    block_on(async {
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
         send(endpoint.connect_with_connector(connector).await.unwrap()).await.unwrap().into_inner()
     })

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use stampede_domain::{SeriesCode, StampNumber, serial_code};
 use stampede_proto::v1;
+use stampede_test_support::sales::order_request;
 
 use super::{JSON, buy, get, order, order_id, payment, post, send, send_in};
 use crate::support::{key, ok, start_with_series};
@@ -17,12 +18,7 @@ async fn purchase_in_rest_is_the_same_purchase_in_grpc() {
         (&placed["amount_idr"], &placed["receipt"]["replayed"]),
         (&json!(20_000), &json!(false))
     );
-    let same = v1::PlaceOrderRequest {
-        order_id: id.clone(),
-        account_id: "shop.buyer".into(),
-        series_code: "AAA".into(),
-        quantity: 2,
-    };
+    let same = order_request(&id, "shop.buyer", "AAA", 2);
     let receipt = ok(node.client.place_order(same).await).receipt.unwrap();
     assert_eq!(
         json!([receipt.replayed, receipt.position.unwrap().log_index]),
