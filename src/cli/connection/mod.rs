@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::Refusal;
+use stampede_transport::errors::reason_of;
 use stampede_transport::peers::{Cause, Fault};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::{Ascii, MetadataValue};
@@ -358,10 +359,6 @@ fn is_transient_refusal(reason: &str) -> bool {
         || Refusal::of_reason(reason, "").is_some_and(Refusal::may_pass)
 }
 
-fn reason_of(status: &Status) -> String {
-    status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
-}
-
 /// Whether the status is a timeout that names no cause: tonic's "Timeout expired", this client's
 /// "no response in time", or a last attempt that had too little time left.
 fn is_bare_timeout(status: &Status) -> bool {
@@ -376,11 +373,7 @@ fn message_of(status: &Status) -> &str {
 /// Reads the effect from the error details. A status without them comes from a gRPC library, a
 /// proxy or a broken connection, and says nothing about what the ledger did, whatever its code.
 fn effect_of(status: &Status) -> Effect {
-    match status
-        .get_details_error_info()
-        .and_then(|info| info.metadata.get("effect").cloned())
-        .as_deref()
-    {
+    match detail(status, "effect").as_deref() {
         Some("none") => Effect::None,
         Some("retry") => Effect::Retry,
         _ => Effect::Unknown,

@@ -412,6 +412,12 @@ impl From<Failure> for Status {
     }
 }
 
+/// Returns the reason in a status's error details, or an empty text if it has none.
+#[must_use]
+pub fn reason_of(status: &Status) -> String {
+    status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

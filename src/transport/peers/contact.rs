@@ -12,7 +12,6 @@ use stampede_storage::data_dir::NodeIdentity;
 use stampede_storage::{AppliedMembership, LedgerMeta};
 use tokio::time::sleep;
 use tonic::Status;
-use tonic_types::StatusExt;
 
 use super::addresses::other_address_message;
 use super::client::{DialOverrides, GrpcPeerLink};
@@ -20,7 +19,7 @@ use super::fault::{self, Fault};
 use super::identity::{Ban, ClusterIdentity};
 use super::rejection::Rejection;
 use crate::errors::repeats::Repeats;
-use crate::errors::{Effect, Reason};
+use crate::errors::{Effect, Reason, reason_of};
 use crate::limits;
 use crate::security::Dialer;
 
@@ -118,10 +117,6 @@ pub async fn request_admission(
         }
         sleep(limits::JOIN_RETRY_DELAY).await;
     }
-}
-
-fn reason_of(status: &Status) -> String {
-    status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
 }
 
 fn is_permanent(status: &Status) -> bool {

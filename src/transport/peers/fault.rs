@@ -4,10 +4,9 @@ use std::error::Error;
 use std::{fmt, io};
 
 use tonic::{Code, ConnectError, Status};
-use tonic_types::StatusExt;
 
 use super::rejection::Rejection;
-use crate::errors::Reason;
+use crate::errors::{Reason, reason_of};
 use crate::security::HandshakeError;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -128,7 +127,7 @@ impl Fault {
 
     /// Classifies the status of a failed call to a peer port.
     pub(super) fn from_status(status: &Status) -> Self {
-        let reason = status.get_details_error_info().map(|info| info.reason).unwrap_or_default();
+        let reason = reason_of(status);
         let is = |known: Reason| known.name() == reason;
         let message = status.message();
         let rejection = Rejection::from_status(status);
