@@ -374,9 +374,12 @@ impl AdminService for Admin {
             // itself.
             let end = audit_stream::end_index(&self.handler, from, within).await?;
             let records = audit_stream::export(self.handler.clone(), from, end);
-            Ok(permit.forward(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| {
-                record.log_index + 1
-            }))
+            Ok::<_, Failure>(permit.forward(
+                from,
+                records,
+                limits::HISTORY_ENTRIES_AHEAD,
+                |record| record.log_index + 1,
+            ))
         };
         match begun.await {
             Ok(records) => Ok(Response::new(call.until_the_end_of(records))),
@@ -399,8 +402,10 @@ impl AdminService for Admin {
             audit_stream::end_index(&self.handler, from, within).await?;
             audit_stream::check_same_history(&self.handler, from, &request.after).await?;
             let events = audit_stream::watch(self.handler.clone(), from, self.stop.clone());
-            Ok(permit
-                .forward(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index))
+            Ok::<_, Failure>(
+                permit
+                    .forward(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index),
+            )
         };
         match begun.await {
             Ok(events) => Ok(Response::new(call.until_the_end_of(events))),
