@@ -66,6 +66,10 @@ where
         if self.level() >= needed {
             return Ok(());
         }
+        if self.inner.gate.is_in_repair() {
+            return Err(SubmitError::Retry { leader: None, reason: RetryReason::CatchingUp });
+        }
+
         // The level may have risen in an entry that this node has not applied yet. Catch up, and
         // check again.
         self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await.map_err(|error| {

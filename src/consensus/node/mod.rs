@@ -373,10 +373,10 @@ where
                 reason: RetryReason::LedgerDiffers,
             });
         }
-        let is_isolated = || self.inner.isolation.is_isolated() || self.inner.gate.is_closed();
-        if self.inner.gate.is_rebuilding()
-            || consistency == Consistency::Linearizable && is_isolated()
-        {
+        let gate = &self.inner.gate;
+        let cannot_catch_up =
+            || self.inner.isolation.is_isolated() || gate.is_closed() || gate.is_in_repair();
+        if gate.is_rebuilding() || consistency == Consistency::Linearizable && cannot_catch_up() {
             self.inner.metrics.reads_retry.add(1);
             return Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader });
         }

@@ -149,10 +149,16 @@ impl Gate {
         self.state.lock().check(DiskBug::AcknowledgeWhileWaiting).is_err()
     }
 
+    /// Whether the node has yet to catch up after a possible loss. That may need a snapshot, so a
+    /// call that would wait for it is better sent to another node at once.
+    pub(crate) fn is_in_repair(&self) -> bool {
+        self.repair.is_some() && self.phase() != Phase::Trusted
+    }
+
     /// Whether the ledger was discarded, and is not rebuilt yet.
     pub(crate) fn is_rebuilding(&self) -> bool {
         self.repair.as_ref().is_some_and(|repair| repair.cause().discards_stores())
-            && self.phase() != Phase::Trusted
+            && self.is_in_repair()
     }
 
     /// Fences another member permanently.

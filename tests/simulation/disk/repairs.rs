@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use stampede_consensus::node::repair::testing::Repairs as _;
 use stampede_consensus::proto::VoteRequest;
 use stampede_consensus::repair::report::{CurrentRepair, RepairReport};
+use stampede_consensus::{RetryReason, SubmitError};
+use stampede_domain::FeatureLevel;
 use stampede_storage::proto::RepairCause;
 use stampede_storage::{LedgerStore as _, RepairPolicy, Vote};
 
@@ -465,6 +467,34 @@ fn corrupt_node_keeps_its_stores_until_a_majority_has_its_entries() {
         start(&cluster, &stale).await;
         assert_recovers(&cluster, &workload).await;
         assert_eq!(causes(&cluster, victim), [RepairCause::Corruption]);
+    });
+}
+
+#[test]
+fn node_that_awaits_its_snapshot_refuses_calls_at_once() {
+    let purges = |swarm: &mut Swarm| {
+        with_voters(3)(swarm);
+        purges_early(swarm);
+    };
+    run_scenario(0, purges, |cluster, workload| async move {
+        let [leader, victim, _] = three(settled_with_a_sale(&cluster, &workload).await);
+        cluster.crash(victim);
+        cluster.corrupt(victim);
+        for _ in 0..4 {
+            write_three(&workload, leader).await;
+        }
+        lose_calls(&cluster, Some("snapshot"));
+        cluster.start(victim).await;
+        sleep(2 * A_WHILE).await;
+        assert!(!current(&cluster, victim).is_waiting);
+
+        let begun = elapsed();
+        let level = cluster.expect_node(victim).require_level(FeatureLevel::SELLING, A_WHILE).await;
+        let refusal = SubmitError::Retry { leader: None, reason: RetryReason::CatchingUp };
+        assert_eq!((level, elapsed()), (Err(refusal), begun));
+        lose_calls(&cluster, None);
+        wait_until("it is repaired", || report(&cluster, victim).current.is_none()).await;
+        assert_recovers(&cluster, &workload).await;
     });
 }
 
