@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::record::{Outcome, Record};
+use super::record::{Outcome, Purpose, Record};
 
 #[derive(Debug, Default)]
 pub struct WriteTimes {
@@ -12,8 +12,10 @@ pub struct WriteTimes {
 
 impl WriteTimes {
     pub(crate) fn note(&self, record: &Record) {
+        // An indirect write gets no response, even from a healthy cluster.
         if let Record::Invoke(call) = record
             && call.request.is_write()
+            && call.purpose != Purpose::Indirect
         {
             self.sent_ns.fetch_max(call.at_ns, Ordering::Relaxed);
         }
@@ -32,5 +34,22 @@ impl WriteTimes {
     /// that has sold out refuses every order.
     pub fn answered_ns(&self) -> u64 {
         self.answered_ns.load(Ordering::Relaxed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::{Invoke, OpId, Request};
+
+    /// After its traffic, `refund-restore` with seed 20 can record only such writes for 30 s.
+    #[test]
+    fn indirect_write_awaits_no_response() {
+        let times = WriteTimes::default();
+        for (at_ns, purpose) in [(1, Purpose::Traffic), (2, Purpose::Indirect)] {
+            let request = Request::CancelOrder { order: [7; 16] };
+            times.note(&Record::Invoke(Invoke::unary(OpId(at_ns), at_ns, purpose, request)));
+        }
+        assert_eq!(times.sent_ns(), 1);
     }
 }
