@@ -110,6 +110,8 @@ pub struct RestoreFacts {
     /// The operator's commands after `init`, in their order.
     #[serde(default)]
     pub steps: Vec<RecoveryStep>,
+    /// When the operator ended the hold on traffic, if the restore had one.
+    pub resumed_ns: Option<u64>,
 }
 
 impl RestoreFacts {

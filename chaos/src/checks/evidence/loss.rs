@@ -62,7 +62,7 @@ pub struct Loss {
 }
 
 impl Loss {
-    pub(super) fn new(restore: RestoreFacts) -> Self {
+    pub(crate) fn new(restore: RestoreFacts) -> Self {
         let (serials, verifications, responses, refunds) = Default::default();
         let (open_orders, has_receipts) = Default::default();
         Self {

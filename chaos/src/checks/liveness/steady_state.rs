@@ -49,7 +49,10 @@ pub(crate) fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged
         ));
         return finding;
     }
-    let last_ns = at(FaultStage::Healed).map(|event| event.at_ns).max().unwrap_or(first_ns);
+    // A cluster that the operator tells to hold its traffic is not degraded.
+    let resumed_ns = evidence.loss.as_ref().and_then(|loss| loss.restore.resumed_ns);
+    let ends_ns = at(FaultStage::Healed).map(|event| event.at_ns).chain(resumed_ns);
+    let last_ns = ends_ns.max().unwrap_or(first_ns);
     let from_ns =
         surge::calm_from(evidence, last_ns).saturating_add(whole_again_ms.saturating_mul(MS));
     // Leave out the last `quick_ns` of the arrivals, because the tool may not have waited for those

@@ -143,9 +143,7 @@ impl Rehearsal<'_> {
         // them.
         notes.facts.write(self.folder).context("writing restore.json")?;
         aftermath.note(
-            self.take_steps(kept_through, &mut notes.facts.steps)
-                .await
-                .context("after the restore"),
+            self.take_steps(kept_through, &mut notes.facts).await.context("after the restore"),
         );
         aftermath.note(
             self.complicate_after_restore(&mut notes)

@@ -8,7 +8,7 @@ use std::process::Output;
 
 use anyhow::Context;
 use stampede_chaos_cluster::MemberCommands;
-use stampede_chaos_history::restore::RecoveryStep;
+use stampede_chaos_history::restore::{RecoveryStep, RestoreFacts};
 use stampede_chaos_traffic::restore;
 
 use super::Rehearsal;
@@ -23,7 +23,7 @@ impl Rehearsal<'_> {
     pub(super) async fn take_steps(
         &self,
         kept_through: u64,
-        steps: &mut Vec<RecoveryStep>,
+        RestoreFacts { steps, resumed_ns, .. }: &mut RestoreFacts,
     ) -> anyhow::Result<()> {
         let workload = self.workload;
         let root = self.folder.root().canonicalize()?;
@@ -53,6 +53,7 @@ impl Rehearsal<'_> {
                 operator.record_payouts_during_hold(&servers).await?;
             }
             operator.recover(&["resume"]).await?;
+            *resumed_ns = Some(self.recorder().now_ns());
         }
         restore::catch_up(workload, kept_through, self.seed).await?;
         // The sealers start only after the recovery receipts are redeemed. If a lost upload were

@@ -1,9 +1,9 @@
 //! Tests of the check for lasting degradation (V15).
 
-use stampede_chaos_history::{Bounds, RunFacts};
+use stampede_chaos_history::{Bounds, RestoreFacts, RunFacts};
 
 use super::*;
-use crate::evidence::Op;
+use crate::evidence::{Loss, Op};
 use crate::fixtures::{call, found_by, not_done, pay, place, placed_at, refused, unknown};
 
 const QUICK_NS: u64 = 50 * MS;
@@ -82,7 +82,7 @@ fn share_served_in_time_must_recover() {
 
 /// Buyers arrive every millisecond until 5,000 ms. A fault lasts from 1,000 to 1,100 ms, and from
 /// its start orders take `took_ms`.
-fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
+fn a_run(healed_at: &[u16], took_ms: u64) -> Evidence {
     let orders = (0..5_000).map(|at| {
         order_at(u32::try_from(at).expect("few"), at, if at < 1_000 { 5 } else { took_ms })
     });
@@ -103,9 +103,12 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
         ..Bounds::default()
     };
     let facts = RunFacts { nodes: vec![1, 2, 3], bounds, ..RunFacts::default() };
-    let evidence = Evidence { moments: summaries(&ops), faults, facts, ..Evidence::default() };
-    let writes = crate::liveness::timeline::acknowledged_writes(&evidence);
-    no_lasting_degradation(&evidence, &writes).counts()
+    Evidence { moments: summaries(&ops), faults, facts, ..Evidence::default() }
+}
+
+fn counts(evidence: &Evidence) -> (u64, u64, usize) {
+    let writes = crate::liveness::timeline::acknowledged_writes(evidence);
+    no_lasting_degradation(evidence, &writes).counts()
 }
 
 #[test]
@@ -113,7 +116,16 @@ fn service_recovers_after_the_last_fault_is_healed() {
     // The period runs from 2,100 ms to 4,949 ms, after which the tool may not have waited for
     // responses.
     let looked_at = 2 * (4_949 - 2_100);
-    assert_eq!(a_run(&[1], 50), (looked_at, 0, 0));
-    assert_eq!(a_run(&[1], 51), (looked_at, 1, 0));
-    assert_eq!([a_run(&[], 50), a_run(&[2], 50)], [(0, 0, 1); 2], "it was never healed at node 1");
+    assert_eq!(counts(&a_run(&[1], 50)), (looked_at, 0, 0));
+    assert_eq!(counts(&a_run(&[1], 51)), (looked_at, 1, 0));
+    for healed_at in [&[][..], &[2]] {
+        assert_eq!(counts(&a_run(healed_at, 50)), (0, 0, 1), "it was never healed at node 1");
+    }
+}
+
+#[test]
+fn recovery_counts_from_the_end_of_the_operators_hold() {
+    let restore = RestoreFacts { resumed_ns: Some(2_000 * MS), ..RestoreFacts::default() };
+    let evidence = Evidence { loss: Some(Loss::new(restore)), ..a_run(&[1], 51) };
+    assert_eq!(counts(&evidence), (2 * (4_949 - 3_000), 1, 0));
 }
