@@ -64,5 +64,3 @@ pub(crate) const DELIVERY_RECORD_INTERVAL: std::time::Duration = std::time::Dura
 /// adds a log entry itself, so the value is far above `ENDPOINTS_MAX`: otherwise the endpoints
 /// would keep triggering each other's records.
 pub(crate) const DELIVERY_CURSOR_ENTRIES_MAX: u64 = 10_000;
-/// A page that passes this many log entries had a backlog, even if it reached the end of the log.
-pub(crate) const DELIVERY_BACKLOG_ENTRIES_MIN: u64 = 1_000;

@@ -43,7 +43,7 @@ struct Worker {
     outbox: Outbox<Arc<Event>>,
     /// The value of `outbox.delivered` when progress was last recorded in the ledger.
     recorded_deliveries: u64,
-    /// The end of the log when a page of the feed last showed a backlog.
+    /// The end of the log when the worker started, or a page of the feed last stopped short of it.
     catch_up_index: u64,
     last_cause: String,
     /// The monotonic time and the Unix time in milliseconds at which the worker started. `now` adds
@@ -60,7 +60,7 @@ pub(super) async fn run(node: Deliveries, portal: PortalName, version: u32) {
         target: Arc::new(endpoint.target.clone()),
         outbox: Outbox::new(&endpoint.progress),
         recorded_deliveries: 0,
-        catch_up_index: 0,
+        catch_up_index: node.handler.node().applied_index().unwrap_or(0),
         last_cause: String::new(),
         started: (Instant::now(), clock::unix_ms()),
         node,
@@ -172,9 +172,8 @@ impl Worker {
             return has_unread;
         }
         let Some(page) = self.page(from, room, |_| true).await else { return false };
-        let entries_passed = page.next.log_index.saturating_sub(from.log_index);
         self.outbox.add(page.events, page.next);
-        if page.has_more || entries_passed >= limits::DELIVERY_BACKLOG_ENTRIES_MIN {
+        if page.has_more {
             self.catch_up_index = self.node.handler.node().applied_index().unwrap_or(0);
         }
         page.has_more
