@@ -2,9 +2,12 @@
 
 use stampede_domain::{Payment, ReversalKind, Rupiah};
 use stampede_proto::admin::Disputes;
-use stampede_storage::{RocksView, StorageError};
+use stampede_storage::RocksView;
+use stampede_transport::errors::Failure;
 use stampede_transport::wire;
+use tokio::time::Instant;
 
+use super::pacer::Pacer;
 use crate::limits;
 
 /// The sum of a payment's chargebacks that were not undone.
@@ -13,25 +16,34 @@ pub(super) fn charged_back(payment: &Payment) -> Rupiah {
     chargebacks.map(|chargeback| chargeback.amount).fold(Rupiah::ZERO, Rupiah::plus)
 }
 
-pub(super) fn summary(view: &RocksView) -> Result<Disputes, StorageError> {
-    let mut open: Vec<Payment> = Vec::new();
-    let mut taken: Vec<Rupiah> = Vec::new();
+/// Reads the index page by page, so that other reads get their turns in between.
+pub(super) async fn summary(
+    pacer: &Pacer,
+    view: &RocksView,
+    deadline: Instant,
+) -> Result<Disputes, Failure> {
+    let mut summary = Disputes::default();
+    let mut oldest: Vec<Payment> = Vec::new();
     let mut next = Some(Vec::new());
     while let Some(from) = next {
-        let page = view.disputed_payments_page(&from, limits::CONSOLE_PAYMENTS_SORTED_MAX)?;
-        taken.extend(page.records.iter().map(charged_back).filter(|sum| *sum > Rupiah::ZERO));
-        open.extend(page.records.into_iter().filter(Payment::is_disputed));
+        let view = view.clone();
+        let read = move || view.disputed_payments_page(&from, limits::CONSOLE_PAYMENTS_SORTED_MAX);
+        let page = pacer.read(deadline, read).await?;
+        for payment in page.records {
+            let taken = charged_back(&payment);
+            summary.charged_back_payments += u64::from(taken > Rupiah::ZERO);
+            summary.charged_back_idr = summary.charged_back_idr.saturating_add(wire::idr(taken));
+            if payment.is_disputed() {
+                summary.open_payments += 1;
+                summary.open_idr = summary.open_idr.saturating_add(wire::idr(payment.amount));
+                oldest.push(payment);
+            }
+        }
+        oldest.sort_by_key(|payment| payment.recorded);
+        oldest.truncate(limits::CONSOLE_DISPUTES_LISTED_MAX);
         next = page.next;
     }
 
-    open.sort_by_key(|payment| payment.recorded);
-    let disputed = open.iter().map(|payment| payment.amount).fold(Rupiah::ZERO, Rupiah::plus);
-    let oldest = open.iter().take(limits::CONSOLE_DISPUTES_LISTED_MAX);
-    Ok(Disputes {
-        open_payments: open.len() as u64,
-        open_idr: wire::idr(disputed),
-        oldest_open: oldest.map(|payment| wire::payment(payment, None)).collect(),
-        charged_back_payments: taken.len() as u64,
-        charged_back_idr: wire::idr(taken.into_iter().fold(Rupiah::ZERO, Rupiah::plus)),
-    })
+    summary.oldest_open = oldest.iter().map(|payment| wire::payment(payment, None)).collect();
+    Ok(summary)
 }

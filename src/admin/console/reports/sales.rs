@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use stampede_domain::LedgerView as _;
 use stampede_domain::portal::PortalName;
 use stampede_proto::admin::{
-    GetSalesRequest, GetSalesResponse, Sales, SalesOfDay, SalesOfPortal, SalesReport,
+    Disputes, GetSalesRequest, GetSalesResponse, Sales, SalesOfDay, SalesOfPortal, SalesReport,
 };
 use stampede_proto::v1::ReadMark;
 use stampede_storage::{RocksView, SalesSum, StorageError};
@@ -27,13 +27,15 @@ pub(super) async fn read(
     let days = days::period(&request.first_day, &request.last_day)?;
     let portal = optional("portal", &request.portal.to_ascii_lowercase(), PortalName::new)?;
     let (_, view) = pacer.view(deadline).await?;
-    pacer.read(deadline, move || respond(&view, &days, portal)).await
+    let disputes = disputes::summary(pacer, &view, deadline).await?;
+    pacer.read(deadline, move || respond(&view, &days, portal, disputes)).await
 }
 
 fn respond(
     view: &RocksView,
     period: &RangeInclusive<Day>,
     only: Option<PortalName>,
+    disputes: Disputes,
 ) -> Result<GetSalesResponse, StorageError> {
     let totals = view.totals()?;
     let today = Day::containing(wire::refund_context(&totals).now);
@@ -74,7 +76,7 @@ fn respond(
         portals: portals.into_iter().map(portal_to_wire).collect(),
         all: to_wire(all),
         totals: Some(wire::totals(&totals)),
-        disputes: Some(disputes::summary(view)?),
+        disputes: Some(disputes),
     };
     let orders = totals.orders();
     Ok(GetSalesResponse { counting: false, orders_read: orders, orders, report: Some(report) })
