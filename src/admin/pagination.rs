@@ -33,6 +33,7 @@ struct ListState {
 }
 
 /// State and filter of one list.
+#[derive(Clone)]
 struct OpenList {
     state: ListState,
     filter: String,
@@ -40,22 +41,48 @@ struct OpenList {
     /// Whether the last page has been read. The list is still retained, in case the client did not
     /// receive that page.
     is_fully_read: bool,
+    keys: Keys,
+    has_lost_keys: bool,
 }
 
 impl OpenList {
+    fn new(state: ListState, filter: String) -> Self {
+        Self {
+            state,
+            filter,
+            used_at: Instant::now(),
+            is_fully_read: false,
+            keys: Keys::None,
+            has_lost_keys: false,
+        }
+    }
+
     fn looks_abandoned(&self) -> bool {
         self.used_at.elapsed() >= limits::LIST_IDLE_BEFORE_EVICTION
     }
 
-    /// A list whose page is being read may be adding keys, so it counts as having some.
-    fn has_keys(&self) -> bool {
-        self.state.sorted.try_lock().is_none_or(|sorted| sorted.has_keys())
-    }
-
-    /// A list that loses its keys sorts them again. If that could interrupt its walk, it might
-    /// never return a record.
+    /// A list that loses its keys sorts them again. It would never end if that could interrupt its
+    /// walk, or happen before each page.
     fn can_lose_keys(&self) -> bool {
-        self.state.sorted.try_lock().is_some_and(|it| !it.is_walking() || self.looks_abandoned())
+        self.looks_abandoned() || (self.keys == Keys::Sorted && !self.has_lost_keys)
+    }
+}
+
+/// The sorted keys that a list had after its latest page.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Keys {
+    None,
+    Sorting,
+    Sorted,
+}
+
+impl Keys {
+    fn of(sorted: &SortedKeys) -> Self {
+        match (sorted.has_keys(), sorted.is_walking()) {
+            (false, _) => Self::None,
+            (true, true) => Self::Sorting,
+            (true, false) => Self::Sorted,
+        }
     }
 }
 
@@ -139,7 +166,10 @@ impl Paginator {
         // One buyer's short list must not queue behind the same caller's export.
         let subject = filter.clone();
         let read_page = |state: ListState, from: Vec<u8>| {
-            let look_up = move || read(&state.view, &mut state.sorted.lock(), &from);
+            let look_up = move || {
+                let mut sorted = state.sorted.lock();
+                Ok((read(&state.view, &mut sorted, &from)?, Keys::of(&sorted)))
+            };
             handler.look_up_page_about(subject, deadline, look_up)
         };
 
@@ -147,20 +177,23 @@ impl Paginator {
             let (read_position, view) =
                 handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
             let state = ListState { view, read_position, sorted: Arc::default() };
-            let page = read_page(state.clone(), Vec::new()).await?;
-            let next =
-                page.next.map(|from| self.retain(node_id, state, filter, from)).transpose()?;
-            return Ok((read_position, page.records, next.unwrap_or_default()));
+            let (page, keys) = read_page(state.clone(), Vec::new()).await?;
+            let next = match page.next {
+                Some(from) => {
+                    let list = self.retain(state, filter, keys)?;
+                    PageToken { node_id, list, pages_read: 1, from }.text()
+                }
+                None => String::new(),
+            };
+            return Ok((read_position, page.records, next));
         }
 
         let (token, state) = self.resume(node_id, token, &filter)?;
         let read_position = state.read_position;
-        let page = read_page(state, token.from.clone()).await?;
+        let (page, keys) = read_page(state, token.from.clone()).await?;
+        self.kept().note_keys(token.list, keys)?;
         let next = match page.next {
-            Some(from) => {
-                self.kept().limit_sorted_keys(token.list)?;
-                token.followed_by(from).text()
-            }
+            Some(from) => token.followed_by(from).text(),
             None => {
                 if let Some(list) = self.kept().lists.get_mut(&token.list) {
                     list.is_fully_read = true;
@@ -224,36 +257,26 @@ impl Paginator {
         Ok((token, list.state.clone()))
     }
 
-    /// Retains the first page's snapshot for later pages, and returns the second page's token.
+    /// Retains the first page's snapshot for later pages, and returns the list's id.
     ///
     /// # Errors
     /// `OVERLOADED` if too many lists are in use, or they and the scans pin too much memory.
-    fn retain(
-        &self,
-        node_id: u64,
-        state: ListState,
-        filter: String,
-        from: Vec<u8>,
-    ) -> Result<String, Failure> {
+    fn retain(&self, state: ListState, filter: String, keys: Keys) -> Result<Uuid, Failure> {
+        let mut kept = self.kept();
+        kept.shrink_to(limits::PINNED_BUFFER_BYTES_MAX)?;
+        if kept.lists.len() >= limits::OPEN_LISTS_MAX && !kept.try_evict_list() {
+            let message = format!("{} lists are already being read", limits::OPEN_LISTS_MAX);
+            return Err(Failure::new(Reason::Overloaded, message));
+        }
+
         let list = Uuid::now_v7();
-        {
-            let mut kept = self.kept();
-            kept.shrink_to(limits::PINNED_BUFFER_BYTES_MAX)?;
-            if kept.lists.len() >= limits::OPEN_LISTS_MAX && !kept.try_evict_list() {
-                let message = format!("{} lists are already being read", limits::OPEN_LISTS_MAX);
-                return Err(Failure::new(Reason::Overloaded, message));
-            }
-            kept.lists.insert(
-                list,
-                OpenList { state, filter, used_at: Instant::now(), is_fully_read: false },
-            );
-            if let Err(failure) = kept.limit_sorted_keys(list) {
-                kept.lists.remove(&list);
-                return Err(failure);
-            }
+        kept.lists.insert(list, OpenList::new(state, filter));
+        if let Err(failure) = kept.note_keys(list, keys) {
+            kept.lists.remove(&list);
+            return Err(failure);
         }
         tokio::spawn(self.clone().expire_when_idle(list));
-        Ok(PageToken { node_id, list, pages_read: 1, from }.text())
+        Ok(list)
     }
 
     async fn expire_when_idle(self, list: Uuid) {
@@ -292,28 +315,31 @@ impl PinnedStates {
         Ok(())
     }
 
-    /// Frees the sorted keys of the least recently used list, if too many lists have some since a
-    /// page of `latest` was read.
+    /// Records the keys that the list `latest` has after a page. If too many lists now have keys,
+    /// the least recently used one that can lose them does so.
     ///
     /// # Errors
-    /// `OVERLOADED` if all those lists are still sorting. Then `latest` loses its keys.
-    fn limit_sorted_keys(&mut self, latest: Uuid) -> Result<(), Failure> {
-        let sorted = || self.lists.iter().filter(|(_, list)| list.has_keys());
-        if !self.lists.get(&latest).is_some_and(OpenList::has_keys)
-            || sorted().count() <= limits::SORTED_LISTS_MAX
-        {
+    /// `OVERLOADED` if none can. Then `latest` loses its keys.
+    fn note_keys(&mut self, latest: Uuid, keys: Keys) -> Result<(), Failure> {
+        if let Some(list) = self.lists.get_mut(&latest) {
+            list.keys = keys;
+        }
+        let with_keys = || self.lists.iter().filter(|(_, list)| list.keys != Keys::None);
+        if with_keys().count() <= limits::SORTED_LISTS_MAX {
             return Ok(());
         }
 
-        let idlest = sorted()
+        let idlest = with_keys()
             .filter(|(_, list)| list.can_lose_keys())
             .min_by_key(|(_, list)| list.used_at)
             .map(|(&id, _)| id);
         if let Some(list) = self.lists.get_mut(&idlest.unwrap_or(latest)) {
             list.state.sorted = Arc::default();
+            list.keys = Keys::None;
+            list.has_lost_keys = true;
         }
         if idlest.is_none() {
-            let message = format!("{} lists are already being sorted", limits::SORTED_LISTS_MAX);
+            let message = format!("{} sorted lists are being read", limits::SORTED_LISTS_MAX);
             return Err(Failure::new(Reason::Overloaded, message));
         }
         Ok(())
@@ -337,13 +363,8 @@ impl PinnedStates {
 mod tests {
     use std::path::Path;
 
-    use stampede_domain::series::SeriesTerms;
-    use stampede_domain::{
-        AccountId, Command, LedgerTime, OrderId, Quantity, SeriesCode, StampNumber,
-    };
     use stampede_storage::{
-        CommandBatch, CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget,
-        RocksLedger,
+        CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget, RocksLedger,
     };
 
     use super::*;
@@ -359,16 +380,13 @@ mod tests {
         ledger.flush().await.unwrap();
         let position = LogPosition { index, ..LogPosition::default() };
         ledger.apply(vec![CommittedEntry { position, body: EntryBody::Blank }]).await.unwrap();
-        OpenList {
-            state: ListState {
-                view: ledger.view(),
-                read_position: v1::ReadMark::default(),
-                sorted: Arc::default(),
-            },
-            filter: String::new(),
-            used_at: Instant::now() + Duration::from_secs(3_600),
-            is_fully_read: false,
-        }
+        let state = ListState {
+            view: ledger.view(),
+            read_position: v1::ReadMark::default(),
+            sorted: Arc::default(),
+        };
+        let used_at = Instant::now() + Duration::from_secs(3_600);
+        OpenList { used_at, ..OpenList::new(state, String::new()) }
     }
 
     #[tokio::test]
@@ -391,53 +409,30 @@ mod tests {
         assert_eq!(kept.lists.len(), 1);
     }
 
-    /// Returns `count` lists of an account with two orders, each after its first order.
-    async fn sorted_lists(ledger: &RocksLedger, count: usize) -> Vec<ListState> {
-        let series = SeriesCode::new("CPN").unwrap();
-        let first = StampNumber::new(0).unwrap();
-        let terms = SeriesTerms::new(series, first, 99, 10_000, 3_000, [7; 8]).unwrap();
-        let account = AccountId::new("shop.buyer").unwrap();
-        let place = |id| Command::PlaceOrder {
-            order: OrderId::from_bytes([id; 16]),
-            account: account.clone(),
-            series,
-            quantity: Quantity::new(1).unwrap(),
-        };
-        let commands = vec![Command::OpenSeries(terms), place(1), place(2)];
-        let body = EntryBody::Commands(CommandBatch::new(LedgerTime(1_000), commands));
-        let position = LogPosition { term: 1, index: 0 };
-        ledger.apply(vec![CommittedEntry { position, body }]).await.unwrap();
-
-        let begin = |_| {
-            let (view, mut sorted) = (ledger.view(), SortedKeys::default());
-            while sorted.is_walking() {
-                view.account_orders_page(&account, &mut sorted, &[], 1, |_| true).unwrap();
-            }
-            let sorted = Arc::new(Mutex::new(sorted));
-            ListState { view, read_position: v1::ReadMark::default(), sorted }
-        };
-        (0..count).map(begin).collect()
-    }
-
     #[tokio::test]
-    async fn oldest_sorted_list_gives_its_keys_to_a_new_one_unless_all_are_sorting() {
+    async fn sorted_list_gives_its_keys_to_another_once_and_never_while_it_sorts() {
         let dir = tempfile::tempdir().unwrap();
         let ledger = open_ledger(dir.path());
-        let states = sorted_lists(&ledger, limits::SORTED_LISTS_MAX + 2).await;
-        let paginator = Paginator::default();
-        let retain = |state: &ListState| paginator.retain(1, state.clone(), String::new(), vec![]);
-        let have_keys = || paginator.kept().lists.values().map(OpenList::has_keys).collect();
-
-        for state in &states[..=limits::SORTED_LISTS_MAX] {
-            retain(state).unwrap();
+        let busy = busy_list(&ledger, 0).await;
+        let mut kept = PinnedStates::default();
+        let ids = Vec::from_iter((0..=limits::SORTED_LISTS_MAX as u128).map(Uuid::from_u128));
+        for &id in &ids {
+            kept.lists.insert(id, busy.clone());
+            kept.note_keys(id, if id == ids[3] { Keys::Sorted } else { Keys::Sorting }).unwrap();
         }
-        let kept: Vec<bool> = have_keys();
-        assert_eq!(kept, [&[false][..], &[true; limits::SORTED_LISTS_MAX]].concat());
+        let without_keys = |kept: &PinnedStates| -> Vec<Uuid> {
+            ids.iter().copied().filter(|id| kept.lists[id].keys == Keys::None).collect()
+        };
+        assert_eq!(without_keys(&kept), [ids[3]]);
+        assert!(!Arc::ptr_eq(&kept.lists[&ids[3]].state.sorted, &busy.state.sorted));
 
-        let being_read: Vec<_> = states.iter().map(|state| state.sorted.lock()).collect();
-        assert_eq!(retain(states.last().unwrap()).unwrap_err().reason, Reason::Overloaded);
-        drop(being_read);
-        assert_eq!(have_keys(), kept);
+        assert_eq!(kept.note_keys(ids[3], Keys::Sorting).unwrap_err().reason, Reason::Overloaded);
+        kept.note_keys(ids[5], Keys::Sorted).unwrap();
+        kept.note_keys(ids[3], Keys::Sorted).unwrap();
+        assert_eq!(without_keys(&kept), [ids[5]]);
+
+        assert_eq!(kept.note_keys(ids[5], Keys::Sorting).unwrap_err().reason, Reason::Overloaded);
+        assert_eq!(without_keys(&kept), [ids[5]]);
     }
 
     #[tokio::test]
@@ -447,10 +442,9 @@ mod tests {
         let busy = busy_list(&ledger, 0).await;
         let paginator = Paginator::default();
         for _ in 0..limits::OPEN_LISTS_MAX {
-            let list = OpenList { state: busy.state.clone(), filter: String::new(), ..busy };
-            paginator.kept().lists.insert(Uuid::now_v7(), list);
+            paginator.kept().lists.insert(Uuid::now_v7(), busy.clone());
         }
-        let retain = || paginator.retain(1, busy.state.clone(), String::new(), Vec::new());
+        let retain = || paginator.retain(busy.state.clone(), String::new(), Keys::None);
         assert_eq!(retain().unwrap_err().reason, Reason::Overloaded);
 
         let finished = *paginator.kept().lists.keys().last().unwrap();
