@@ -147,7 +147,7 @@ pub enum RetryReason {
          upgrade finalize`"
     )]
     NotFinalized,
-    #[error("this node had not yet applied the cluster's feature level")]
+    #[error("this node has not caught up with the leader yet")]
     CatchingUp,
 }
 

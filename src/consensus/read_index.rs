@@ -4,7 +4,7 @@
 //! waits until it has applied that index. Concurrent reads share one round, which serves only the
 //! reads that arrived before it began.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use openraft::async_runtime::Select2;
@@ -61,6 +61,8 @@ pub(super) struct ReadIndexer<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     permits: Arc<Semaphore>,
     /// Aborts all waiting reads, for example when this node is isolated.
     aborted: Notify,
+    /// The last index of the snapshot that is arriving, if any.
+    arriving_snapshot: Mutex<Weak<u64>>,
 }
 
 impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
@@ -83,6 +85,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
             remote_rounds: Mutex::default(),
             permits,
             aborted: Notify::new(),
+            arriving_snapshot: Mutex::default(),
         })
     }
 
@@ -95,6 +98,10 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         self: &Arc<Self>,
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<(), ReadError> {
+        if self.awaits_snapshot() {
+            return Err(self.retry(RetryReason::CatchingUp));
+        }
+
         // Shed reads over the limit: without a leader, they would all wait until their deadlines.
         let _permit =
             self.permits.try_acquire().map_err(|_| self.retry(RetryReason::Overloaded))?;
@@ -117,6 +124,18 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
             Ok(Err(_)) => Err(ReadError::Stopped("consensus has stopped".into())),
             Err(_) => Err(self.retry(RetryReason::NotInTime)),
         }
+    }
+
+    /// Notes that a snapshot up to `index` is arriving, until the result is dropped.
+    pub(super) fn expect_snapshot(&self, index: u64) -> Arc<u64> {
+        let arriving = Arc::new(index);
+        *self.arriving_snapshot.lock() = Arc::downgrade(&arriving);
+        arriving
+    }
+
+    fn awaits_snapshot(&self) -> bool {
+        let arriving = self.arriving_snapshot.lock().upgrade();
+        arriving.is_some_and(|index| *self.applied_end.borrow_watched() <= *index)
     }
 
     pub(super) fn has_waiters(&self) -> bool {

@@ -215,6 +215,33 @@ fn isolated_node_reports_no_leader_until_it_reconnects() {
     });
 }
 
+#[test]
+fn follower_refuses_reads_only_while_it_awaits_a_snapshot_that_is_ahead() {
+    run_scenario(
+        0,
+        |_| {},
+        |cluster, _| async move {
+            sleep(A_WHILE).await;
+            let (leader, _) = leader_and_term(&cluster);
+            let follower = cluster.expect_node(others(leader)[0]);
+            let read =
+                async || follower.read(Consistency::Linearizable, A_WHILE).await.map(|it| it.index);
+            let applied = read().await.unwrap();
+
+            let behind = follower.expect_snapshot(applied);
+            assert!(read().await.is_ok());
+            drop(behind);
+
+            let ahead = follower.expect_snapshot(applied + 100);
+            let refusal =
+                ReadError::Retry { leader: Some(leader), reason: RetryReason::CatchingUp };
+            assert_eq!(read().await, Err(refusal));
+            drop(ahead);
+            assert!(read().await.is_ok());
+        },
+    );
+}
+
 fn found_no_leader(read: &Result<(), ReadError>) -> bool {
     matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. }))
 }

@@ -245,6 +245,13 @@ where
         self.inner.gate.is_closed()
     }
 
+    /// Refuses linearizable reads until this node has applied `index`, or the result is dropped.
+    /// They would wait for the transfer of a snapshot, while another node could serve them.
+    #[must_use]
+    pub fn expect_snapshot(&self, index: u64) -> Arc<u64> {
+        self.inner.reads.expect_snapshot(index)
+    }
+
     /// Installs a fully received `snapshot` of the state that `meta` describes. The ledger store
     /// verifies it.
     ///

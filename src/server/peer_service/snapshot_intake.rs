@@ -54,6 +54,8 @@ impl SnapshotIntake {
             if self.node.refuses_leaders() {
                 return Err(refused("this node is in repair, or knows of a fork"));
             }
+            let applied = manifest.meta.as_ref().and_then(|meta| meta.applied.as_ref());
+            let _expected = applied.map(|applied| self.node.expect_snapshot(applied.index));
             let files = manifest.files.len();
             let resuming = async {
                 let _reading = self.reading.lock().await;
