@@ -64,7 +64,9 @@ impl OpenList {
     /// A list that loses its keys sorts them again. It would never end if that could interrupt its
     /// walk, or happen before each page.
     fn can_lose_keys(&self) -> bool {
-        self.looks_abandoned() || (self.keys == Keys::Sorted && !self.has_lost_keys)
+        let is_being_read = self.state.sorted.is_locked();
+        !is_being_read
+            && (self.looks_abandoned() || (self.keys == Keys::Sorted && !self.has_lost_keys))
     }
 }
 
@@ -190,8 +192,8 @@ impl Paginator {
 
         let (token, state) = self.resume(node_id, token, &filter)?;
         let read_position = state.read_position;
-        let (page, keys) = read_page(state, token.from.clone()).await?;
-        self.kept().note_keys(token.list, keys)?;
+        let (page, keys) = read_page(state.clone(), token.from.clone()).await?;
+        self.kept().end_page(token.list, &state, keys)?;
         let next = match page.next {
             Some(from) => token.followed_by(from).text(),
             None => {
@@ -315,6 +317,15 @@ impl PinnedStates {
         Ok(())
     }
 
+    /// Records that a page of the list `id` was read from `state`. If the list has lost its keys
+    /// meanwhile, those in `state` are about to be freed, and do not count.
+    fn end_page(&mut self, id: Uuid, state: &ListState, keys: Keys) -> Result<(), Failure> {
+        let Some(list) = self.lists.get_mut(&id) else { return Ok(()) };
+        list.used_at = Instant::now();
+        let is_current = Arc::ptr_eq(&list.state.sorted, &state.sorted);
+        self.note_keys(id, if is_current { keys } else { Keys::None })
+    }
+
     /// Records the keys that the list `latest` has after a page. If too many lists now have keys,
     /// the least recently used one that can lose them does so.
     ///
@@ -424,7 +435,8 @@ mod tests {
             ids.iter().copied().filter(|id| kept.lists[id].keys == Keys::None).collect()
         };
         assert_eq!(without_keys(&kept), [ids[3]]);
-        assert!(!Arc::ptr_eq(&kept.lists[&ids[3]].state.sorted, &busy.state.sorted));
+        kept.end_page(ids[3], &busy.state, Keys::Sorted).unwrap();
+        assert_eq!(without_keys(&kept), [ids[3]], "the keys of that page were already lost");
 
         assert_eq!(kept.note_keys(ids[3], Keys::Sorting).unwrap_err().reason, Reason::Overloaded);
         kept.note_keys(ids[5], Keys::Sorted).unwrap();
