@@ -134,9 +134,9 @@ invariants! {
      over.";
 
     SteadyState, "V15", "after the last fault, service returns to its earlier level",
-    "Once the time `whole_again` has passed since the last fault, the share of orders that are \
-     served in time is at least 95 % of the share before the first fault. The same holds for \
-     payments.";
+    "Once the time `whole_again` has passed since the last fault or hold, the share of orders \
+     that are served in time is at least 95 % of the share before the first fault. The same holds \
+     for payments.";
 
     RaftSafety, "V16", "Raft safety: one leader per term, monotonic state, ordered indexes",
     "A term has one leader, and a node votes once per term. On each node, purged ≤ snapshot ≤ \

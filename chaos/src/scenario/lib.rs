@@ -265,7 +265,7 @@ pub struct TimeBounds {
     /// must accept an order. If a request's sender gave up, the time counts from when the tool
     /// looks the request up.
     pub known: Span,
-    /// This long after the last fault, the service must be back at its earlier level (V15).
+    /// This long after the last fault or hold, the service must be back at its earlier level (V15).
     pub whole_again: Span,
     /// The fraction of its peak rate of issued orders that the cluster must keep in a surge, such
     /// as `0.8` (V22).
