@@ -98,10 +98,6 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         self: &Arc<Self>,
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<(), ReadError> {
-        if self.awaits_snapshot() {
-            return Err(self.retry(RetryReason::CatchingUp));
-        }
-
         // Shed reads over the limit: without a leader, they would all wait until their deadlines.
         let _permit =
             self.permits.try_acquire().map_err(|_| self.retry(RetryReason::Overloaded))?;
@@ -133,7 +129,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         arriving
     }
 
-    fn awaits_snapshot(&self) -> bool {
+    pub(super) fn awaits_snapshot(&self) -> bool {
         let arriving = self.arriving_snapshot.lock().upgrade();
         arriving.is_some_and(|index| *self.applied_end.borrow_watched() <= *index)
     }

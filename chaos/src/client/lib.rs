@@ -85,7 +85,8 @@ const CONNECTION_FULL: &str = "CONNECTION_FULL";
 /// The *not done* reason of a call whose connection was refused.
 const CONNECTION_REFUSED: &str = "CONNECTION_REFUSED";
 /// The reason with which a partitioned node sends its callers elsewhere (`issuance.proto`).
-const NO_LEADER: &str = "NO_LEADER";
+/// The reasons that show that a node cannot serve at present.
+const AWAY_REASONS: [&str; 3] = [CONNECTION_REFUSED, "NO_LEADER", "CATCHING_UP"];
 
 /// One node's addresses, `host:port` each.
 #[derive(Debug, Clone)]
@@ -149,13 +150,13 @@ pub enum CallResult {
 
 impl CallResult {
     /// Whether the node seems to be down or partitioned: it refused the connection, it knows no
-    /// leader, or the stream to it is down. A full stream counts too, because it also gives
-    /// `NotSent`.
+    /// leader or is catching up, or the stream to it is down. A full stream counts too, because it
+    /// also gives `NotSent`.
     #[must_use]
     pub fn found_node_away(&self) -> bool {
         match self {
             Self::Sent(_, outcome) => {
-                matches!(outcome, Outcome::NotDone { reason } if [CONNECTION_REFUSED, NO_LEADER].contains(&&**reason))
+                matches!(outcome, Outcome::NotDone { reason } if AWAY_REASONS.contains(&&**reason))
             }
             Self::NotSent => true,
         }

@@ -67,7 +67,7 @@ impl Task {
                 if guard.is_contradicted {
                     self.node.leader_term().is_some()
                 } else {
-                    self.node.hears_leader()
+                    self.can_compare()
                 }
             };
             let until = Instant::now() + pause;
@@ -79,6 +79,11 @@ impl Task {
                 }
             }
         }
+    }
+
+    /// A comparison needs a linearizable read.
+    fn can_compare(&self) -> bool {
+        self.node.hears_leader() && !self.node.is_far_behind()
     }
 
     fn has_new_doubt(&self, guard: &Guard) -> bool {
@@ -110,7 +115,7 @@ impl Task {
     }
 
     /// Reads the lease log, and compares the histories if a comparison is due. While there is no
-    /// leader, it succeeds without comparing.
+    /// leader, or this node is far behind, it succeeds without comparing.
     async fn check(&self, location: &Location, guard: &mut Guard) -> Result<(), Failure> {
         let log = self.read_or_release(location, guard).await?;
         self.halt_if_restored(&log)?;
@@ -136,7 +141,7 @@ impl Task {
             self.require_evidence(&known, &log)?;
         }
         let known = guard.known.insert(known);
-        if !self.node.hears_leader() {
+        if !self.can_compare() {
             guard.undecided_since = None;
             return Ok(());
         }

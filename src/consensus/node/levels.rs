@@ -66,8 +66,8 @@ where
         if self.level() >= needed {
             return Ok(());
         }
-        if self.inner.gate.is_in_repair() {
-            return Err(SubmitError::Retry { leader: None, reason: RetryReason::CatchingUp });
+        if let Some((leader, reason)) = self.refusal() {
+            return Err(SubmitError::Retry { leader, reason });
         }
 
         // The level may have risen in an entry that this node has not applied yet. Catch up, and

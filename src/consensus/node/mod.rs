@@ -325,9 +325,9 @@ where
                 reason: RetryReason::LedgerDiffers,
             });
         }
-        if self.inner.isolation.is_isolated() || self.inner.gate.is_closed() {
+        if let Some((leader, reason)) = self.refusal() {
             self.inner.metrics.submits_retry.add(1);
-            return Err(SubmitError::Retry { leader: None, reason: RetryReason::NoLeader });
+            return Err(SubmitError::Retry { leader, reason });
         }
         if admission::is_new_work(&commands) && self.refuses_new_orders() {
             self.inner.metrics.submits_retry.add(1);
@@ -373,12 +373,11 @@ where
                 reason: RetryReason::LedgerDiffers,
             });
         }
-        let gate = &self.inner.gate;
-        let cannot_catch_up =
-            || self.inner.isolation.is_isolated() || gate.is_closed() || gate.is_in_repair();
-        if gate.is_rebuilding() || consistency == Consistency::Linearizable && cannot_catch_up() {
+        if (consistency == Consistency::Linearizable || self.inner.gate.is_rebuilding())
+            && let Some((leader, reason)) = self.refusal()
+        {
             self.inner.metrics.reads_retry.add(1);
-            return Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader });
+            return Err(ReadError::Retry { leader, reason });
         }
         let caught_up = match consistency {
             Consistency::Linearizable => {
@@ -462,6 +461,21 @@ where
 
     fn is_running(&self) -> bool {
         !self.inner.stopped.load(Ordering::Acquire)
+    }
+
+    /// Whether this node is in repair, or is receiving a snapshot. Calls would wait long for its
+    /// ledger, so it refuses them.
+    #[must_use]
+    pub fn is_far_behind(&self) -> bool {
+        self.inner.gate.is_in_repair() || self.inner.reads.awaits_snapshot()
+    }
+
+    /// If a call is better sent to another node at once, returns the leader to suggest, and why.
+    fn refusal(&self) -> Option<(Option<u64>, RetryReason)> {
+        if self.inner.isolation.is_isolated() || self.inner.gate.is_closed() {
+            return Some((None, RetryReason::NoLeader));
+        }
+        self.is_far_behind().then(|| (self.other_leader(), RetryReason::CatchingUp))
     }
 
     fn other_leader(&self) -> Option<u64> {

@@ -245,8 +245,8 @@ where
         self.inner.gate.is_closed()
     }
 
-    /// Refuses linearizable reads until this node has applied `index`, or the result is dropped.
-    /// They would wait for the transfer of a snapshot, while another node could serve them.
+    /// Notes that a snapshot up to `index` is arriving. This node [is far
+    /// behind](Self::is_far_behind) until it has applied that index, or the result is dropped.
     #[must_use]
     pub fn expect_snapshot(&self, index: u64) -> Arc<u64> {
         self.inner.reads.expect_snapshot(index)

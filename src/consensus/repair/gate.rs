@@ -149,8 +149,7 @@ impl Gate {
         self.state.lock().check(DiskBug::AcknowledgeWhileWaiting).is_err()
     }
 
-    /// Whether the node has yet to catch up after a possible loss. That may need a snapshot, so a
-    /// call that would wait for it is better sent to another node at once.
+    /// Whether the node has yet to catch up after a possible loss.
     pub(crate) fn is_in_repair(&self) -> bool {
         self.repair.is_some() && self.phase() != Phase::Trusted
     }

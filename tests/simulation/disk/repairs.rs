@@ -14,7 +14,7 @@ use stampede_storage::{LedgerStore as _, RepairPolicy, Vote};
 use super::losses::Evidence;
 use crate::availability::assert_sells;
 use crate::cluster::Cluster;
-use crate::directed::{A_WHILE, is_served, leader_and_term, purges_early, run_scenario};
+use crate::directed::{A_WHILE, is_served, leader_and_term, no_op, purges_early, run_scenario};
 use crate::net::Cut;
 use crate::run::settle;
 use crate::swarm::{NetworkFaults, REPAIRS, Swarm};
@@ -489,9 +489,12 @@ fn node_that_awaits_its_snapshot_refuses_calls_at_once() {
         assert!(!current(&cluster, victim).is_waiting);
 
         let begun = elapsed();
-        let level = cluster.expect_node(victim).require_level(FeatureLevel::SELLING, A_WHILE).await;
-        let refusal = SubmitError::Retry { leader: None, reason: RetryReason::CatchingUp };
-        assert_eq!((level, elapsed()), (Err(refusal), begun));
+        let node = cluster.expect_node(victim);
+        let refusal = SubmitError::Retry { leader: Some(leader), reason: RetryReason::CatchingUp };
+        assert_eq!(node.require_level(FeatureLevel::SELLING, A_WHILE).await, Err(refusal.clone()));
+        assert_eq!(node.submit(vec![no_op()], A_WHILE).await.err(), Some(refusal));
+        assert_eq!(elapsed(), begun);
+        drop(node);
         lose_calls(&cluster, None);
         wait_until("it is repaired", || report(&cluster, victim).current.is_none()).await;
         assert_recovers(&cluster, &workload).await;
