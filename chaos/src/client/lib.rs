@@ -84,8 +84,7 @@ pub use webhook::{Gateway, GatewaySecrets};
 const CONNECTION_FULL: &str = "CONNECTION_FULL";
 /// The *not done* reason of a call whose connection was refused.
 const CONNECTION_REFUSED: &str = "CONNECTION_REFUSED";
-/// The reason with which a partitioned node sends its callers elsewhere (`issuance.proto`).
-/// The reasons that show that a node cannot serve at present.
+/// The reasons that show that a node cannot serve at present (`issuance.proto`).
 const AWAY_REASONS: [&str; 3] = [CONNECTION_REFUSED, "NO_LEADER", "CATCHING_UP"];
 
 /// One node's addresses, `host:port` each.
