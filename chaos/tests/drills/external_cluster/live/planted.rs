@@ -4,10 +4,26 @@ use stampede_chaos_checks::verdict::Ruling;
 
 use super::*;
 
+/// Starts a cluster whose nodes are sound until they restart after [`plant`]. Bug 17, which they
+/// have until then, affects only restores.
+fn sound_cluster() -> LiveCluster {
+    let bug = "STAMPEDE_PLANTED_BUG=$(cat bug 2>/dev/null || echo 17)";
+    LiveCluster::start(&format!("env {bug} {}", node_program().display()))
+}
+
+fn plant(live: &LiveCluster, bug: u8) {
+    std::fs::write(live.0.root.join("bug"), bug.to_string()).unwrap();
+}
+
 /// Drills a cluster with real orders, whose nodes have the bug. One of `ids` must be violated.
 fn finds_planted_bug(bug: u8, scenario: &str, ids: &[&str]) {
-    let program = node_program();
-    let live = LiveCluster::start(&format!("env STAMPEDE_PLANTED_BUG={bug} {}", program.display()));
+    // The bug could make the purchases of the real orders fail, so it comes after them.
+    let live = sound_cluster();
+    plant(&live, bug);
+    (1..=3).for_each(|node| live.0.control("stop", node));
+    live.0.launch();
+    live.cli("health --wait");
+
     let (run, output) = live.drill(scenario, "run");
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
     let verdict = verdict_of(&run);
@@ -48,14 +64,9 @@ fn bug_3_is_found() {
 
 #[test]
 fn bug_18_is_found_in_the_requests_of_an_earlier_drill() {
-    let program = node_program();
-    let live = LiveCluster::start(&format!(
-        "env STAMPEDE_PLANTED_BUG=$(cat bug 2>/dev/null || echo 17) {}",
-        program.display()
-    ));
-    // Bug 17 affects only restores, so the nodes are sound until the second drill restarts them.
+    let live = sound_cluster();
     live.drill_safely(&scenario("1s", ""), "sound");
-    std::fs::write(live.0.root.join("bug"), "18").unwrap();
+    plant(&live, 18);
     let (run, output) = live.drill(
         &scenario("3s", "[faults]\nat = [{ kind = 'kill-all', at = '100ms', lasts = '200ms' }]"),
         "run",
