@@ -294,6 +294,8 @@ pub struct NodeStatus {
     pub disk_low: bool,
     /// The leader rejects new orders, on every node, because too few nodes have enough disk space.
     pub refuses_new_orders: bool,
+    /// A snapshot is arriving that is ahead of the ledger. Meanwhile the node refuses calls.
+    pub awaits_snapshot: bool,
     /// The members' ledgers differ and no majority agrees, so the correct one is unknown.
     pub ledgers_disagree: bool,
     /// Only the leader knows the voters' clocks.

@@ -335,6 +335,7 @@ mod tests {
             draining: false,
             disk_low: false,
             refuses_new_orders: false,
+            awaits_snapshot: false,
             ledgers_disagree: false,
             clocks: None,
             fatal: None,

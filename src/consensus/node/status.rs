@@ -92,6 +92,7 @@ where
             draining: self.inner.draining.is_local_draining(),
             disk_low: self.inner.low_disks.is_local_low(),
             refuses_new_orders: self.refuses_new_orders(),
+            awaits_snapshot: self.inner.reads.awaits_snapshot(),
             ledgers_disagree: self.inner.divergence.is_undecided(),
             clocks: leads.then(|| self.inner.time.status()),
             fatal: fatal(&metrics),

@@ -132,7 +132,8 @@ pub(crate) fn readiness(
     let is_comparing = status.hears_leader && lifecycle.leases().is_held();
     let comparing = is_comparing
         .then(|| "this node is comparing its history with the backup target".to_owned());
-    let ledger_problem = ledger_problem(status, report).or(comparing);
+    let receiving = status.awaits_snapshot.then(|| "this node is receiving a snapshot".to_owned());
+    let ledger_problem = ledger_problem(status, report).or(receiving).or(comparing);
     let lag = status.apply_lag();
     let lag_max =
         if fitness.is_starting { START_APPLY_LAG_ENTRIES_MAX } else { READY_APPLY_LAG_ENTRIES_MAX };
@@ -264,6 +265,7 @@ pub mod tests {
             draining: false,
             disk_low: false,
             refuses_new_orders: false,
+            awaits_snapshot: false,
             ledgers_disagree: false,
             clocks: None,
             fatal: None,
@@ -305,6 +307,7 @@ pub mod tests {
             (NodeStatus { committed: far_behind, ..healthy() }, &["applied"]),
             (NodeStatus { leader_committed: far_behind, ..healthy() }, &["applied"]),
             (NodeStatus { members: differs(2), ..healthy() }, &["ledger"]),
+            (NodeStatus { awaits_snapshot: true, ..healthy() }, &["ledger"]),
             (NodeStatus { members: differs(3), ..healthy() }, &[]),
             (NodeStatus { disk_low: true, ..healthy() }, &["disk"]),
             (NodeStatus { disk_low: true, refuses_new_orders: true, ..healthy() }, &[]),
