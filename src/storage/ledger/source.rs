@@ -242,12 +242,18 @@ pub(super) struct Cursor<'a> {
 
 impl Cursor<'_> {
     pub(super) fn seek_to_first(&mut self) {
-        self.raw.seek_to_first();
-        self.heads = self
-            .buffers
-            .iter()
-            .map(|buffer| buffer.first_in(&self.start[..]..&self.end[..]))
-            .collect();
+        self.seek_stored(&self.start.clone());
+    }
+
+    /// Moves to the first item at or after `key`, which must lie within the range.
+    pub(super) fn seek(&mut self, key: &[u8]) {
+        self.seek_stored(&[&self.start[..self.prefix_bytes], key].concat());
+    }
+
+    fn seek_stored(&mut self, key: &[u8]) {
+        self.raw.seek(key);
+        self.heads =
+            self.buffers.iter().map(|buffer| buffer.first_in(key..&self.end[..])).collect();
         self.choose();
     }
 

@@ -5,7 +5,7 @@
 //! cases, and drops a spelling as soon as no key starts with it. Its cost follows the length of the
 //! text and the number of matches. If it reaches a limit, it reports that it is incomplete.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;
 use std::mem::take;
 
@@ -13,6 +13,8 @@ use stampede_domain::ledger::payment_ids;
 use stampede_domain::{AccountId, Correction, Gateway, PaymentId, PaymentName, Undone};
 
 use super::RocksView;
+use super::source::Cursor;
+use crate::files::rocks;
 use crate::keys::{self, Table};
 use crate::{StorageError, limits};
 
@@ -21,6 +23,8 @@ pub struct SpellingSearch<'a> {
     view: &'a RocksView,
     /// The most accounts that are listed for one spelling.
     accounts_max: usize,
+    /// By table: a cursor and the key of its last seek. A new cursor costs more than a seek.
+    cursors: BTreeMap<u8, (Cursor<'a>, Vec<u8>)>,
     seeks: usize,
     is_complete: bool,
 }
@@ -28,7 +32,7 @@ pub struct SpellingSearch<'a> {
 impl<'a> SpellingSearch<'a> {
     #[must_use]
     pub const fn new(view: &'a RocksView, accounts_max: usize) -> Self {
-        Self { view, accounts_max, seeks: 0, is_complete: true }
+        Self { view, accounts_max, cursors: BTreeMap::new(), seeks: 0, is_complete: true }
     }
 
     /// Whether every look-up so far has stayed within its limits.
@@ -213,9 +217,19 @@ impl<'a> SpellingSearch<'a> {
         }
         self.seeks += 1;
 
-        // Ids are ASCII, so this byte is above any that follows the prefix.
-        let end = extended(prefix, u8::MAX);
-        self.view.records().range(from.to_vec(), end).read_first(|key, _| key.to_vec())
+        let (view, table) = (self.view, prefix[0]);
+        let (cursor, sought) = self
+            .cursors
+            .entry(table)
+            .or_insert_with(|| (view.records().range([table], [table + 1]), vec![table + 1]));
+        // No key lies between the last seek's key and the cursor.
+        let is_there = sought.as_slice() <= from && cursor.key().is_none_or(|key| from <= key);
+        if !is_there {
+            cursor.seek(from);
+            *sought = from.to_vec();
+        }
+        cursor.status().map_err(rocks("search the ledger"))?;
+        Ok(cursor.key().filter(|key| key.starts_with(prefix)).map(<[u8]>::to_vec))
     }
 }
 
