@@ -28,7 +28,8 @@ pub(super) fn checked_text(
     allowed: &'static str,
     is_allowed: impl Fn(u8) -> bool,
 ) -> Result<Arc<str>, InvalidValue> {
-    if !text.bytes().all(is_allowed) {
+    // Unlike `all`, a count needs no branch, and the branches for a random id are mispredicted.
+    if text.bytes().filter(|byte| !is_allowed(*byte)).count() > 0 {
         return Err(InvalidValue::Characters { allowed });
     }
     // All characters are ASCII here, so bytes are characters.
