@@ -157,6 +157,9 @@ impl LedgerView for WriterView<'_> {
         order: OrderId,
         limit: usize,
     ) -> Result<Vec<Payment>, StorageError> {
+        if !indexes::has_unapplied_payments(&self.records, order)? {
+            return Ok(Vec::new());
+        }
         indexes::unapplied_payments(&self.records, order, limit)
     }
 
