@@ -295,7 +295,7 @@ pub mod tests {
         lifecycle.started();
         let far_behind = Some(LogPosition { term: 3, index: 11 + READY_APPLY_LAG_ENTRIES_MAX });
         let differs = |node_id| vec![MemberStatus { ledger_differs: Some(7), ..member(node_id) }];
-        let table: [(NodeStatus, &[&str]); 12] = [
+        let table: [(NodeStatus, &[&str]); 13] = [
             (healthy(), &[]),
             (NodeStatus { role: Role::Learner, ..healthy() }, &["voter"]),
             (NodeStatus { fatal: Some("disk".to_owned()), ..healthy() }, &["running"]),

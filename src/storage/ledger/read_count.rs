@@ -21,3 +21,9 @@ pub fn count_reads<T>(read: impl FnOnce() -> T) -> (T, u64) {
     let result = read();
     (result, RECORDS_READ.get() - before)
 }
+
+#[cfg(test)]
+thread_local! {
+    /// A new cursor opens every level-0 file, so it costs far more than a look-up.
+    pub(super) static CURSORS_CREATED: Cell<u64> = const { Cell::new(0) };
+}

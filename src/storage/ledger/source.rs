@@ -220,6 +220,8 @@ impl<'a, S: ReadSource> Records<'a, S> {
         let mut options = range_options(start.clone(), end.clone());
         options.fill_cache(fills_cache);
         let prefix_bytes = if self.drill.is_some() { keys::DRILL_PREFIX_BYTES } else { 0 };
+        #[cfg(test)]
+        super::read_count::CURSORS_CREATED.with(|count| count.set(count.get() + 1));
         let raw = self.source.cursor(options);
         let buffers = self.source.buffers();
         Cursor { raw, buffers, heads: Vec::new(), buffered: None, start, end, prefix_bytes }

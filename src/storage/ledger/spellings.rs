@@ -252,3 +252,24 @@ fn reversed(account: &AccountId) -> AccountId {
 fn lower_case(id: &PaymentId) -> PaymentId {
     PaymentId::new(&id.as_str().to_ascii_lowercase()).expect("an id is valid in any case")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ledger::read_count::CURSORS_CREATED;
+    use crate::{LedgerStore as _, MemoryBudget, RocksLedger, count_reads};
+
+    #[tokio::test]
+    async fn search_keeps_one_cursor_for_each_table_and_repeats_no_seek() {
+        let dir = tempfile::tempdir().unwrap();
+        let [ledger, snapshots] = ["ledger", "snapshots"].map(|name| dir.path().join(name));
+        let ledger = RocksLedger::open(&ledger, &snapshots, MemoryBudget::default()).unwrap();
+        let view = ledger.view();
+        let quoted = AccountId::new("buyer").unwrap();
+
+        CURSORS_CREATED.set(0);
+        let (found, reads) = count_reads(|| SpellingSearch::new(&view, 1).accounts(&quoted));
+        assert_eq!(found.unwrap(), BTreeSet::new());
+        assert_eq!((CURSORS_CREATED.get(), reads), (2, 2), "one in each index of accounts");
+    }
+}

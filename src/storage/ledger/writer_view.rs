@@ -199,3 +199,26 @@ impl LedgerView for WriterView<'_> {
         }))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::MemoryBudget;
+    use crate::ledger::generation::Generation;
+    use crate::ledger::read_count::CURSORS_CREATED;
+
+    #[test]
+    fn order_without_unapplied_payments_costs_no_cursor() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = Arc::new(Generation::open_current(dir.path(), MemoryBudget::default()).unwrap());
+        let store = WriteBehind::new(&db).unwrap();
+        let records = Records::real(&store);
+        let view = WriterView { records, watermarks: None, level: FeatureLevel::LATEST };
+
+        CURSORS_CREATED.set(0);
+        assert_eq!(view.unapplied_payments(OrderId::from_bytes([7; 16]), 10).unwrap(), []);
+        assert_eq!(CURSORS_CREATED.get(), 0);
+    }
+}
