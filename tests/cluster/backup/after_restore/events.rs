@@ -24,8 +24,9 @@ fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
     let flags = ["--accounts", "", "--share-accounts", "--allow-network", "127.0.0.1"];
     old.json(None, &[set, flags].concat());
     old.buy(1);
-    let folder = backed_up(&old);
+    // The cursor is at the end of the log, which the endpoint's progress extends.
     let kept = feed(&old, "").remove(0);
+    let folder = backed_up(&old);
     old.buy(1);
     let lost = feed(&old, "").remove(1);
     old.kill(1);
