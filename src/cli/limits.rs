@@ -12,6 +12,9 @@ pub(crate) const CLI_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) const CLI_OPTIONAL_CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Delay between two rounds over all servers.
 pub(crate) const CLI_RETRY_DELAY: Duration = Duration::from_millis(50);
+/// No further round begins with less time than this. Its attempt could time out at a healthy
+/// server, which would turn clear refusals into an unknown outcome.
+pub(crate) const CLI_RETRY_TIME_MIN: Duration = Duration::from_millis(200);
 /// Default timeout of a request to the sealers, including retries. With several sealers, each
 /// attempt gets half of this time, which covers the 40 s that a sealer may need.
 pub(crate) const CLI_SEALER_TIMEOUT: Duration = Duration::from_secs(90);

@@ -29,7 +29,7 @@ use tonic_types::StatusExt;
 use self::advice::{ALREADY_INITIALIZED, MEMBERS_INVALID, advice, after_restore};
 use self::clients::Client;
 use self::credentials::Credentials;
-use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_RETRY_DELAY};
+use crate::limits::{CLI_ATTEMPT_TIMEOUT, CLI_RETRY_DELAY, CLI_RETRY_TIME_MIN};
 use crate::output::note;
 
 /// Client or admin addresses, and the timeout of the command.
@@ -238,7 +238,7 @@ impl Servers {
             attempts.is_unimplemented &= connected;
             let never_connected = !connected && attempts.last_error.is_none();
             let is_hopeless = attempts.is_unimplemented || never_connected;
-            if is_hopeless || Instant::now() + CLI_RETRY_DELAY >= deadline {
+            if is_hopeless || Instant::now() + CLI_RETRY_DELAY + CLI_RETRY_TIME_MIN >= deadline {
                 return Err(self.give_up(call, attempts, self.timeout));
             }
             sleep(CLI_RETRY_DELAY).await;

@@ -21,8 +21,8 @@ use super::announce_write;
 use super::credentials::Credentials;
 use super::{hides_earlier_attempt, is_transient_refusal};
 use crate::limits::{
-    CLI_PDF_GROWTH_BYTES_MAX, CLI_RETRY_DELAY, CLI_SEALER_RETRY_DELAY_MAX, CLI_SEALER_TIMEOUT,
-    CLI_UPLOAD_BYTES_PER_SECOND_MIN,
+    CLI_PDF_GROWTH_BYTES_MAX, CLI_RETRY_DELAY, CLI_RETRY_TIME_MIN, CLI_SEALER_RETRY_DELAY_MAX,
+    CLI_SEALER_TIMEOUT, CLI_UPLOAD_BYTES_PER_SECOND_MIN,
 };
 use crate::output::note;
 
@@ -204,7 +204,7 @@ impl Sealers {
                 }
             }
             delay = delay.min(CLI_SEALER_RETRY_DELAY_MAX);
-            if attempts.last.is_none() || Instant::now() + delay >= deadline {
+            if attempts.last.is_none() || Instant::now() + delay + CLI_RETRY_TIME_MIN >= deadline {
                 return Err(attempts.give_up(upload, within));
             }
             sleep(delay).await;
