@@ -217,7 +217,8 @@ impl<'a> SpellingSearch<'a> {
         }
         self.seeks += 1;
 
-        let (view, table) = (self.view, prefix[0]);
+        let view = self.view;
+        let table = prefix[0];
         let (cursor, sought) = self
             .cursors
             .entry(table)
