@@ -7,7 +7,7 @@
 //! Dependencies between the layers point one way:
 //!
 //! ```text
-//! cli ─► operations ─► transport ─► consensus ─► storage ─► domain
+//! cli ─► node ─► admin ─► api ─► peers ─► net ─► consensus ─► storage ─► domain
 //! ```
 //!
 //! Each concern is confined to one crate:

@@ -9,7 +9,7 @@ use futures_util::future::try_join_all;
 use prost::Message;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
-use stampede_transport::security::Dialer;
+use stampede_net::security::Dialer;
 use tempfile::TempDir;
 use tonic::Status;
 

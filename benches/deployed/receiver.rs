@@ -15,7 +15,7 @@ use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use stampede_base::clock;
-use stampede_transport::security::{
+use stampede_net::security::{
     Acceptor, KeyPair, NodeCertificates, Port, Tls, TlsMode, read_certificates,
 };
 use tokio::sync::oneshot;

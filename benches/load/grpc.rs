@@ -8,7 +8,7 @@ use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue, TE};
 use hyper::http::request::Builder;
 use hyper::{HeaderMap, Request, StatusCode, Uri};
 use prost::Message;
-use stampede_transport::security::Dialer;
+use stampede_net::security::Dialer;
 use tokio::net::TcpStream;
 use tonic::Status;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hyper::HeaderMap;
 use prost::Message;
-use stampede_transport::security::Dialer;
+use stampede_net::security::Dialer;
 use tokio::runtime::Handle;
 
 use crate::load::grpc::Connection;

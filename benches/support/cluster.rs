@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
 use hyper_util::client::legacy::connect::HttpConnector;
+use stampede_net::security::{Connector, Dialer, KeyPair, read_certificates};
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{
     GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, OpenSeriesRequest,
 };
 use stampede_test_support::harness::{self, CLUSTER_NAME};
-use stampede_transport::security::{Connector, Dialer, KeyPair, read_certificates};
 use tonic::transport::{Channel, Endpoint};
 
 use super::failed::BenchError;

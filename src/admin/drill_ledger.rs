@@ -2,11 +2,11 @@
 
 use std::time::Instant;
 
+use stampede_net::deadline;
+use stampede_net::drill_ledger::{METADATA_KEY, webhook_secrets};
+use stampede_net::errors::Failure;
 use stampede_proto::admin::drill_ledger_service_server::DrillLedgerService;
 use stampede_proto::admin::{GetWebhookSecretRequest, GetWebhookSecretResponse};
-use stampede_transport::drill_ledger::{METADATA_KEY, webhook_secrets};
-use stampede_transport::errors::Failure;
-use stampede_transport::wire::deadline;
 use tonic::{Request, Response, Status};
 
 use super::Admin;

@@ -6,18 +6,18 @@ use std::ops::ControlFlow;
 
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
+use stampede_api::handler::Handler;
+use stampede_api::wire;
 use stampede_consensus::ExportError;
 use stampede_domain::{Change, Command, Totals};
+use stampede_net::errors::{Failure, Reason};
+use stampede_peers::ClusterNode;
 use stampede_proto::admin;
 use stampede_proto::admin::scan_ledger_response::Item;
 use stampede_storage::cluster::ClusterCommand;
 use stampede_storage::codec::decode_audit_record;
 use stampede_storage::ledger::RebuildRequests;
 use stampede_storage::{CommittedEntry, EntryBody, LedgerScan, StorageError};
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::handler::Handler;
-use stampede_transport::ledger_node::ClusterNode;
-use stampede_transport::wire;
 use tonic::Status;
 
 use super::audit_stream;

@@ -5,24 +5,24 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use rustls::pki_types::CertificateDer;
+use stampede_api::handler::Handler;
+use stampede_api::wire::{self, validate};
 use stampede_base::clock;
 use stampede_consensus::{Consistency, MemberError};
 use stampede_domain::limits::REVOKED_NAME_MARGIN_MS;
 use stampede_domain::portal::PortalAccounts;
 use stampede_domain::{Caller, Credential, LedgerTime, Role};
+use stampede_net::errors::Failure;
+use stampede_net::metrics::CallMetrics;
+use stampede_net::security::{Certificate, Holder, Rights};
+use stampede_net::{deadline, fields};
+use stampede_peers::{ClusterNode, GrpcPeers, node_keys};
 use stampede_proto::admin;
 use stampede_proto::admin::credential_service_server::CredentialService;
 use stampede_proto::admin::key_service_server::KeyService;
 use stampede_storage::RocksView;
 use stampede_storage::access::life_cycle::{EVERY_ROLE, LifeCycleChange, RevokedName};
 use stampede_storage::access::{AccessChange, KeyId, RevokedCertificate};
-use stampede_transport::errors::Failure;
-use stampede_transport::handler::Handler;
-use stampede_transport::ledger_node::ClusterNode;
-use stampede_transport::metrics::CallMetrics;
-use stampede_transport::peers::{GrpcPeers, node_keys};
-use stampede_transport::security::{Certificate, Holder, Rights};
-use stampede_transport::wire::{self, deadline, validate};
 use stampede_webhooks::endpoints::Endpoints;
 use tonic::{Request, Response, Status};
 
@@ -203,8 +203,8 @@ fn new_key(request: &admin::CreateKeyRequest) -> Result<(KeyId, [u8; 32], Caller
     let holder = Caller::new(role, &name, Credential::ApiKey)
         .map_err(|limit| Failure::invalid("holder.name", limit))?;
     Ok((
-        validate::fixed_bytes("key_id", &request.key_id)?,
-        validate::fixed_bytes("secret_blake3", &request.secret_blake3)?,
+        fields::fixed_bytes("key_id", &request.key_id)?,
+        fields::fixed_bytes("secret_blake3", &request.secret_blake3)?,
         holder
             .with_accounts(accounts.as_deref())
             .map_err(|limit| Failure::invalid("holder.accounts", limit))?,
@@ -295,7 +295,7 @@ impl KeyService for Keys {
         request: Request<admin::RevokeKeyRequest>,
     ) -> Result<Response<admin::RevokeKeyResponse>, Status> {
         let revoked = async {
-            let id = validate::fixed_bytes("key_id", &request.get_ref().key_id)?;
+            let id = fields::fixed_bytes("key_id", &request.get_ref().key_id)?;
             let revocation = self.change(&request, AccessChange::RevokeKey { id });
             let backup = Some(self.revoke(&request, revocation).await?);
             Ok(Response::new(admin::RevokeKeyResponse { backup }))

@@ -8,12 +8,12 @@ use parking_lot::Mutex;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{LeaseChange, RecoveryCommand, RecoveryOutcome};
 use stampede_domain::{LedgerView as _, Outcome, SeriesCode};
+use stampede_net::deadline;
+use stampede_net::errors::Failure;
+use stampede_net::security::Rights;
 use stampede_proto::admin::lease_service_server::LeaseService;
 use stampede_proto::admin::{AbandonLeasesRequest, AbandonLeasesResponse};
 use stampede_storage::RocksView;
-use stampede_transport::errors::Failure;
-use stampede_transport::security::Rights;
-use stampede_transport::wire::deadline;
 use tonic::{Request, Response, Status};
 
 use super::Admin;

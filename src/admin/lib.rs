@@ -5,7 +5,6 @@
 pub mod archive;
 pub(crate) mod audit_stream;
 pub mod backup;
-pub mod console;
 #[cfg(feature = "drill-controls")]
 pub(crate) mod drill;
 mod drill_ledger;
@@ -34,19 +33,19 @@ use std::time::{Duration, Instant};
 
 use members::Members;
 use pagination::Paginator;
+use stampede_api::handler::{Handler, unexpected_reply};
+use stampede_console::{Diagnostics, Sources};
 use stampede_domain::{Command, DrillId, Outcome};
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::metrics::CallMetrics;
+use stampede_peers::{ClusterIdentity, ClusterNode, DialOverrides, GrpcPeers};
 use stampede_proto::admin::GetStatusResponse;
 use stampede_proto::v1;
 use stampede_refunds::survey::RefundSurvey;
 use stampede_storage::proto::MemberNode;
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::handler::{Handler, unexpected_reply};
-use stampede_transport::ledger_node::ClusterNode;
-use stampede_transport::metrics::CallMetrics;
-use stampede_transport::peers::{self, ClusterIdentity, DialOverrides, GrpcPeers};
 use stampede_webhooks::endpoints::Endpoints;
 use streaming::ResponseStreamLimiter;
-use support::{Diagnostics, Support};
+use support::Support;
 use tokio::sync::watch;
 
 use crate::quotas::Quotas;
@@ -158,6 +157,17 @@ impl Admin {
         Support::new(node, self.calls.clone(), self.stop.clone())
     }
 
+    fn console_sources(&self) -> Sources {
+        Sources {
+            handler: self.handler.clone(),
+            identity: self.identity.clone(),
+            peers: self.peers.clone(),
+            calls: self.calls.clone(),
+            refund_survey: self.refund_survey.clone(),
+            stop: self.stop.clone(),
+        }
+    }
+
     fn node(&self) -> &ClusterNode {
         self.handler.node()
     }
@@ -176,14 +186,15 @@ impl Admin {
         let restored_members = self.node().restored_members();
         let is_restored = restored_members.is_some();
         let members = restored_members.unwrap_or_else(|| self.members.clone());
-        let cluster = peers::choose_cluster(&self.identity, &members, cluster_name).await?;
+        let cluster =
+            stampede_peers::choose_cluster(&self.identity, &members, cluster_name).await?;
         // Check the target only after `choose_cluster` has asked the members. If a member still has
         // its data, the operator should learn that first, because no restore from the target is
         // needed.
         if !is_restored {
             self.check_target_is_usable(within).await?;
         }
-        peers::join_members(&self.identity, &members, &cluster, |error| {
+        stampede_peers::join_members(&self.identity, &members, &cluster, |error| {
             self.handler.stop_for(error)
         })
         .await?;

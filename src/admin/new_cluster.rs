@@ -8,8 +8,8 @@
 use std::time::{Duration, Instant};
 
 use stampede_domain::LedgerView as _;
+use stampede_net::errors::{Failure, Reason};
 use stampede_storage::{RocksView, StorageError};
-use stampede_transport::errors::{Failure, Reason};
 
 use super::Admin;
 use crate::limits::LEASE_TICK;

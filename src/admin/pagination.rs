@@ -13,12 +13,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use stampede_api::handler::Handler;
 use stampede_consensus::Consistency;
+use stampede_net::errors::{Failure, Reason};
+use stampede_peers::ClusterNode;
 use stampede_proto::v1;
 use stampede_storage::{LedgerScan, Page, RocksView, SortedKeys, StorageError};
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::handler::Handler;
-use stampede_transport::ledger_node::ClusterNode;
 use tokio::time::{Instant, sleep_until};
 use uuid::Uuid;
 

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use stampede_api::wire::filters::PaymentFilter;
+use stampede_api::wire::{self, validate};
 use stampede_domain::refund::status::RefundContext;
 use stampede_domain::{LedgerView as _, Payment};
+use stampede_net::errors::Failure;
 use stampede_proto::admin::{ListPaymentsRequest, ListPaymentsResponse, StatementScope};
 use stampede_proto::v1;
 use stampede_storage::{Page, RocksView, SortedKeys, StorageError};
-use stampede_transport::errors::Failure;
-use stampede_transport::wire::filters::PaymentFilter;
-use stampede_transport::wire::{self, validate};
 
 use super::Admin;
 

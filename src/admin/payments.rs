@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
+use stampede_api::handler::{Handler, unexpected_reply};
+use stampede_api::wire;
+use stampede_api::wire::validate::{self, BadField};
 use stampede_domain::{Command, Outcome};
+use stampede_net::deadline;
+use stampede_net::errors::Failure;
+use stampede_net::metrics::CallMetrics;
+use stampede_net::security::Rights;
+use stampede_peers::ClusterNode;
 use stampede_proto::admin::payment_service_server::PaymentService;
 use stampede_proto::{admin, v1};
-use stampede_transport::errors::Failure;
-use stampede_transport::handler::{Handler, unexpected_reply};
-use stampede_transport::ledger_node::ClusterNode;
-use stampede_transport::metrics::CallMetrics;
-use stampede_transport::security::Rights;
-use stampede_transport::wire::validate::{self, BadField};
-use stampede_transport::wire::{self, deadline};
 use tonic::{Request, Response, Status};
 
 use super::Admin;

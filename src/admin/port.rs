@@ -8,7 +8,22 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryFutureExt};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
+use stampede_api::admission::body_limit::LimitedBody;
+use stampede_api::admission::decoder::Decoder;
+use stampede_api::limits::CLIENT_MESSAGE_BYTES_MAX;
+use stampede_api::rest::{self, Rest};
 use stampede_base::descriptors::Share;
+use stampede_console::{Console, Diagnostics};
+use stampede_net::connection::listener::{Listener, connections};
+use stampede_net::connection::request_log::Trace;
+use stampede_net::connection::shutdown::stopped;
+use stampede_net::connection::{http1, protocols};
+use stampede_net::drill_ledger::PerDrill;
+use stampede_net::limits::CALL_BYTES_MAX;
+use stampede_net::methods::Port;
+use stampede_net::security::{Guarded, Remote};
+use stampede_net::server::{ServeError, Signals, settings, standard_services};
+use stampede_net::{accepting, deadline};
 use stampede_proto as proto;
 use stampede_proto::admin::admin_service_server::AdminServiceServer;
 use stampede_proto::admin::backup_service_server::BackupServiceServer;
@@ -27,25 +42,10 @@ use stampede_proto::admin::refund_service_server::RefundServiceServer;
 use stampede_proto::admin::repair_service_server::RepairServiceServer;
 use stampede_proto::admin::report_service_server::ReportServiceServer;
 use stampede_proto::admin::support_service_server::SupportServiceServer;
-use stampede_transport::accepting;
-use stampede_transport::admission::body_limit::LimitedBody;
-use stampede_transport::admission::decoder::Decoder;
-use stampede_transport::connection::listener::{Listener, connections};
-use stampede_transport::connection::request_log::Trace;
-use stampede_transport::connection::shutdown::stopped;
-use stampede_transport::connection::{http1, protocols};
-use stampede_transport::drill_ledger::PerDrill;
-use stampede_transport::limits::{CALL_BYTES_MAX, CLIENT_MESSAGE_BYTES_MAX};
-use stampede_transport::methods::Port;
-use stampede_transport::rest::{self, Rest};
-use stampede_transport::security::{Guarded, Remote};
-use stampede_transport::server::{ServeError, Signals, settings, standard_services};
-use stampede_transport::wire::deadline;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::service::Routes;
 
-use crate::support::Diagnostics;
 use crate::{Admin, limits};
 
 /// Serves the admin port: administration, members, keys, payments, refunds, support, backups,
@@ -79,9 +79,9 @@ pub async fn serve_admin(
         || (),
     );
     let http2 = settings()
-        .http2_max_header_list_size(stampede_transport::limits::HTTP2_HEADER_BYTES_MAX)
-        .initial_stream_window_size(stampede_transport::limits::PUBLIC_STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(stampede_transport::limits::PUBLIC_CONNECTION_WINDOW_BYTES)
+        .http2_max_header_list_size(stampede_net::limits::HTTP2_HEADER_BYTES_MAX)
+        .initial_stream_window_size(stampede_net::limits::PUBLIC_STREAM_WINDOW_BYTES)
+        .initial_connection_window_size(stampede_net::limits::PUBLIC_CONNECTION_WINDOW_BYTES)
         .serve_with_incoming_shutdown(
             port,
             incoming.map(Ok::<_, Infallible>),
@@ -97,7 +97,7 @@ fn services(
     node: Arc<dyn Diagnostics>,
     signals: &Signals,
 ) -> Result<[Routes; 2], ServeError> {
-    let console = admin.console(node.clone());
+    let console = Console::start(admin.console_sources(), node.clone());
     let reports = console.reports();
     let support =
         accepting!(SupportServiceServer::new(admin.support(node)), CLIENT_MESSAGE_BYTES_MAX);
@@ -165,7 +165,7 @@ impl AdminPort {
                     LimitedBody::unary(
                         body,
                         CALL_BYTES_MAX,
-                        stampede_transport::limits::CALL_BODY_TIMEOUT,
+                        stampede_net::limits::CALL_BODY_TIMEOUT,
                     )
                     .boxed()
                 };
@@ -195,7 +195,7 @@ impl Service<Request<Body>> for AdminPort {
                 return std::future::ready(Ok(trace.end_served(failure.status().into_http())))
                     .boxed();
             }
-            let explain = stampede_transport::server::explaining(Port::Admin, request.uri().path());
+            let explain = stampede_net::server::explaining(Port::Admin, request.uri().path());
             return self
                 .grpc
                 .call(request)

@@ -2,20 +2,20 @@
 
 use std::sync::Arc;
 
+use stampede_api::handler::{Handler, unexpected_reply};
+use stampede_api::wire::portals::quota_terms;
 use stampede_consensus::Consistency;
 use stampede_domain::portal::{Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaTerms};
 use stampede_domain::{LedgerView as _, Outcome};
+use stampede_net::deadline;
+use stampede_net::errors::Failure;
+use stampede_net::metrics::CallMetrics;
+use stampede_net::security::Rights;
+use stampede_peers::ClusterNode;
 use stampede_proto::admin;
 use stampede_proto::admin::quota_limit::Limit as WireLimit;
 use stampede_proto::admin::quota_service_server::QuotaService;
 use stampede_storage::{RocksView, StorageError};
-use stampede_transport::errors::Failure;
-use stampede_transport::handler::{Handler, unexpected_reply};
-use stampede_transport::ledger_node::ClusterNode;
-use stampede_transport::metrics::CallMetrics;
-use stampede_transport::security::Rights;
-use stampede_transport::wire::deadline;
-use stampede_transport::wire::portals::quota_terms;
 use tonic::{Request, Response, Status};
 
 use crate::limits;

@@ -8,34 +8,30 @@
 
 use std::time::Duration;
 
+use stampede_api::handler::read_pool::Lane;
+use stampede_api::handler::unexpected_reply;
+use stampede_api::wire::{self, validate};
 use stampede_base::exit::counted;
-use stampede_base::planted::RestoreBug;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryOutcome};
 use stampede_domain::{
     Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Refusal, Rupiah,
     Series, Totals,
 };
-use stampede_proto::admin::PayoutEffect;
+use stampede_net::deadline;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::security::Rights;
 use stampede_proto::admin::recovery_service_server::RecoveryService;
-use stampede_proto::{admin, v1};
+use stampede_proto::admin::{self, PayoutEffect};
+use stampede_proto::v1;
+use stampede_refunds::survey::holds_refunds;
 use stampede_storage::{RocksView, StorageError};
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::handler::read_pool::Lane;
-use stampede_transport::handler::unexpected_reply;
-use stampede_transport::security::Rights;
-use stampede_transport::wire::{self, deadline, validate};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::Admin;
 use super::refunds::Listed;
 use crate::limits;
-
-pub(super) fn holds_refunds(totals: &Totals) -> bool {
-    (totals.recovery.open.is_some() || totals.recovery.terms.is_rehearsal)
-        && !RestoreBug::SettleWhileOpen.is_active()
-}
 
 /// Returns `None` if the ledger was never restored.
 pub(super) fn state(totals: &Totals) -> Option<admin::RecoveryState> {

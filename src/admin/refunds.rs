@@ -5,6 +5,10 @@
 
 use std::time::Duration;
 
+use stampede_api::handler::unexpected_reply;
+use stampede_api::wire::filters::RefundFilter;
+use stampede_api::wire::validate::{self, BadField};
+use stampede_api::wire::{self, validate_refunds};
 use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::command::RefundOutcome;
@@ -13,21 +17,20 @@ use stampede_domain::refund::status::{RefundContext, RefundStatus};
 use stampede_domain::{
     AccountId, Command, LedgerView, Outcome, PaymentName, Place, Refund, RefundReason,
 };
+use stampede_net::deadline;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::security::Rights;
 use stampede_proto::admin::refund_service_server::RefundService;
-use stampede_proto::admin::{ClaimRefundResponse, ListRefundsDueResponse, RefundStepResponse};
-use stampede_proto::{admin, v1};
+use stampede_proto::admin::{
+    self, ClaimRefundResponse, ListRefundsDueResponse, RefundStepResponse,
+};
+use stampede_proto::v1;
+use stampede_refunds::survey::holds_refunds;
 use stampede_storage::{PageBudget, RocksView, StorageError};
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::handler::unexpected_reply;
-use stampede_transport::security::Rights;
-use stampede_transport::wire::filters::RefundFilter;
-use stampede_transport::wire::validate::{self, BadField};
-use stampede_transport::wire::{self, deadline, validate_refunds};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::Admin;
-use super::recovery::holds_refunds;
 
 /// Which unpaid refunds a list has.
 pub(super) enum Listed {

@@ -8,16 +8,16 @@
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
+use stampede_api::wire::{self, validate};
 use stampede_consensus::{Consistency, MemberStatus, Peers as _};
 use stampede_domain::series::Origin;
 use stampede_domain::{
     Command, FeatureLevel, KeyCheck, LedgerView as _, Outcome, SeriesCode, serial_keys,
 };
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::security::Rights;
 use stampede_proto::{admin, v1};
 use stampede_storage::RocksView;
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::security::Rights;
-use stampede_transport::wire::{self, validate};
 
 use super::Admin;
 use crate::{limits, new_cluster};

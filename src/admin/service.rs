@@ -1,15 +1,16 @@
 //! The RPC methods of `stampede.admin.v1.AdminService`.
 
 use futures_util::stream::{self, BoxStream};
+use stampede_api::wire::{self, validate};
 use stampede_consensus::{Consistency, TransferError};
 use stampede_domain::{LedgerView, Order, Outcome};
+use stampede_net::deadline;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::security::{Export, Rights};
 use stampede_proto::admin::admin_service_server::AdminService;
 use stampede_proto::{admin, v1};
 use stampede_storage::codec::corrupt;
 use stampede_storage::{EndedState, RocksView, SortedKeys};
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::security::{Export, Rights};
-use stampede_transport::wire::{self, deadline, validate};
 use tonic::{Request, Response, Status};
 
 use super::exports::{export, export_failure, export_of_drill, send_scan};

@@ -2,15 +2,16 @@
 
 use std::time::Instant;
 
+use stampede_api::handler::Handler;
+use stampede_api::wire;
+use stampede_api::wire::status::{members, role};
 use stampede_consensus::repair::report::RepairReport;
-use stampede_consensus::{Consistency, MemberStatus, NodeStatus, Role, limits};
+use stampede_consensus::{Consistency, limits};
 use stampede_domain::{DrillId, LedgerView, Totals};
+use stampede_peers::ClusterNode;
 use stampede_proto::admin;
 use stampede_storage::data_dir::NodeIdentity;
 use stampede_storage::{LogPosition, RocksView};
-use stampede_transport::handler::Handler;
-use stampede_transport::ledger_node::ClusterNode;
-use stampede_transport::wire;
 
 /// Returns the status immediately, even without a leader.
 pub(crate) async fn status(
@@ -80,34 +81,4 @@ pub(crate) async fn status(
         serial_key_checks: key_checks.into_iter().map(Vec::from).collect(),
         ..admin::GetStatusResponse::default()
     }
-}
-
-pub(super) fn role(status: &NodeStatus) -> admin::NodeRole {
-    match status.role {
-        Role::Uninitialized => admin::NodeRole::Uninitialized,
-        Role::Learner => admin::NodeRole::Learner,
-        Role::Follower => admin::NodeRole::Follower,
-        Role::Candidate => admin::NodeRole::Candidate,
-        Role::Leader => admin::NodeRole::Leader,
-        Role::Shutdown => admin::NodeRole::Shutdown,
-    }
-}
-
-pub(crate) fn members(status: &NodeStatus) -> Vec<admin::Member> {
-    let next = status.last_log_index.map_or(0, |last| last + 1);
-    let lag = |member: &MemberStatus| {
-        next.saturating_sub(member.matched.map_or(0, |matched| matched + 1))
-    };
-    let member = |member: &MemberStatus| admin::Member {
-        node_id: member.node_id,
-        client_address: member.client_address.clone(),
-        peer_address: member.peer_address.clone(),
-        voter: member.voter,
-        matched_index: member.matched.unwrap_or(0),
-        // Only the leader knows the lag.
-        lag_entries: if status.leads() { lag(member) } else { 0 },
-        heard: member.heard.unwrap_or(false),
-        disk_low: member.disk_low.unwrap_or(false),
-    };
-    status.members.iter().map(member).collect()
 }

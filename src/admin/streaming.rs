@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
-use stampede_transport::connection::shutdown::stopped;
-use stampede_transport::errors::{Failure, Reason};
+use stampede_net::connection::shutdown::stopped;
+use stampede_net::errors::{Failure, Reason};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::{SendTimeoutError, TrySendError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};

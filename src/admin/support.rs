@@ -7,46 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::BoxStream;
+use stampede_api::wire::validate;
+use stampede_console::Diagnostics;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::metrics::CallMetrics;
 use stampede_proto::admin;
 use stampede_proto::admin::support_service_server::SupportService;
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::metrics::CallMetrics;
-use stampede_transport::wire::validate;
 use tokio::sync::watch;
 use tonic::{Request, Response, Status};
 
 use crate::limits;
 use crate::streaming::ResponseStreamLimiter;
-
-/// Diagnostics supplied by the process that runs the node. Every method reports the current state.
-pub trait Diagnostics: Send + Sync + 'static {
-    fn log_level(&self) -> admin::LogLevel;
-
-    /// Sets the log filter for the duration `within`. An empty filter restores the configured one
-    /// and needs no duration. Must be called inside a runtime.
-    ///
-    /// # Errors
-    /// Describes why the filter is invalid.
-    fn set_log_level(&self, filter: &str, within: Duration) -> Result<(), String>;
-
-    /// Renders the page that the metrics port serves. Blocks.
-    ///
-    /// # Errors
-    /// The ledger could not be read.
-    fn metrics_page(&self) -> Result<String, String>;
-
-    /// Returns file names and contents, each at most
-    /// [`stampede_storage::limits::DEBUG_FILE_BYTES_MAX`] long, with sensitive values redacted.
-    /// Blocks, and waits `metrics_apart` between two metrics samples.
-    fn debug_files(&self, redacted: bool, metrics_apart: Duration) -> Vec<(String, Vec<u8>)>;
-
-    /// Completes the node's report for the console with facts that only the process knows. Must not
-    /// block.
-    fn complete_report(&self, report: &mut admin::NodeReport);
-
-    /// Returns the node's details that only the process knows. Must not block.
-    fn details(&self) -> admin::NodeDetails;
-}
 
 pub(crate) struct Support {
     node: Arc<dyn Diagnostics>,

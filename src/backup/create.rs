@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use object_store::buffered::BufWriter;
 use stampede_admin::limits::BACKUP_READ_BYTES_MAX;
 use stampede_base::exit::{Code, Failure};
+use stampede_net::Throttle;
 use stampede_proto::admin::{BackupHeader, BackupRange};
-use stampede_transport::Throttle;
 use tokio::io::AsyncWriteExt as _;
 
 use super::catalog::{self, StoredFiles, manifest_key};

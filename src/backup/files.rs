@@ -9,7 +9,7 @@ use std::io::{BufReader, Read as _, Seek as _, Write as _};
 use std::path::Path;
 
 use stampede_base::exit::Failure;
-use stampede_transport::Throttle;
+use stampede_net::Throttle;
 
 use super::encryption::{self, Encryption, Recipients};
 use super::manifest::{Backup, LedgerFile};

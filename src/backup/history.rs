@@ -13,10 +13,10 @@ use stampede_admin::limits::BACKUP_HISTORY_POINTS_MAX;
 use stampede_base::exit::{Code, Failure};
 use stampede_consensus::Consistency;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
+use stampede_net::errors;
 use stampede_storage::codec::decode_audit_link;
 use stampede_storage::ledger::snapshot::backup::OfflineLedger;
 use stampede_storage::{AuditHash, LogPosition};
-use stampede_transport::errors;
 
 use super::archive::{self, Segment};
 use super::catalog;

@@ -18,7 +18,7 @@ const CREDENTIALS: [&[Key]; 5] = [
 /// Builds the client. It sends nothing yet.
 pub(super) fn client(bucket: &str) -> Result<AmazonS3, Failure> {
     let builder = configure(variables())?.with_bucket_name(bucket);
-    stampede_transport::security::install_provider();
+    stampede_net::security::install_provider();
     builder.build().map_err(|error| {
         let next = "check the AWS_* variables and the machine's CA certificates; see \
                     docs/operate/backup.md";

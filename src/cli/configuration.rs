@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::config::{self, LoadedConfig, Sources};
-use stampede_operations::node;
+use stampede_config::{LoadedConfig, Sources};
+use stampede_node::assembly;
 
 use super::output::{self, note};
 
@@ -45,11 +45,11 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
     match command {
         ConfigCommand::Validate(args) => {
             let loaded = load(args)?;
-            node::read_keys(&loaded.config)?;
-            node::read_gateway_secrets(&loaded.config)?;
-            let (_, certificates) = node::check_certificates(&loaded.config)?;
-            node::midtrans_status(&loaded.config)?;
-            node::check_gateway_files(&loaded.config)?;
+            assembly::read_keys(&loaded.config)?;
+            assembly::read_gateway_secrets(&loaded.config)?;
+            let (_, certificates) = assembly::check_certificates(&loaded.config)?;
+            assembly::midtrans_status(&loaded.config)?;
+            assembly::check_gateway_files(&loaded.config)?;
             let closed = loaded.config.metrics_token().and_then(|token| token.problem());
             for warning in loaded
                 .warnings
@@ -65,7 +65,7 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
                 return Err(Failure::new(Code::Configuration, loaded.mistakes.join("\n"), next));
             }
             if !certificates.mistakes.is_empty() {
-                return Err(node::certificate_failure(certificates.mistakes.join("\n")));
+                return Err(assembly::certificate_failure(certificates.mistakes.join("\n")));
             }
             match loaded.config.node.id {
                 0 => note!(
@@ -76,20 +76,22 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
         }
         ConfigCommand::Print(args) if args.effective => {
             output::print_line(
-                config::effective(&load(&args.config)?, args.show_origin).trim_end(),
+                stampede_config::effective(&load(&args.config)?, args.show_origin).trim_end(),
             );
         }
-        ConfigCommand::Print(_) => output::print_line(config::reference().trim_end()),
+        ConfigCommand::Print(_) => output::print_line(stampede_config::reference().trim_end()),
     }
     Ok(())
 }
 
 pub(super) fn load(args: &ConfigArgs) -> Result<LoadedConfig, Failure> {
-    config::load(&Sources::of_process(args.files.clone(), args.set.clone())).map_err(|error| {
-        Failure::new(
-            Code::Configuration,
-            error.to_string(),
-            "`stampede config print` shows every key with its meaning and bounds",
-        )
-    })
+    stampede_config::load(&Sources::of_process(args.files.clone(), args.set.clone())).map_err(
+        |error| {
+            Failure::new(
+                Code::Configuration,
+                error.to_string(),
+                "`stampede config print` shows every key with its meaning and bounds",
+            )
+        },
+    )
 }

@@ -6,10 +6,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 
 use stampede_base::exit::Failure;
+use stampede_config::LoadedConfig;
 use stampede_input as input;
-use stampede_operations::config::LoadedConfig;
-use stampede_operations::node::stop::StopRequests;
-use stampede_operations::{node, telemetry};
+use stampede_node::assembly::stop::StopRequests;
+use stampede_node::{assembly, telemetry};
 use tokio::runtime::Runtime;
 
 use super::cannot_start;
@@ -39,7 +39,7 @@ impl NodeArgs {
     fn load(&self) -> Result<LoadedConfig, Failure> {
         let mut loaded = configuration::load(&self.config)?;
         if self.prefer_stored_id {
-            node::prefer_stored_id(&mut loaded.config, self.token().is_some())?;
+            assembly::prefer_stored_id(&mut loaded.config, self.token().is_some())?;
         }
         Ok(loaded)
     }
@@ -71,12 +71,12 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
         runtime(if asked == 0 { cores } else { asked }, "clients").map_err(cannot_start)?;
     let running = async {
         let requests = StopRequests::listen(args.exit_with_stdin).map_err(cannot_start)?;
-        node::run(loaded, &log, args.token(), requests, clients.handle()).await
+        assembly::run(loaded, &log, args.token(), requests, clients.handle()).await
     };
     let ended = catch_unwind(AssertUnwindSafe(|| consensus.block_on(running)))
-        .unwrap_or_else(|_| Err(node::fatal::of_consensus("the main task ended", None).into()));
+        .unwrap_or_else(|_| Err(assembly::fatal::of_consensus("the main task ended", None).into()));
 
-    if let Err(node::Ended { failure, restarts: true }) = &ended {
+    if let Err(assembly::Ended { failure, restarts: true }) = &ended {
         tracing::error!(
             event = "repair_restart",
             reason = failure.message,
@@ -88,7 +88,8 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     }
 
     let panic = telemetry::last_panic();
-    let ended = ended.map_err(|ended| node::fatal::blame_panic(ended.failure, panic.as_deref()));
+    let ended =
+        ended.map_err(|ended| assembly::fatal::blame_panic(ended.failure, panic.as_deref()));
     if let Err(Failure { code, message, next }) = &ended {
         tracing::error!(
             event = "fatal",

@@ -8,11 +8,11 @@ use std::process::ExitCode;
 use clap::ArgAction;
 use clap::builder::PossibleValuesParser;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::{Log, LogFormat, LogLevel, Size};
 use stampede_input as input;
 use stampede_input::typed;
-use stampede_operations::config::{self, Log, LogFormat, LogLevel, Size};
-use stampede_operations::node::stop::StopRequests;
-use stampede_operations::telemetry;
+use stampede_node::assembly::stop::StopRequests;
+use stampede_node::telemetry;
 use stampede_sealer as sealer;
 use stampede_sealer::limits::{SEALER_FILE_BYTES, SEALER_WORKERS, SEALER_WORKERS_DEFAULT};
 use stampede_sealer::{PairFiles, Settings, worker};
@@ -198,7 +198,7 @@ pub(super) fn run(global: &Global, args: &SealerArgs) -> Result<(), Failure> {
     let settings = args.settings(global)?;
     let _control = telemetry::start(&args.log(), None);
     telemetry::queue_panics();
-    for warning in config::removed_variables() {
+    for warning in stampede_config::removed_variables() {
         tracing::warn!(event = "configuration", "{warning}");
     }
 

@@ -12,6 +12,7 @@
 
 use std::time::Duration;
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::command::RefundStep;
@@ -19,7 +20,6 @@ use stampede_domain::{
     Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, Reversal, ReversedAmount,
     Rupiah,
 };
-use stampede_transport::ledger_node::LedgerNode;
 
 use super::confirm::{Handled, not_now, reversed, unavailable, unknown};
 use super::deadline::Deadline;

@@ -1,5 +1,7 @@
 //! Submission of a notification's commands, and conversion of the ledger's replies into a response.
 
+use stampede_api::ledger_node::LedgerNode;
+use stampede_api::wire;
 use stampede_base::return_if_planted;
 use stampede_consensus::Consistency;
 use stampede_consensus::admission::PriorityClass;
@@ -10,10 +12,8 @@ use stampede_domain::{
     Caller, Command, Credential, LedgerView as _, PaymentName, Refund, Refusal, Reply,
     ReversedPayment, Role, Rupiah, doubt,
 };
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::ledger_node::LedgerNode;
-use stampede_transport::methods::CallKind;
-use stampede_transport::wire;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::methods::CallKind;
 
 use super::confirm::unavailable;
 use super::deadline::Deadline;

@@ -1,13 +1,13 @@
 //! Checks of an authentic notification against the ledger, and against the gateway's current
 //! status.
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::{
     Command, LedgerView, OrderId, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah,
 };
-use stampede_transport::errors::Failure;
-use stampede_transport::ledger_node::LedgerNode;
+use stampede_net::errors::Failure;
 
 use super::deadline::Deadline;
 use super::http::WebhookServer;

@@ -4,12 +4,12 @@
 //! its order, and the rest of the payment would fall due. The gateway resends the notification,
 //! which is recorded once the payment has reached its order or the recovery has finished.
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::{
     Command, LedgerView, OrderState, Payment, PaymentName, PaymentOutcome, ReversalKind,
     ReversedAmount, Rupiah,
 };
-use stampede_transport::ledger_node::LedgerNode;
 
 use super::confirm::{not_now, unavailable};
 use super::deadline::Deadline;

@@ -11,7 +11,7 @@ use reqwest::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::{
     Certificate, Client, ClientBuilder, Method, RequestBuilder, StatusCode, Url, redirect,
 };
-use stampede_transport::security::any_accepts_connections;
+use stampede_net::security::any_accepts_connections;
 use tokio::net::lookup_host;
 
 use super::Secret;
@@ -107,7 +107,7 @@ pub async fn exchange(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), 
 }
 
 fn builder() -> ClientBuilder {
-    stampede_transport::security::install_provider();
+    stampede_net::security::install_provider();
     Client::builder()
         .no_proxy()
         .redirect(redirect::Policy::none())

@@ -49,26 +49,27 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Extension, Router};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use stampede_api::handler::Handler;
+use stampede_api::ledger_node::LedgerNode;
 use stampede_domain::serial_code::SerialKey;
 use stampede_domain::{DrillId, Rupiah};
 use stampede_input::gateway::SnapService;
-use stampede_transport::connection::listener::Listener;
-use stampede_transport::connection::readiness::Readiness;
-use stampede_transport::drill_ledger;
-use stampede_transport::handler::Handler;
-use stampede_transport::ledger_node::LedgerNode;
-use stampede_transport::subject::Notes;
+use stampede_net::connection::listener::Listener;
+use stampede_net::connection::readiness::Readiness;
+use stampede_net::drill_ledger;
+use stampede_net::subject::Notes;
+use stampede_peers::ClusterNode;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::confirm::{Handled, unavailable, unknown};
 use super::deadline::Deadline;
-use super::midtrans::snap;
+use super::midtrans::{self, snap};
 use super::response::WebhookResponse;
 use super::{
     ForeignIds, MidtransSettings, Outcome, Received, Rejected, ReportedStatus, Secret, Secrets,
-    SharedSecrets, SharedSnapKeys, Source, Unconfirmed, WebhookMetrics, connections, midtrans,
-    xendit,
+    SharedSecrets, SharedSnapKeys, Source, Unconfirmed, WebhookMetrics, connections, xendit,
 };
 use crate::limits;
 use crate::link_checker::LinkChecker;
@@ -84,6 +85,16 @@ pub struct WebhookServer<N> {
     pub links: Option<Arc<dyn LinkChecker>>,
     pub metrics: Arc<WebhookMetrics>,
     pub unconfirmed: Unconfirmed,
+}
+
+/// [`serve`] for a real node. It is boxed for the reason that [`stampede_peers::start_node`] gives.
+pub fn serve_cluster(
+    listener: Listener,
+    server: WebhookServer<ClusterNode>,
+    readiness: Readiness,
+    stop: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(serve(listener, server, readiness, stop))
 }
 
 /// Serves webhooks until `stop` becomes true, and then answers the notifications in flight.
@@ -392,16 +403,16 @@ fn is_timeout(error: &axum::Error) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use stampede_api::wire;
     use stampede_consensus::{
         Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
     };
     use stampede_domain::serial_keys::KeyRing;
     use stampede_domain::{Command, FeatureLevel};
+    use stampede_net::errors::Reason;
+    use stampede_net::methods::CallKind;
+    use stampede_peers::ClusterNode;
     use stampede_proto::v1;
-    use stampede_transport::errors::Reason;
-    use stampede_transport::ledger_node::ClusterNode;
-    use stampede_transport::methods::CallKind;
-    use stampede_transport::wire;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, TcpStream};
 
@@ -536,7 +547,7 @@ mod tests {
         let (address, handler, _port) = serve(AcceptingNode::default(), metrics.clone()).await;
         let mut permits: Vec<_> =
             std::iter::from_fn(|| handler.limiter().try_acquire(CallKind::Webhook)).collect();
-        assert_eq!(permits.len(), stampede_transport::limits::WEBHOOKS_IN_FLIGHT_MAX);
+        assert_eq!(permits.len(), stampede_api::limits::WEBHOOKS_IN_FLIGHT_MAX);
 
         let response = answer(&address, &notice()).await;
         assert!(

@@ -7,8 +7,8 @@
 //! The refusal is normally a 422, which raises an alert, because the status may never agree. It is
 //! a 503 in the cases where nothing is lost if Midtrans stops resending.
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_domain::refund::key::attempt_of_key;
-use stampede_transport::ledger_node::LedgerNode;
 
 use super::Notification;
 use super::confirm::{Handled, not_now, unknown};

@@ -49,7 +49,7 @@ use stampede_domain::{
     SettlementReference,
 };
 pub use stampede_input::gateway::Source;
-use stampede_transport::errors::Failure;
+use stampede_net::errors::Failure;
 pub use unconfirmed::Unconfirmed;
 
 /// Authenticated notification from a gateway.

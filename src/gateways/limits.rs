@@ -67,12 +67,11 @@ pub(crate) const UNCONFIRMED_NOTICE_KEPT_FOR: Duration = Duration::from_secs(24 
 pub(crate) const DENIED_NOTICE_KEPT_FOR: Duration = Duration::from_secs(15 * 60);
 /// Concurrent connections on the webhook port. It is twice the limit on notifications, so that a
 /// shed notification gets its rejection without waiting.
-pub(crate) const WEBHOOK_CONNECTIONS_MAX: usize =
-    2 * stampede_transport::limits::WEBHOOKS_IN_FLIGHT_MAX;
+pub(crate) const WEBHOOK_CONNECTIONS_MAX: usize = 2 * stampede_api::limits::WEBHOOKS_IN_FLIGHT_MAX;
 /// Time that a connection is given to send its notification while others wait for a slot. It is
 /// many times the network latency from a gateway.
 pub(crate) const WEBHOOK_EVICTION_GRACE: Duration = Duration::from_millis(500);
 /// Timeout for a notification's request headers, and for an idle connection.
-pub(crate) const WEBHOOK_HEADER_TIMEOUT: Duration = stampede_transport::limits::HTTP1_IDLE_TIMEOUT;
+pub(crate) const WEBHOOK_HEADER_TIMEOUT: Duration = stampede_net::limits::HTTP1_IDLE_TIMEOUT;
 /// Valid secrets per gateway: the old one and the new one during a rotation.
 pub const GATEWAY_SECRETS_MAX: usize = 2;

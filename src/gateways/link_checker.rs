@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use stampede_domain::{PaymentName, SettlementReference};
-use stampede_transport::errors::Failure;
+use stampede_net::errors::Failure;
 
 pub trait LinkChecker: Send + Sync {
     /// Looks a notified payout link up at its gateway, and records its state.

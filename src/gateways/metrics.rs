@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use stampede_base::metrics::Counter;
 use stampede_base::metrics::publish::Page;
 use stampede_domain::portal::PortalName;
-use stampede_transport::methods::by_portal::{NO_REASON, Table, Verdict, publish_payments};
+use stampede_net::methods::by_portal::{NO_REASON, Table, Verdict, publish_payments};
 
 use crate::report::Suspects;
 use crate::{OTHER_GATEWAY, Outcome, Source};

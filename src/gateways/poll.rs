@@ -11,10 +11,10 @@ use std::num::NonZero;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use stampede_api::ledger_node::LedgerNode;
 use stampede_domain::{
     Command, Gateway, LedgerTime, Order, OrderId, PaymentDetails, PaymentId, PaymentName,
 };
-use stampede_transport::ledger_node::LedgerNode;
 use tokio::time::{Instant, sleep};
 
 use super::deadline::Deadline;

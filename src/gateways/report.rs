@@ -9,14 +9,14 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use serde_json::Value;
+use stampede_api::ledger_node::LedgerNode;
 use stampede_domain::portal::PortalName;
 use stampede_domain::{Order, OrderId, OrderState};
 use stampede_input::gateway::{parse_extended_order, parse_own_order};
-use stampede_transport::connection::request_log::{WEBHOOK, log_refusal};
-use stampede_transport::crowd::Crowd;
-use stampede_transport::ledger_node::LedgerNode;
-use stampede_transport::methods::by_portal::Verdict;
-use stampede_transport::subject::{AccountDigest, Notes, Subject};
+use stampede_net::connection::request_log::{WEBHOOK, log_refusal};
+use stampede_net::crowd::Crowd;
+use stampede_net::methods::by_portal::Verdict;
+use stampede_net::subject::{AccountDigest, Notes, Subject};
 use tokio::sync::Semaphore;
 
 use super::http::WebhookServer;

@@ -4,15 +4,16 @@ use axum::Json;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
+use stampede_api::issuance::refund_reason;
+use stampede_api::wire;
 use stampede_domain::refund::failure::FailedTransferOf;
 use stampede_domain::{
     OrderId, Payment, PaymentName, PaymentOutcome, Refusal, Reply, ReversedPayment,
 };
-use stampede_transport::errors::{Effect, Failure, Reason};
-use stampede_transport::issuance::refund_reason;
-use stampede_transport::methods::by_portal::Verdict;
-use stampede_transport::subject::Subject;
-use stampede_transport::{balancer, wire};
+use stampede_net::balancer;
+use stampede_net::errors::{Effect, Failure, Reason};
+use stampede_net::methods::by_portal::Verdict;
+use stampede_net::subject::Subject;
 
 use super::midtrans::Charge;
 use super::{Notification, NotificationIds, Outcome};

@@ -4,8 +4,8 @@
 //! configured, Midtrans' status overrides the notification. A cancellation or denial may concern an
 //! earlier attempt of a paid charge, so without GET Status an operator has to decide.
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_domain::{Command, PaymentName};
-use stampede_transport::ledger_node::LedgerNode;
 
 use super::confirm::{Handled, reversed, unknown};
 use super::deadline::Deadline;

@@ -7,6 +7,7 @@
 //! that another of Xendit's APIs gives it. If that is possible but not certain, the notification
 //! changes no sum, and needs review.
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::key::attempt_of_key;
@@ -15,7 +16,6 @@ use stampede_domain::{
     SettlementReference,
 };
 use stampede_input::gateway::UUID_CHARS;
-use stampede_transport::ledger_node::LedgerNode;
 use tokio::time::Instant;
 use uuid::Uuid;
 

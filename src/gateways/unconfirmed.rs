@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
+use stampede_api::ledger_node::LedgerNode;
 use stampede_domain::{Command, FeatureLevel, PaymentId};
-use stampede_transport::ledger_node::LedgerNode;
-use stampede_transport::subject::Notes;
+use stampede_net::subject::Notes;
 use tokio::time::{Instant, sleep};
 
 use super::deadline::Deadline;

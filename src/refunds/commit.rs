@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_base::clock;
 use stampede_consensus::Consistency;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
@@ -12,8 +13,7 @@ use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::{Command, Outcome, PaymentName, Refusal};
 use stampede_gateways::Source;
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::ledger_node::LedgerNode;
+use stampede_net::errors::{Failure, Reason};
 use tokio::time::Instant;
 
 use crate::Refunder;

@@ -1,14 +1,14 @@
 //! One examination of a refund by the leader: it reads the records, asks the gateway, and carries
 //! out the action that [`crate::machine`] chooses. It sends at most one request that pays.
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::payout::Attempt;
 use stampede_domain::{PaymentName, Refusal};
 use stampede_input::gateway::Source;
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::ledger_node::LedgerNode;
+use stampede_net::errors::{Failure, Reason};
 use tokio::time::Instant;
 
 use crate::commit::{Committed, Permit};

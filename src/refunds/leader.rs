@@ -10,6 +10,8 @@
 
 use std::sync::Arc;
 
+use stampede_api::handler::read_pool::Lane;
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
@@ -17,8 +19,6 @@ use stampede_domain::{LedgerView, PaymentName, Place, Refund, Totals};
 use stampede_input::gateway::Source;
 use stampede_storage::StorageError;
 use stampede_storage::ledger::Page;
-use stampede_transport::handler::read_pool::Lane;
-use stampede_transport::ledger_node::LedgerNode;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 

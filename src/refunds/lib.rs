@@ -42,12 +42,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-pub use links::PayoutLinks;
+pub use links::payout_links;
+use stampede_api::handler::Handler;
+use stampede_api::ledger_node::LedgerNode;
 use stampede_gateways::endpoint::Endpoint;
 use stampede_gateways::{Secret, SharedSecrets, Source};
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::handler::Handler;
-use stampede_transport::ledger_node::LedgerNode;
+use stampede_net::errors::{Failure, Reason};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 

@@ -1,5 +1,6 @@
 //! Look-ups of payments and payout links at the gateways. None of them moves money.
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::ledger::payment_ids;
@@ -9,14 +10,13 @@ use stampede_domain::{LedgerView, Payment, SettlementReference};
 use stampede_gateways::fields::{Field, charge_of, order_of};
 use stampede_gateways::{ForeignIds, Source};
 use stampede_input::gateway::parse_extended_order;
-use stampede_transport::errors::Failure;
-use stampede_transport::ledger_node::LedgerNode;
+use stampede_net::errors::Failure;
 
 use crate::machine::{self, Action, Shown};
 use crate::records::{Records, source_of};
 use crate::statement::{LookUp, Statement};
-use crate::xendit::Link;
-use crate::{Refunder, midtrans, unavailable, xendit};
+use crate::xendit::{self, Link};
+use crate::{Refunder, midtrans, unavailable};
 
 /// The API and id under which the gateway found a payment. The refund must be sent the same way.
 pub(crate) enum Route {

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use stampede_domain::doubt;
+use stampede_api::wire;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{Attempt, Channel};
 use stampede_domain::refund::status::{Payer, RefundContext, RefundStatus};
-use stampede_domain::{LedgerTime, LedgerView, Payment, Refund};
+use stampede_domain::{LedgerTime, LedgerView, Payment, Refund, doubt};
 use stampede_input::gateway::Source;
-use stampede_transport::wire;
 
 use crate::Settings;
 

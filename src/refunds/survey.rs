@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use stampede_base::clock;
+use stampede_base::planted::RestoreBug;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::status::{Payer, RefundContext, RefundState, RefundStatus};
-use stampede_domain::{LedgerTime, LedgerView, Payment, Place, Refund};
+use stampede_domain::{LedgerTime, LedgerView, Payment, Place, Refund, Totals};
 use stampede_storage::DueTotal;
 use tokio::time::{Instant, sleep};
 
@@ -160,6 +161,12 @@ fn pause(refunds: u64) -> Duration {
 
 fn keep_earliest<K: Ord>(times: &mut BTreeMap<K, LedgerTime>, key: K, time: LedgerTime) {
     times.entry(key).and_modify(|earliest| *earliest = time.min(*earliest)).or_insert(time);
+}
+
+/// Returns whether a recovery keeps all refunds from being paid.
+pub fn holds_refunds(totals: &Totals) -> bool {
+    (totals.recovery.open.is_some() || totals.recovery.terms.is_rehearsal)
+        && !RestoreBug::SettleWhileOpen.is_active()
 }
 
 #[cfg(test)]

@@ -38,10 +38,9 @@ pub use rebuild::booking_time;
 use stampede_backup::encryption::Identities;
 use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::{Config, serial_key};
 use stampede_domain::SeriesCode;
 use stampede_domain::serial_keys::KeyRing;
-use stampede_operations::config::Config;
-use stampede_operations::node;
 use stampede_storage::StorageError;
 use stampede_storage::proto::MemberNode;
 
@@ -90,7 +89,7 @@ impl NewNode {
     /// # Errors
     /// The configuration is not that of a listed member, or a serial key cannot be read.
     pub fn of(config: &Config) -> Result<Self, Failure> {
-        let mut members = node::members(config);
+        let mut members = stampede_config::members(config);
         if members.iter().all(|member| member.node_id != config.node.id) {
             let next = "list all nodes of the new cluster in cluster.members, and set node.id to \
                         one of them";
@@ -106,7 +105,7 @@ impl NewNode {
             data_dir: config.node.data_dir.clone(),
             cluster_name: config.cluster.name.clone(),
             members,
-            keys: node::read_keys(config)?,
+            keys: serial_key::read_keys(config)?,
             // The configuration is validated, so parsing fails only if no target is set.
             backup_target: config.backup.target.parse().ok(),
             lease_stamps: config.backup.serial_leases.then_some(config.backup.lease_stamps_min),

@@ -11,11 +11,10 @@ use stampede_backup::manifest::Member;
 use stampede_base::exit::{Code, Failure};
 use stampede_base::planted::RestoreBug;
 use stampede_base::return_if_planted;
-use stampede_operations::config::Config;
-use stampede_operations::tls_dir;
+use stampede_config::{Config, tls_dir};
+use stampede_net::security::{Dialer, Tls};
+use stampede_peers::{Cause, Fault, is_member_running};
 use stampede_storage::proto::MemberNode;
-use stampede_transport::peers::{Cause, Fault, is_member_running};
-use stampede_transport::security::{Dialer, Tls};
 
 use crate::limits::RESTORE_PROBE_TIMEOUT;
 

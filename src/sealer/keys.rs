@@ -9,10 +9,10 @@ use arc_swap::ArcSwap;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_base::metrics::Counter;
-use stampede_operations::node::reload::{self, Attempt, Files};
-use stampede_operations::tls_dir::{self, read_pem};
+use stampede_config::tls_dir::{self, read_pem};
+use stampede_net::security::{HttpsCertificate, KeyPair};
+use stampede_node::assembly::reload::{self, Attempt, Files};
 use stampede_pdf::Signer;
-use stampede_transport::security::{HttpsCertificate, KeyPair};
 
 use super::nodes::Connections;
 use super::settings::{PairFiles, Settings};

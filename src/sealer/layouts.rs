@@ -6,13 +6,13 @@
 
 use std::sync::Arc;
 
+use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_domain::FeatureLevel;
 use stampede_domain::stamping::DocumentRef;
 use stampede_pdf::{Label, Original, Plan, Rejection, Signer, Update};
 use stampede_proto::v1::document_service_client::DocumentServiceClient;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{GetOrderRequest, ListAccountStampsRequest, ReadConsistency};
-use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::nodes::{Failed, IfUnreachable, Nodes, Party};
 use super::pool::Planned;

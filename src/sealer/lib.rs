@@ -32,12 +32,12 @@ use std::sync::atomic::Ordering;
 
 use sd_notify::NotifyState;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::http::{self, Monitored as _};
-use stampede_operations::node::stop::StopRequests;
-use stampede_operations::node::supervisor;
-use stampede_transport::connection::readiness::Readiness;
-use stampede_transport::security::{Acceptor, Remote};
-use stampede_transport::{ConnectionLimits, HTTP1_LIMITS, Http1Server, Listener};
+use stampede_net::connection::readiness::Readiness;
+use stampede_net::security::{Acceptor, Remote};
+use stampede_net::{ConnectionLimits, HTTP1_LIMITS, Http1Server, Listener};
+use stampede_node::assembly::stop::StopRequests;
+use stampede_node::assembly::supervisor;
+use stampede_node::http::{self, Monitored as _};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};

@@ -7,10 +7,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use stampede_base::metrics::publish::{Page, as_f64};
 use stampede_base::metrics::{Counter, Latencies};
-use stampede_operations::http::Monitored as _;
-use stampede_operations::metrics::process;
-use stampede_transport::errors::{Effect, Reason};
-use stampede_transport::security::Validity;
+use stampede_net::errors::{Effect, Reason};
+use stampede_net::security::Validity;
+use stampede_node::http::Monitored as _;
+use stampede_node::metrics::process;
 
 use super::keys::Keys;
 use super::problems;

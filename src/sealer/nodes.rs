@@ -10,13 +10,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use arc_swap::ArcSwap;
 use hyper::HeaderMap;
 use hyper_util::client::legacy::connect::HttpConnector;
+use stampede_config::tls_dir::{self, client};
 use stampede_domain::Refusal;
-use stampede_operations::tls_dir::{self, client};
+use stampede_net::errors::{Effect, Reason};
+use stampede_net::security::{Connector, Dialer, Validity, bearer_key};
+use stampede_peers::{Fault, is_connect_error};
 use stampede_proto::v1::document_service_client::DocumentServiceClient;
 use stampede_proto::v1::{CheckSealingRequest, CheckSealingResponse};
-use stampede_transport::errors::{Effect, Reason};
-use stampede_transport::peers::{Fault, is_connect_error};
-use stampede_transport::security::{Connector, Dialer, Validity, bearer_key};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
@@ -221,7 +221,7 @@ impl Nodes {
             let connections = self.connections.load_full();
             let first = self.first.load(Ordering::Relaxed);
             let count = connections.links.len();
-            let mut delay = stampede_transport::limits::RETRY_DELAY;
+            let mut delay = stampede_net::limits::RETRY_DELAY;
             let mut is_reachable = false;
             for tried in 1..=count {
                 let at = (first + tried - 1) % count;
@@ -280,7 +280,7 @@ impl Nodes {
 #[cfg(test)]
 mod tests {
     use parking_lot::Mutex;
-    use stampede_transport::errors::Failure;
+    use stampede_net::errors::Failure;
 
     use super::*;
 

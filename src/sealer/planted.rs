@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::http::request::Parts;
+use stampede_api::rest::problem::Problem;
 use stampede_base::planted::{DocumentBug, SilentBug};
 use stampede_proto::v1::RecordSealResponse;
-use stampede_transport::rest::problem::Problem;
 
 use crate::nodes::Party;
 use crate::problems;

@@ -1,10 +1,10 @@
 //! Errors that only a sealer gives. All others are those of the nodes.
 
 use hyper::StatusCode;
-use stampede_operations::config::Size;
+use stampede_api::rest::problem::Problem;
+use stampede_config::Size;
+use stampede_net::errors::{Failure, Reason};
 use stampede_pdf::{Rejection, RejectionKind};
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::rest::problem::Problem;
 
 use crate::limits::SEALER_CHECK_INTERVAL;
 

@@ -3,19 +3,19 @@
 use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, ORIGIN};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, StatusCode};
+use stampede_api::rest::id_in;
+pub(super) use stampede_api::rest::openapi::sealer::{ACCOUNT_ROUTE, ORDER_ROUTE, PDF};
+use stampede_api::rest::problem::Problem;
+use stampede_api::wire::validate;
+use stampede_config::Size;
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{AccountId, OrderId};
 use stampede_input as input;
 use stampede_input::typed;
-use stampede_operations::config::Size;
+use stampede_net::drill_ledger;
+use stampede_net::errors::Failure;
 use stampede_pdf as pdf;
 use stampede_pdf::Length;
-use stampede_transport::drill_ledger;
-use stampede_transport::errors::Failure;
-use stampede_transport::rest::id_in;
-pub(super) use stampede_transport::rest::openapi::sealer::{ACCOUNT_ROUTE, ORDER_ROUTE, PDF};
-use stampede_transport::rest::problem::Problem;
-use stampede_transport::wire::validate;
 
 use crate::limits::SEALER_QUOTED_CHARS_MAX;
 

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::config::{Size, https_url};
-use stampede_operations::metrics_token::MetricsToken;
-use stampede_operations::tls_dir::client::is_loopback;
+use stampede_config::metrics_token::MetricsToken;
+use stampede_config::tls_dir::client::is_loopback;
+use stampede_config::{Size, https_url};
 use stampede_pdf::limits::PUBLIC_URL_CHARS_MAX;
 
 #[derive(Debug, Clone)]

@@ -7,8 +7,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use parking_lot::Mutex;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::health::Check;
-use stampede_operations::http::Monitored;
+use stampede_health::Check;
+use stampede_node::http::Monitored;
 use stampede_pdf::Signer;
 
 use super::keys::Keys;

@@ -24,8 +24,7 @@ macro_rules! stub_ledger_node {
 
         fn indexed(
             _: &Self::View,
-        ) -> Option<&<::stampede_transport::ClusterNode as ::stampede_transport::LedgerNode>::View>
-        {
+        ) -> Option<&<::stampede_peers::ClusterNode as ::stampede_api::LedgerNode>::View> {
             None
         }
 

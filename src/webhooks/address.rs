@@ -13,7 +13,7 @@ use futures_util::future::BoxFuture;
 use ipnet::IpNet;
 use reqwest::Url;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use stampede_transport::security::any_accepts_connections;
+use stampede_net::security::any_accepts_connections;
 use tokio::net::lookup_host;
 
 use crate::limits::{ENDPOINT_NETWORKS_MAX, ENDPOINT_URL_BYTES_MAX};

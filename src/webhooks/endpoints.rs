@@ -5,6 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use prost::Message as _;
+use stampede_api::events::service::position_since;
+use stampede_api::events::{Reader, TYPES};
+use stampede_api::handler::{Handler, unexpected_reply};
+use stampede_api::wire;
 use stampede_base::clock;
 use stampede_consensus::Consistency;
 use stampede_domain::portal::{
@@ -14,19 +18,16 @@ use stampede_domain::portal::{
 use stampede_domain::{
     AccountId, LedgerTime, LedgerView as _, Outcome, Refusal, Role, serial_keys,
 };
+use stampede_net::deadline;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::metrics::CallMetrics;
+use stampede_net::security::Rights;
+use stampede_peers::ClusterNode;
 use stampede_proto::admin::change_endpoint_request::Change;
 use stampede_proto::admin::endpoint_service_server::EndpointService;
 use stampede_proto::{admin, v1};
 use stampede_storage::access::AccessState;
 use stampede_storage::{RocksView, StorageError};
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::events::service::position_since;
-use stampede_transport::events::{Reader, TYPES};
-use stampede_transport::handler::{Handler, unexpected_reply};
-use stampede_transport::ledger_node::ClusterNode;
-use stampede_transport::metrics::CallMetrics;
-use stampede_transport::security::Rights;
-use stampede_transport::wire::{self, deadline};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 

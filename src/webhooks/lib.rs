@@ -19,12 +19,12 @@ mod worker;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use stampede_api::events::Feed;
+use stampede_api::handler::Handler;
 use stampede_domain::LedgerView as _;
 use stampede_domain::portal::{Endpoint, EndpointState, PortalName};
+use stampede_peers::ClusterNode;
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
-use stampede_transport::events::Feed;
-use stampede_transport::handler::Handler;
-use stampede_transport::ledger_node::ClusterNode;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 

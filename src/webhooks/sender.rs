@@ -7,12 +7,12 @@ use std::time::{Duration, UNIX_EPOCH};
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use reqwest::{Certificate, Client, Url, redirect};
 use serde_json::json;
+use stampede_api::events;
 use stampede_base::clock;
 use stampede_domain::LedgerTime;
 use stampede_domain::portal::{DeliveryProblem, Endpoint};
 use stampede_domain::serial_keys::KeyRing;
 use stampede_proto::v1;
-use stampede_transport::events;
 
 use super::address::{self, Destination, NotAllowed, Resolver};
 use super::secret::Secret;
@@ -44,7 +44,7 @@ pub(super) struct Sender {
 /// Builds the HTTP client without connecting. The client trusts only the CAs in `ca_pem`, or the
 /// system's CAs if `ca_pem` is empty.
 pub(crate) fn client(destination: Destination, ca_pem: &str) -> Result<Client, String> {
-    stampede_transport::security::install_provider();
+    stampede_net::security::install_provider();
     let cas = Certificate::from_pem_bundle(ca_pem.as_bytes()).map_err(describe)?;
     let builder = Client::builder()
         .no_proxy()

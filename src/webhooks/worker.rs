@@ -2,6 +2,9 @@
 
 use std::sync::Arc;
 
+use stampede_api::events::{Event, EventPage, Reader};
+use stampede_api::handler::read_pool::Lane;
+use stampede_api::ledger_node::LedgerNode as _;
 use stampede_base::clock;
 use stampede_base::planted::PortalBug;
 use stampede_consensus::Consistency;
@@ -12,11 +15,8 @@ use stampede_domain::portal::{
     FeedPosition, PortalCommand, PortalName,
 };
 use stampede_domain::{LedgerView as _, Outcome};
+use stampede_net::errors::Failure;
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
-use stampede_transport::errors::Failure;
-use stampede_transport::events::{Event, EventPage, Reader};
-use stampede_transport::handler::read_pool::Lane;
-use stampede_transport::ledger_node::LedgerNode as _;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
@@ -128,12 +128,13 @@ impl Worker {
         let mut attempts = JoinSet::new();
         let mut is_behind = self.fill().await;
         let [mut polls, mut records] =
-            [stampede_transport::limits::EVENT_POLL_INTERVAL, limits::DELIVERY_RECORD_INTERVAL]
-                .map(|period| {
+            [stampede_api::limits::EVENT_POLL_INTERVAL, limits::DELIVERY_RECORD_INTERVAL].map(
+                |period| {
                     let mut ticks = interval(period);
                     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
                     ticks
-                });
+                },
+            );
         loop {
             let now = self.now();
             while let Some((position, event)) = self.outbox.start(now) {

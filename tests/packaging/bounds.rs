@@ -6,11 +6,11 @@ use stampede_backup::limits as backup;
 use stampede_consensus::limits as consensus;
 use stampede_domain::limits as domain;
 use stampede_input::limits as input;
-use stampede_operations::limits as operations;
+use stampede_net::limits as transport;
+use stampede_node::limits as operations;
 use stampede_pdf::limits as pdf;
 use stampede_storage::limits as storage;
 use stampede_testkit::manual::assert_table_is_current;
-use stampede_transport::limits as transport;
 use stampede_webhooks::limits as webhooks;
 
 fn count(number: impl ToString) -> String {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use stampede_base::exit::Code;
-use stampede_operations::config::{Config, Profile, Sources, load, reference};
+use stampede_config::{Config, Profile, Sources, load, reference};
 
 use crate::support::{output_of, printed, stampede};
 
@@ -38,7 +38,7 @@ fn listen_addresses_match_the_member_list() {
 
 #[test]
 fn sample_key_is_valid_and_marked_for_development() {
-    let key = stampede_operations::serial_key::read(&node(1).serials.key_file).unwrap();
+    let key = stampede_config::serial_key::read(&node(1).serials.key_file).unwrap();
     assert!(key.is_for_development);
 }
 

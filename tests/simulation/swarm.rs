@@ -8,9 +8,9 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use stampede_base::planted;
+use stampede_config::Profile;
 use stampede_consensus::{LogBudget, Safeguard};
 use stampede_domain::FeatureLevel;
-use stampede_operations::config::Profile;
 use stampede_storage::log::integrity::RepairPolicy;
 
 use crate::cluster::NODES;

@@ -6,9 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stampede_consensus::{LogBudget, Node, NodeSettings};
+use stampede_peers::{ClusterIdentity, ClusterNode, DialOverrides, GrpcPeers};
 use stampede_storage::{DataDir, LedgerStore, LogPosition, LogWrite, MemoryBudget};
-use stampede_transport::peers::DialOverrides;
-use stampede_transport::{ClusterIdentity, ClusterNode, GrpcPeers};
 
 use crate::support::{append, entries, open_stores, position, write};
 

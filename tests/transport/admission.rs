@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
+use stampede_api::limits;
 use stampede_proto::v1;
 use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_test_support::sales::{order_id, order_request, payment_request};
-use stampede_transport::limits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -117,7 +117,7 @@ pub(crate) fn withhold(
     for _ in 0..calls {
         let mut connection = connection.clone();
         holding.spawn(async move {
-            // None is held longer than `limits::CALL_BODY_TIMEOUT`.
+            // None is held longer than `stampede_net::limits::CALL_BODY_TIMEOUT`.
             loop {
                 std::future::poll_fn(|context| connection.poll_ready(context)).await.unwrap();
                 let _ = connection.call(withheld(method, bytes)).await;
@@ -227,7 +227,7 @@ async fn excess_connection_is_closed_until_another_closes() {
     let open = || async { TcpStream::connect(&node.client_address).await.unwrap() };
     // One is the node's own client.
     let mut connections = Vec::new();
-    for _ in 1..limits::CLIENT_CONNECTIONS_MAX {
+    for _ in 1..stampede_net::limits::CLIENT_CONNECTIONS_MAX {
         let mut connection = open().await;
         assert!(is_admitted(&mut connection).await);
         connections.push(connection);

@@ -1,12 +1,12 @@
 //! Invalid input: the error names the field and the limit, and nothing changes.
 
+use stampede_net::limits;
 use stampede_proto::admin::{
     ListRefundsDueRequest, ListSeriesRequest, OpenSeriesRequest, Series, SetPolicyRequest,
     SettleRefundRequest, Totals,
 };
 use stampede_proto::v1;
 use stampede_test_support::sales::{order_request, payment_request};
-use stampede_transport::limits;
 use tonic::{Code, Status};
 use tonic_types::StatusExt;
 

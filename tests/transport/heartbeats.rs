@@ -4,8 +4,7 @@ use futures_util::{StreamExt, stream};
 use prost::Message;
 use stampede_consensus::proto::AppendRequest;
 use stampede_consensus::{PeerLink, Peers};
-use stampede_transport::GrpcPeers;
-use stampede_transport::peers::DialOverrides;
+use stampede_peers::{DialOverrides, GrpcPeers};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 

@@ -283,10 +283,7 @@ async fn invalid_filter_names_its_field() {
     let all = ListOrdersRequest::default();
     for (request, field) in [
         (
-            ListOrdersRequest {
-                page_size: stampede_transport::limits::PAGE_SIZE_MAX + 1,
-                ..all.clone()
-            },
+            ListOrdersRequest { page_size: stampede_api::limits::PAGE_SIZE_MAX + 1, ..all.clone() },
             "page_size",
         ),
         (ListOrdersRequest { states: vec![0], ..all.clone() }, "states"),

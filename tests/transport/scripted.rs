@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
+use stampede_api::{Handler, LedgerNode};
 use stampede_consensus::{
     Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason,
 };
@@ -16,12 +17,12 @@ use stampede_domain::{
     PaymentOutcome, Place, Quantity, Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber,
     Totals, forward_look_ups, limits,
 };
+use stampede_net::{CallMetrics, Signals};
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_storage::StorageError;
 use stampede_test_support::sales::payment_request;
-use stampede_transport::{CallMetrics, Handler, LedgerNode, Signals};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tonic::transport::Channel;
@@ -435,8 +436,8 @@ async fn generating_many_codes_yields_to_other_tasks() {
     let before = turns.load(SeqCst);
     client.clone().submit_batch(batch(1, 2)).await.unwrap();
     other.abort();
-    let codes_printed_in_turns = stampede_transport::limits::RESPONSE_CODES_MAX
-        / stampede_transport::limits::CODES_PER_YIELD;
+    let codes_printed_in_turns =
+        stampede_api::limits::RESPONSE_CODES_MAX / stampede_api::limits::CODES_PER_YIELD;
     assert!(turns.load(SeqCst) - before >= codes_printed_in_turns as usize);
 }
 

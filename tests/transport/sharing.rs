@@ -3,11 +3,11 @@
 
 use std::time::Instant;
 
+use stampede_api::limits;
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_test_support::sales::{order_id, order_request};
-use stampede_transport::limits;
 use tokio::task::JoinSet;
 use tonic::Code;
 use tonic::transport::Channel;
@@ -92,7 +92,7 @@ async fn caller_with_every_stream_and_connection_locks_out_nobody_else() {
         streams.push(node.client.submit_stream(tokio_stream::pending()).await.unwrap());
     }
     // One is the node's own client.
-    for _ in 1..limits::CLIENT_CONNECTIONS_MAX {
+    for _ in 1..stampede_net::limits::CLIENT_CONNECTIONS_MAX {
         let mut client = Client::new(channel(&node.client_address).await);
         client.get_stock(v1::GetStockRequest::default()).await.unwrap();
         connections.push(client);

@@ -5,16 +5,24 @@ use std::time::{Duration, Instant};
 
 use stampede_admin::Admin;
 use stampede_admin::port::serve_admin;
-use stampede_admin::support::Diagnostics;
+use stampede_api::port::serve_client;
+use stampede_api::{Handler, LedgerNode};
 use stampede_consensus::{LogBudget, Node, NodeSettings};
+use stampede_console::Diagnostics;
+use stampede_console::summary::node_summary;
 use stampede_domain::Rupiah;
 use stampede_domain::serial_code::SerialKey;
 use stampede_domain::serial_keys::KeyRing;
-use stampede_gateways::SharedSnapKeys;
 use stampede_gateways::http::{self, WebhookServer};
 use stampede_gateways::{
-    MidtransSettings, Secret, Secrets, SharedSecrets, StatusClient, WebhookMetrics, limits,
+    MidtransSettings, Secret, Secrets, SharedSecrets, SharedSnapKeys, StatusClient, WebhookMetrics,
+    limits,
 };
+use stampede_net::connection::readiness::Readiness;
+use stampede_net::errors::OnStorageError;
+use stampede_net::{CallMetrics, Signals};
+use stampede_peers::service::{Peers, serve_peers};
+use stampede_peers::{ClusterIdentity, ClusterNode, DialOverrides, GrpcPeers};
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{
     GetStatusRequest, GetStatusResponse, InitRequest, LogLevel, NodeDetails, NodeReport, NodeRole,
@@ -25,16 +33,8 @@ use stampede_proto::v1::command::Command;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_refunds::{Apis, Refunder, Settings};
-use stampede_server::client::serve_client;
-use stampede_server::peer_service::{Peers, serve_peers};
 use stampede_storage::proto::MemberNode;
 use stampede_storage::{DataDir, MemoryBudget, StorageError};
-use stampede_transport::connection::readiness::Readiness;
-use stampede_transport::peers::DialOverrides;
-use stampede_transport::{
-    CallMetrics, ClusterIdentity, ClusterNode, GrpcPeers, Handler, LedgerNode, OnStorageError,
-    Signals,
-};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -152,7 +152,8 @@ pub(crate) fn spawn_client_port<N: LedgerNode>(
         Refunder::new(handler.clone(), Apis::default(), Settings::default(), Arc::default());
     let readiness = Readiness::new(signals.serving.clone());
     let feed = Arc::default();
-    tokio::spawn(serve_client(listener.into(), handler, refunder, feed, calls, signals, readiness));
+    let links = stampede_refunds::payout_links(refunder, calls.clone());
+    tokio::spawn(serve_client(listener.into(), handler, links, feed, calls, signals, readiness));
 }
 
 /// Starts a node that accepts notifications from these gateways.
@@ -219,11 +220,16 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
         node.clone(),
         identity.clone(),
         Box::new(Vec::new),
+        Box::new({
+            let node = node.clone();
+            let calls = calls.clone();
+            move || node_summary(&node, &calls, &FakeDiagnostics::default())
+        }),
         calls.clone(),
         on_storage_error,
         signals.stop.clone(),
     );
-    tokio::spawn(serve_peers(peer, peer_service, signals.stop));
+    tokio::spawn(serve_peers(peer.into(), peer_service, signals.stop));
     TestNode {
         client: IssuanceServiceClient::new(channel(&client_address).await),
         admin: AdminServiceClient::new(channel(&admin_address).await),

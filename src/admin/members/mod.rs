@@ -5,22 +5,20 @@ mod repair;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use stampede_api::handler::Handler;
+use stampede_api::wire::{status, validate};
 use stampede_consensus::{MemberChange, MemberError, MemberLevels, MemberPlan, Quorum, limits};
 use stampede_domain::Caller;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::metrics::CallMetrics;
+use stampede_net::security::Rights;
+use stampede_net::{deadline, fields};
+use stampede_peers::{ClusterIdentity, ClusterNode, DialOverrides, GrpcPeers, node_keys};
 use stampede_proto::admin;
 use stampede_proto::admin::member_service_server::MemberService;
 use stampede_storage::LedgerStore as _;
 use stampede_storage::proto::MemberNode;
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::handler::Handler;
-use stampede_transport::ledger_node::ClusterNode;
-use stampede_transport::metrics::CallMetrics;
-use stampede_transport::peers::{ClusterIdentity, DialOverrides, GrpcPeers, node_keys};
-use stampede_transport::security::Rights;
-use stampede_transport::wire::{deadline, validate};
 use tonic::{Request, Response, Status};
-
-use crate::status;
 
 pub struct Members {
     handler: Handler<ClusterNode>,
@@ -161,7 +159,7 @@ impl Members {
         for (field, address) in
             [("peer_address", &peer_address), ("client_address", &client_address)]
         {
-            if !address.is_empty() && !validate::is_host_port(address) {
+            if !address.is_empty() && !fields::is_host_port(address) {
                 return Err(Failure::invalid(
                     field,
                     format_args!("must be host:port, is {address:?}"),
@@ -204,8 +202,8 @@ impl Members {
         request: admin::CreateJoinTokenRequest,
         context: CallContext,
     ) -> Result<admin::CreateJoinTokenResponse, Failure> {
-        let token = validate::fixed_bytes("token_id", &request.token_id)?;
-        let secret = validate::fixed_bytes("secret_blake3", &request.secret_blake3)?;
+        let token = fields::fixed_bytes("token_id", &request.token_id)?;
+        let secret = fields::fixed_bytes("secret_blake3", &request.secret_blake3)?;
         let valid_for_ms = validate::token_validity(request.valid_for_ms)?;
         self.record(&format!("create join token {}", hex::encode(token)), context).await?;
         let issued =
@@ -349,39 +347,4 @@ impl MemberService for Members {
         };
         self.calls.finalize_upgrade.respond(finalized).await
     }
-}
-
-/// Validated ids from the request of a joining node.
-pub struct JoinIds {
-    pub token: [u8; 16],
-    pub joiner: [u8; 16],
-}
-
-/// Validates the request of a joining node.
-///
-/// # Errors
-/// `INVALID_FIELD`, or `OTHER_CLUSTER` if the token belongs to another cluster.
-pub fn validate_admit_request(
-    request: &stampede_consensus::proto::AdmitRequest,
-    cluster_id: &str,
-) -> Result<JoinIds, Failure> {
-    let presented = JoinIds {
-        token: validate::fixed_bytes("token_id", &request.token_id)?,
-        joiner: validate::fixed_bytes("joiner", &request.joiner)?,
-    };
-    for (field, address) in
-        [("peer_address", &request.peer_address), ("client_address", &request.client_address)]
-    {
-        if !validate::is_host_port(address) {
-            return Err(Failure::invalid(field, format_args!("must be host:port, is {address:?}")));
-        }
-    }
-    if cluster_id.is_empty() || request.cluster_id != cluster_id {
-        let message = format!(
-            "the token is for cluster {}, but this node is in cluster {cluster_id:?}",
-            request.cluster_id
-        );
-        return Err(Failure::new(Reason::OtherCluster, message));
-    }
-    Ok(presented)
 }

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 
 use stampede_consensus::MemberError;
 use stampede_domain::caller::ShortText;
+use stampede_net::errors::Failure;
+use stampede_peers::node_keys;
 use stampede_proto::admin::repair_service_server::RepairService;
 use stampede_proto::admin::{
     ChooseLedgerRequest, ChooseLedgerResponse, GiveUpMembersRequest, GiveUpMembersResponse,
     TrustClocksRequest, TrustClocksResponse, TrustDisksRequest, TrustDisksResponse,
 };
 use stampede_storage::ClusterCommand;
-use stampede_transport::errors::Failure;
-use stampede_transport::peers::node_keys;
 use tonic::{Request, Response, Status};
 
 use super::{CallContext, Members};

@@ -9,9 +9,9 @@ use stampede_admin::backup::BackupSource;
 use stampede_base::exit::{Code, Failure};
 use stampede_base::planted::RestoreBug;
 use stampede_domain::LedgerView as _;
+use stampede_peers::ClusterNode;
 use stampede_storage::proto::HaltCause;
 use stampede_storage::{AuditHash, LedgerStore as _};
-use stampede_transport::ClusterNode;
 
 use super::keeper::Keeper;
 use super::log::Log;

@@ -8,7 +8,7 @@ use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_consensus::Consistency;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
-use stampede_transport::Throttle;
+use stampede_net::Throttle;
 
 use super::super::archive::Segment;
 use super::super::catalog::{self, Owner};

@@ -5,7 +5,7 @@
 
 use stampede_base::clock;
 use stampede_base::exit::Failure;
-use stampede_transport::Throttle;
+use stampede_net::Throttle;
 use tokio::time::sleep;
 
 use super::super::files;

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
+use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::telemetry::escape_lines;
+use stampede_node::telemetry::escape_lines;
 use stampede_restore::compare::{Comparison, Listed};
 use stampede_restore::events::Serials;
 use stampede_restore::survivors::Survivor;
 use stampede_restore::trail::Relation;
-use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::loss::floor_flags;
 use super::recover;

@@ -12,7 +12,7 @@ use stampede_backup::history::Known;
 use stampede_backup::limits::BACKUP_RATE_DEFAULT;
 use stampede_backup::volume::Volume;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::config::Size;
+use stampede_config::Size;
 use stampede_proto::admin::backup_service_client::BackupServiceClient as Client;
 use stampede_proto::admin::read_backup_request::Request;
 use stampede_proto::admin::read_backup_response::Response;

@@ -11,7 +11,7 @@ use stampede_backup::target::Target;
 use stampede_backup::verify::{Fetched, Verified};
 use stampede_backup::{archive, verified};
 use stampede_base::exit::{Code, Failure, counted};
-use stampede_operations::serial_key;
+use stampede_config::serial_key;
 use stampede_storage::offline::Replayed;
 
 use super::{IdentityArg, Steps, TargetArg, WorkDirArg};

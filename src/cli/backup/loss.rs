@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::{Value, json};
 use stampede_base::exit::{Code, Failure};
+use stampede_config::Config;
 use stampede_domain::SeriesCode;
 use stampede_domain::restore::SeriesGap;
 use stampede_input as input;
 use stampede_input::typed;
-use stampede_operations::config::Config;
 use stampede_restore::{Floors, Loss, Options, Restored};
 
 use super::IdentityArg;

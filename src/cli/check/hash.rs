@@ -6,7 +6,7 @@
 
 use serde_json::json;
 use stampede_base::exit::Failure;
-use stampede_operations::health::digests::{Replica, compare, newest_common};
+use stampede_health::digests::{Replica, compare, newest_common};
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{GetStatusRequest, ListDigestsRequest};
 

@@ -112,7 +112,7 @@ fn votes(node: &NodeDetails) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use stampede_operations::health::READINESS;
+    use stampede_node::readiness::READINESS;
 
     use super::*;
 

@@ -8,9 +8,7 @@ use futures_util::future::join_all;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::FeatureLevel;
-use stampede_operations::health::assessment::{
-    backup_warning, is_restored_and_waiting, is_uninitialized,
-};
+use stampede_health::assessment::{backup_warning, is_restored_and_waiting, is_uninitialized};
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::member_service_client::MemberServiceClient;
 use stampede_proto::admin::{

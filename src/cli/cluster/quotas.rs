@@ -4,13 +4,13 @@
 //! that an operator has set.
 
 use clap::Args;
+use stampede_api::wire::portals::quota_limit;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::portal::Limit;
 use stampede_input::typed;
+use stampede_net::limits::{SAMPLE_ACCOUNT_STAMPS_MAX, SAMPLE_PORTAL_STAMPS_MAX};
 use stampede_proto::admin::quota_service_client::QuotaServiceClient as Client;
 use stampede_proto::admin::{ListQuotasRequest, QuotaTerms, SetQuotaRequest};
-use stampede_transport::limits::{SAMPLE_ACCOUNT_STAMPS_MAX, SAMPLE_PORTAL_STAMPS_MAX};
-use stampede_transport::wire::portals::quota_limit;
 
 use super::init::FINALIZE;
 use crate::connection::{Call, Servers};

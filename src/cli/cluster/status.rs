@@ -6,16 +6,16 @@ use std::time::Duration;
 use clap::Args;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
+use stampede_api::wire::waiting::{NO_STORES, WaitingNode};
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::health::assessment::{
+use stampede_health::assessment::{
     assess, backup_warning, health_word, is_uninitialized, prefix_health_word, voters,
 };
-use stampede_operations::health::{diagnosis, waiting};
+use stampede_health::{diagnosis, waiting};
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{GetStatusRequest, GetStatusResponse, HaltCause, NodeRole, Repair};
 use stampede_storage::limits::REPAIR_PERIOD_MS;
-use stampede_transport::wire::waiting::{NO_STORES, WaitingNode};
 use tokio::time::{Instant, sleep};
 use tonic::transport::Channel;
 use tonic::{Request, Response};

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use stampede_operations::limits::CERTIFICATE_BACKDATE;
-use stampede_operations::tls_dir;
-use stampede_transport::security::{Certificate, Holder};
+use stampede_config::limits::CERTIFICATE_BACKDATE;
+use stampede_config::tls_dir;
+use stampede_net::security::{Certificate, Holder};
 
 use crate::limits::{CERTIFICATE_WARNING_MAX, CERTIFICATE_WARNING_MIN};
 use crate::output;

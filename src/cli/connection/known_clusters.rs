@@ -7,7 +7,7 @@
 use std::path::{Path, PathBuf};
 
 use stampede_base::exit::Failure;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 
 /// Name of the folder of records inside a cluster's folder. It is also the extension of the second
 /// folder of records, which lies beside the file of contexts and is named after that file.

@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::Refusal;
-use stampede_transport::errors::reason_of;
-use stampede_transport::peers::{Cause, Fault};
+use stampede_net::errors::reason_of;
+use stampede_peers::{Cause, Fault};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::Channel;
@@ -574,7 +574,7 @@ mod tests {
 
     #[test]
     fn timeout_does_not_hide_the_servers_reason() {
-        use stampede_transport::errors;
+        use stampede_net::errors;
 
         let too_late =
             errors::Failure::new(errors::Reason::NotInTime, "the deadline passed").status();

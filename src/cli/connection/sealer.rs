@@ -11,15 +11,14 @@ use reqwest::{Method, RequestBuilder, Response, StatusCode, Url};
 use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
 use stampede_base::exit::{Code, Failure};
-use stampede_transport::peers::Fault;
+use stampede_peers::Fault;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Code as GrpcCode;
 use uuid::Uuid;
 
 use super::advice::{about_sealing, advice, after_restore};
-use super::announce_write;
 use super::credentials::Credentials;
-use super::{hides_earlier_attempt, is_transient_refusal};
+use super::{announce_write, hides_earlier_attempt, is_transient_refusal};
 use crate::limits::{
     CLI_PDF_GROWTH_BYTES_MAX, CLI_RETRY_DELAY, CLI_RETRY_TIME_MIN, CLI_SEALER_RETRY_DELAY_MAX,
     CLI_SEALER_TIMEOUT, CLI_UPLOAD_BYTES_PER_SECOND_MIN,

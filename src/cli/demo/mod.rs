@@ -336,7 +336,7 @@ fn instructions(folder: &Path, base: u16) -> String {
 
 #[cfg(test)]
 mod tests {
-    use stampede_operations::config::{Sources, load};
+    use stampede_config::{Sources, load};
 
     use super::*;
 

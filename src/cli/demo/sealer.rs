@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use reqwest::{Method, Url};
 use stampede_base::exit::Failure;
-use stampede_operations::tls_dir::signing;
+use stampede_config::tls_dir::signing;
 
 use super::process::{Process, cannot, stampede};
 use crate::connection::credentials::Credentials;

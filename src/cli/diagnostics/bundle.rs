@@ -16,11 +16,11 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
+use stampede_api::limits::DEBUG_METRICS_INTERVAL_MAX;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_proto::admin::CollectDebugFilesRequest;
 use stampede_proto::admin::support_service_client::SupportServiceClient as Client;
-use stampede_transport::limits::DEBUG_METRICS_INTERVAL_MAX;
 use tokio::time::timeout;
 
 use crate::connection::{self, Call};

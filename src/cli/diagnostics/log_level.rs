@@ -5,11 +5,11 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use futures_util::future::join_all;
 use serde_json::json;
+use stampede_api::limits::LOG_FILTER_DURATION_MAX;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::telemetry::LogFilter;
+use stampede_node::telemetry::LogFilter;
 use stampede_proto::admin::support_service_client::SupportServiceClient as Client;
 use stampede_proto::admin::{GetLogLevelRequest, LogLevel, SetLogLevelRequest};
-use stampede_transport::limits::LOG_FILTER_DURATION_MAX;
 
 use crate::connection::Call;
 use crate::output::{self, Record, counted, note};

@@ -6,8 +6,8 @@
 use std::path::{Path, PathBuf};
 
 use stampede_base::exit::Failure;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 use stampede_input as input;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
 use super::folder::{IDENTITY, read};
 use super::installer::Installer;

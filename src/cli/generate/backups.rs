@@ -7,9 +7,9 @@ use clap::Args;
 use stampede_backup::encryption::{self, Identities};
 use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::Backup;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 use stampede_input as input;
-use stampede_operations::config::Backup;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
 use super::folder::{CREDENTIALS, IDENTITY, read, variable, with_variable};
 use super::machine::parse_machine;

@@ -9,15 +9,15 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::tls_dir::authority::Authority;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::tls_dir::{self, AUTHORITIES, CERTIFICATE};
+use stampede_config::{Config, https_url};
 use stampede_consensus::limits::MEMBERS_MAX;
 use stampede_domain::{Caller, Credential, Role};
 use stampede_input as input;
-use stampede_operations::config::{Config, https_url};
-use stampede_operations::tls_dir::authority::Authority;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
-use stampede_operations::tls_dir::{self, AUTHORITIES, CERTIFICATE};
+use stampede_net::security::{Certificate, Holder};
 use stampede_sealer as sealer;
-use stampede_transport::security::{Certificate, Holder};
 
 use super::backups::{self, BackupArgs};
 use super::balancer::Balancer;

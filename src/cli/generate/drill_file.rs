@@ -10,7 +10,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 use toml::{Spanned, Table, Value};
 
 use super::folder::read;

@@ -3,11 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use stampede_base::exit::{Code, Failure};
+use stampede_config::{Config, Sources, serial_key, tls_dir};
 use stampede_domain::Role;
 use stampede_input as input;
-use stampede_operations::config::{self, Config, Sources};
-use stampede_operations::{serial_key, tls_dir};
-use stampede_transport::security::Certificate;
+use stampede_net::security::Certificate;
 
 use super::{is_plain_path, secrets};
 use crate::connection::known_clusters;
@@ -22,7 +21,8 @@ pub(crate) const IDENTITY: &str = "backup-identity.txt";
 /// Reads a configuration without the environment's settings.
 pub(super) fn parse(file: &Path) -> Result<Config, Failure> {
     let sources = Sources { files: vec![file.to_owned()], ..Sources::default() };
-    let loaded = config::load(&sources).map_err(|error| invalid_folder(error.to_string()))?;
+    let loaded =
+        stampede_config::load(&sources).map_err(|error| invalid_folder(error.to_string()))?;
     Ok(loaded.config)
 }
 

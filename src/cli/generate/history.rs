@@ -12,8 +12,8 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use stampede_base::exit::Failure;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 use stampede_input::toml_file;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
 use super::folder::{invalid_folder, read};
 

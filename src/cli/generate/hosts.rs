@@ -5,10 +5,10 @@ use std::path::Path;
 
 use serde::Deserialize;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::Config;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 use stampede_consensus::limits::MEMBERS_MAX;
 use stampede_input::toml_file;
-use stampede_operations::config::Config;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 use toml::Value;
 
 use super::folder::{read, subfolders};

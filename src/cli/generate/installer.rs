@@ -9,7 +9,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 
 use super::folder::{CREDENTIALS, subfolders};
 use super::machine::MACHINES;

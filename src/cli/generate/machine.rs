@@ -8,14 +8,14 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::Config;
+use stampede_config::tls_dir::authority::Authority;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::tls_dir::{self, CERTIFICATE};
 use stampede_input as input;
 use stampede_input::endpoint;
-use stampede_operations::config::Config;
-use stampede_operations::tls_dir::authority::Authority;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
-use stampede_operations::tls_dir::{self, CERTIFICATE};
-use stampede_transport::peers::token;
-use stampede_transport::security::Holder;
+use stampede_net::security::Holder;
+use stampede_peers::token;
 use tempfile::TempDir;
 use toml::Value;
 

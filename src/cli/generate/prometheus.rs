@@ -7,9 +7,9 @@ use std::path::Path;
 
 use serde_json::json;
 use stampede_base::exit::Failure;
-use stampede_operations::config::Config;
-use stampede_operations::tls_dir::AUTHORITIES;
-use stampede_operations::tls_dir::files::{PRIVATE, PUBLIC, write_file};
+use stampede_config::Config;
+use stampede_config::tls_dir::AUTHORITIES;
+use stampede_config::tls_dir::files::{PRIVATE, PUBLIC, write_file};
 
 use super::folder::{SHARED, read};
 use super::hosts::Hosts;

@@ -8,9 +8,8 @@ use std::path::Path;
 use stampede_backup::location::Location;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::config::Config;
-use stampede_operations::node;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::{Config, serial_key};
 
 use super::folder::{SHARED, load, read};
 use crate::connection::known_clusters;
@@ -65,7 +64,7 @@ pub(super) fn new_target(old: &str, saved: &str, given: Option<&str>) -> Result<
 /// backup target is empty, so from then on only this record can make `init` refuse nodes that were
 /// not restored.
 pub(super) fn begin(dir: &Path, config: &Config) -> Result<(), Failure> {
-    let keys = node::read_keys(config)?;
+    let keys = serial_key::read_keys(config)?;
     known_clusters::record(dir, &keys.checks(), &config.cluster.name)?;
     let before = dir.join(BEFORE_RESTORE);
     if before.exists() {

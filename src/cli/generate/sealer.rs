@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use stampede_base::exit::{Code, Failure};
+use stampede_config::Config;
+use stampede_config::tls_dir::authority::Authority;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::tls_dir::{self, signing};
 use stampede_domain::{Caller, Credential, Role};
 use stampede_input as input;
 use stampede_input::endpoint;
-use stampede_operations::config::Config;
-use stampede_operations::tls_dir::authority::Authority;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
-use stampede_operations::tls_dir::{self, signing};
-use stampede_transport::security::{Certificate, Holder};
+use stampede_net::security::{Certificate, Holder};
 
 use super::folder::{newest_client, read, variable, with_variable};
 use super::history::checksum;

@@ -10,9 +10,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use stampede_base::exit::{Code, Failure};
+use stampede_config::tls_dir::AUTHORITIES;
+use stampede_config::tls_dir::files::{PRIVATE, PUBLIC, write_file};
 use stampede_input as input;
-use stampede_operations::tls_dir::AUTHORITIES;
-use stampede_operations::tls_dir::files::{PRIVATE, PUBLIC, write_file};
 
 use super::folder::{self, CREDENTIALS, IDENTITY, SERIAL_KEY, SHARED, read};
 use super::installer::PROGRAM;

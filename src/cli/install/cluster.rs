@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stampede_base::exit::Failure;
+use stampede_config::{Config, serial_key};
 use stampede_domain::Role;
-use stampede_operations::config::Config;
-use stampede_operations::node;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::{GetSerialKeysRequest, GetStatusRequest};
 use tokio::time::{Instant, sleep};
@@ -128,7 +127,8 @@ impl Cluster {
 
     /// Refuses a configuration that lacks a serial key of the ledger. No flag overrides this.
     pub(super) async fn check_serial_keys(&self, config: &Config) -> Result<(), Failure> {
-        let ours: Vec<_> = node::read_keys(config)?.checks().iter().map(hex::encode).collect();
+        let ours: Vec<_> =
+            serial_key::read_keys(config)?.checks().iter().map(hex::encode).collect();
         let call = Call::read("reading the serial keys");
         let servers = self.global.admins();
         let ledger = servers

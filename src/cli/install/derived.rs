@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use stampede_base::exit::Failure;
-use stampede_operations::config::Config;
-use stampede_operations::tls_dir::AUTHORITIES;
+use stampede_config::Config;
+use stampede_config::tls_dir::AUTHORITIES;
 
 use super::cluster::admin_address;
 use super::survey::Survey;

@@ -4,10 +4,10 @@ use std::fmt;
 use std::time::Duration;
 
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::metrics_token;
-use stampede_operations::telemetry::escape;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
-use stampede_operations::tls_dir::{self, signing};
+use stampede_config::metrics_token;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
+use stampede_config::tls_dir::{self, signing};
+use stampede_node::telemetry::escape;
 use tokio::time::sleep;
 
 use super::bundle::{Bundle, Service};

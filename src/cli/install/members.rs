@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_peers::token;
 use stampede_proto::admin::member_service_client::MemberServiceClient as Client;
 use stampede_proto::admin::{
     ListMembersResponse, Member, PromoteMemberRequest, RemoveMemberRequest, ReplaceMemberRequest,
 };
-use stampede_transport::peers::token;
 use tokio::time::{Instant, sleep};
 
 use super::changes::refuse;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use stampede_backup::limits::LEASE_POLL_MAX;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::health::backups;
+use stampede_health::backups;
 use tokio::time::sleep;
 
 use super::cluster::Cluster;

@@ -5,8 +5,8 @@
 use std::net::SocketAddr;
 
 use stampede_base::exit::Failure;
-use stampede_operations::config::{self, Config, Gateways, Sources};
-use stampede_transport::security::{Certificate, read_certificates};
+use stampede_config::{Config, Gateways, Sources};
+use stampede_net::security::{Certificate, read_certificates};
 
 use super::bundle::Bundle;
 use super::report::Report;
@@ -57,7 +57,7 @@ fn parse(shared: &str) -> Option<Config> {
     std::fs::write(&file, shared).ok()?;
 
     let sources = Sources { files: vec![file.path().to_owned()], ..Sources::default() };
-    Some(config::load(&sources).ok()?.config)
+    Some(stampede_config::load(&sources).ok()?.config)
 }
 
 fn own_certificate(pem: &str) -> Option<Certificate> {

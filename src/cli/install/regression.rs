@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::health::assessment::assess;
-use stampede_operations::health::backups;
+use stampede_health::assessment::assess;
+use stampede_health::backups;
 use stampede_proto::admin::Problem;
 
 use super::survey::Survey;

@@ -2,8 +2,8 @@
 
 use stampede_base::exit::Failure;
 use stampede_domain::FeatureLevel;
-use stampede_operations::health::assessment::check_quorum_without;
-use stampede_operations::health::level;
+use stampede_health::assessment::check_quorum_without;
+use stampede_health::level;
 use stampede_proto::admin::{GetStatusResponse, Member, NodeRole, Problem};
 
 use super::changes::refuse;

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use stampede_admin::limits::WATCH_PROGRESS_INTERVAL;
 use stampede_base::exit::Failure;
 use stampede_input::typed;
-use stampede_operations::telemetry::escape;
+use stampede_node::telemetry::escape;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::ledger_event::Event;
 use stampede_proto::admin::refund_command::Command as Step;

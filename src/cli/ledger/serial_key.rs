@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use stampede_api::wire::validate;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::serial_key;
 use stampede_domain::serial_code;
-use stampede_operations::serial_key;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{
     GetSerialKeysRequest, GetSerialKeysResponse, MemberSerialKeys, RotateSerialKeyRequest,
 };
 use stampede_proto::v1::SeriesState;
-use stampede_transport::wire::validate;
 use uuid::Uuid;
 
 use super::{describe_commit_info, series};

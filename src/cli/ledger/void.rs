@@ -8,12 +8,12 @@ use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_domain::recovery::Recovery;
 use stampede_domain::{LedgerTime, PolicyTerms, Refusal, Rupiah};
+use stampede_net::errors;
 use stampede_proto::admin::payment_service_client::PaymentServiceClient;
 use stampede_proto::admin::{Policy, RecoveryState};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use stampede_proto::v1::{Order, OrderState, Payment, PaymentName, VoidOrderRequest};
 use stampede_reconciliation::sums::withdrawn_idr;
-use stampede_transport::errors;
 use uuid::Uuid;
 
 use super::{describe_commit_info, order, payment, settings};

@@ -25,9 +25,9 @@ use stampede_domain::OrderId;
 use stampede_gateways::limits::{MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
 use stampede_input as input;
 use stampede_input::notifications::{self, Notification};
-use stampede_transport::limits::TLS_HANDSHAKE_TIMEOUT;
-use stampede_transport::peers::Fault;
-use stampede_transport::security::{Dialer, install_provider};
+use stampede_net::limits::TLS_HANDSHAKE_TIMEOUT;
+use stampede_net::security::{Dialer, install_provider};
+use stampede_peers::Fault;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::Global;

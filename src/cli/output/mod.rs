@@ -21,7 +21,7 @@ use comfy_table::{Table, presets};
 use serde_json::{Map, Value};
 use stampede_base::exit::{Code, Failure};
 pub(super) use stampede_base::exit::{counted, rupiah};
-use stampede_operations::telemetry::{escape, escape_lines};
+use stampede_node::telemetry::{escape, escape_lines};
 
 pub(super) use self::spreadsheet::csv;
 pub(super) use self::words::duration;

@@ -6,9 +6,9 @@ use std::io;
 use std::os::fd::AsFd;
 
 use comfy_table::{ColumnConstraint, Width};
+use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_base::exit::Failure;
-use stampede_operations::telemetry::escape_lines;
-use stampede_transport::limits::PAGE_SIZE_MAX;
+use stampede_node::telemetry::escape_lines;
 
 use crate::output::progress::Progress;
 use crate::output::{self, Format, Record};

@@ -9,14 +9,14 @@ use serde_json::json;
 use stampede_admin::limits::CERTIFICATE_LIFETIME_MAX;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::tls_dir::authority::{Authority, hosts_of};
+use stampede_config::tls_dir::files::exists;
+use stampede_config::tls_dir::{self, AUTHORITIES, CERTIFICATE, check, signing};
 use stampede_domain::{Caller, Credential, Role};
 use stampede_input as input;
-use stampede_operations::tls_dir::authority::{Authority, hosts_of};
-use stampede_operations::tls_dir::files::exists;
-use stampede_operations::tls_dir::{self, AUTHORITIES, CERTIFICATE, check, signing};
+use stampede_net::security::{Certificate, Findings, Holder};
 use stampede_pdf::Signer;
 use stampede_sealer::limits::ISSUER_NAME_CHARS_MAX;
-use stampede_transport::security::{Certificate, Findings, Holder};
 
 use super::{parse_host, parse_name, parse_role};
 use crate::help::examples;

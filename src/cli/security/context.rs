@@ -10,9 +10,9 @@ use clap::Subcommand;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::tls_dir;
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 use stampede_input as input;
-use stampede_operations::tls_dir;
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
 
 use super::{parse_host, parse_name};
 use crate::Global;

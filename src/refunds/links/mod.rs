@@ -13,23 +13,32 @@ mod request;
 
 use std::sync::Arc;
 
+use stampede_api::ledger_node::LedgerNode;
+use stampede_api::wire::validate;
 use stampede_domain::Refusal;
 use stampede_input::gateway::Source;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::limits::CALL_BYTES_MAX;
+use stampede_net::metrics::CallMetrics;
+use stampede_net::security::Rights;
+use stampede_net::{accepting, deadline};
 use stampede_proto::v1;
-use stampede_proto::v1::payout_link_service_server::PayoutLinkService;
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::ledger_node::LedgerNode;
-use stampede_transport::metrics::CallMetrics;
-use stampede_transport::security::Rights;
-use stampede_transport::wire::{deadline, validate};
+use stampede_proto::v1::payout_link_service_server::{PayoutLinkService, PayoutLinkServiceServer};
 use tokio::time::timeout;
+use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
 use crate::{Refunder, limits, unavailable};
 
-pub struct PayoutLinks<N> {
-    pub refunder: Arc<Refunder<N>>,
-    pub calls: Arc<CallMetrics>,
+/// Returns the client port's `PayoutLinkService`.
+pub fn payout_links<N: LedgerNode>(refunder: Arc<Refunder<N>>, calls: Arc<CallMetrics>) -> Routes {
+    let service = PayoutLinkServiceServer::new(PayoutLinks { refunder, calls });
+    Routes::new(accepting!(service, CALL_BYTES_MAX)).prepare()
+}
+
+struct PayoutLinks<N> {
+    refunder: Arc<Refunder<N>>,
+    calls: Arc<CallMetrics>,
 }
 
 #[tonic::async_trait]

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::Refusal;
 use stampede_domain::refund::command::RefundStep;
@@ -11,8 +12,7 @@ use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::Channel;
 use stampede_gateways::link_checker::{LinkChecker, LinkNotice, NotifiedLink};
 use stampede_input::gateway::Source;
-use stampede_transport::errors::Failure;
-use stampede_transport::ledger_node::LedgerNode;
+use stampede_net::errors::Failure;
 use tokio::time::timeout;
 
 use super::refused;

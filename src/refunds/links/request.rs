@@ -1,6 +1,8 @@
 //! A portal's request for a payout link: it returns the open link, replaces one that went to
 //! another address, or makes a new one.
 
+use stampede_api::ledger_node::LedgerNode;
+use stampede_api::wire;
 use stampede_consensus::Consistency;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::ledger::payment_ids;
@@ -10,11 +12,9 @@ use stampede_domain::refund::payout::{Attempt, AttemptNote};
 use stampede_domain::refund::status::Payer;
 use stampede_domain::{LedgerView, PaymentName, Refusal, Role};
 use stampede_input::gateway::Source;
+use stampede_net::errors::{Failure, Reason};
+use stampede_net::security::Rights;
 use stampede_proto::v1;
-use stampede_transport::errors::{Failure, Reason};
-use stampede_transport::ledger_node::LedgerNode;
-use stampede_transport::security::Rights;
-use stampede_transport::wire;
 use tokio::time::sleep;
 
 use super::refused;

@@ -5,7 +5,7 @@ use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::status::Payer;
-use stampede_transport::errors::Reason;
+use stampede_net::errors::Reason;
 
 use super::gateways::Answer::{Refusal, UnknownStatus};
 use super::gateways::Call::{CreateLink, ReadLink, ReadPayment, VoidLink};

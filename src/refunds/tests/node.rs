@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::{Consistency, Read, ReadError, SubmitError, Submitted};
 use stampede_domain::ledger::DrillView;
 use stampede_domain::{
@@ -10,7 +11,6 @@ use stampede_domain::{
     apply, forward_look_ups,
 };
 use stampede_storage::StorageError;
-use stampede_transport::ledger_node::LedgerNode;
 
 /// A time in 2100. The engine uses the later of the ledger's time and the wall clock.
 const START: LedgerTime = LedgerTime(4_102_444_800_000);

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use stampede_api::handler::Handler;
 use stampede_consensus::Consistency;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::refund::command::RefundCommand;
@@ -17,9 +18,8 @@ use stampede_domain::{
     SeriesCode, StampNumber,
 };
 use stampede_gateways::{Secret, Secrets};
-use stampede_transport::errors::Reason;
-use stampede_transport::handler::Handler;
-use stampede_transport::security::Rights;
+use stampede_net::errors::Reason;
+use stampede_net::security::Rights;
 
 use super::gateways::{Gateways, PAYMENT_ID};
 use super::node::{MemoryNode, State};

@@ -9,7 +9,7 @@ use rcgen::{
     SanType,
 };
 use serde_json::{Value, json};
-use stampede_operations::config::{Sources, load};
+use stampede_config::{Sources, load};
 
 use super::{
     BALANCER, CHART, EVERYTHING, PLATFORM, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run,

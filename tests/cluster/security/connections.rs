@@ -4,9 +4,9 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::path::Path;
 
+use stampede_net::security::Dialer;
 use stampede_test_support::block_on;
 use stampede_test_support::http::Request;
-use stampede_transport::security::Dialer;
 
 use super::{Ca, configured, denials, dialer, run_as, secure, start, writes};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};

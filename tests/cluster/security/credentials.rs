@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::{Value, json};
-use stampede_operations::tls_dir;
+use stampede_config::tls_dir;
+use stampede_net::security::Certificate;
 use stampede_test_support::has_program;
-use stampede_transport::security::Certificate;
 
 use super::roles::audit;
 use super::{Ca, configured, denials, dialer, run_as, secure, watches};
@@ -367,7 +367,7 @@ fn anonymous_denials_leave_room_in_the_log_for_a_revoked_key() {
     let (cluster, ca) = secure(1);
     let key = create(&cluster, "leaked.key", &["clerk", "desk"]);
     cluster.json(None, &["key", "revoke", &key.id]);
-    let paths: Vec<_> = stampede_transport::methods::all()
+    let paths: Vec<_> = stampede_net::methods::all()
         .filter(|(service, _)| service.starts_with("stampede."))
         .map(|(service, method)| format!("/{service}/{}", method.name))
         .collect();

@@ -45,8 +45,7 @@ fn all_methods() -> BTreeSet<String> {
 
 #[test]
 fn table_lists_every_method_and_no_other() {
-    let ours =
-        stampede_transport::methods::all().filter(|(service, _)| service.starts_with("stampede."));
+    let ours = stampede_net::methods::all().filter(|(service, _)| service.starts_with("stampede."));
     let listed = ours.map(|(service, method)| format!("/{service}/{}", method.name));
     assert_eq!(listed.collect::<BTreeSet<_>>(), all_methods());
 }

@@ -3,11 +3,11 @@
 use std::fs;
 
 use futures_util::{StreamExt as _, stream};
+use stampede_api::limits;
 use stampede_input::metrics_page::MetricsPage;
 use stampede_proto::v1;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_test_support::sales::{order_id, order_request};
-use stampede_transport::limits;
 use tonic::codegen::Service as _;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};

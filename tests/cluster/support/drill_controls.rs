@@ -19,10 +19,10 @@ pub(crate) fn jump_clocks(cluster: &Cluster, ahead_ms: i64) {
 
 #[cfg(feature = "drill-controls")]
 mod calls {
+    use stampede_net::security::Connector;
     use stampede_proto::drill::drill_service_client::DrillServiceClient;
     use stampede_proto::drill::{ArmCrashPointRequest, SetClockRequest};
     use stampede_test_support::block_on;
-    use stampede_transport::security::Connector;
     use tonic::transport::{Channel, Endpoint};
 
     use crate::harness::Cluster;

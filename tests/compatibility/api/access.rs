@@ -2,8 +2,8 @@
 //! the table.
 
 use stampede_domain::Role;
-use stampede_transport::errors::Reason;
-use stampede_transport::methods::{self, Allowed};
+use stampede_net::errors::Reason;
+use stampede_net::methods::{self, Allowed};
 
 use crate::support::contract::{self, Facts};
 

@@ -5,8 +5,8 @@ use std::fs;
 
 use serde_json::{Value, json};
 use stampede_domain::FeatureLevel;
+use stampede_peers::token;
 use stampede_storage::{DataDir, LogStore as _, LogWrite, MemoryBudget, Vote};
-use stampede_transport::peers::token;
 
 use super::fixture::{self, Answers, Fixture};
 use super::gate;

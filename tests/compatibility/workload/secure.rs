@@ -5,10 +5,10 @@ use std::fs;
 
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::json;
+use stampede_config::tls_dir;
 use stampede_domain::serial_code::SerialKey;
-use stampede_operations::tls_dir;
+use stampede_net::security::{Connector, Dialer};
 use stampede_test_support::block_on;
-use stampede_transport::security::{Connector, Dialer};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Response, Status};
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use stampede_config::Profile;
 use stampede_consensus::Consistency;
 use stampede_consensus::fitness::{Step, Throttle};
 use stampede_consensus::proto::VoteRequest;
-use stampede_operations::config::Profile;
 use stampede_storage::Vote;
 
 use super::{FOREVER, ms, ready, slow_ledger, zone};

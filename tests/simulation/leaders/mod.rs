@@ -8,7 +8,7 @@ mod transfer;
 
 use std::time::Duration;
 
-use stampede_operations::config::Profile;
+use stampede_config::Profile;
 
 use crate::cluster::Cluster;
 use crate::directed::stalled_disk;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use stampede_config::Profile;
 use stampede_consensus::{Consistency, MemberChange};
-use stampede_operations::config::Profile;
 use stampede_storage::Vote;
 
 use super::{ms, slow_ledger, zone};

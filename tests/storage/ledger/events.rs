@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use shorthand::*;
+use stampede_api::events::Reader;
 use stampede_domain::ReversedAmount::{Part, Whole};
 use stampede_domain::portal::endpoint::FeedPosition;
 use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryTerms};
@@ -24,7 +25,6 @@ use stampede_domain::{
 };
 use stampede_proto::v1::Event;
 use stampede_storage::{LedgerStore as _, RocksLedger, RocksView};
-use stampede_transport::events::Reader;
 
 use crate::support::{entry, index_faults, new_ledger, raise_level, reference};
 

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use stampede_api::wire::{self, validate};
 use stampede_domain::{
     Command, DrillId, FeatureLevel, Gateway, LedgerTime, LedgerView as _, Payment, PaymentName,
     ReversalKind, ReversedAmount, Rupiah, SettlementReference,
@@ -12,7 +13,6 @@ use stampede_proto::v1;
 use stampede_reconciliation::{Comparison, Intake, Statement};
 use stampede_storage::{LedgerStore as _, RocksLedger, RocksView, SortedKeys, count_reads, keys};
 use stampede_testkit::tables::saved;
-use stampede_transport::wire::{self, validate};
 use tempfile::TempDir;
 
 use super::contents;

@@ -1,5 +1,6 @@
 //! The payments that `GetOrder` and `ListPayments` show for one order.
 
+use stampede_api::limits::ORDER_PAYMENTS_SHOWN_MAX;
 use stampede_proto::admin::payment_service_client::PaymentServiceClient;
 use stampede_proto::admin::{CorrectEntryRequest, ListPaymentsRequest};
 use stampede_proto::v1;
@@ -9,7 +10,6 @@ use stampede_proto::v1::PaymentOutcome::{
 };
 use stampede_proto::v1::command::Command;
 use stampede_storage::limits::LIST_RECORDS_EXAMINED_MAX;
-use stampede_transport::limits::ORDER_PAYMENTS_SHOWN_MAX;
 
 use super::{id, payment, place, void};
 use crate::support::{TestNode, channel, ok, patiently, start_with_series};

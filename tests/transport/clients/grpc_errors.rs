@@ -4,10 +4,10 @@ use std::io::Write;
 
 use futures_util::stream;
 use prost::Message;
+use stampede_net::limits;
 use stampede_proto::admin::GetStatusRequest;
 use stampede_proto::v1;
 use stampede_test_support::sales::order_request;
-use stampede_transport::limits;
 use tonic::codec::CompressionEncoding::{Deflate, Gzip};
 use tonic::{Code, Status};
 
@@ -69,7 +69,7 @@ async fn size_limits_apply_after_decompression() {
     let node = start_with_series().await;
     let mut client = node.client.clone().send_compressed(Gzip);
     let large = |bytes| v1::PlaceOrderRequest { account_id: "a".repeat(bytes), ..order(1) };
-    let too_large = || batch(large(limits::CLIENT_MESSAGE_BYTES_MAX));
+    let too_large = || batch(large(stampede_api::limits::CLIENT_MESSAGE_BYTES_MAX));
     let mut responses = ok(client.submit_stream(stream::iter([too_large()])).await);
     let rows = [
         (

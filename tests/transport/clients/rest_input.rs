@@ -1,7 +1,7 @@
 //! REST requests as people really send them: each is read as meant, or refused with its cause.
 
 use serde_json::json;
-use stampede_transport::limits;
+use stampede_net::limits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -226,9 +226,10 @@ async fn response_to_the_start(address: &str, start: &[u8]) -> String {
 #[tokio::test]
 async fn oversized_body_is_refused_before_it_has_arrived() {
     let node = start_with_series().await;
-    for (path, bytes_max) in
-        [("/v1/orders", limits::CALL_BYTES_MAX), ("/v1/batches", limits::CLIENT_MESSAGE_BYTES_MAX)]
-    {
+    for (path, bytes_max) in [
+        ("/v1/orders", limits::CALL_BYTES_MAX),
+        ("/v1/batches", stampede_api::limits::CLIENT_MESSAGE_BYTES_MAX),
+    ] {
         let head =
             format!("POST {path} HTTP/1.1\r\nHost: node\r\nContent-Type: application/json\r\n");
         let starts = [

@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
+use stampede_api::limits;
 use stampede_proto::v1;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_test_support::http::Reply;
-use stampede_transport::limits;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -71,7 +71,7 @@ async fn idle_http1_connections_lock_out_neither_rest_nor_grpc() {
     rlimit::increase_nofile_limit(u64::MAX).unwrap();
     let node = start_with_series().await;
     let mut idle = Vec::new();
-    for _ in 0..limits::HTTP1_CONNECTIONS_MAX + 50 {
+    for _ in 0..stampede_net::limits::HTTP1_CONNECTIONS_MAX + 50 {
         idle.push(TcpStream::connect(&node.client_address).await.unwrap());
         idle.last_mut().unwrap().write_all(b"GET /v1/sto").await.unwrap();
     }

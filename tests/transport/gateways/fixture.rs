@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use stampede_api::{Handler, LedgerNode};
 use stampede_consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted};
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::serial_keys::KeyRing;
@@ -16,11 +17,11 @@ use stampede_gateways::http::{WebhookServer, serve};
 use stampede_gateways::{
     MidtransSettings, Outcome, SharedSecrets, SharedSnapKeys, SnapKey, Source, StatusClient,
 };
+use stampede_peers::ClusterNode;
 use stampede_proto::v1;
 use stampede_storage::RocksView;
 use stampede_test_support::gateways::Gateways;
 use stampede_test_support::gateways::script::Script;
-use stampede_transport::{ClusterNode, Handler, LedgerNode};
 use tokio::net::TcpListener;
 use tokio::sync::{Barrier, watch};
 

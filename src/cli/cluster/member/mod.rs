@@ -17,12 +17,12 @@ use plan::Confirmation;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
 use stampede_consensus::proto::JoinToken;
+use stampede_peers::token;
 use stampede_proto::admin::member_service_client::MemberServiceClient as Client;
 use stampede_proto::admin::{
     CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, PromoteMemberRequest,
     RemoveMemberRequest,
 };
-use stampede_transport::peers::token;
 
 use crate::connection::{Call, Servers};
 use crate::help::examples;

@@ -69,7 +69,7 @@ impl FromStr for NodeOrAddress {
         match text.parse::<u64>() {
             Ok(0) => Err("node ids start at 1".to_owned()),
             Ok(id) => Ok(Self::Node(id)),
-            Err(_) if stampede_transport::wire::validate::is_host_port(text) => {
+            Err(_) if stampede_net::fields::is_host_port(text) => {
                 Ok(Self::PeerAddress(text.to_owned()))
             }
             Err(_) => Err("must be a node id, or the host:port of its peer listener".to_owned()),

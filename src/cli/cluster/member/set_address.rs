@@ -4,14 +4,14 @@ use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
 use stampede_input as input;
-use stampede_operations::node::addresses::{self, OfflineChange};
+use stampede_node::assembly::addresses::{self, OfflineChange};
 use stampede_proto::admin::SetMemberAddressRequest;
 use stampede_storage::proto::MemberNode;
 
 use super::Client;
 use crate::connection::Call;
-use crate::output::note;
-use crate::{ConfigArgs, Global, configuration, output};
+use crate::output::{self, note};
+use crate::{ConfigArgs, Global, configuration};
 
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("addresses").multiple(true))]

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use minijinja::{Environment, UndefinedBehavior};
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::config::Config;
-use stampede_operations::tls_dir::AUTHORITIES;
-use stampede_operations::tls_dir::files::{PUBLIC, write_file};
+use stampede_config::Config;
+use stampede_config::tls_dir::AUTHORITIES;
+use stampede_config::tls_dir::files::{PUBLIC, write_file};
 use toml::{Table, Value};
 
 use self::plan::Plan;

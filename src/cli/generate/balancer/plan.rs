@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
+use stampede_config::Config;
 use stampede_consensus::limits::CALL_DEADLINE_MAX;
 use stampede_gateways::limits::MIDTRANS_STATUS_TIMEOUT;
 use stampede_input as input;
-use stampede_operations::config::Config;
-use stampede_transport::balancer;
-use stampede_transport::limits::CONNECTION_CALLS_MAX;
+use stampede_net::balancer;
+use stampede_net::limits::CONNECTION_CALLS_MAX;
 
 use crate::generate::is_plain_path;
 use crate::generate::machine::{at_port, parse_machine};

@@ -2,14 +2,14 @@
 
 use clap::Args;
 use serde_json::json;
+use stampede_api::events::to_json;
+use stampede_api::limits::{EVENT_WAIT_MAX, PAGE_SIZE_MAX};
 use stampede_base::exit::Failure;
 use stampede_input as input;
 use stampede_input::typed::time::{Time, Zone};
-use stampede_operations::telemetry::escape;
+use stampede_node::telemetry::escape;
 use stampede_proto::v1::event_service_client::EventServiceClient as Client;
 use stampede_proto::v1::{EventStart, ListEventsRequest};
-use stampede_transport::events::to_json;
-use stampede_transport::limits::{EVENT_WAIT_MAX, PAGE_SIZE_MAX};
 
 use super::unix_ms;
 use crate::Global;

@@ -3,6 +3,7 @@
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::{Value, json};
 use stampede_admin::limits::QUOTAS_LISTED_MAX;
+use stampede_api::wire::portals::quota_limit;
 use stampede_base::exit::Failure;
 use stampede_domain::portal::{Limit, PortalName};
 use stampede_input as input;
@@ -12,7 +13,6 @@ use stampede_proto::admin::quota_service_client::QuotaServiceClient as Client;
 use stampede_proto::admin::{
     ListQuotasRequest, ListQuotasResponse, PortalQuota, QuotaLimit, QuotaTerms, SetQuotaRequest,
 };
-use stampede_transport::wire::portals::quota_limit;
 
 use super::portal_name;
 use crate::Global;

@@ -1,10 +1,10 @@
 //! Fetches the payments of the ledger with which a statement is compared.
 
+use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_base::exit::Failure;
 use stampede_proto::admin::ListPaymentsRequest;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_reconciliation::Intake;
-use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::no_room;
 use crate::Global;

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
+use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_base::exit::{Code, Failure};
 use stampede_input::gateway::Source;
 use stampede_input::typed;
@@ -16,7 +17,6 @@ use stampede_input::typed::dates::DateOrder;
 use stampede_reconciliation::{
     Comparison, FindingKind, Intake, IntakeError, Reconciliation, Statement, Sum, Totals,
 };
-use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::approve::ApproveArgs;
 use super::transfers::ColumnArgs;

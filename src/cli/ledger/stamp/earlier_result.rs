@@ -3,12 +3,12 @@
 
 use std::path::Path;
 
+use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_base::exit::{Code, Failure};
 use stampede_pdf as pdf;
 use stampede_proto::v1::document_service_client::DocumentServiceClient;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{GetOrderRequest, ListAccountStampsRequest, UsedStamp};
-use stampede_transport::limits::PAGE_SIZE_MAX;
 
 use super::document::Sha256Digest;
 use crate::Global;

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::json;
+use stampede_api::wire;
 use stampede_base::exit::{Code, Failure};
-use stampede_operations::tls_dir::{self, AUTHORITIES};
+use stampede_config::tls_dir::{self, AUTHORITIES};
+use stampede_net::security::{Certificate, Holder, Identity};
 use stampede_proto::admin::{KeyHolder, ListKeysResponse};
-use stampede_transport::security::{Certificate, Holder, Identity};
-use stampede_transport::wire;
 
 use super::revoke::{found_in_folder, paths_in};
 use super::{describe, has_passed, holder_of, listed, revocation_of};

@@ -13,10 +13,11 @@ use serde_json::json;
 use stampede_admin::limits::CERTIFICATE_LIFETIME_MAX;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::tls_dir::files::{PRIVATE, write_file};
 use stampede_domain::portal::PortalAccounts;
 use stampede_domain::{Caller, Role};
 use stampede_input::typed::time::{Time, Zone};
-use stampede_operations::tls_dir::files::{PRIVATE, write_file};
+use stampede_net::security::api_key::SecretKey;
 use stampede_proto::admin::credential_service_client::CredentialServiceClient;
 use stampede_proto::admin::key_service_client::KeyServiceClient as Client;
 use stampede_proto::admin::{
@@ -24,7 +25,6 @@ use stampede_proto::admin::{
     RevokedName,
 };
 use stampede_storage::access::life_cycle::EVERY_ROLE;
-use stampede_transport::security::api_key::SecretKey;
 
 pub(crate) use self::endpoint::{compare_with_keys, fetch_endpoints};
 pub(super) use self::new_certificate::check_new_certificate;

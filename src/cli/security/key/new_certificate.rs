@@ -4,9 +4,9 @@ use std::path::Path;
 
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::tls_dir;
 use stampede_domain::Caller;
 use stampede_domain::portal::PortalAccounts;
-use stampede_operations::tls_dir;
 use stampede_proto::admin::ListKeysResponse;
 
 use super::revoke::reusable_at_ms;

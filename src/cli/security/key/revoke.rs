@@ -7,10 +7,11 @@ use hex::FromHex as _;
 use serde_json::json;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_config::limits::CERTIFICATE_BACKDATE;
+use stampede_config::tls_dir;
 use stampede_domain::Role;
 use stampede_input as input;
-use stampede_operations::limits::CERTIFICATE_BACKDATE;
-use stampede_operations::tls_dir;
+use stampede_net::security::{Certificate, Holder, Identity, api_key};
 use stampede_proto::admin::credential_service_client::CredentialServiceClient;
 use stampede_proto::admin::key_service_client::KeyServiceClient as Client;
 use stampede_proto::admin::{
@@ -19,7 +20,6 @@ use stampede_proto::admin::{
 };
 use stampede_storage::access::KeyId;
 use stampede_storage::access::life_cycle::EVERY_ROLE;
-use stampede_transport::security::{Certificate, Holder, Identity, api_key};
 
 use super::{covers, endpoint, holder_of, listed};
 use crate::Global;

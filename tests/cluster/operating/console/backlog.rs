@@ -1,7 +1,7 @@
 //! Cost of the clerks' tools while many refunds are due.
 
 use serde_json::Value;
-use stampede_admin::limits::CONSOLE_REFUNDS_READ_MAX;
+use stampede_console::limits::CONSOLE_REFUNDS_READ_MAX;
 
 use super::money::{money, pair};
 use super::{pay, place, submit};

@@ -1,7 +1,7 @@
 //! `stampede order history`: an order's events, with the commands that the ledger refused.
 
 use serde_json::Value;
-use stampede_admin::limits::SEARCH_REFUSALS_MAX;
+use stampede_console::limits::SEARCH_REFUSALS_MAX;
 use stampede_proto::admin::GetOrderHistoryRequest;
 use stampede_proto::v1;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;

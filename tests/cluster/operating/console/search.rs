@@ -1,7 +1,7 @@
 //! `Search`: what a query finds, and the history of its order.
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use stampede_admin::limits::{SEARCH_GATEWAYS_MAX, SEARCH_PAYMENTS_MAX, SEARCH_QUERY_BYTES_MAX};
+use stampede_console::limits::{SEARCH_GATEWAYS_MAX, SEARCH_PAYMENTS_MAX, SEARCH_QUERY_BYTES_MAX};
 use stampede_proto::admin::order_event::Event;
 use stampede_proto::admin::{OrderChange, SearchRequest, SearchResponse};
 use stampede_proto::v1::command::Command;

@@ -1,0 +1,154 @@
+//! `SubmitStream`: batches that are pipelined on one call, with a limit on those in flight.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures_util::StreamExt;
+use futures_util::future::OptionFuture;
+use futures_util::stream::{self, BoxStream};
+use stampede_consensus::StreamOrder;
+use stampede_net::deadline;
+use stampede_net::errors::{Failure, Reason, of_library};
+use stampede_net::metrics::Call;
+use stampede_net::security::Rights;
+use stampede_proto::v1;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tonic::{Code, Request, Status, Streaming};
+
+use super::Issuance;
+use super::outcomes::BatchReport;
+use crate::handler::Handler;
+use crate::ledger_node::LedgerNode;
+use crate::limits;
+use crate::wire::validate;
+
+impl<N: LedgerNode> Issuance<N> {
+    pub(super) fn respond_to_stream(
+        &self,
+        request: Request<Streaming<v1::SubmitBatchRequest>>,
+    ) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
+        let call = self.calls.submit_stream.start();
+        let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
+        let rights = Rights::from_request(&request);
+        let handler = self.handler.for_caller(&request);
+        let report = BatchReport::new("SubmitStream", &request, &self.calls);
+        let order = StreamOrder::default();
+        let batches = admitted_batches(request.into_inner(), self.stop.clone(), ends);
+        // The client's reading drives the stream: with this many responses unread, no further batch
+        // is accepted. Other clients are not affected. Batches are first polled in arrival order.
+        let responses = batches
+            .then(move |batch| {
+                check_batch(
+                    handler.clone(),
+                    rights.clone(),
+                    report.clone(),
+                    order.clone(),
+                    batch,
+                    ends,
+                )
+            })
+            .map(|checked| async { Ok(checked?.await) })
+            .buffer_unordered(limits::STREAM_BATCHES_IN_FLIGHT_MAX);
+        defer_error(responses.boxed(), call)
+    }
+}
+
+/// An admitted batch and its permit, which counts against the stream's in-flight limit until the
+/// batch is answered.
+type AdmittedBatch = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
+
+/// Validates a batch, and returns a future that submits it.
+async fn check_batch<N: LedgerNode>(
+    handler: Handler<N>,
+    rights: Rights,
+    report: BatchReport,
+    order: StreamOrder,
+    batch: Result<AdmittedBatch, Status>,
+    ends: Option<Instant>,
+) -> Result<impl Future<Output = v1::SubmitBatchResponse> + Send, Status> {
+    let (batch, share) = batch?;
+    let left = ends.map_or(stampede_consensus::limits::CALL_DEADLINE_DEFAULT, |ends| {
+        ends.saturating_duration_since(Instant::now())
+    });
+    let batch = handler
+        .check_batch(
+            batch,
+            &rights,
+            report,
+            left.min(stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
+        )
+        .await;
+    Ok(async move {
+        let _share = share;
+        handler.submit_batch(batch, &rights, Some(&order)).await
+    })
+}
+
+/// Yields a stream's batches until one is rejected as a whole, the port closes, the deadline
+/// passes or the client finishes. Each batch waits until its commands fit the in-flight limit, and
+/// later batches wait at the client.
+fn admitted_batches(
+    incoming: Streaming<v1::SubmitBatchRequest>,
+    stop: watch::Receiver<bool>,
+    ends: Option<Instant>,
+) -> impl futures_util::Stream<Item = Result<AdmittedBatch, Status>> + Send {
+    let in_flight =
+        Arc::new(Semaphore::new(stampede_consensus::limits::STREAM_COMMANDS_IN_FLIGHT_MAX));
+    let batches = stream::unfold(Some((incoming, stop)), move |state| async move {
+        let (mut incoming, mut stop) = state?;
+        let next = tokio::select! {
+            biased;
+            // A dropped sender is not a stop signal, so keep reading.
+            Ok(_) = stop.wait_for(|stop| *stop) => {
+                Err(Failure::new(Reason::Draining, "the node is stopping: later batches were not read").status())
+            }
+            Some(()) = OptionFuture::from(ends.map(|ends| tokio::time::sleep_until(ends.into()))) => {
+                Err(Failure::new(Reason::NotInTime, "the stream's deadline has passed: later batches were not read").status())
+            }
+            next = incoming.message() => match next.transpose()? {
+                Ok(batch) => match validate::batch_size(batch.commands.len()) {
+                    Ok(()) => Ok(batch),
+                    Err(bad) => Err(Failure::from(bad).status()),
+                },
+                Err(status) => Err(of_library::with_reason(status)),
+            },
+        };
+        let rest = next.is_ok().then_some((incoming, stop));
+        Some((next, rest))
+    });
+    batches.then(move |batch| {
+        let in_flight = in_flight.clone();
+        async move {
+            let batch = batch?;
+            // A batch has at most `BATCH_COMMANDS_MAX` commands, which fits the semaphore, so this
+            // wait always ends.
+            let commands = u32::try_from(batch.commands.len()).unwrap_or(u32::MAX);
+            let share = in_flight
+                .acquire_many_owned(commands)
+                .await
+                .expect("the semaphore is never closed");
+            Ok((batch, share))
+        }
+    })
+}
+
+/// Defers the error that ends the stream until the batches in flight have been answered.
+fn defer_error(
+    responses: BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>,
+    call: Call,
+) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
+    let state = (responses, Some(call), None::<Status>);
+    stream::unfold(state, |(mut responses, mut call, mut error)| async move {
+        loop {
+            match responses.next().await {
+                Some(Ok(response)) => return Some((Ok(response), (responses, call, error))),
+                Some(Err(status)) => error = Some(status),
+                None => {
+                    call.take()?.end(error.as_ref().map_or(Code::Ok, Status::code));
+                    return error.take().map(|status| (Err(status), (responses, None, None)));
+                }
+            }
+        }
+    })
+    .boxed()
+}
