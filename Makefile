@@ -39,7 +39,7 @@ SHIPPED := --package stampede --package stampede-chaos
 # Type-checks the code that a release has, without the release profile's build of the dependencies.
 AS_IN_A_RELEASE := --config profile.dev.debug-assertions=false
 
-PAGES := src/transport/web
+PAGES := src/web
 MANUAL := $(CARGO_TARGET_DIR)/manual
 PYTHON_SOURCES := tests/mutants/judge.py
 PYTHON_SOURCES += examples/purchase.py
@@ -76,7 +76,7 @@ DRILL_IMAGE ?= stampede-drill
 KUBECTL ?= $$(PATH="$$(.ci/tools path)" command -v kubectl)
 # Has every planted bug; each is picked by its number (src/base/planted.rs).
 PLANTED := $(CARGO_TARGET_DIR)/stampede-with-planted-bugs
-# All but 11 and 12, which live in transport, and 16, which has a test of its own.
+# All but 11 and 12, which live in the ports, and 16, which has a test of its own.
 SIMULATED_BUGS := 1 2 3 4 5 6 7 8 9 10 13 14 15
 # Each removes a safeguard against disk faults, and fails a directed test. 29 fails a storage test.
 DISK_BUGS := 19 20 21 22 23 24 25 26 27 28 30 31

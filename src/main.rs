@@ -12,7 +12,7 @@
 //!
 //! Each concern is confined to one crate:
 //! - Only `cli` knows the arguments of the program, and prints its results.
-//! - `transport` parses requests, and `input` parses what people type and the files that they save.
+//! - `api` parses requests, and `input` parses what people type and the files that they save.
 //! - `reconciliation` decides which payments of a gateway's statement may be recorded.
 //! - Only `pdf` parses a document, and no layer of a node uses it.
 //! - Only `consensus` uses openraft, and only `storage` uses RocksDB.

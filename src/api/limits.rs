@@ -138,7 +138,7 @@ pub const PUBLIC_CALLS_MAX: usize = 64;
 /// before decoding. Peak load needs about 300. The bound is well below `CONNECTION_CALLS_MAX`, so
 /// that a connection has capacity left for the payments of its orders.
 pub const NEW_ORDER_CALLS_MAX: usize = 600;
-/// Lower bound of the adaptive limit on new orders (`transport::admission::adaptive_limit`). It
+/// Lower bound of the adaptive limit on new orders (`api::admission::adaptive_limit`). It
 /// leaves enough orders in flight to share the cost of a log entry and its sync.
 pub(crate) const NEW_ORDER_CALLS_MIN: usize = 64;
 /// Latency of a new order above which the adaptive limit falls. The slowest orders take two or

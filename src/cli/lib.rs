@@ -1,7 +1,7 @@
 //! Command-line interface of `stampede`, the top layer: it parses arguments, calls, and prints.
 //!
 //! Data goes to standard output and messages to standard error. Exit codes are stable, and every
-//! error suggests a next step. What a command computes belongs in `operations` or `reconciliation`,
+//! error suggests a next step. What a command computes belongs in `health` or `reconciliation`,
 //! where the console and other callers can use it too.
 
 // `output::note!` escapes text from outside, which `eprintln!` would pass to the terminal.

@@ -22,7 +22,7 @@
 //! several portals is admitted if any of those portals has room. The excess is small, because a
 //! follower has few batches in flight.
 //!
-//! Most overload is shed earlier: the adaptive concurrency limit in `transport::admission` admits
+//! Most overload is shed earlier: the adaptive concurrency limit in `api::admission` admits
 //! only as many new orders as complete in time.
 //!
 //! Reads are shed after new orders and before stamping. They have their own limit

@@ -1,6 +1,6 @@
 //! Interface for RPCs to other nodes, using the messages of `stampede.raft.v1`.
 //!
-//! `transport` implements it with gRPC, and the simulation with a network that drops and delays
+//! `peers` implements it with gRPC, and the simulation with a network that drops and delays
 //! messages.
 
 use std::future::Future;

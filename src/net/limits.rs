@@ -56,7 +56,7 @@ pub const RETRY_DELAY_DISK_LOW: Duration = Duration::from_secs(1);
 // in all priority classes together.
 
 /// How long a connection is not polled after some of its calls were shed
-/// (`transport::connection::http2`). The pause also delays the connection's other calls and their
+/// (`net::connection::http2`). The pause also delays the connection's other calls and their
 /// responses.
 pub(crate) const SHED_CONNECTION_PAUSE: Duration = Duration::from_millis(50);
 
@@ -93,7 +93,7 @@ pub const CONNECTION_CALLS_MAX: u32 = 1_024;
 pub(crate) const CONNECTION_ERROR_RESETS_MAX: usize = 1_024;
 /// Maximum number of bytes that calls and unread responses may hold on all client connections
 /// together. Above this, the node closes a connection that exceeds its share
-/// (`transport::connection::send_buffer`). The limit is twice what `CALLS_MAX` calls and their
+/// (`net::connection::send_buffer`). The limit is twice what `CALLS_MAX` calls and their
 /// responses need.
 pub(crate) const UNREAD_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// Minimum bytes charged for a call and for each piece of a response: the size of tonic's message

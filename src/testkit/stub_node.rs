@@ -5,7 +5,7 @@
 /// Implements the methods of `LedgerNode` that no test double varies. The node then has no drills,
 /// indexes or metrics, accepts new orders, and submits a stream's batches like any others.
 ///
-/// The calling crate must depend on the consensus, domain and transport crates.
+/// The calling crate must depend on the crates api, consensus, domain and peers.
 #[macro_export]
 macro_rules! stub_ledger_node {
     () => {

@@ -13,7 +13,7 @@ from playwright.sync_api import Page, expect
 from conftest import MARKUP, Tabs, assert_no_markup, phone, picture, region, search
 from nodes import PROGRAM, Cluster
 
-CONSOLE = Path(__file__).parents[2] / "src/transport/web/console"
+CONSOLE = Path(__file__).parents[2] / "src/web/console"
 ALL_COMMANDS = """async (subject) => {
     const commands = await import("/console/assets/console/commands.js");
     return Object.values(commands).map((it) => (typeof it === "string" ? it : it(subject, "7", "7")));

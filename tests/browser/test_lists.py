@@ -14,7 +14,7 @@ from conftest import Tabs, phone, picture, region, search
 from nodes import Cluster
 
 SOURCE = Path(__file__).parents[2] / "src"
-CONSOLE = SOURCE / "transport/web/console"
+CONSOLE = SOURCE / "web/console"
 # A spreadsheet would take these for a formula, numbers, a date and a truth value.
 NOT_TEXT = ["-A1", "007", "12e3", "mar-1", "TRUE"]
 # More than the page of an export.

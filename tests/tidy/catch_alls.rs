@@ -27,12 +27,12 @@ const EXHAUSTIVE: [&str; 12] = [
     "src/storage/cluster.rs",
     // Codecs.
     "src/storage/codec",
-    "src/transport/wire",
+    "src/api/wire",
     // Audit lines, books and events.
     "src/audit",
     "src/domain/books",
     "src/restore/events.rs",
-    "src/transport/events",
+    "src/api/events",
 ];
 
 /// The nested commands whose names do not end in `Command`.

@@ -9,7 +9,7 @@
 //! A drill may drain the leader of a cluster that is otherwise in service. That drain expires.
 //!
 //! The transfer at shutdown, which accepts any successor and has a deadline, is in
-//! `operations::node::stop`.
+//! `node::assembly::stop`.
 
 use std::sync::atomic::Ordering;
 

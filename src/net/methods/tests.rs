@@ -46,7 +46,7 @@ fn table_has_exactly_the_methods_of_the_proto_files() {
         .map(|(service, method)| format!("{service}.{} {:?}", method.name, method.streams))
         .collect();
     let missing: Vec<_> = declared.iter().filter(|method| !rows.contains(method)).collect();
-    assert!(missing.is_empty(), "src/transport/methods/table.rs has no row for {missing:?}");
+    assert!(missing.is_empty(), "src/net/methods/table.rs has no row for {missing:?}");
     assert_eq!(rows.len(), declared.len(), "a row is repeated, or names no method");
 }
 

@@ -1,7 +1,7 @@
 //! Metrics by portal: its new orders at this node, and its unpaid stamps in the ledger.
 //!
 //! Without roles, any prefix of an account id gets a quota record, so a label for each record would
-//! be unbounded. `transport::methods::by_portal` says which portals get a label.
+//! be unbounded. `net::methods::by_portal` says which portals get a label.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
 //! Metrics of RocksDB, the disk and the ledger's invariants, as last sampled by
-//! `operations::storage_stats`.
+//! `node::storage_stats`.
 
 use stampede_base::metrics::publish::{Page, as_f64};
 use stampede_consensus::NodeStatus;

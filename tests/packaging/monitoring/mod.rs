@@ -1,7 +1,7 @@
 //! Consistency tests for `cluster-config/monitoring/`.
 //!
 //! The rules, alerts, alert tests, runbooks and dashboards must agree with each other and with
-//! `metrics.md`, which a test in `operations::metrics` checks against the code.
+//! `metrics.md`, which a test in `node::metrics` checks against the code.
 //!
 //! Needs promtool, from Debian's `prometheus` package (`make test-tools`).
 

@@ -1,6 +1,6 @@
 //! A model of the operations layer's part in a repair, and of the supervisor that restarts a node.
 //!
-//! It follows `src/operations/node/repair.rs`, which needs real files. The permit and the changes
+//! It follows `src/node/assembly/repair.rs`, which needs real files. The permit and the changes
 //! to the integrity record are the product's.
 
 use std::time::Duration;

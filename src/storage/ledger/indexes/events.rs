@@ -5,7 +5,7 @@
 //! its first dot, so a prefix that contains a dot lies within one group. An account without a dot
 //! has no group, because no such prefix matches it.
 //!
-//! The index may list too many entries, but must list every entry from which `transport::events`
+//! The index may list too many entries, but must list every entry from which `api::events`
 //! derives an event. `tests/storage/ledger/events.rs` checks that for every type of event.
 //!
 //! The rows of payments and stampings derive from the records, so that a check need not decode
