@@ -24,7 +24,7 @@ impl SecretFile {
         [Self::MidtransKeys, Self::MidtransSnapKeys, Self::XenditTokens, Self::XenditApiKey];
 
     /// The configuration key that names the file.
-    pub(crate) const fn key(self) -> &'static str {
+    pub const fn key(self) -> &'static str {
         match self {
             Self::MidtransKeys => "gateways.midtrans_keys_file",
             Self::MidtransSnapKeys => "gateways.midtrans_snap_key_file",
@@ -33,14 +33,14 @@ impl SecretFile {
         }
     }
 
-    pub(crate) const fn gateway(self) -> &'static str {
+    pub const fn gateway(self) -> &'static str {
         match self {
             Self::MidtransKeys | Self::MidtransSnapKeys => "Midtrans",
             Self::XenditTokens | Self::XenditApiKey => "Xendit",
         }
     }
 
-    pub(crate) fn path(self, gateways: &Gateways) -> Option<&Path> {
+    pub fn path(self, gateways: &Gateways) -> Option<&Path> {
         match self {
             Self::MidtransKeys => gateways.midtrans_keys_file.as_deref(),
             Self::MidtransSnapKeys => gateways.midtrans_snap_key_file.as_deref(),

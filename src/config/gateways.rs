@@ -7,10 +7,10 @@ use super::Gateways;
 /// The settings for one gateway's API. Each pair holds a configuration key and its value.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct GatewayApi<'a> {
-    pub(crate) url: (&'static str, &'a str),
-    pub(crate) address: (&'static str, &'a str),
+    pub url: (&'static str, &'a str),
+    pub address: (&'static str, &'a str),
     pub(crate) ca_file: (&'static str, Option<&'a Path>),
-    pub(crate) key_file: (&'static str, Option<&'a Path>),
+    pub key_file: (&'static str, Option<&'a Path>),
     /// The gateway's own term for the secret in `key_file`, for use in messages.
     pub(crate) secret: &'static str,
 }
@@ -22,7 +22,7 @@ impl GatewayApi<'_> {
 }
 
 impl Gateways {
-    pub(crate) fn midtrans_api(&self) -> GatewayApi<'_> {
+    pub fn midtrans_api(&self) -> GatewayApi<'_> {
         GatewayApi {
             url: ("gateways.midtrans_status_url", &self.midtrans_status_url),
             address: ("gateways.midtrans_status_address", &self.midtrans_status_address),
@@ -43,7 +43,7 @@ impl Gateways {
     }
 
     /// Whether the webhook port is opened.
-    pub(crate) const fn has_webhooks(&self) -> bool {
+    pub const fn has_webhooks(&self) -> bool {
         self.midtrans_keys_file.is_some()
             || self.midtrans_snap_key_file.is_some()
             || self.xendit_tokens_file.is_some()

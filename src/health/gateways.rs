@@ -28,7 +28,7 @@ pub struct Difference {
 }
 
 impl Difference {
-    pub(crate) fn log(&self) {
+    pub fn log(&self) {
         let gateway = self.file.gateway().to_lowercase();
         tracing::warn!(event = "gateway_secrets_differ", gateway, next = NEXT_STEP, "{self}");
     }

@@ -28,7 +28,7 @@ impl AccountDigest {
 #[derive(Debug, Clone, Default)]
 pub struct Subject {
     /// The role in the caller's credentials, even if they are revoked or expired.
-    pub(crate) role: Option<Role>,
+    pub role: Option<Role>,
     pub portal: Option<PortalName>,
     pub is_drill: bool,
 
@@ -40,7 +40,7 @@ pub struct Subject {
     pub is_unverified: bool,
 
     /// The ledger had executed the command before.
-    pub(crate) is_replayed: bool,
+    pub is_replayed: bool,
     /// Why the request failed or a refund fell due, if the response's status does not say so.
     pub reason: Option<&'static str>,
 
@@ -67,7 +67,7 @@ impl Subject {
     }
 
     /// Sets the payment, if its name is valid.
-    pub(crate) fn set_payment(&mut self, gateway: &str, payment_id: &str) {
+    pub fn set_payment(&mut self, gateway: &str, payment_id: &str) {
         let gateway = Gateway::new(gateway).ok();
         let payment_id = PaymentId::new(payment_id).ok();
         let name = gateway.zip(payment_id);
@@ -75,11 +75,11 @@ impl Subject {
     }
 
     /// A missing account is not one buyer's: a portal's bug may leave it out of every order.
-    pub(crate) fn set_account(&mut self, text: &str) {
+    pub fn set_account(&mut self, text: &str) {
         self.account = (!text.is_empty()).then(|| AccountDigest::of(text));
     }
 
-    pub(crate) fn set_command(&mut self, command: &Command) {
+    pub fn set_command(&mut self, command: &Command) {
         let description = command.action().describe();
         self.order = description.order;
         self.payment = description.payment.cloned();

@@ -45,7 +45,7 @@ impl PeerCalls {
 
     /// Returns the counts by outcome, named after the variants of [`LinkError`].
     #[must_use]
-    pub(crate) fn outcomes(&self) -> [(&'static str, u64); 4] {
+    pub fn outcomes(&self) -> [(&'static str, u64); 4] {
         [
             ("answered", self.answered.get()),
             ("refused", self.refused.get()),

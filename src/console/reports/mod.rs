@@ -44,7 +44,7 @@ pub(crate) struct Reports {
 impl Console {
     /// Creates the handler that implements both `ReportService` and `BookService` on the admin
     /// port.
-    pub(crate) fn reports(&self) -> Reports {
+    pub fn reports(&self) -> Reports {
         Reports { console: self.clone(), pacer: Pacer::new(self.sources.handler.clone()) }
     }
 }

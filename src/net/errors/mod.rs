@@ -382,7 +382,7 @@ impl Failure {
 
     /// Converts the error to the result of one command in a batch.
     #[must_use]
-    pub(crate) fn command_error(&self) -> v1::CommandError {
+    pub fn command_error(&self) -> v1::CommandError {
         let effect = match self.reason.effect() {
             Effect::None => v1::Effect::None,
             Effect::Retry => v1::Effect::Retry,

@@ -12,12 +12,12 @@ pub struct Repeats(HashMap<String, Instant>);
 
 impl Repeats {
     /// Whether `message` was logged within the last `LOG_REPEAT_INTERVAL`.
-    pub(crate) fn has(&self, message: &str) -> bool {
+    pub fn has(&self, message: &str) -> bool {
         self.0.get(message).is_some_and(|logged| logged.elapsed() < LOG_REPEAT_INTERVAL)
     }
 
     /// Returns true if `message` should be logged now.
-    pub(crate) fn is_new(&mut self, message: &str) -> bool {
+    pub fn is_new(&mut self, message: &str) -> bool {
         self.0.retain(|_, logged| logged.elapsed() < LOG_REPEAT_INTERVAL);
         let is_new = self.0.len() < LOG_REPEATS_REMEMBERED_MAX && !self.0.contains_key(message);
         if is_new {

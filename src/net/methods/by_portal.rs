@@ -142,7 +142,7 @@ impl PortalCounters {
     }
 
     /// Remembers how many orders or payments a batch had, for [`Self::count_failed_batch`].
-    pub(crate) fn note_batch(&self, step: Step, subject: &Subject, size: u64) {
+    pub fn note_batch(&self, step: Step, subject: &Subject, size: u64) {
         if size > 0 && !subject.is_drill {
             self.batch_sizes.lock().insert((subject.portal, step), size);
         }
@@ -185,7 +185,7 @@ impl PortalCounters {
         mistake.is_some_and(|index| !self.mistaken[index].is_widespread(account, Instant::now()))
     }
 
-    pub(crate) fn publish(&self, page: &mut Page) {
+    pub fn publish(&self, page: &mut Page) {
         let table = self.table.lock().clone();
         let rows_of = |wanted| {
             let rows = table.rows().filter(move |(_, (step, ..), _)| *step == wanted);

@@ -113,9 +113,9 @@ pub(crate) enum Streams {
 /// fields are the query parameters of a GET, or the JSON body of a POST.
 #[derive(Debug, Clone, Copy)]
 pub struct Route {
-    pub(crate) method: &'static str,
+    pub method: &'static str,
     pub(crate) path: &'static str,
-    pub(crate) output: Output,
+    pub output: Output,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -41,12 +41,12 @@ macro_rules! methods {
             /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
             pub stock_exhausted: Counter,
             /// Unary orders that a quota refused. The availability SLI subtracts these too.
-            pub(crate) quota_exceeded: Counter,
+            pub quota_exceeded: Counter,
             pub portals: super::by_portal::PortalCounters,
             /// Connections to the client port that were closed at the connection limit.
             pub client_connections_turned_away: Counter,
             /// Genuine recovery receipts that the ledger contradicts.
-            pub(crate) receipt_conflicts: Counter,
+            pub receipt_conflicts: Counter,
             /// The history in the console's charts, oldest first.
             pub recent_load: Mutex<VecDeque<LoadSample>>,
             of_drills: OnceLock<Arc<Self>>,

@@ -47,12 +47,12 @@ impl Remote {
         self.address
     }
 
-    pub(crate) fn uses_tls(&self) -> bool {
+    pub fn uses_tls(&self) -> bool {
         matches!(self.proof(), Proof::Tls(_))
     }
 
     /// Returns the key of the client's certificate.
-    pub(crate) fn public_key(&self) -> Option<&PublicKeyHash> {
+    pub fn public_key(&self) -> Option<&PublicKeyHash> {
         if let Proof::Tls(Some(certificate)) = self.proof() {
             Some(&certificate.public_key)
         } else {
@@ -113,7 +113,7 @@ impl Acceptor {
     }
 
     /// Counts and logs a call that was denied for its connection's certificate.
-    pub(crate) fn record_denial(&self, remote: &Remote, message: &str) {
+    pub fn record_denial(&self, remote: &Remote, message: &str) {
         if let Self::Node(.., denials) | Self::Https(_, denials) = self {
             denials.record(Denial::CredentialsInvalid, remote.address, message);
         }

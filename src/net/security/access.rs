@@ -107,7 +107,7 @@ impl Access {
     ///
     /// # Errors
     /// `TLS_REQUIRED`.
-    pub(crate) fn check_encryption(&self, remote: &Remote) -> Result<(), Failure> {
+    pub fn check_encryption(&self, remote: &Remote) -> Result<(), Failure> {
         match &self.0 {
             Some(policy) if policy.requires_tls && matches!(remote.proof(), Proof::Plaintext) => {
                 Err(policy.denials.deny(

@@ -88,7 +88,7 @@ impl Rights {
     ///
     /// # Errors
     /// `NOT_PERMITTED`.
-    pub(crate) fn check_account(&self, account: &AccountId) -> Result<(), Failure> {
+    pub fn check_account(&self, account: &AccountId) -> Result<(), Failure> {
         match &self.0 {
             Some(identified) if !identified.caller.sees_account(account) => {
                 Err(identified.deny_account("read only"))
@@ -97,7 +97,7 @@ impl Rights {
         }
     }
 
-    pub(crate) fn sees_codes(&self) -> bool {
+    pub fn sees_codes(&self) -> bool {
         self.0.as_ref().is_none_or(|identified| identified.caller.sees_codes())
     }
 

@@ -200,7 +200,7 @@ impl Tls {
         self.current.load_full()
     }
 
-    pub(crate) fn is_current(&self, certificates: &Arc<NodeCertificates>) -> bool {
+    pub fn is_current(&self, certificates: &Arc<NodeCertificates>) -> bool {
         Arc::ptr_eq(&self.current.load(), certificates)
     }
 
@@ -222,12 +222,12 @@ impl Tls {
 
     /// Whether this is the node's own key. A node never refuses its own key, so nodes that all
     /// start with the same refused key can still form a cluster.
-    pub(crate) fn is_own(&self, public_key: &PublicKeyHash) -> bool {
+    pub fn is_own(&self, public_key: &PublicKeyHash) -> bool {
         self.current.load().own.public_key == *public_key
     }
 
     /// Ends the connections with nodes that present one of `keys`, and opens no more to them.
-    pub(crate) fn refuse(&self, keys: impl Iterator<Item = PublicKeyHash>) {
+    pub fn refuse(&self, keys: impl Iterator<Item = PublicKeyHash>) {
         let known = self.refused.load();
         let now = UnixTime::now().as_secs();
         let others = keys.filter(|key| !self.is_own(key));
