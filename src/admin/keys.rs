@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use rustls::pki_types::CertificateDer;
 use stampede_api::handler::Handler;
-use stampede_api::wire::{self, validate};
+use stampede_api::wire;
 use stampede_base::clock;
 use stampede_consensus::{Consistency, MemberError};
 use stampede_domain::limits::REVOKED_NAME_MARGIN_MS;

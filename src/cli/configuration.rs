@@ -45,7 +45,7 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
     match command {
         ConfigCommand::Validate(args) => {
             let loaded = load(args)?;
-            assembly::read_keys(&loaded.config)?;
+            stampede_config::serial_key::read_keys(&loaded.config)?;
             assembly::read_gateway_secrets(&loaded.config)?;
             let (_, certificates) = assembly::check_certificates(&loaded.config)?;
             assembly::midtrans_status(&loaded.config)?;

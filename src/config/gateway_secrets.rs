@@ -20,7 +20,7 @@ pub enum SecretFile {
 }
 
 impl SecretFile {
-    pub(crate) const ALL: [Self; 4] =
+    pub const ALL: [Self; 4] =
         [Self::MidtransKeys, Self::MidtransSnapKeys, Self::XenditTokens, Self::XenditApiKey];
 
     /// The configuration key that names the file.

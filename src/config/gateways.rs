@@ -6,17 +6,17 @@ use super::Gateways;
 
 /// The settings for one gateway's API. Each pair holds a configuration key and its value.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct GatewayApi<'a> {
+pub struct GatewayApi<'a> {
     pub url: (&'static str, &'a str),
     pub address: (&'static str, &'a str),
-    pub(crate) ca_file: (&'static str, Option<&'a Path>),
+    pub ca_file: (&'static str, Option<&'a Path>),
     pub key_file: (&'static str, Option<&'a Path>),
     /// The gateway's own term for the secret in `key_file`, for use in messages.
-    pub(crate) secret: &'static str,
+    pub secret: &'static str,
 }
 
 impl GatewayApi<'_> {
-    pub(crate) const fn is_set(&self) -> bool {
+    pub const fn is_set(&self) -> bool {
         !self.url.1.is_empty() || !self.address.1.is_empty()
     }
 }
@@ -32,7 +32,7 @@ impl Gateways {
         }
     }
 
-    pub(crate) fn xendit_api(&self) -> GatewayApi<'_> {
+    pub fn xendit_api(&self) -> GatewayApi<'_> {
         GatewayApi {
             url: ("gateways.xendit_api_url", &self.xendit_api_url),
             address: ("gateways.xendit_api_address", &self.xendit_api_address),

@@ -28,7 +28,7 @@ use std::path::PathBuf;
 
 use stampede_storage::proto::MemberNode;
 
-pub(crate) use gateways::GatewayApi;
+pub use gateways::GatewayApi;
 pub use layers::Sources;
 pub use print::{effective, reference};
 pub use profile::{Profile, Timing};

@@ -29,7 +29,7 @@ impl MetricsToken {
     }
 
     /// Checks a request's `Authorization` header. The error says what the request needs.
-    pub(crate) fn check(&self, authorization: &str) -> Result<(), String> {
+    pub fn check(&self, authorization: &str) -> Result<(), String> {
         let tokens = self.read()?;
         let (scheme, given) = authorization.split_once(' ').unwrap_or_default();
 

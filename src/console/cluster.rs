@@ -46,8 +46,11 @@ impl Survey {
         let begun = Instant::now();
         let sampled_at_ms = wire::ms(clock::unix_ms());
         let me = status.node_id;
-        let own =
-            summary::node_summary(self.sources.node(), &self.sources.calls, &*self.diagnostics);
+        let own = summary::node_summary(
+            self.sources.node(),
+            &self.sources.calls,
+            Some(&*self.diagnostics),
+        );
         let mut sample = Sample::from([(me, (begun, own))]);
         let listed = |member: &MemberStatus| ClusterMember {
             node_id: member.node_id,

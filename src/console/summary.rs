@@ -18,7 +18,7 @@ use crate::limits::CONSOLE_REPAIRS_MAX;
 pub fn node_summary(
     node: &ClusterNode,
     calls: &CallMetrics,
-    diagnostics: &dyn Diagnostics,
+    diagnostics: Option<&dyn Diagnostics>,
 ) -> SummaryResponse {
     let status = node.status();
     let repairs = node.repair_report();
@@ -36,7 +36,9 @@ pub fn node_summary(
         fork: repairs.fork.as_ref().map(repairs::fork),
         ..NodeReport::default()
     };
-    diagnostics.complete_report(&mut report);
+    if let Some(diagnostics) = diagnostics {
+        diagnostics.complete_report(&mut report);
+    }
     let mut latencies = BTreeMap::<u64, u64>::new();
     for (bound_us, count) in calls.unary_client_calls().flat_map(|method| method.took().buckets()) {
         *latencies.entry(bound_us).or_default() += count;
@@ -44,7 +46,7 @@ pub fn node_summary(
     SummaryResponse {
         report: Some(report),
         members: status::members(&status),
-        details: Some(NodeDetails {
+        details: diagnostics.map(|diagnostics| NodeDetails {
             node_id: status.node_id,
             shed: load::shed(node, calls),
             load: calls.recent_load.lock().iter().copied().collect(),

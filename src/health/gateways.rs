@@ -22,9 +22,9 @@ const NEXT_STEP: &str = "during a rotation, finish the current step on every nod
 /// A file of secrets that is not the same on all nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Difference {
-    pub(crate) file: SecretFile,
+    pub file: SecretFile,
     /// The nodes that hold each set of secrets. A letter stands for a secret.
-    pub(crate) holders: BTreeMap<BTreeSet<char>, BTreeSet<u64>>,
+    pub holders: BTreeMap<BTreeSet<char>, BTreeSet<u64>>,
 }
 
 impl Difference {

@@ -34,7 +34,7 @@ pub struct Subject {
 
     pub order: Option<OrderId>,
     pub payment: Option<PaymentName>,
-    pub(crate) account: Option<AccountDigest>,
+    pub account: Option<AccountDigest>,
     /// The ids were read before the request was authenticated and admitted, so anyone may have
     /// chosen them.
     pub is_unverified: bool,
@@ -44,12 +44,12 @@ pub struct Subject {
     /// Why the request failed or a refund fell due, if the response's status does not say so.
     pub reason: Option<&'static str>,
 
-    pub(crate) traceparent: Option<HeaderValue>,
-    pub(crate) spans: Spans,
+    pub traceparent: Option<HeaderValue>,
+    pub spans: Spans,
 }
 
 impl Subject {
-    pub(crate) fn set_caller(&mut self, caller: &Caller) {
+    pub fn set_caller(&mut self, caller: &Caller) {
         self.role = Some(caller.role);
         match caller.role {
             Role::Portal => {
@@ -87,16 +87,16 @@ impl Subject {
     }
 
     /// Returns the payment, unless a caller may have put its API key in place of the id.
-    pub(crate) fn loggable_payment(&self) -> Option<String> {
+    pub fn loggable_payment(&self) -> Option<String> {
         self.payment.as_ref().map(ToString::to_string).filter(|name| !may_hold_key(name))
     }
 
-    pub(crate) fn trace_id(&self) -> Option<String> {
+    pub fn trace_id(&self) -> Option<String> {
         self.spans.trace_id().or_else(|| trace::id_in(self.traceparent.as_ref()?.as_bytes()))
     }
 }
 
-pub(crate) fn may_hold_key(text: &str) -> bool {
+pub fn may_hold_key(text: &str) -> bool {
     text.contains("stampede_")
 }
 

@@ -1,13 +1,14 @@
 //! The manual's table of fixed bounds, which is written from the crates' constants.
 
 use stampede_admin::limits as admin;
+use stampede_api::limits as api;
 use stampede_audit::limits as audit;
 use stampede_backup::limits as backup;
+use stampede_config::limits as config;
 use stampede_consensus::limits as consensus;
 use stampede_domain::limits as domain;
 use stampede_input::limits as input;
-use stampede_net::limits as transport;
-use stampede_node::limits as operations;
+use stampede_net::limits as net;
 use stampede_pdf::limits as pdf;
 use stampede_storage::limits as storage;
 use stampede_testkit::manual::assert_table_is_current;
@@ -50,7 +51,7 @@ fn generated_table_of_bounds_is_current() {
             period(domain::JOIN_TOKEN_VALID_MS_MIN, domain::JOIN_TOKEN_VALID_MS_MAX),
         ),
         ("API keys", count(domain::API_KEYS_MAX)),
-        ("Serial keys", count(operations::SERIAL_KEYS_MAX)),
+        ("Serial keys", count(config::SERIAL_KEYS_MAX)),
         ("Stamps in a series", count(domain::SERIES_CAPACITY_MAX)),
         ("Stamps in an order", count(domain::ORDER_QUANTITY_MAX)),
         ("Face value of a stamp, in rupiah", count(domain::FACE_VALUE_IDR_MAX)),
@@ -59,11 +60,11 @@ fn generated_table_of_bounds_is_current() {
         ("Sealed files of one stamp", count(domain::SEALS_MAX)),
         ("Stamps in one file", count(pdf::STAMPS_PER_FILE_MAX)),
         ("Commands in a batch", count(domain::BATCH_COMMANDS_MAX)),
-        ("Records in a page of a list", count(transport::PAGE_SIZE_MAX)),
+        ("Records in a page of a list", count(api::PAGE_SIZE_MAX)),
         ("Open admin lists on one node", count(admin::OPEN_LISTS_MAX)),
         ("Event watches on one node", count(admin::WATCHES_MAX)),
         ("Webhook endpoints, one for each portal", count(webhooks::ENDPOINTS_MAX)),
-        ("Portals that metrics count separately", count(transport::PORTAL_LABELS_MAX)),
+        ("Portals that metrics count separately", count(net::PORTAL_LABELS_MAX)),
         ("Portals whose sales the console counts separately", count(storage::SALES_PORTALS_MAX)),
         (
             "A saved notification that a command reads",

@@ -223,7 +223,7 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
         Box::new({
             let node = node.clone();
             let calls = calls.clone();
-            move || node_summary(&node, &calls, &FakeDiagnostics::default())
+            move || node_summary(&node, &calls, None)
         }),
         calls.clone(),
         on_storage_error,

@@ -15,7 +15,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use stampede_consensus::admission::PriorityClass;
 use stampede_net::methods::CallKind;
 
 use crate::admission::adaptive_limit::AdaptiveLimit;
@@ -23,75 +22,42 @@ use crate::admission::in_flight::{CallLimits, InFlight, rest_after};
 use crate::admission::sharer::Sharer;
 use crate::limits;
 
-pub(crate) const KINDS: usize = 10;
-
-impl CallKind {
-    pub(crate) const ALL: [Self; KINDS] = [
-        Self::Confirmation,
-        Self::Stamping,
-        Self::Read,
-        Self::NewOrder,
-        Self::Batch,
-        Self::Stream,
-        Self::Webhook,
-        Self::Public,
-        Self::PayoutLink,
-        Self::SealingCheck,
-    ];
-
-    /// Returns the priority class under which a shed call is counted. Reads have none. A stream
-    /// counts as a batch because its contents are unknown.
-    pub(crate) fn class(self) -> Option<PriorityClass> {
-        match self {
-            Self::Confirmation | Self::Webhook => Some(PriorityClass::Confirmation),
-            Self::Stamping => Some(PriorityClass::Stamping),
-            Self::Read | Self::Public | Self::PayoutLink | Self::SealingCheck => None,
-            Self::NewOrder => Some(PriorityClass::NewOrder),
-            Self::Batch | Self::Stream => Some(PriorityClass::Batch),
+/// Returns the production limits for a kind of call.
+pub(super) fn limits_of(kind: CallKind) -> CallLimits {
+    let (all_max, own_max) = match kind {
+        CallKind::Confirmation => (limits::CALLS_MAX, limits::CALLS_MAX),
+        CallKind::Stamping | CallKind::SealingCheck => {
+            (limits::CALLS_STAMPING_MAX, limits::CALLS_MAX)
         }
-    }
+        CallKind::Read => (limits::CALLS_READ_MAX, limits::READ_CALLS_MAX),
+        CallKind::NewOrder => (limits::CALLS_NEW_ORDER_MAX, limits::NEW_ORDER_CALLS_MAX),
+        CallKind::Batch => (limits::CALLS_NEW_ORDER_MAX, limits::CALLS_MAX),
+        CallKind::Stream => (limits::CALLS_NEW_ORDER_MAX, limits::STREAM_CALLS_MAX),
+        CallKind::Webhook => (limits::CALLS_MAX, limits::WEBHOOKS_IN_FLIGHT_MAX),
+        CallKind::Public => (limits::CALLS_NEW_ORDER_MAX, limits::PUBLIC_CALLS_MAX),
+        CallKind::PayoutLink => (limits::CALLS_NEW_ORDER_MAX, limits::PAYOUT_LINK_CALLS_MAX),
+    };
+    CallLimits { all_max, own_max }
+}
 
-    /// Whether the limits of this kind are divided into fair shares among the callers. Payments are
-    /// exempt because they have priority, and public checks because they are few.
-    pub(super) fn is_shared(self) -> bool {
-        !matches!(self, Self::Confirmation | Self::Webhook | Self::Public)
-    }
-
-    /// Returns the production limits for this kind.
-    pub(super) fn limits(self) -> CallLimits {
-        let (all_max, own_max) = match self {
-            Self::Confirmation => (limits::CALLS_MAX, limits::CALLS_MAX),
-            Self::Stamping | Self::SealingCheck => (limits::CALLS_STAMPING_MAX, limits::CALLS_MAX),
-            Self::Read => (limits::CALLS_READ_MAX, limits::READ_CALLS_MAX),
-            Self::NewOrder => (limits::CALLS_NEW_ORDER_MAX, limits::NEW_ORDER_CALLS_MAX),
-            Self::Batch => (limits::CALLS_NEW_ORDER_MAX, limits::CALLS_MAX),
-            Self::Stream => (limits::CALLS_NEW_ORDER_MAX, limits::STREAM_CALLS_MAX),
-            Self::Webhook => (limits::CALLS_MAX, limits::WEBHOOKS_IN_FLIGHT_MAX),
-            Self::Public => (limits::CALLS_NEW_ORDER_MAX, limits::PUBLIC_CALLS_MAX),
-            Self::PayoutLink => (limits::CALLS_NEW_ORDER_MAX, limits::PAYOUT_LINK_CALLS_MAX),
-        };
-        CallLimits { all_max, own_max }
-    }
-
-    /// Returns the error message for a shed call. `own_max` is the limit for this kind.
-    fn shed_message(self, own_max: usize) -> String {
-        let own_limit = match self {
-            Self::Confirmation | Self::Stamping | Self::SealingCheck => {
-                return "too many calls are in flight".to_owned();
-            }
-            Self::Read => format!("{own_max} reads are in flight"),
-            Self::NewOrder => format!(
-                "this caller has its share of the new orders (at most {own_max}) or reads in \
-                 flight"
-            ),
-            Self::Batch => format!("{} bytes of batches are in flight", limits::BATCHES_BYTES_HIGH),
-            Self::Stream => format!("{own_max} streams are already open"),
-            Self::Webhook => format!("{own_max} webhook notifications are in flight"),
-            Self::Public => format!("{own_max} public checks are in flight"),
-            Self::PayoutLink => format!("{own_max} requests for payout links are in flight"),
-        };
-        format!("{own_limit}, or too many calls are in flight in total")
-    }
+/// Returns the error message for a shed call. `own_max` is the limit for its kind.
+fn shed_message(kind: CallKind, own_max: usize) -> String {
+    let own_limit = match kind {
+        CallKind::Confirmation | CallKind::Stamping | CallKind::SealingCheck => {
+            return "too many calls are in flight".to_owned();
+        }
+        CallKind::Read => format!("{own_max} reads are in flight"),
+        CallKind::NewOrder => format!(
+            "this caller has its share of the new orders (at most {own_max}) or reads in \
+             flight"
+        ),
+        CallKind::Batch => format!("{} bytes of batches are in flight", limits::BATCHES_BYTES_HIGH),
+        CallKind::Stream => format!("{own_max} streams are already open"),
+        CallKind::Webhook => format!("{own_max} webhook notifications are in flight"),
+        CallKind::Public => format!("{own_max} public checks are in flight"),
+        CallKind::PayoutLink => format!("{own_max} requests for payout links are in flight"),
+    };
+    format!("{own_limit}, or too many calls are in flight in total")
 }
 
 /// Concurrency limiter shared by the client port and the webhook port.
@@ -102,7 +68,7 @@ pub struct ConcurrencyLimiter {
 
 impl Default for ConcurrencyLimiter {
     fn default() -> Self {
-        Self::with_limits(CallKind::limits)
+        Self::with_limits(limits_of)
     }
 }
 
@@ -177,7 +143,7 @@ impl ConcurrencyLimiter {
 
     /// Returns the error message for a shed call of this kind.
     pub fn shed_message(&self, kind: CallKind) -> String {
-        kind.shed_message(self.in_flight.lock().own_max(kind))
+        shed_message(kind, self.in_flight.lock().own_max(kind))
     }
 }
 
@@ -272,10 +238,10 @@ mod tests {
     fn limits_are_nested_by_priority() {
         let all_max =
             [CallKind::Confirmation, CallKind::Stamping, CallKind::Read, CallKind::NewOrder]
-                .map(|kind| kind.limits().all_max);
+                .map(|kind| limits_of(kind).all_max);
         assert!(all_max.is_sorted_by(|higher, lower| higher > lower));
         assert!(
-            CallKind::NewOrder.limits().own_max
+            limits_of(CallKind::NewOrder).own_max
                 < stampede_net::limits::CONNECTION_CALLS_MAX as usize,
             "leaves capacity for payments"
         );

@@ -206,6 +206,7 @@ mod tests {
     use stampede_domain::portal::PortalName;
 
     use super::*;
+    use crate::admission::concurrency_limit::limits_of;
 
     const FAST: usize = limits::NEW_ORDER_CALLS_MAX;
     const SLOW: usize = limits::NEW_ORDER_CALLS_MIN;
@@ -213,7 +214,7 @@ mod tests {
     fn node() -> (InFlight, [Sharer; 2]) {
         let portals = ["noisy", "modest"]
             .map(|name| Sharer::Named(Role::Portal, PortalName::new(name).unwrap()));
-        (InFlight::new(CallKind::ALL.map(CallKind::limits)), portals)
+        (InFlight::new(CallKind::ALL.map(limits_of)), portals)
     }
 
     /// Starts calls until one is shed, and returns their number.

@@ -30,7 +30,7 @@ use stampede_consensus::{RetryReason, SubmitError};
 use stampede_net::connection::http2::{CallResponse, headers_only_response};
 use stampede_net::deadline;
 use stampede_net::errors::{Failure, Reason, of_library};
-use stampede_net::methods::{self, CallKind};
+use stampede_net::methods::{self, CallKind, KINDS};
 use stampede_net::metrics::CallMetrics;
 use tokio::sync::Semaphore;
 use tonic::body::Body;
@@ -38,7 +38,7 @@ use tonic::codegen::{Body as HttpBody, Bytes, Service, StdError};
 use tonic::{Code, Status};
 
 use crate::admission::body_limit::{LimitedBody, discard_received};
-use crate::admission::concurrency_limit::{ConcurrencyLimiter, KINDS, Permit};
+use crate::admission::concurrency_limit::{ConcurrencyLimiter, Permit};
 use crate::admission::decoder::Decoder;
 use crate::admission::sharer::Sharer;
 use crate::ledger_node::LedgerNode;

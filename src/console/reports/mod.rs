@@ -36,7 +36,7 @@ use super::Console;
 use crate::limits;
 
 #[derive(Clone)]
-pub(crate) struct Reports {
+pub struct Reports {
     console: Console,
     pacer: Pacer,
 }

@@ -62,7 +62,7 @@ pub struct Trace {
 }
 
 impl Trace {
-    pub(crate) fn new(method: &'static str, headers: &HeaderMap, remote: &Remote) -> Self {
+    pub fn new(method: &'static str, headers: &HeaderMap, remote: &Remote) -> Self {
         let notes = Notes::default();
         notes.subject().traceparent = headers.get(TRACEPARENT).cloned();
         Self {

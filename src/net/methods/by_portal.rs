@@ -137,7 +137,7 @@ impl PortalCounters {
     }
 
     /// Counts an order or a payment. `failure` is the reason of its error.
-    pub(crate) fn count(&self, step: Step, subject: &Subject, failure: Option<&'static str>) {
+    pub fn count(&self, step: Step, subject: &Subject, failure: Option<&'static str>) {
         self.add(step, subject, failure, 1);
     }
 

@@ -9,6 +9,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+use stampede_consensus::admission::PriorityClass;
 use stampede_domain::Role;
 pub use table::CallMetrics;
 pub(crate) use table::SERVICES;
@@ -75,7 +76,7 @@ pub struct Method {
     pub(crate) streams: Streams,
     /// The method's priority in load shedding. Only methods of the client port have a priority.
     pub kind: Option<CallKind>,
-    pub(crate) route: Option<Route>,
+    pub route: Option<Route>,
     /// Whether a node serves this method even while it is too far behind to know of all revoked
     /// credentials.
     pub(crate) is_served_while_behind: bool,
@@ -101,6 +102,41 @@ pub enum CallKind {
     SealingCheck,
 }
 
+pub const KINDS: usize = 10;
+
+impl CallKind {
+    pub const ALL: [Self; KINDS] = [
+        Self::Confirmation,
+        Self::Stamping,
+        Self::Read,
+        Self::NewOrder,
+        Self::Batch,
+        Self::Stream,
+        Self::Webhook,
+        Self::Public,
+        Self::PayoutLink,
+        Self::SealingCheck,
+    ];
+
+    /// Returns the priority class under which a shed call is counted. Reads have none. A stream
+    /// counts as a batch because its contents are unknown.
+    pub fn class(self) -> Option<PriorityClass> {
+        match self {
+            Self::Confirmation | Self::Webhook => Some(PriorityClass::Confirmation),
+            Self::Stamping => Some(PriorityClass::Stamping),
+            Self::Read | Self::Public | Self::PayoutLink | Self::SealingCheck => None,
+            Self::NewOrder => Some(PriorityClass::NewOrder),
+            Self::Batch | Self::Stream => Some(PriorityClass::Batch),
+        }
+    }
+
+    /// Whether the limits of this kind are divided into fair shares among the callers. Payments are
+    /// exempt because they have priority, and public checks because they are few.
+    pub fn is_shared(self) -> bool {
+        !matches!(self, Self::Confirmation | Self::Webhook | Self::Public)
+    }
+}
+
 /// The sides of a call that send a stream of messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Streams {
@@ -114,7 +150,7 @@ pub(crate) enum Streams {
 #[derive(Debug, Clone, Copy)]
 pub struct Route {
     pub method: &'static str,
-    pub(crate) path: &'static str,
+    pub path: &'static str,
     pub output: Output,
 }
 

@@ -247,7 +247,7 @@ fn serve_peers(
         let node = node.clone();
         let calls = calls.clone();
         let internals = internals.clone();
-        move || node_summary(&node, &calls, &*internals)
+        move || node_summary(&node, &calls, Some(&*internals))
     });
     let stop = close.subscribe();
     let service = Peers::new(node, identity, secrets, summary, calls.clone(), on_error, stop);

@@ -1,10 +1,9 @@
 //! The parts of the configuration that consensus and the peer links need, in their own types.
 
-use stampede_config::{Config, MemberAddresses};
+use stampede_config::Config;
 use stampede_consensus::{LogBudget, NodeSettings};
 use stampede_peers::DialOverrides;
 use stampede_peers::contact::ConfiguredMembers;
-use stampede_storage::proto::MemberNode;
 
 pub(super) fn configured_members(config: &Config) -> ConfiguredMembers {
     let members =
