@@ -10,15 +10,15 @@ use stampede_chaos_scenario::{ActionKind, FaultKind, FaultTarget, Required};
 use stampede_chaos_util::hash::Set;
 use stampede_chaos_util::words::how_often;
 
-use super::{Evidence, Finding, Invariant};
+use super::{Evidence, Finding, Invariant, Rule};
 
 #[must_use]
 pub(crate) fn faults_took_effect(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::FaultCoverage);
     // This reason comes first, because it causes most of the others.
     if evidence.history_is_cut {
-        finding
-            .mark_inconclusive("the run did not finish, so only its recorded calls were checked");
+        let why = "the run did not finish, so only its recorded calls were checked";
+        finding.cannot_judge(Rule::FINISHED, why);
     }
 
     let effective = effective_faults(evidence);
@@ -49,7 +49,12 @@ pub(crate) fn faults_took_effect(evidence: &Evidence) -> Finding {
         finding.mark_inconclusive("faults were planned, but none took effect");
     }
     for gap in &evidence.gaps {
-        finding.mark_inconclusive(gap.clone());
+        // Any stop leaves the log's export incomplete, so that is no problem of the run's own.
+        if evidence.log.hole.as_ref() == Some(gap) {
+            finding.mark_inconclusive(gap.clone());
+        } else {
+            finding.cannot_judge(Rule::EVIDENCE, gap.clone());
+        }
     }
     if evidence.phase_start(Phase::Heal).is_some()
         && !evidence.moments.iter().any(|summary| summary.purpose == Purpose::FreshWrite)
@@ -155,7 +160,7 @@ mod tests {
             evidence.facts.required_faults = vec![required];
             evidence.faults =
                 effective.iter().map(|fault| event(*fault, FaultStage::Effective)).collect();
-            faults_took_effect(&evidence).inconclusive
+            faults_took_effect(&evidence).reasons()
         };
         assert!(inconclusive(&[4, 5], 1).is_empty() && inconclusive(&[4, 5, 6, 7], 2).is_empty());
         let reasons = inconclusive(&[4, 5, 6], 2);

@@ -9,7 +9,6 @@ mod order_tally;
 
 use std::ops::Range;
 
-use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use stampede_chaos_history::{
     Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer,
@@ -24,116 +23,74 @@ use self::order_tally::OrderTally;
 use super::case::NaturalId;
 use super::liveness::harness_lag;
 use super::liveness::timeline::{self, Acknowledged};
-use super::{Case, Evidence, Finding, Invariant, ObjectiveResults, Replay, Violation};
+use super::{Case, Evidence, Finding, Invariant, Replay, Rule, Violation};
 use crate::evidence::{CallSummary, Command, Known, OutcomeKind, RequestKind, ScanRecords};
+use crate::measurement::Measurements;
 
 /// The number of calls of a kind that must have failed before the service counts as unreachable.
 const TRIED_MIN: usize = 20;
 
-/// The finding for one failure, with the invariants that reveal it. Fields of `verdict.json` are
-/// only ever added.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Failure2024 {
-    pub name: String,
-    /// What must hold, for a buyer.
-    pub what: String,
-    /// The ids of the invariants that this failure violates.
-    pub shown_by: Vec<String>,
-    /// How often the run reached the situation that failed in 2024.
-    pub checked: u64,
-    /// Counts all violations, including those that are not shown.
-    pub violations: u64,
-    #[serde(default)]
-    pub shown: Vec<Violation>,
-    /// Reasons why the check is inconclusive.
-    #[serde(default)]
-    pub inconclusive: Vec<String>,
-    #[serde(default)]
-    pub objectives: ObjectiveResults,
-}
-
-impl Failure2024 {
-    fn from_finding(mut finding: Finding, shown_by: &[Invariant], provoked: &[String]) -> Self {
-        const NOT_TRIED: &str =
-            "the scenario should provoke this failure, but the run never reached that situation";
-        if provoked.contains(&finding.id) {
-            if finding.id != FailureOf2024::Unreachable.name() {
-                finding = finding.inconclusive_if_empty(NOT_TRIED);
-            } else if finding.checked == 0 && finding.violations == 0 {
-                // A slow election can keep every write from succeeding during a short outage. So
-                // this counts as an unmeasured objective, and does not affect safety.
-                finding.unmeasured(format!("there was nothing to check: {NOT_TRIED}"));
-            }
-        }
-        let Finding { id, name, checked, violations, shown, inconclusive, objectives, .. } =
-            finding.conclude();
-        let shown_by = shown_by.iter().map(|invariant| invariant.id().to_owned()).collect();
-        Self {
-            name: id,
-            what: name,
-            shown_by,
-            checked,
-            violations,
-            shown,
-            inconclusive,
-            objectives,
-        }
-    }
-
-    /// Converts to a [`Finding`] whose id is the failure's name.
-    #[must_use]
-    pub fn finding(&self) -> Finding {
-        let mut finding = Finding::new(&self.name, &self.what);
-        finding.checked = self.checked;
-        finding.violations = self.violations;
-        finding.shown = self.shown.clone();
-        finding.inconclusive = self.inconclusive.clone();
-        finding.objectives = self.objectives.clone();
-        finding
-    }
-
-    /// Changes the result as `change` changes a finding.
-    pub(crate) fn revise(&mut self, change: impl FnOnce(&mut Finding)) {
-        let mut finding = self.finding();
-        change(&mut finding);
-
-        self.violations = finding.violations;
-        self.shown = finding.shown;
-        self.inconclusive = finding.inconclusive;
-        self.objectives = finding.objectives;
-    }
-
-    /// A short status for the summary and the report.
-    #[must_use]
-    pub fn state(&self) -> String {
-        match (self.violations, self.inconclusive.is_empty(), self.checked) {
-            (0, false, _) => "inconclusive".to_owned(),
-            (0, true, 0) => "not provoked".to_owned(),
-            (0, true, _) => "held".to_owned(),
-            (count, ..) if count == self.objectives.violations => {
-                format!("too slow {}", how_often(count))
-            }
-            (count, ..) => format!("violated {}", how_often(count)).to_uppercase(),
-        }
-    }
-}
-
 fn new(failure: FailureOf2024) -> Finding {
-    let what = match failure {
-        FailureOf2024::PaidButNoQuota => "an accepted payment has its serials or a refund due",
-        FailureOf2024::PaidTwice => "a second payment for an order is a refund due, in full",
-        FailureOf2024::BurnedStamp => {
-            "a document that is stamped again after a failed call gets the same serial"
-        }
-        FailureOf2024::Unreachable => {
-            "while a node was down and a majority up, orders and payments were accepted"
-        }
-        FailureOf2024::Unknown => {
-            "a lookup resolved every call without a response, and the list of refunds due was \
-             correct"
-        }
+    use Invariant::{
+        Durability, Idempotence, IssuedOrRefunded, Linearizability, MoneyBalances, Reconciliation,
+        Recovery, UniqueSerials, UnknownsResolve,
     };
-    Finding::new(failure.name(), what)
+
+    let (what, shown_by): (_, &[Invariant]) = match failure {
+        FailureOf2024::PaidButNoQuota => {
+            ("an accepted payment has its serials or a refund due", &[Durability, IssuedOrRefunded])
+        }
+        FailureOf2024::PaidTwice => (
+            "a second payment for an order is a refund due, in full",
+            &[IssuedOrRefunded, MoneyBalances, Reconciliation],
+        ),
+        FailureOf2024::BurnedStamp => (
+            "a document that is stamped again after a failed call gets the same serial",
+            &[UniqueSerials, Idempotence],
+        ),
+        FailureOf2024::Unreachable => (
+            "while a node was down and a majority up, orders and payments were accepted",
+            &[Recovery],
+        ),
+        FailureOf2024::Unknown => (
+            "a lookup resolved every call without a response, and the list of refunds due was \
+             correct",
+            &[UnknownsResolve, Linearizability],
+        ),
+    };
+
+    let mut finding = Finding::new(failure.name(), what);
+    finding.shown_by = shown_by.iter().map(|invariant| invariant.id().to_owned()).collect();
+    finding
+}
+
+/// `provoked` names the failures that the scenario should have provoked.
+fn conclude(mut finding: Finding, provoked: &[String]) -> Finding {
+    const NOT_TRIED: &str =
+        "the scenario should provoke this failure, but the run never reached that situation";
+    if provoked.contains(&finding.id) {
+        if finding.id != FailureOf2024::Unreachable.name() {
+            finding = finding.inconclusive_if_empty(NOT_TRIED);
+        } else if finding.checked == 0 && finding.violations == 0 {
+            // A slow election can keep every write from succeeding during a short outage. So this
+            // counts as an unmeasured objective, and does not affect safety.
+            let why = format!("there was nothing to check: {NOT_TRIED}");
+            finding.cannot_judge(Rule::REACHABLE, why);
+        }
+    }
+    finding.conclude()
+}
+
+/// A failure's short status for the summary and the report.
+#[must_use]
+pub fn state(failure: &Finding) -> String {
+    match (failure.violations, failure.inconclusive.is_empty(), failure.checked) {
+        (0, false, _) => "inconclusive".to_owned(),
+        (0, true, 0) => "not provoked".to_owned(),
+        (0, true, _) => "held".to_owned(),
+        (count, ..) if count == failure.misses => format!("too slow {}", how_often(count)),
+        (count, ..) => format!("violated {}", how_often(count)).to_uppercase(),
+    }
 }
 
 /// The findings for the three failures that concern a single order, which are checked per shard.
@@ -177,26 +134,14 @@ pub fn failures_2024(
     writes: &[Acknowledged],
     order_failures: OrderFailures,
     findings: &[Finding],
-) -> Vec<Failure2024> {
+) -> Vec<Finding> {
     let finding_for =
         |invariant: Invariant| findings.iter().find(|finding| finding.id == invariant.id());
     let [no_quota, twice, burned] = order_failures.findings;
     let unreachable = unreachable(evidence, writes, finding_for(Invariant::Recovery));
     let unknown = unknown(evidence, replay, finding_for(Invariant::UnknownsResolve));
-    let failures: [(Finding, &[Invariant]); 5] = [
-        (no_quota, &[Invariant::Durability, Invariant::IssuedOrRefunded]),
-        (
-            twice,
-            &[Invariant::IssuedOrRefunded, Invariant::MoneyBalances, Invariant::Reconciliation],
-        ),
-        (burned, &[Invariant::UniqueSerials, Invariant::Idempotence]),
-        (unreachable, &[Invariant::Recovery]),
-        (unknown, &[Invariant::UnknownsResolve, Invariant::Linearizability]),
-    ];
-    failures
-        .map(|(finding, shown_by)| {
-            Failure2024::from_finding(finding, shown_by, &evidence.facts.provoked)
-        })
+    [no_quota, twice, burned, unreachable, unknown]
+        .map(|finding| conclude(finding, &evidence.facts.provoked))
         .into()
 }
 
@@ -438,17 +383,18 @@ fn orders_and_payments_continue(evidence: &Evidence, finding: &mut Finding) {
             }
             let why = format!("while a node was down, none of {} {what} was accepted", tried.len());
             let ops: Vec<u64> = tried.iter().take(TRIED_MIN).map(|call| call.op.into()).collect();
-            finding.missed_unless(harness_lag::lag_excuse(evidence, period.clone()), &ops, why);
+            let excuse = harness_lag::lag_excuse(evidence, period.clone());
+            finding.record_unless(excuse, Violation::of(Rule::REACHABLE, why).citing(&ops));
         }
     }
 }
 
-/// Copies an invariant's violations into this finding. The invariant reports its own reasons for
-/// being inconclusive.
+/// Copies an invariant's violations into this finding. The invariant reports its own measurements,
+/// and its own reasons for being inconclusive.
 fn inherit_violations(finding: &mut Finding, invariant: Option<&Finding>) {
     let Some(mut invariant) = invariant.cloned() else { return };
     invariant.inconclusive.clear();
-    invariant.objectives.inconclusive.clear();
+    invariant.measurements = Measurements::default();
     finding.merge(invariant);
 }
 

@@ -14,7 +14,7 @@ use stampede_chaos_history::{FaultStage, RunFolder};
 use stampede_chaos_scenario::FaultKind;
 
 use crate::evidence::releases::PAYOUTS_AND_INDEX_CHECKS;
-use crate::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
 /// The log event of a node that builds derived data again.
 const DISCARDED: &str = "derived_data_discarded";
@@ -82,9 +82,9 @@ fn service_came_back(folder: &RunFolder) -> Finding {
             finding.checked += 1;
             let reasons = one_line(&outage.reasons.join("; "));
             let text = format!("the cluster did not come back: {reasons}");
-            finding.violated_at(outage.since_ns, None, text);
+            finding.record(Violation::of(Rule::COMES_BACK, text).seen_at(outage.since_ns));
         }
-        Err(cause) => finding.mark_inconclusive(format!("outage.json: {cause}")),
+        Err(cause) => finding.cannot_judge(Rule::COMES_BACK, format!("outage.json: {cause}")),
     }
     finding
 }

@@ -262,6 +262,11 @@ impl Finding {
     pub(crate) fn texts(&self) -> Vec<String> {
         self.shown.iter().map(|shown| shown.text.clone()).collect()
     }
+
+    /// The reasons why it is inconclusive.
+    pub(crate) fn reasons(&self) -> Vec<String> {
+        self.inconclusive.iter().map(|doubt| doubt.text.clone()).collect()
+    }
 }
 
 /// Runs a part of a check on an empty finding.

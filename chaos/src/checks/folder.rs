@@ -75,7 +75,7 @@ pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Resu
         verdict.add_capacity(capacity);
     }
     if stopped_by.is_some() {
-        verdict.drop_doubts_due_to_stop(&evidence);
+        verdict.drop_doubts_due_to_stop();
     }
     if evidence.history_is_cut || stopped_by.is_some() {
         verdict.mark_unfinished();

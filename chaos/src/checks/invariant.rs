@@ -8,8 +8,9 @@
 macro_rules! invariants {
     ($($variant:ident, $id:literal, $title:literal, $description:literal;)+) => {
         /// A property that every run is checked for. Variants are ordered by the number in their
-        /// id.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        /// id. A variant's name is also the name of its own [`Rule`](crate::Rule).
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+        #[strum(serialize_all = "snake_case")]
         pub enum Invariant {
             $(#[doc = concat!($id, ": ", $title, ".")] $variant,)+
         }

@@ -48,15 +48,17 @@ pub mod portals;
 mod provoked;
 mod replay;
 mod replication;
+mod rule;
 mod sharded;
 pub mod slices;
 pub mod verdict;
 
 pub use case::Case;
 pub use evidence::Evidence;
-pub use finding::{Finding, ObjectiveResults, Violation};
+pub use finding::{Doubt, Finding, Violation};
 pub use invariant::Invariant;
 pub use replay::Replay;
+pub use rule::{Class, Rule};
 pub use sharded::ShardResults;
 
 use consistency::idempotence::writes_were_sent;

@@ -1,9 +1,8 @@
 //! Findings in the report: the invariants, their violations, and the failures of September 2024.
 
 use maud::{Markup, html};
-use stampede_chaos_checks::failures_2024::Failure2024;
 use stampede_chaos_checks::verdict::Ruling;
-use stampede_chaos_checks::{Finding, Violation};
+use stampede_chaos_checks::{Finding, Violation, failures_2024};
 use stampede_chaos_util::stats::grouped;
 
 use super::proof::{self, Proof};
@@ -19,7 +18,7 @@ pub(crate) fn invariants(findings: &[Finding]) -> Markup {
                         td { (state(finding)) }
                         td {
                             (finding.name)
-                            @for why in finding.inconclusive.iter().chain(&finding.not_provoked) {
+                            @for why in finding.inconclusive.iter().map(|doubt| &doubt.text).chain(&finding.not_provoked) {
                                 br; small { (why) }
                             }
                         }
@@ -70,7 +69,7 @@ pub(crate) fn violations(findings: &[Finding], proof: &Proof) -> Markup {
 fn violation(finding: &Finding, nth: usize, shown: &Violation, proof: &Proof) -> Markup {
     html! {
         li id=(proof::violation_anchor(&finding.id, nth)) {
-            @if finding.objectives.shown.contains(&shown.text) { span.warn { "objective: " } }
+            @if shown.rule.is_objective() { span.warn { "objective: " } }
             (shown.text)
             @if !shown.ops.is_empty() || shown.log_index.is_some() {
                 " "
@@ -83,15 +82,15 @@ fn violation(finding: &Finding, nth: usize, shown: &Violation, proof: &Proof) ->
     }
 }
 
-pub(crate) fn failures_2024(failures: &[Failure2024]) -> Markup {
+pub(crate) fn failures_2024(failures: &[Finding]) -> Markup {
     html! {
         div class="wide" {
             table {
                 tr { th { "failure" } th { "what must hold" } th { "checked by" } th { "checked" } th { "result" } }
                 @for failure in failures {
                     tr {
-                        td { (failure.name) }
-                        td { (failure.what) @for why in &failure.inconclusive { br; small { (why) } } }
+                        td { (failure.id) }
+                        td { (failure.name) @for doubt in &failure.inconclusive { br; small { (doubt.text) } } }
                         td { (failure.shown_by.join(", ")) }
                         td.n { (grouped(failure.checked)) }
                         td.n { (failure_result(failure)) }
@@ -102,11 +101,11 @@ pub(crate) fn failures_2024(failures: &[Failure2024]) -> Markup {
     }
 }
 
-fn failure_result(failure: &Failure2024) -> Markup {
+fn failure_result(failure: &Finding) -> Markup {
     let is_good = failure.checked > 0 && failure.inconclusive.is_empty();
-    let class = if failure.finding().only_missed_objectives() { "warn" } else { "bad" };
+    let class = if failure.only_missed_objectives() { "warn" } else { "bad" };
     html! {
-        @if failure.violations > 0 { a href={ "#" (anchor(&failure.finding())) } { span class=(class) { (grouped(failure.violations)) } } }
-        @else { span class=(if is_good { "good" } else { "warn" }) { (failure.state()) } }
+        @if failure.violations > 0 { a href={ "#" (anchor(failure)) } { span class=(class) { (grouped(failure.violations)) } } }
+        @else { span class=(if is_good { "good" } else { "warn" }) { (failures_2024::state(failure)) } }
     }
 }

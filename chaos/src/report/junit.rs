@@ -41,7 +41,8 @@ fn case(finding: &Finding, verdict: &Verdict) -> TestCase {
     } else if !finding.inconclusive.is_empty() {
         // An inconclusive check has neither passed nor failed, so it is reported as an error.
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
-        status.set_message("inconclusive").set_description(finding.inconclusive.join("\n"));
+        let reasons: Vec<_> = finding.inconclusive.iter().map(|it| it.text.as_str()).collect();
+        status.set_message("inconclusive").set_description(reasons.join("\n"));
         status
     } else if let Some(why) = &finding.not_provoked {
         let mut status = TestCaseStatus::skipped();

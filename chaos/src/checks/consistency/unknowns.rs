@@ -10,7 +10,7 @@ use stampede_chaos_util::stats::MS;
 use crate::case::NaturalId;
 use crate::evidence::{Command, Op};
 use crate::measurement::Objective;
-use crate::{Case, Finding, Invariant};
+use crate::{Case, Finding, Invariant, Rule, Violation};
 
 /// The record whose lookup reveals the outcome of a call.
 #[derive(PartialEq, Eq, Hash)]
@@ -132,7 +132,7 @@ pub(crate) fn unknowns_become_known(case: &Case) -> Finding {
                     "the outcome became known {took_ms} ms after the latest of the heal, the \
                      call's end and the lookup; the bound is {bound_ms} ms"
                 );
-                finding.missed(&[op.id()], why);
+                finding.record(Violation::of(Rule::KNOWN, why).citing(&[op.id()]));
             }
             None if asked.len() > 1 => finding.mark_inconclusive(format!(
                 "the outcome of op {} stayed unknown: no retry or lookup resolved it",

@@ -523,7 +523,7 @@ fn request_that_a_buyer_gave_up_must_have_used_no_stamp() {
     assert_eq!((unused.shown, unused.inconclusive), (vec![], vec![]));
 
     let (never_served, _) = checked(|run| (0..2).for_each(|_| give_up(run)));
-    assert!(never_served.inconclusive[0].contains("never got a final response"));
+    assert!(never_served.inconclusive[0].text.contains("never got a final response"));
 
     let (stamped, _) = checked(|run| {
         give_up(run);
@@ -562,7 +562,7 @@ fn unknown_outcome_or_missing_coverage_is_inconclusive() {
     for (alter, expected) in rows {
         let Finding { shown, inconclusive, .. } = checked(alter).0;
         assert!(
-            shown.is_empty() && inconclusive.iter().any(|why| why.contains(expected)),
+            shown.is_empty() && inconclusive.iter().any(|why| why.text.contains(expected)),
             "{shown:?} {inconclusive:?}"
         );
     }
@@ -586,7 +586,7 @@ fn acknowledged_receipt_must_put_its_seal_back() {
         run.restore.receipts.clear();
     });
     assert_eq!(unanswered.violations, 0);
-    assert!(unanswered.inconclusive.iter().any(|why| why.contains("got no response")));
+    assert!(unanswered.inconclusive.iter().any(|why| why.text.contains("got no response")));
 }
 
 #[test]

@@ -286,7 +286,7 @@ fn failures_include_the_findings_of_their_invariants() {
         );
         failures
             .into_iter()
-            .map(|failure| (failure.name, failure.checked, failure.violations))
+            .map(|failure| (failure.id, failure.checked, failure.violations))
             .collect()
     };
     let expected = |unreachable, unknown: (u64, u64)| {
@@ -317,31 +317,26 @@ fn replayed_response_counts_as_accepted() {
 
 #[test]
 fn untried_failure_is_inconclusive_only_if_provoked() {
-    let of = |provoked: &[String]| {
-        Failure2024::from_finding(new(FailureOf2024::BurnedStamp), &[], provoked)
-    };
-    assert_eq!(of(&[]).state(), "not provoked");
-    assert_eq!(of(&["unknown".to_owned()]).state(), "not provoked");
+    let of = |provoked: &[String]| conclude(new(FailureOf2024::BurnedStamp), provoked);
+    assert_eq!(state(&of(&[])), "not provoked");
+    assert_eq!(state(&of(&["unknown".to_owned()])), "not provoked");
     let provoked = of(&["burned-stamp".to_owned()]);
     assert!(
-        provoked.state() == "inconclusive"
-            && provoked.inconclusive[0].contains("never reached that situation"),
+        state(&provoked) == "inconclusive"
+            && provoked.inconclusive[0].text.contains("never reached that situation"),
         "{provoked:?}"
     );
     let mut finding = new(FailureOf2024::BurnedStamp);
     finding.checked = 3;
-    assert_eq!(
-        Failure2024::from_finding(finding, &[], &["burned-stamp".to_owned()]).state(),
-        "held"
-    );
+    assert_eq!(state(&conclude(finding, &["burned-stamp".to_owned()])), "held");
 }
 
 #[test]
 fn verdict_of_an_older_tool_is_readable() {
     let old =
         r#"{"name":"paid-twice","what":"whole","shown_by":["V5"],"checked":7,"violations":0}"#;
-    let old: Failure2024 = serde_json::from_str(old).unwrap();
-    assert_eq!((old.state().as_str(), old.finding().checked), ("held", 7));
+    let old: Finding = serde_json::from_str(old).unwrap();
+    assert_eq!((state(&old).as_str(), old.checked), ("held", 7));
 }
 
 #[test]

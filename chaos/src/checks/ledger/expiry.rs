@@ -254,7 +254,8 @@ mod tests {
         };
         let finding = run_check(&evidence, &shard, orders_expire_in_time).conclude();
         assert!(
-            finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders still await"),
+            finding.violations == 0
+                && finding.inconclusive[0].text.starts_with("1 orders still await"),
             "{finding:?}"
         );
     }

@@ -11,7 +11,7 @@ use stampede_chaos_scenario::Alerts;
 use stampede_chaos_util::stats::{duration, timestamp};
 
 use super::fault_times::FaultTimes;
-use crate::{Finding, limits};
+use crate::{Finding, Rule, Violation, limits};
 
 const FILE: &str = "alerts.json";
 
@@ -81,39 +81,35 @@ impl AlertHistory {
         finding.checked = (fire.len() + quiet.len()) as u64;
         let is_blind = self.longest_gap_ms > limits::PROMETHEUS_SILENCE_MAX.as_secs_f64() * 1e3;
         if is_blind {
-            finding.unmeasured(format!(
-                "Prometheus did not respond for {}",
-                duration(self.longest_gap_ms)
-            ));
+            let why = format!("Prometheus did not respond for {}", duration(self.longest_gap_ms));
+            finding.cannot_judge(Rule::ALERTS, why);
         }
         // An alert must not fire before the first fault. `injected_ms` is when a fault hit its last
         // target. That is still earlier than any alert about the first target, because a scrape
         // takes longer than the injection.
         let first_fault =
             faults.iter().filter_map(|fault| fault.injected_ms).fold(f64::INFINITY, f64::min);
+        let mut miss = |text| finding.record(Violation::of(Rule::ALERTS, text));
         for name in fire {
             match (self.spans_of(name).next(), self.spans_of(name).last()) {
                 (Some(first), _) if first.fired_ms < first_fault => {
-                    finding.missed(
-                        &[],
-                        format!("{name} fired at {}, before any fault", timestamp(first.fired_ms)),
-                    );
+                    miss(format!(
+                        "{name} fired at {}, before any fault",
+                        timestamp(first.fired_ms)
+                    ));
                 }
                 (_, Some(last)) if last.cleared_ms.is_some() => {}
                 _ if is_blind => {}
-                (_, Some(_)) => finding
-                    .missed(&[], format!("{name} was still firing after alerts.wait ({wait})")),
-                (_, None) => finding.missed(&[], format!("{name} never fired")),
+                (_, Some(_)) => miss(format!("{name} was still firing after alerts.wait ({wait})")),
+                (_, None) => miss(format!("{name} never fired")),
             }
         }
         let must_be_quiet = |name: &String| {
             quiet.contains(name) || (quiet.contains(Alerts::OTHERS) && !fire.contains(name))
         };
         for span in self.spans.iter().filter(|span| must_be_quiet(&span.name)) {
-            finding.missed(
-                &[],
-                format!("{} fired at {}, but must stay quiet", span.name, timestamp(span.fired_ms)),
-            );
+            let fired = timestamp(span.fired_ms);
+            miss(format!("{} fired at {fired}, but must stay quiet", span.name));
         }
         Some(finding.conclude())
     }

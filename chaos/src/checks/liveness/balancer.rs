@@ -17,7 +17,7 @@ use super::harness_lag::{lag_excuse, read_slowdown, share_on_time};
 use super::outages::Sales;
 use super::timeline::{Window, arrivals_start, due_ns, windows};
 use crate::measurement::Objective;
-use crate::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
 /// A purchase that began this long before a fault may still be in flight when it fires.
 const IN_FLIGHT_NS: u64 = 1_000 * MS;
@@ -73,7 +73,8 @@ fn purchases_succeed(evidence: &Evidence, bounds: Purchases, purchases: &[Attemp
         let made = counted.clone().count();
         let succeeded = counted.clone().filter(|purchase| purchase.failure.is_none()).count();
         if made == 0 {
-            finding.unmeasured(format!("fault {number}: no purchase began after the grace"));
+            let why = format!("fault {number}: no purchase began after the grace");
+            finding.cannot_judge(Rule::PURCHASES, why);
             continue;
         }
 
@@ -84,9 +85,10 @@ fn purchases_succeed(evidence: &Evidence, bounds: Purchases, purchases: &[Attemp
 
         let share = succeeded as f64 / made as f64;
         if let Some(first) = first_failure(counted).filter(|_| share < share_min) {
-            let why = format!("fault {number}: too few purchases succeeded, {what}; {first}");
+            let why = format!("too few purchases succeeded, {what}; {first}");
             let is_explained = share >= share_min * share_on_time(evidence, &period);
-            finding.missed_unless(lag_excuse(evidence, period).filter(|_| is_explained), &[], why);
+            let excuse = lag_excuse(evidence, period).filter(|_| is_explained);
+            finding.record_unless(excuse, Violation::in_fault(Rule::PURCHASES, number, &why));
         }
     }
     finding
@@ -122,9 +124,11 @@ fn notifications_are_acknowledged(evidence: &Evidence, purchases: &[Attempt]) ->
         finding.measurements.named_share((&key, &what), 1.0, (sent - lost) as f64, sent as f64);
 
         if lost > 0 {
-            finding.missed(&[], format!("fault {number}: notifications were lost, {what}"));
+            let why = format!("notifications were lost, {what}");
+            finding.record(Violation::in_fault(Rule::NOTIFICATIONS, number, &why));
         } else if sent == 0 {
-            finding.unmeasured(format!("fault {number}: no notification was sent"));
+            let why = format!("fault {number}: no notification was sent");
+            finding.cannot_judge(Rule::NOTIFICATIONS, why);
         }
     }
     finding
@@ -138,7 +142,7 @@ fn waits_are_short(evidence: &Evidence, bound: Span, purchases: &[Attempt]) -> F
         let counted = purchases.iter().filter(|purchase| period.contains(&purchase.at_ns));
         let longest = counted.max_by_key(|purchase| purchase.waited_ns.unwrap_or(u64::MAX));
         let Some(Attempt { at_ns, waited_ns, failure, .. }) = longest else {
-            finding.unmeasured(format!("fault {number}: no purchase began"));
+            finding.cannot_judge(Rule::WAIT_MAX, format!("fault {number}: no purchase began"));
             continue;
         };
 
@@ -147,16 +151,17 @@ fn waits_are_short(evidence: &Evidence, bound: Span, purchases: &[Attempt]) -> F
         finding.checked += 1;
         finding.measurements.named_time((&key, &what), bound.ms(), *waited_ns);
 
-        let buyer = format!("fault {number}: the buyer who arrived at {} ms", at_ns / MS);
+        let buyer = format!("the buyer who arrived at {} ms", at_ns / MS);
+        let miss = |why: String| Violation::in_fault(Rule::WAIT_MAX, number, &why);
         let Some(waited_ns) = *waited_ns else {
             let failure = failure.as_deref().unwrap_or_default();
-            finding.missed(&[], format!("{buyer} saw no stamp: {failure}"));
+            finding.record(miss(format!("{buyer} saw no stamp: {failure}")));
             continue;
         };
         let waited_ms = waited_ns.div_ceil(MS);
         if waited_ms > bound.ms() {
             let why = format!("{buyer} waited {waited_ms} ms; the bound is {bound}");
-            finding.missed_unless(lag_excuse(evidence, *at_ns..at_ns + waited_ns), &[], why);
+            finding.record_unless(lag_excuse(evidence, *at_ns..at_ns + waited_ns), miss(why));
         }
     }
     finding
@@ -174,7 +179,7 @@ fn nodes_stay_ready(probes: &[Attempt]) -> Finding {
     let failed = probes.iter().filter(|probe| probe.failure.is_some()).count();
     let miss = first_failure(probes.iter())
         .map(|first| format!("{failed} of {} readiness probes failed; {first}", probes.len()));
-    all_pass(Objective::NodesStayReady, probes.len(), failed, miss)
+    all_pass(Rule::NODES_STAY_READY, Objective::NodesStayReady, probes.len(), failed, miss)
 }
 
 /// Every election and every leadership transfer begins a term, so none can hide between samples.
@@ -188,19 +193,25 @@ fn leader_stays(evidence: &Evidence) -> Finding {
     let miss = later.clone().next().map(|sample| {
         format!("the leader did not stay: term {} began by {} ms", sample.term, sample.at_ns / MS)
     });
-    all_pass(Objective::LeaderStays, samples.count(), later.count(), miss)
+    all_pass(Rule::LEADER_STAYS, Objective::LeaderStays, samples.count(), later.count(), miss)
 }
 
 /// The finding for an objective that every sample must meet.
-fn all_pass(objective: Objective, samples: usize, failed: usize, miss: Option<String>) -> Finding {
+fn all_pass(
+    rule: Rule,
+    objective: Objective,
+    samples: usize,
+    failed: usize,
+    miss: Option<String>,
+) -> Finding {
     let mut finding = Finding::of(Invariant::Overload);
     finding.checked = samples as u64;
     finding.measurements.share(objective, 1.0, (samples - failed) as f64, samples as f64);
 
     if let Some(miss) = miss {
-        finding.missed(&[], miss);
+        finding.record(Violation::of(rule, miss));
     } else if samples == 0 {
-        finding.unmeasured("the run has no samples for an objective of balancer");
+        finding.cannot_judge(rule, "the run has no samples for an objective of balancer");
     }
     finding
 }
@@ -273,7 +284,7 @@ mod tests {
 
         assert_eq!(worst(&finding), [Some(99.0), Some(98.0)]);
         // A history without calls excuses the miss.
-        let [missed, unmeasured] = &finding.inconclusive[..] else { panic!("{finding:?}") };
+        let [missed, unmeasured] = &finding.reasons()[..] else { panic!("{finding:?}") };
         assert!(missed.starts_with("fault 2: too few purchases succeeded, 98 of 100"), "{missed}");
         assert!(unmeasured.starts_with("fault 3: no purchase"), "{unmeasured}");
     }

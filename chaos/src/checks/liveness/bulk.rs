@@ -13,7 +13,7 @@ use stampede_chaos_util::stats::{MS, float, grouped};
 
 use super::timeline::arrivals_start;
 use crate::measurement::Objective;
-use crate::{Case, Evidence, Finding, Invariant};
+use crate::{Case, Evidence, Finding, Invariant, Rule, Violation};
 
 /// The acknowledged issues and stampings in the bulk load's series, and the time of the last.
 #[derive(Debug, Clone, Copy, Default)]
@@ -81,11 +81,11 @@ impl BulkIssues {
                 self.stampings, self.stamps
             ));
             if result.took_ms <= result.within_ms {
-                finding.unmeasured("the bulk load's stampings did not finish");
+                finding.cannot_judge(Rule::BULK_TIME, "the bulk load's stampings did not finish");
             }
         }
         // Record the time only if it is conclusive. A load that stopped early would look fast.
-        if finding.objectives.inconclusive.is_empty() {
+        if !finding.has_unmeasured_objective() {
             let took_ms = float(result.took_ms);
             finding.measurements.time_ms(Objective::BulkTime, result.within_ms, took_ms);
         }
@@ -129,9 +129,9 @@ impl BulkResult {
             ));
         }
         if self.took_ms > self.within_ms {
-            finding.missed(&[], self.to_string());
+            finding.record(Violation::of(Rule::BULK_TIME, self.to_string()));
         } else if self.issued < self.orders {
-            finding.unmeasured("the bulk load did not finish");
+            finding.cannot_judge(Rule::BULK_TIME, "the bulk load did not finish");
         }
         finding
     }
@@ -168,7 +168,7 @@ mod tests {
             let it = BulkResult { orders: 10, issued, took_ms, within_ms: 100 }.finding();
             let found = (
                 it.only_missed_objectives(),
-                !it.objectives.inconclusive.is_empty(),
+                it.has_unmeasured_objective(),
                 it.is_safety_inconclusive(),
             );
             assert_eq!(found, expected, "{issued} in {took_ms} ms");
@@ -195,7 +195,7 @@ mod tests {
             all.merge(other);
             let it = all.finding(result);
             assert_eq!(
-                [it.is_safety_inconclusive(), !it.objectives.inconclusive.is_empty()],
+                [it.is_safety_inconclusive(), it.has_unmeasured_objective()],
                 [is_inconclusive; 2],
                 "{all:?}"
             );

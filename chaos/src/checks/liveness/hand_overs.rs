@@ -17,7 +17,7 @@ use stampede_chaos_util::slowdown::is_busy;
 
 use super::harness_lag::{busy_excuse, lag_excuse, share_on_time};
 use super::timeline::{Window, windows};
-use crate::{Evidence, Finding, Invariant, limits};
+use crate::{Evidence, Finding, Invariant, Rule, Violation, limits};
 
 /// A time in which a node led, although a fault should have made it hand over.
 struct Delay<'a> {
@@ -93,8 +93,7 @@ impl Delay<'_> {
         let has_kept_leading = took >= HAND_OVER_TIME_MAX;
         let exceeded = if has_kept_leading { HAND_OVER_TIME_MAX } else { *bound };
         let text = format!(
-            "fault {}: node {} was {state}, but did not transfer leadership within {} s",
-            fault.fault,
+            "node {} was {state}, but did not transfer leadership within {} s",
             fault.node,
             exceeded.as_secs()
         );
@@ -102,8 +101,14 @@ impl Delay<'_> {
         let is_explained = took.mul_f64(share_on_time(evidence, time)) < exceeded;
         let lag = lag_excuse(evidence, time.clone()).filter(|_| is_explained);
         match excuse.or(lag) {
-            None if has_kept_leading => finding.violated_at(time.end, None, text),
-            excuse => finding.missed_unless(excuse, &[], text),
+            None if has_kept_leading => {
+                let violation = Violation::in_fault(Rule::HAND_OVER, fault.fault, &text);
+                finding.record(violation.seen_at(time.end));
+            }
+            excuse => {
+                let miss = Violation::in_fault(Rule::HAND_OVER_TIME, fault.fault, &text);
+                finding.record_unless(excuse, miss);
+            }
         }
     }
 }

@@ -14,7 +14,7 @@ use super::harness_lag::lag_excuse;
 use super::timeline::{Window, due_ns};
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
-use crate::{Evidence, Finding};
+use crate::{Evidence, Finding, Rule, Violation};
 
 pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
     for window in windows.iter().filter(|window| *window.kind == *FaultKind::LOW_DISK_ALL.name()) {
@@ -23,10 +23,8 @@ pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: 
         let sampled = evidence.statuses.iter().filter(|sample| during.contains(&sample.at_ns));
         let terms: BTreeSet<u64> = sampled.map(|sample| sample.term).collect();
         if terms.len() > 1 || windows.iter().any(|other| other.overlaps(window)) {
-            finding.mark_inconclusive(format!(
-                "fault {}: an election or another fault interfered",
-                window.fault
-            ));
+            let why = format!("fault {}: an election or another fault interfered", window.fault);
+            finding.cannot_judge(Rule::LOW_DISKS, why);
             continue;
         }
         for asked in [RequestKind::NewOrder, RequestKind::Payment] {
@@ -78,12 +76,12 @@ fn check_calls(
         }
         has_shown = true;
         finding.checked += 1;
+        let violation =
+            |rule, what: &str| Violation::in_fault(rule, fault, what).citing(&[call.op.into()]);
         if is_order && call.known == Known::Executed {
-            finding.violated(&[call.op.into()], None, || {
-                format!("fault {fault}: a new order was accepted while every disk was low")
-            });
+            let why = "a new order was accepted while every disk was low";
+            finding.record(violation(Rule::LOW_DISKS, why));
         } else if right_ns.range(within.start..=within.end).next().is_none() {
-            let why = format!("fault {fault}: no {what} for {bound_ms} ms");
             // Report only the first slow response, but keep checking: a later order may have been
             // wrongly accepted.
             if std::mem::replace(&mut was_slow, true) {
@@ -92,17 +90,14 @@ fn check_calls(
             finding.measurements.time(Objective::FirstSuccess, bound_ms, None);
             // A late correct response misses an objective. No correct response at all violates
             // safety.
-            match (right_ns.is_empty(), lag_excuse(evidence, within)) {
-                (false, excuse) => finding.missed_unless(excuse, &[call.op.into()], why),
-                (true, Some(excuse)) => finding.mark_inconclusive(format!("{why}; but {excuse}")),
-                (true, None) => finding.violated(&[call.op.into()], None, || why),
-            }
+            let rule = if right_ns.is_empty() { Rule::LOW_DISKS } else { Rule::LOW_DISKS_TIME };
+            let why = format!("no {what} for {bound_ms} ms");
+            finding.record_unless(lag_excuse(evidence, within), violation(rule, &why));
         }
     }
     if !has_shown {
-        finding.mark_inconclusive(format!(
-            "fault {fault}: no {what}, but none was sent early enough to require it"
-        ));
+        let why = format!("fault {fault}: no {what}, but none was sent early enough to require it");
+        finding.cannot_judge(Rule::LOW_DISKS, why);
     }
 }
 
@@ -167,7 +162,7 @@ mod tests {
         let safety_violations = |orders: &[CallSummary]| {
             let evidence = low(&[orders, &[payment([1_000, 1_010])]].concat());
             let finding = found_by(|it| check_responses(&evidence, &windows(&evidence), it));
-            (finding.objectives.violations, finding.safety_violations())
+            (finding.misses, finding.safety_violations())
         };
         let late = order([1_000, 3_001], "DISK_LOW");
         assert_eq!(safety_violations(&[late]), (1, 0));

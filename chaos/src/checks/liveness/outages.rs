@@ -17,10 +17,7 @@ use super::shares::{Group, Second, Shares, collapses, span};
 use super::surge::overloaded_ns;
 use super::timeline::{Window, windows, without_majority};
 use crate::evidence::{OutcomeKind, RequestKind};
-use crate::{Evidence, Finding, Invariant, limits};
-
-/// These words are in the text of every outage, even one that the machine may have caused.
-pub const SALES_DOWN: &str = "service stayed down";
+use crate::{Evidence, Finding, Invariant, Rule, Violation, limits};
 
 /// The sales of a run.
 pub(super) struct Sales<'a> {
@@ -65,11 +62,10 @@ impl Sales<'_> {
                     continue;
                 }
 
-                let text = describe(&promise.name, outage);
-                match self.excuse(&promise, outage, length_s) {
-                    Some(excuse) => finding.unmeasured(format!("{text}; but {excuse}")),
-                    None => finding.violated_at(time.start, None, text),
-                }
+                let excuse = self.excuse(&promise, outage, length_s);
+                let rule = if excuse.is_some() { Rule::POSSIBLE_OUTAGE } else { Rule::OUTAGE };
+                let violation = Violation::of(rule, describe(&promise.name, outage));
+                finding.record_unless(excuse, violation.seen_at(time.start));
                 reported.push(time);
             }
         }
@@ -190,8 +186,8 @@ fn describe(name: &str, outage: &[Second]) -> String {
     let served: u64 = outage.iter().map(|second| second.served).sum();
     let due: u64 = outage.iter().map(|second| second.due).sum();
     format!(
-        "{SALES_DOWN} for {length_s} s although a majority was healthy: {} {name} were served, {} % \
-         of those that were due",
+        "service stayed down for {length_s} s although a majority was healthy: {} {name} were \
+         served, {} % of those that were due",
         grouped(served),
         100 * served / due
     )

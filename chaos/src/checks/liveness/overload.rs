@@ -27,7 +27,7 @@ use super::shedding::payments_are_admitted;
 use super::surge::{SurgeTimes, check_drain};
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
-use crate::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
 /// The surge is divided into this many parts. The first is not counted, because queues fill in it.
 const SETTLING_PARTS: u64 = 4;
@@ -118,13 +118,15 @@ fn check_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
         );
         let counted = counted(&surge);
         let is_explained = surge_per_s >= share * peak_per_s * share_on_time(evidence, &counted);
-        finding.missed_unless(lag_excuse(evidence, counted).filter(|_| is_explained), &[], why);
+        let excuse = lag_excuse(evidence, counted).filter(|_| is_explained);
+        finding.record_unless(excuse, Violation::of(Rule::GOODPUT, why));
     }
     if has_shed && offered_per_s < OVERLOAD * peak_per_s {
-        finding.unmeasured(format!(
+        let why = format!(
             "{offered_per_s} orders/s were offered against a peak of {peak_per_s}, which is too \
              little for an overload"
-        ));
+        );
+        finding.cannot_judge(Rule::GOODPUT, why);
     }
 }
 
@@ -208,7 +210,7 @@ mod tests {
 
     fn check(evidence: &Evidence) -> (u64, Vec<String>) {
         let finding = overload_is_shed_in_order(evidence);
-        (finding.violations, finding.inconclusive)
+        (finding.violations, finding.reasons())
     }
 
     #[test]

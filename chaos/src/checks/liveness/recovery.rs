@@ -25,7 +25,7 @@ use super::timeline::{
 use super::{hand_overs, low_disks, surge, write_stalls};
 use crate::evidence::{CallSummary, Known};
 use crate::measurement::Objective;
-use crate::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
 /// Width of a latency window.
 pub(crate) const WINDOW_NS: u64 = 1_000 * MS;
@@ -60,18 +60,20 @@ pub(crate) fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> 
         if recovery.took_ns.is_none() {
             let quick_ms = recovery.quick_ns / MS;
             let why = format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
-            record_miss(evidence, recovery.fault, recovery.period.clone(), &why, &mut finding);
+            let miss = Violation::in_fault(Rule::P99_BACK, recovery.fault, &why);
+            finding.record_unless(lag_excuse(evidence, recovery.period.clone()), miss);
         }
     }
 
     finding.checked += (recovering.len() + latencies.len()) as u64;
     if recovering.is_empty() && !windows.is_empty() {
-        finding.unmeasured("no fault left enough time to test the scenario's bounds.first_success");
+        let why = "no fault left enough time to test the scenario's bounds.first_success";
+        finding.cannot_judge(Rule::FIRST_SUCCESS, why);
     }
     if latencies.is_empty() && !windows.is_empty() {
-        finding.unmeasured(
-            "no fault left enough time or enough writes to test the scenario's bounds.p99_back",
-        );
+        let why =
+            "no fault left enough time or enough writes to test the scenario's bounds.p99_back";
+        finding.cannot_judge(Rule::P99_BACK, why);
     }
     for (fault, pause) in write_stalls::find_stalls(evidence, writes, &windows, recovering) {
         let pause_ms = (pause.end - pause.start) / MS;
@@ -82,7 +84,8 @@ pub(crate) fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> 
              {bound_ms} ms"
         );
         let allowed = pause.start..due_ns(pause.start, bound_ms);
-        record_miss(evidence, fault, allowed, &why, &mut finding);
+        let miss = Violation::in_fault(Rule::STALL, fault, &why);
+        finding.record_unless(lag_excuse(evidence, allowed), miss);
     }
     check_p99(evidence, &windows, &mut finding);
     hand_overs::check(evidence, &windows, &mut finding);
@@ -123,21 +126,10 @@ fn first_success(
         let took = took_ns.map_or("never".into(), |took_ns| format!("after {} ms", took_ns / MS));
         let why = format!("the first write succeeded {took}; the bound is {bound_ms} ms");
         let allowed = window.fired_ns..due_ns(healthy_ns, bound_ms);
-        record_miss(evidence, window.fault, allowed, &why, finding);
+        let miss = Violation::in_fault(Rule::FIRST_SUCCESS, window.fault, &why);
+        finding.record_unless(lag_excuse(evidence, allowed), miss);
     }
     first_ns.unwrap_or(u64::MAX)
-}
-
-/// Records a missed bound. The miss counts against the system only if the tool and the machine were
-/// on time in the period `during`.
-fn record_miss(
-    evidence: &Evidence,
-    fault: u32,
-    during: Range<u64>,
-    why: &str,
-    finding: &mut Finding,
-) {
-    finding.missed_unless(lag_excuse(evidence, during), &[], format!("fault {fault}: {why}"));
 }
 
 /// Checks `bounds.p99` during each fault, and over all of the traffic.
@@ -146,13 +138,15 @@ fn check_p99(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
     let faults = windows.iter().map(|window| {
         // A fault may be undone at once, and still cause an election.
         let until_ns = window.undone_ns.max(window.fired_ns + WINDOW_NS);
-        (format!("fault {}", window.fault), window.fired_ns..until_ns)
+        (Some(window.fault), window.fired_ns..until_ns)
     });
-    let traffic = ("all traffic".to_owned(), arrivals_start(evidence)..arrivals_end(evidence));
+    let traffic = (None, arrivals_start(evidence)..arrivals_end(evidence));
 
-    for (name, during) in faults.chain([traffic]) {
+    for (fault, during) in faults.chain([traffic]) {
+        let name = fault.map_or("all traffic".to_owned(), |fault| format!("fault {fault}"));
         let Some(p99_ns) = p99_of_requests(evidence, &during) else {
-            finding.unmeasured(format!("{name}: too few writes to test the scenario's bounds.p99"));
+            let why = format!("{name}: too few writes to test the scenario's bounds.p99");
+            finding.cannot_judge(Rule::P99, why);
             continue;
         };
 
@@ -161,7 +155,8 @@ fn check_p99(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
         if p99_ns > bound_ms.saturating_mul(MS) {
             let p99_ms = p99_ns.div_ceil(MS);
             let why = format!("{name}: p99 latency was {p99_ms} ms; the bound is {bound_ms} ms");
-            finding.missed_unless(lag_excuse(evidence, during), &[], why);
+            let miss = Violation { fault, ..Violation::of(Rule::P99, why) };
+            finding.record_unless(lag_excuse(evidence, during), miss);
         }
     }
 }
@@ -398,18 +393,17 @@ fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
             continue;
         }
         if evidence.history_is_cut {
-            return finding
-                .mark_inconclusive("the history ends before a fresh write got a response");
+            let why = "the history ends before a fresh write got a response";
+            return finding.cannot_judge(Rule::FRESH_WRITE, why);
         }
         if there.clone().all(|call| was_killed(evidence, call)) {
-            finding
-                .mark_inconclusive(format!("node {node} had been killed before its fresh write"));
+            let why = format!("node {node} had been killed before its fresh write");
+            finding.cannot_judge(Rule::FRESH_WRITE, why);
             continue;
         }
         let ops: Vec<u64> = there.map(|call| call.op.into()).collect();
-        finding.violated(&ops, None, || {
-            format!("node {node}: no fresh write succeeded after the heal")
-        });
+        let why = format!("node {node}: no fresh write succeeded after the heal");
+        finding.record(Violation::of(Rule::FRESH_WRITE, why).citing(&ops));
     }
 }
 

@@ -20,7 +20,7 @@ use stampede_chaos_util::stats::MS;
 
 use super::surge::SurgeTimes;
 use crate::evidence::{CallSummary, Known, RequestKind};
-use crate::{Evidence, Finding};
+use crate::{Evidence, Finding, Rule, Violation};
 
 /// An admitted order counts as evidence if the payment was shed at most this long after the order
 /// was sent.
@@ -61,7 +61,7 @@ pub(crate) fn payments_are_admitted(evidence: &Evidence, is_overload: bool, find
             let is_shed_payment = call.known == Known::Shed && call.asked == RequestKind::Payment;
             if is_shed_payment && surge.contains(&call.intended_ns) {
                 let why = format!("node {} shed a payment in the surge", call.node);
-                finding.missed(&[call.op.into()], why);
+                finding.record(Violation::of(Rule::PAYMENTS_SERVED, why).citing(&[call.op.into()]));
             }
         }
     }
@@ -120,7 +120,8 @@ fn check_slow_payment(call: &CallSummary, orders: &AdmittedOrders, finding: &mut
             "a payment timed out at node {} during the flood, while a later order was served",
             call.node
         );
-        finding.missed(&[call.op.into(), order.op.into()], why);
+        let ops = [call.op.into(), order.op.into()];
+        finding.record(Violation::of(Rule::PAYMENTS_SERVED, why).citing(&ops));
     }
 }
 
@@ -278,7 +279,7 @@ mod tests {
                 Evidence { moments: [&[rejected][..], &orders].concat(), ..Evidence::default() };
             evidence.facts.required_portals.insert("portals".into(), 3);
             let finding = check(&evidence, true);
-            (finding.safety_violations(), finding.objectives.violations)
+            (finding.safety_violations(), finding.misses)
         };
         let late = call(RequestKind::Payment, [1_000, 6_000], Known::NotInTime);
         let stamp_of_another_caller = CallSummary { asked: RequestKind::OtherWrite, ..shed() };

@@ -16,7 +16,7 @@ use super::timeline::{Acknowledged, arrivals_end, arrivals_start};
 use super::{harness_lag, recovery, surge};
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
-use crate::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
 /// After the faults, the share of requests served in time must be at least this fraction of what it
 /// was before them. For example, 80% before the faults requires 76% after them.
@@ -35,8 +35,8 @@ pub(crate) fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged
     // Runs of earlier versions have no such bound.
     let Some(whole_again_ms) = evidence.facts.bounds.whole_again_ms else { return finding };
     let Some(quick_ns) = recovery::normal_latency_ns(evidence, writes) else {
-        finding
-            .unmeasured("there were too few writes before the first fault for a latency baseline");
+        let why = "there were too few writes before the first fault for a latency baseline";
+        finding.cannot_judge(Rule::WHOLE_AGAIN, why);
         return finding;
     };
     let is_healed = |fault: u32, node: u16| {
@@ -81,10 +81,11 @@ fn compare(
     if before.asked < ASKED_MIN || after.asked < ASKED_MIN {
         let then = before.asked;
         let now = after.asked;
-        finding.unmeasured(format!(
+        let why = format!(
             "too few {what} to compare: {then} before the first fault and {now} once the last had \
              settled"
-        ));
+        );
+        finding.cannot_judge(Rule::WHOLE_AGAIN, why);
         return;
     }
     finding.checked += after.asked as u64;
@@ -98,7 +99,8 @@ fn compare(
         "{now:.1} % of the {what} were served in time after the last fault, against {then:.1} % \
          before the first"
     );
-    finding.missed_unless(harness_lag::lag_excuse(evidence, window), &after.late, why);
+    let excuse = harness_lag::lag_excuse(evidence, window);
+    finding.record_unless(excuse, Violation::of(Rule::WHOLE_AGAIN, why).citing(&after.late));
 }
 
 /// Counts of the requests that were first due in some period.

@@ -14,7 +14,7 @@ use super::harness_lag::lag_excuse;
 use super::timeline::{due_ns, windows};
 use crate::evidence::{CallSummary, Known, RequestKind};
 use crate::measurement::Objective;
-use crate::{Evidence, Finding};
+use crate::{Evidence, Finding, Rule, Violation};
 
 /// The planned times of a surge, on the clock of the history.
 pub(super) struct SurgeTimes {
@@ -89,7 +89,8 @@ pub(super) fn check_drain(evidence: &Evidence, finding: &mut Finding) {
     if took_ns.is_none_or(|took_ns| took_ns > bound_ms.saturating_mul(MS)) {
         let allowed = surge.whole.end..due_ns(surge.whole.end, bound_ms);
         let why = format!("the queue did not drain within {bound_ms} ms of the surge's end");
-        finding.missed_unless(lag_excuse(evidence, allowed), &[], why);
+        let excuse = lag_excuse(evidence, allowed);
+        finding.record_unless(excuse, Violation::of(Rule::DRAINED_WITHIN, why));
     }
 }
 
@@ -220,7 +221,7 @@ mod tests {
     fn shed_payment_or_slow_drain_misses_an_objective() {
         let check = |payment, retry_ended_ms| {
             let finding = overload_is_shed_in_order(&run(payment, retry_ended_ms));
-            (finding.safety_violations(), finding.objectives.violations)
+            (finding.safety_violations(), finding.misses)
         };
 
         assert_eq!(check(Known::Issued, 6_000), (0, 0));

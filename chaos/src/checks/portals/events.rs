@@ -17,7 +17,7 @@ use stampede_chaos_util::stats::{Spread, float};
 use super::signature::{event_in, is_signed_with};
 use super::{Expected, PortalResults};
 use crate::measurement::Objective;
-use crate::{Finding, limits};
+use crate::{Finding, Rule, Violation, limits};
 
 /// Identifies an event of the model by its portal and its index in that portal's events.
 type Known<'a> = (&'a str, usize);
@@ -139,7 +139,7 @@ pub(super) fn check_delays(
                      {within_ms} ms",
                     delay.p95
                 );
-                finding.missed(&[], why);
+                finding.record(Violation::of(Rule::WEBHOOK_DELAY, why));
             }
         }
     }

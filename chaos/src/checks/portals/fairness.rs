@@ -15,7 +15,7 @@ use super::results::{FloodResult, Kept};
 use crate::evidence::{CallSummary, Known, OutcomeKind, RequestKind};
 use crate::liveness::harness_lag::{lag_excuse, share_on_time};
 use crate::measurement::Objective;
-use crate::{Evidence, Finding};
+use crate::{Evidence, Finding, Rule, Violation};
 
 /// The share of the scenario's flood rate that the tool must reach for the result to count.
 const OFFERED_SHARE_MIN: f64 = 0.8;
@@ -29,7 +29,8 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
     let Some((from_ns, until_ns)) =
         evidence.phase_start(Phase::Faults).zip(evidence.phase_start(Phase::Heal))
     else {
-        finding.unmeasured("the history does not record all phases of the run");
+        let why = "the history does not record all phases of the run";
+        finding.cannot_judge(Rule::OTHERS_KEEP, why);
         return None;
     };
     let time = from_ns..until_ns;
@@ -59,7 +60,8 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
     for (index, (offered, served)) in (0..).zip(others) {
         let portal = portal_name(index);
         let Some(kept_percent) = percent(served, offered) else {
-            finding.unmeasured(format!("{portal} placed no order during the flood"));
+            let why = format!("{portal} placed no order during the flood");
+            finding.cannot_judge(Rule::OTHERS_KEEP, why);
             continue;
         };
         finding.checked += 1;
@@ -77,7 +79,7 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
                 "{portal} kept {kept_percent} % of its rate; the objective is {} %",
                 tenths(100.0 * wanted_share)
             );
-            finding.missed_unless(excuse, &[], why);
+            finding.record_unless(excuse, Violation::of(Rule::OTHERS_KEEP, why));
         }
         kept.push(Kept {
             portal,
@@ -87,10 +89,11 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
         });
     }
     if shed == 0 || multiple < OFFERED_SHARE_MIN * float(wanted_multiple) {
-        finding.unmeasured(format!(
+        let why = format!(
             "the flood offered {multiple} times the capacity, not {wanted_multiple}; {shed} \
              orders were shed"
-        ));
+        );
+        finding.cannot_judge(Rule::OTHERS_KEEP, why);
     }
     Some(FloodResult {
         offered_per_s: per_s(flooded),

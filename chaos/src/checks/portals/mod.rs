@@ -271,8 +271,8 @@ fn check_restore(
 
     let log = Log::read(None, &folder.old_log(), folder.scratch().join("old-log"))?;
     let expected = replay(&log, evidence, histories.old)?;
-    let mut old_events = Finding::default();
-    let mut old_shares = Finding::default();
+    let mut old_events = Finding::of(Invariant::PortalEvents);
+    let mut old_shares = Finding::of(Invariant::PortalShares);
     events::check(histories.old, &expected, &mut PortalResults::default(), &mut old_events);
     quotas::check_calls(histories.old, &expected, &mut old_shares);
     // The old cluster's records end abruptly at the disaster, so only its violations count.

@@ -199,7 +199,7 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
 
 fn texts(finding: Finding) -> Vec<String> {
     let finding = finding.conclude();
-    let doubts = finding.inconclusive.iter().map(|why| format!("? {why}"));
+    let doubts = finding.reasons().into_iter().map(|why| format!("? {why}"));
     finding.texts().into_iter().chain(doubts).collect()
 }
 

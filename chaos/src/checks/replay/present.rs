@@ -16,7 +16,7 @@ use stampede_chaos_proto::v1::{
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::plain::plain;
 
-use crate::Finding;
+use crate::{Finding, Invariant};
 
 /// What a command is about.
 enum Subject {
@@ -43,7 +43,7 @@ impl PresentCheck {
     pub(super) fn new(mut states: Vec<(Place, PresentState)>) -> Self {
         states.sort_by_key(|(_, state)| Reverse(state.read_index));
         let firsts = states.iter().map(|(place, _)| (*place, First::default())).collect();
-        Self { states, firsts, finding: Finding::default() }
+        Self { states, firsts, finding: Finding::of(Invariant::Linearizability) }
     }
 
     /// Takes each entry in log order, once `ledger` has executed it.
@@ -214,7 +214,7 @@ mod tests {
             check.entry(&ledger, log_index, &executed);
         }
         let finding = check.finish().conclude();
-        finding.shown.into_iter().map(|shown| shown.text).chain(finding.inconclusive).collect()
+        [finding.texts(), finding.reasons()].concat()
     }
 
     #[test]

@@ -12,8 +12,8 @@ use stampede_chaos_util::plain::plain;
 use super::differences::{
     order_difference, policy_difference, whole_payment_difference, whole_refund_difference,
 };
-use crate::Finding;
 use crate::evidence::{Common, ScanSorter, Scanned, ShardKeys};
+use crate::{Finding, Invariant};
 
 /// Compares in both directions: every scanned record is in the model, and every record of the model
 /// was scanned. A scan that cannot be read to its end gives an empty finding, because it is a gap
@@ -27,7 +27,7 @@ pub(crate) fn compare(
     links: &ShardKeys,
 ) -> Finding {
     let mut there = Presence::new(ledger);
-    let mut finding = Finding::default();
+    let mut finding = Finding::of(Invariant::Durability);
     let mut faults = Mismatches { finding: &mut finding, node, index: header.applied_index };
     let Some(common) = scans.sort(node, links, |records| there.compare(records, &mut faults))
     else {

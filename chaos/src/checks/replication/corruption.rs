@@ -60,12 +60,11 @@ pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
         let is_then = |(_, hit, times): &&FaultPeriod| *hit == node && times.contains(&event.at_ns);
         if let Some((number, ..)) = mistaken.iter().find(is_then) {
             if code != Some(UNUSABLE) {
-                finding.violated(&[], None, || {
-                    format!(
-                        "fault {number}: node {node} was started with a wrong disk or id, but did \
-                         not exit with code {UNUSABLE}"
-                    )
-                });
+                let what = format!(
+                    "node {node} was started with a wrong disk or id, but did not exit with code \
+                     {UNUSABLE}"
+                );
+                finding.violated_in_fault(*number, None, &what);
             }
             continue;
         }
@@ -84,12 +83,11 @@ pub(crate) fn corruption_is_reported(evidence: &Evidence) -> Finding {
                     || format!("signal {}", signal.unwrap_or(0)),
                     |code| format!("exit code {code}"),
                 );
-                finding.violated(&[], None, || {
-                    format!(
-                        "fault {number}: node {node} was corrupted and ended with {how}, not exit \
-                         code {STORAGE_CORRUPT}"
-                    )
-                });
+                let what = format!(
+                    "node {node} was corrupted and ended with {how}, not exit code \
+                     {STORAGE_CORRUPT}"
+                );
+                finding.violated_in_fault(*number, None, &what);
             }
             (None, Some(STORAGE_CORRUPT), _) if is_during(&without_folder, node, event.at_ns) => {}
             (None, Some(code @ (STORAGE_CORRUPT | UNUSABLE)), _) => {
@@ -147,12 +145,10 @@ fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Find
     // Besides `STORAGE_IO`, allow a clean stop, which may have an outside cause. Exits with
     // `STORAGE_CORRUPT` and `UNUSABLE` have already been reported.
     if !matches!(code, 0 | STORAGE_IO | STORAGE_CORRUPT | UNUSABLE) {
-        finding.violated(&[], None, || {
-            format!(
-                "fault {number}: node {node} could not write to its disk and exited with code \
-                 {code}, not {STORAGE_IO}"
-            )
-        });
+        let what = format!(
+            "node {node} could not write to its disk and exited with code {code}, not {STORAGE_IO}"
+        );
+        finding.violated_in_fault(*number, None, &what);
     }
 }
 
@@ -175,12 +171,10 @@ fn stops_applying(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding)
         goes_on_after(*times.start()).and_then(|(at_ns, _)| goes_on_after(at_ns))
     {
         finding.checked += 1;
-        finding.violated(&[], Some(index), || {
-            format!(
-                "fault {number}: node {node} kept applying new entries, up to {index}, long after \
-                 its disk had failed"
-            )
-        });
+        let what = format!(
+            "node {node} kept applying new entries, up to {index}, long after its disk had failed"
+        );
+        finding.violated_in_fault(*number, Some(index), &what);
     }
 }
 
@@ -208,14 +202,13 @@ fn keeps_vote_and_log(
             before.is_some_and(|before| term < before.term || raft::is_second_vote(before, sample));
         if is_another_vote || last_log_index < committed {
             let had = before.map(|before| (before.term, before.voted_for));
-            finding.violated(&[], Some(last_log_index), || {
-                format!(
-                    "fault {number}: corrupted node {node} takes part with a vote for {voted_for} \
-                     in term {term} and a log up to {last_log_index}; its earlier term and vote \
-                     were {}, and {committed} was committed",
-                    plain(&had)
-                )
-            });
+            let what = format!(
+                "corrupted node {node} takes part with a vote for {voted_for} in term {term} and a \
+                 log up to {last_log_index}; its earlier term and vote were {}, and {committed} \
+                 was committed",
+                plain(&had)
+            );
+            finding.violated_in_fault(*number, Some(last_log_index), &what);
             // Report each fault only once.
             return;
         }

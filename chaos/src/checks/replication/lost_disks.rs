@@ -96,9 +96,8 @@ fn rejoins_as_new_member(
     let fault = loss.fault;
     let node = loss.node;
     let mut report = |sample: &StatusSample, text: String| {
-        finding.violated(&[], Some(sample.applied_index), || {
-            format!("fault {fault}: node {node} lost its disk, and {text}")
-        });
+        let what = format!("node {node} lost its disk, and {text}");
+        finding.violated_in_fault(fault, Some(sample.applied_index), &what);
     };
     let mut checked = 0;
     let mut has_been_learner = false;
@@ -135,12 +134,9 @@ fn rejoins_as_new_member(
         }
         last => {
             let role = last.map_or("unresponsive", |last| last.role.name());
-            finding.violated(&[], None, || {
-                format!(
-                    "fault {fault}: node {node} lost its disk, and its final state is {role}, not \
-                     voter"
-                )
-            });
+            let what =
+                format!("node {node} lost its disk, and its final state is {role}, not voter");
+            finding.violated_in_fault(fault, None, &what);
         }
     }
 }
@@ -160,12 +156,11 @@ fn old_id_stays_unused(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut
             let fault = loss.fault;
             let by = sample.node;
             let term = sample.term;
-            finding.violated(&[], Some(sample.applied_index), || {
-                format!(
-                    "fault {fault}: member {old} lost its disk, but node {by} follows it or votes \
-                     for it in term {term}"
-                )
-            });
+            let what = format!(
+                "member {old} lost its disk, but node {by} follows it or votes for it in term \
+                 {term}"
+            );
+            finding.violated_in_fault(fault, Some(sample.applied_index), &what);
         }
     }
 }

@@ -10,7 +10,7 @@ use stampede_chaos_history::{Phase, ProcessStep};
 use stampede_chaos_scenario::{ActionKind, FaultKind};
 
 use super::periods::fault_periods;
-use crate::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Invariant, Rule, Violation};
 
 pub(crate) fn correction_is_enough(evidence: &Evidence) -> Finding {
     check_mistakes(evidence, evidence.phase_start(Phase::Heal).is_some())
@@ -22,13 +22,15 @@ fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     for kind in FaultKind::all().filter(|kind| kind.action.is_mistake()) {
         for (fault, node, times) in fault_periods(evidence, |other| other == kind) {
-            let subject = format!("fault {fault} ({}): node {node}", kind.name());
+            let violation = |what: &str| {
+                let text = format!("fault {fault} ({}): node {node} {what}", kind.name());
+                let rule = Rule::of_check(Invariant::DiskFaults.id());
+                Violation { fault: Some(fault), ..Violation::of(rule, text) }
+            };
             finding.checked += 1;
             if *times.end() == u64::MAX {
                 if faults_ended {
-                    finding.violated(&[], None, || {
-                        format!("{subject} did not rejoin, although the mistake was corrected")
-                    });
+                    finding.record(violation("did not rejoin, although the mistake was corrected"));
                 }
                 continue;
             }
@@ -40,9 +42,8 @@ fn check_mistakes(evidence: &Evidence, faults_ended: bool) -> Finding {
                     None if signal == Some(SIGKILL) => continue,
                     None => format!("signal {}", signal.unwrap_or(0)),
                 };
-                finding.violated(&[], None, || {
-                    format!("{subject} ended with {how}, which does not fit the mistake")
-                });
+                let what = format!("ended with {how}, which does not fit the mistake");
+                finding.record(violation(&what));
             }
         }
     }

@@ -143,11 +143,8 @@ fn loss_is_reported(
             "fault {fault}: the history does not show how node {node} came back"
         ));
     }
-    finding.violated(&[], None, || {
-        format!(
-            "fault {fault}: node {node} lost synced data, but neither repaired itself nor exited"
-        )
-    });
+    let what = format!("node {node} lost synced data, but neither repaired itself nor exited");
+    finding.violated_in_fault(*fault, None, &what);
 }
 
 /// Checks that while the old leader is down, a node in repair lists that leader in `waits_for`.
@@ -175,12 +172,9 @@ fn names_the_leader(
     finding.checked += 1;
     if !last.repair.waits_for.contains(&member) {
         let named = &last.repair.waits_for;
-        finding.violated(&[], None, || {
-            format!(
-                "fault {fault}: node {node} needs member {member}, but says it waits for {}",
-                plain(&named)
-            )
-        });
+        let what =
+            format!("node {node} needs member {member}, but says it waits for {}", plain(&named));
+        finding.violated_in_fault(*fault, None, &what);
     }
 }
 

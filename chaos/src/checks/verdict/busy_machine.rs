@@ -10,14 +10,11 @@ use stampede_chaos_util::slowdown::{Summary, is_busy};
 use super::{Objectives, Verdict, overall_ruling};
 use crate::liveness::harness_lag::{busy_excuse, read_slowdown};
 
-/// The opening of the note on a busy machine.
-const BUSY: &str = "the machine was busy";
-
 impl Verdict {
     /// The one of `notes` that says that the machine was busy.
     #[must_use]
-    pub fn busy_machine_note(&self) -> Option<&String> {
-        self.notes.iter().find(|note| note.starts_with(BUSY))
+    pub const fn busy_machine_note(&self) -> Option<&String> {
+        self.busy_machine_note.as_ref()
     }
 
     /// Whether safety held on a busy machine, where no objective counts as missed. One late call or
@@ -35,7 +32,9 @@ impl Verdict {
 
         let cause = busy_excuse(mean);
         if is_busy(mean) {
-            self.notes.push(format!("{BUSY}: {cause}, so no objective counts as missed"));
+            let note = format!("the machine was busy: {cause}, so no objective counts as missed");
+            self.notes.push(note.clone());
+            self.busy_machine_note = Some(note);
             self.excuse_misses(&cause);
         } else if mean >= SLOWDOWN_MIN {
             self.notes.push(format!("{cause}, and {peak:.1} at the peak"));
@@ -44,8 +43,8 @@ impl Verdict {
 
     fn excuse_misses(&mut self, excuse: &str) {
         self.revise_findings(|finding| {
-            for why in finding.take_misses() {
-                finding.missed_unless(Some(excuse.to_owned()), &[], why);
+            for miss in finding.take_misses() {
+                finding.record_unless(Some(excuse.to_owned()), miss);
             }
         });
 

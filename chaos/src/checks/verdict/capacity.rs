@@ -6,7 +6,7 @@
 use stampede_chaos_history::capacity::{Capacity, Limit};
 
 use super::{Objectives, Verdict, overall_ruling};
-use crate::Invariant;
+use crate::{Invariant, Rule};
 
 impl Verdict {
     pub(crate) fn add_capacity(&mut self, capacity: Capacity) {
@@ -14,7 +14,8 @@ impl Verdict {
         self.revise_findings(|finding| {
             finding.drop_objectives();
             if finding.id == Invariant::Recovery.id() && (is_cut_short || capacity.per_s == 0) {
-                finding.unmeasured(format!("the capacity was not found: {}", capacity.reason));
+                let why = format!("the capacity was not found: {}", capacity.reason);
+                finding.cannot_judge(Rule::CAPACITY, why);
             }
         });
 

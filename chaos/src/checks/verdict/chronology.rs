@@ -68,7 +68,7 @@ pub(super) fn onsets<'a>(
         let dated = finding.gravest().map(|violation| Onset {
             finding,
             violation,
-            at_ms: clock.date_ms(finding, violation),
+            at_ms: clock.date_ms(violation),
         });
         onsets.extend(dated.min_by(by_time));
     }
@@ -118,14 +118,11 @@ pub(super) fn date_divergences(folder: &RunFolder, evidence: &Evidence, findings
     }
 }
 
-/// The fault whose number opens the text, as in `fault 3: …`.
 pub(super) fn cited_fault<'a>(
     violation: &Violation,
     faults: &'a [FaultTimes],
 ) -> Option<&'a FaultTimes> {
-    let (number, _) = violation.text.strip_prefix("fault ")?.split_once([':', ' '])?;
-    let number: u32 = number.parse().ok()?;
-    faults.iter().find(|fault| fault.fault == number)
+    faults.iter().find(|fault| Some(fault.fault) == violation.fault)
 }
 
 struct Clock<'a> {
@@ -149,12 +146,12 @@ impl<'a> Clock<'a> {
         Self { evidence, faults, commits: CommitProgress::of(&evidence.shown), calls_ns }
     }
 
-    fn date_ms(&self, finding: &Finding, violation: &Violation) -> Option<f64> {
+    fn date_ms(&self, violation: &Violation) -> Option<f64> {
         // Date the violation by the last response among its calls, because the contradiction
         // appears only then.
         let last_call_ns = violation.ops.iter().filter_map(|op| self.calls_ns.get(op)).max();
         let cited_ns = last_call_ns.copied().or_else(|| self.entry_ns(violation.log_index?));
-        let cited_ms = finding.seen_ns(violation).or(cited_ns).map(ms);
+        let cited_ms = violation.seen_ns.or(cited_ns).map(ms);
         let injected_ms = cited_fault(violation, self.faults).and_then(|fault| fault.injected_ms);
         cited_ms.into_iter().chain(injected_ms).reduce(f64::max)
     }

@@ -10,10 +10,9 @@ use stampede_chaos_util::stats::{duration, ms, timestamp};
 use super::chronology::{Onset, cited_fault, date_divergences, onsets};
 use super::node_logs::first_error;
 use super::{Ruling, Verdict};
-use crate::finding::UNFINISHED;
 use crate::limits::{NODE_ERROR_WITHIN_MS, QUOTE_CHARS_MAX, SAME_INCIDENT_MS};
 use crate::liveness::fault_times::FaultTimes;
-use crate::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Invariant, Rule};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Explanation {
@@ -79,10 +78,11 @@ impl Verdict {
         for finding in self.findings() {
             let is_coverage = finding.id == Invariant::FaultCoverage.id();
             // V20 says once for all checks that the run did not finish.
-            for why in finding.inconclusive.iter().filter(|why| is_coverage || *why != UNFINISHED) {
-                let is_objective = finding.objectives.inconclusive.contains(why);
-                let rank = (is_objective, !is_coverage);
-                ranked.push((rank, format!("{}: {why}", finding.id)));
+            for doubt in &finding.inconclusive {
+                if is_coverage || doubt.rule != Rule::FINISHED {
+                    let rank = (doubt.rule.class, !is_coverage);
+                    ranked.push((rank, format!("{}: {}", finding.id, doubt.text)));
+                }
             }
         }
         ranked.sort_by_key(|(rank, _)| *rank);
@@ -111,9 +111,8 @@ fn describe(cause: &Onset, faults: &[FaultTimes]) -> String {
     let finding = cause.finding;
     let failed =
         if finding.only_missed_objectives() { "missed its objective" } else { "was violated" };
-    let text = cause.violation.text.as_str();
-    let rest = cited.and_then(|fault| text.strip_prefix(&format!("fault {}: ", fault.fault)));
-    format!("{when}, {} ({}) {failed}: {}", finding.id, finding.name, excerpt(rest.unwrap_or(text)))
+    let what = if cited.is_some() { cause.violation.what() } else { &cause.violation.text };
+    format!("{when}, {} ({}) {failed}: {}", finding.id, finding.name, excerpt(what))
 }
 
 /// The faults that were active, or else the nearest one.

@@ -2,16 +2,13 @@
 //!
 //! Safety does not depend on the machine's speed: nothing was lost, duplicated or wrong, and
 //! service came back. Objectives are the scenario's bounds on recovery time, latency and goodput,
-//! which a correct system can miss on a slow machine. Each check counts towards safety unless it
-//! opts out (see [`Finding::missed`]), so a new check cannot be left out of the gate by accident.
+//! which a correct system can miss on a slow machine. Each [`Rule`] counts towards one of the two.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Ruling, Verdict};
-use crate::finding::UNFINISHED;
 use crate::limits::SUMMARY_ROWS_MAX;
-use crate::liveness::outages::SALES_DOWN;
-use crate::{Evidence, Finding};
+use crate::{Finding, Invariant, Rule};
 
 /// The verdicts that decide the exit code.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -58,9 +55,9 @@ impl Objectives {
     }
 
     pub(super) fn from_findings(findings: &[Finding]) -> Self {
-        if findings.iter().any(|finding| finding.objectives.violations > 0) {
+        if findings.iter().any(|finding| finding.misses > 0) {
             Self::Missed
-        } else if findings.iter().any(|finding| !finding.objectives.inconclusive.is_empty()) {
+        } else if findings.iter().any(Finding::has_unmeasured_objective) {
             Self::Inconclusive
         } else {
             Self::Met
@@ -93,15 +90,10 @@ impl Verdict {
 
     /// A stop leaves outcomes unknown, faults untried and the log's export incomplete. Of all such
     /// doubts, keeps only the stop itself, and the problems that the run would have had anyway.
-    pub(crate) fn drop_doubts_due_to_stop(&mut self, evidence: &Evidence) {
-        let is_kept = |why: &String| {
-            let is_problem = evidence.gaps.contains(why) && evidence.log.hole.as_ref() != Some(why);
-            is_problem || why.starts_with(UNFINISHED)
-        };
-
+    pub(crate) fn drop_doubts_due_to_stop(&mut self) {
+        let kept = [Rule::EVIDENCE, Rule::FINISHED];
         self.revise_findings(|finding| {
-            finding.inconclusive.retain(is_kept);
-            finding.objectives.inconclusive.retain(is_kept);
+            finding.inconclusive.retain(|doubt| kept.contains(&doubt.rule));
         });
     }
 
@@ -157,8 +149,16 @@ impl Verdict {
     /// Safety also holds after an outage that was short, or that the machine may have caused.
     fn has_service_come_back(&self) -> bool {
         let pause = self.stats.as_ref().and_then(|stats| stats.longest_pause.as_ref());
-        let had_outage = self.doubts().iter().any(|reason| reason.contains(SALES_DOWN));
-        pause.is_none_or(|pause| pause.resumed) && !had_outage
+        pause.is_none_or(|pause| pause.resumed) && self.possible_outage().is_none()
+    }
+
+    /// The first outage that the machine may have caused, after its check's id.
+    #[must_use]
+    pub fn possible_outage(&self) -> Option<String> {
+        let finding = self.finding(Invariant::Recovery)?;
+        let outage =
+            finding.inconclusive.iter().find(|doubt| doubt.rule == Rule::POSSIBLE_OUTAGE)?;
+        Some(format!("{}: {}", finding.id, outage.text))
     }
 
     /// The objectives' verdict with the checks behind it, such as `missed: V14`.
@@ -170,11 +170,9 @@ impl Verdict {
             Some(Objectives::Met) => "met: recovery time, latency and goodput are within the \
                                       scenario's bounds"
                 .to_owned(),
-            Some(Objectives::Missed) => {
-                self.with_ids("missed", |finding| finding.objectives.violations > 0)
-            }
+            Some(Objectives::Missed) => self.with_ids("missed", |finding| finding.misses > 0),
             Some(Objectives::Inconclusive) => {
-                self.with_ids("inconclusive", |finding| !finding.objectives.inconclusive.is_empty())
+                self.with_ids("inconclusive", Finding::has_unmeasured_objective)
             }
         }
     }
@@ -201,6 +199,7 @@ const NOT_RECORDED: &str =
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Violation;
 
     fn both(record: impl FnOnce(&mut Finding)) -> (Ruling, Objectives) {
         let mut finding = Finding::new("V14", "");
@@ -221,11 +220,11 @@ mod tests {
             (Ruling::Inconclusive, Objectives::Met)
         );
         assert_eq!(
-            both(|finding| finding.missed(&[], "slow".into())),
+            both(|finding| finding.record(Violation::of(Rule::P99, "slow".into()))),
             (Ruling::Held, Objectives::Missed)
         );
         assert_eq!(
-            both(|finding| finding.unmeasured("too few")),
+            both(|finding| finding.cannot_judge(Rule::P99, "too few")),
             (Ruling::Held, Objectives::Inconclusive)
         );
     }

@@ -21,7 +21,7 @@ use stampede_chaos_history::capacity::Capacity;
 use stampede_chaos_util::stats::{MS, Spread, float, ms, tenths};
 
 use crate::documents::DocumentResults;
-use crate::failures_2024::{Failure2024, failures_2024};
+use crate::failures_2024::failures_2024;
 use crate::ledger::payouts::RefundResults;
 use crate::live::{Narrowed, narrowed};
 use crate::liveness::alerts::AlertSpan;
@@ -149,6 +149,9 @@ pub struct Verdict {
     /// Circumstances of the run, such as a busy machine.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    /// The one of `notes` that says that the machine was busy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    busy_machine_note: Option<String>,
     pub scenario: String,
     pub seed: u64,
     /// The id of the run's own ledger. Present for a live drill.
@@ -193,7 +196,7 @@ pub struct Verdict {
     pub invariants: Vec<Finding>,
     /// Results for the failures of September 2024.
     #[serde(default)]
-    pub failures_2024: Vec<Failure2024>,
+    pub failures_2024: Vec<Finding>,
     /// Present for a run with a surge.
     #[serde(default)]
     pub goodput: Option<Goodput>,
@@ -294,7 +297,7 @@ impl Verdict {
             timeline::windows(evidence).iter().filter(|window| window.is_leader_kill()).count();
         let failures_2024 =
             failures_2024(evidence, replay, writes, shard_results.failures, &invariants);
-        let findings = all_findings(&invariants, &failures_2024);
+        let findings = [&invariants[..], &failures_2024].concat();
         Self {
             schema: VERDICT_SCHEMA,
             verdict: overall_ruling(&findings),
@@ -302,6 +305,7 @@ impl Verdict {
             objectives: Some(Objectives::from_findings(&findings)),
             explanation: None,
             notes: Vec::new(),
+            busy_machine_note: None,
             scenario: facts.scenario.clone(),
             seed: facts.seed,
             drill_id: facts.live.map(|live| live.drill_id),
@@ -359,18 +363,13 @@ impl Verdict {
     /// All findings: the invariants, then the failures of September 2024.
     #[must_use]
     pub fn findings(&self) -> Vec<Finding> {
-        all_findings(&self.invariants, &self.failures_2024)
+        [&self.invariants[..], &self.failures_2024].concat()
     }
 
     /// Applies `change` to all findings. The caller must update the rulings.
     fn revise_findings(&mut self, change: impl Fn(&mut Finding)) {
-        self.invariants.iter_mut().for_each(&change);
-        self.failures_2024.iter_mut().for_each(|failure| failure.revise(&change));
+        self.invariants.iter_mut().chain(&mut self.failures_2024).for_each(change);
     }
-}
-
-fn all_findings(invariants: &[Finding], failures: &[Failure2024]) -> Vec<Finding> {
-    invariants.iter().cloned().chain(failures.iter().map(Failure2024::finding)).collect()
 }
 
 /// The overall verdict. Any violation decides it, even if other checks were inconclusive. The run
@@ -440,24 +439,5 @@ mod tests {
         assert_eq!(overall_ruling(&[finding(0, false), finding(0, true)]), Ruling::Inconclusive);
         assert_eq!(overall_ruling(&[finding(0, true), finding(1, false)]), Ruling::Violated);
         assert_eq!(overall_ruling(&[]), Ruling::Inconclusive);
-    }
-    #[test]
-    fn failure_of_2024_counts_like_an_invariant() {
-        let ruling = |violations, inconclusive: &[&str]| {
-            let failure = Failure2024 {
-                name: "paid-twice".into(),
-                what: String::new(),
-                shown_by: Vec::new(),
-                checked: 1,
-                violations,
-                shown: Vec::new(),
-                inconclusive: inconclusive.iter().map(|why| (*why).to_owned()).collect(),
-                objectives: crate::ObjectiveResults::default(),
-            };
-            overall_ruling(&all_findings(&[finding(0, false)], &[failure]))
-        };
-        assert_eq!(ruling(0, &[]), Ruling::Held);
-        assert_eq!(ruling(0, &["never tried"]), Ruling::Inconclusive);
-        assert_eq!(ruling(1, &[]), Ruling::Violated);
     }
 }

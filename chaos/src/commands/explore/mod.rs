@@ -22,7 +22,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use anyhow::Context;
-use stampede_chaos_checks::liveness::outages::SALES_DOWN;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
 use stampede_chaos_cluster::Binaries;
 use stampede_chaos_history::RunFolder;
@@ -247,7 +246,7 @@ impl Explorer<'_> {
 
 /// Mentions an outage that the machine may have caused, because the seed deserves another run.
 fn describe_held(result: &RunResult) -> String {
-    match result.reasons.iter().find(|reason| reason.contains(SALES_DOWN)) {
+    match result.verdict.as_ref().and_then(|verdict| verdict.possible_outage()) {
         Some(outage) => format!("safety held; {outage}"),
         None => "safety held".to_owned(),
     }

@@ -3,12 +3,12 @@
 use std::fmt::{self, Write};
 
 use serde_json::json;
-use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::limits::MACHINE_SYNC_BYTES;
 use stampede_chaos_checks::liveness::fault_times::{FaultTimes, by_kind};
 use stampede_chaos_checks::liveness::overload::Goodput;
 use stampede_chaos_checks::portals::PortalResults;
 use stampede_chaos_checks::verdict::{Pause, Verdict, excerpt};
+use stampede_chaos_checks::{Finding, failures_2024};
 use stampede_chaos_util::stats::{Spread, duration, timestamp, wall_time};
 
 use super::table::table;
@@ -224,8 +224,8 @@ fn write_held(text: &mut String, verdict: &Verdict) -> fmt::Result {
         writeln!(
             text,
             "2024      {}: {}, {} checked",
-            failure.name,
-            failure.state(),
+            failure.id,
+            failures_2024::state(failure),
             failure.checked
         )?;
     }

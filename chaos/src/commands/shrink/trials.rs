@@ -170,6 +170,8 @@ mod tests {
     use std::sync::LazyLock;
     use std::time::Duration;
 
+    use stampede_chaos_checks::{Rule, Violation};
+
     use super::*;
 
     static BINARIES: LazyLock<Binaries> =
@@ -249,7 +251,7 @@ mod tests {
     fn missed_objective_does_not_repeat_a_safety_violation() {
         let mut trials = trials();
         let mut findings = [Finding::new("V1", "")];
-        findings[0].missed(&[], "slow".into());
+        findings[0].record(Violation::of(Rule::P99, "slow".into()));
         assert!(trials.is_recurrence("V1", &findings));
         trials.fail_on = FailOn::Safety;
         assert!(!trials.is_recurrence("V1", &findings));

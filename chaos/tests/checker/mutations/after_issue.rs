@@ -48,7 +48,7 @@ fn clean_run_covers_voids_stamps_refunds_and_policies() {
         }
     });
     let failures: Vec<&str> =
-        verdict.failures_2024.iter().map(|failure| failure.name.as_str()).collect();
+        verdict.failures_2024.iter().map(|failure| failure.id.as_str()).collect();
     assert_eq!(
         failures,
         ["paid-but-no-quota", "paid-twice", "burned-stamp", "unreachable", "unknown"]

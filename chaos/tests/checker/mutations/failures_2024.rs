@@ -1,7 +1,7 @@
 //! Mutations that reproduce the five failures of September 2024. Each is reported by name, and so
 //! is a failure whose situation the run never reached.
 
-use stampede_chaos_checks::failures_2024::Failure2024;
+use stampede_chaos_checks::Finding;
 use stampede_chaos_proto::v1;
 use stampede_chaos_scenario::FailureOf2024;
 
@@ -19,8 +19,8 @@ fn provoking(alter: impl FnOnce(&mut Run)) -> Run {
     run
 }
 
-fn failure(verdict: &Verdict, wanted: FailureOf2024) -> &Failure2024 {
-    verdict.failures_2024.iter().find(|failure| failure.name == wanted.name()).unwrap()
+fn failure(verdict: &Verdict, wanted: FailureOf2024) -> &Finding {
+    verdict.failures_2024.iter().find(|failure| failure.id == wanted.name()).unwrap()
 }
 
 fn junit_case(run: &RunFolder, wanted: FailureOf2024) -> String {

@@ -132,7 +132,10 @@ fn log_exported_too_early_is_inconclusive() {
         "responses name a position outside the exported log",
         "reads have an index beyond the exported log",
     ] {
-        assert!(v11.inconclusive.iter().any(|message| message.contains(why)), "{why}: {v11:?}");
+        assert!(
+            v11.inconclusive.iter().any(|message| message.text.contains(why)),
+            "{why}: {v11:?}"
+        );
     }
 }
 
@@ -172,5 +175,5 @@ fn bounced_payout_beyond_the_exported_log_is_inconclusive() {
 
     assert_exit(&verdict, Exit::Inconclusive);
     let v6 = finding_of(&verdict, "V6");
-    assert!(v6.inconclusive.iter().any(|why| why.contains("too short to explain")), "{v6:?}");
+    assert!(v6.inconclusive.iter().any(|why| why.text.contains("too short to explain")), "{v6:?}");
 }

@@ -24,7 +24,7 @@ fn assert_inconclusive(run: &Run, words: &str) {
     let verdict = verdict_of(run);
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Inconclusive, "{}", summary(&verdict));
     assert!(
-        finding_of(&verdict, "V24").inconclusive.iter().any(|why| why.contains(words)),
+        finding_of(&verdict, "V24").inconclusive.iter().any(|why| why.text.contains(words)),
         "{words}: {}",
         summary(&verdict)
     );

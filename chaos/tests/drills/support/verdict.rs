@@ -35,8 +35,8 @@ fn broken(run: &Path) -> Vec<String> {
     if verdict.safety != Some(Ruling::Held) {
         broken.push(format!("{name}: safety {}", verdict.safety_text()));
         for finding in verdict.findings() {
-            let texts =
-                finding.shown.iter().map(|violation| &violation.text).chain(&finding.inconclusive);
+            let doubts = finding.inconclusive.iter().map(|doubt| &doubt.text);
+            let texts = finding.shown.iter().map(|violation| &violation.text).chain(doubts);
             broken.extend(texts.map(|text| format!("{}: {text}", finding.id)));
         }
     }

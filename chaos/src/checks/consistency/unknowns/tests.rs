@@ -114,7 +114,7 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
 fn messages_describe_late_and_unresolved_outcomes() {
     let message_for = |others: Vec<Op>| {
         let finding = after_giving_up(others);
-        [finding.texts(), finding.inconclusive].concat().join("; ")
+        [finding.texts(), finding.reasons()].concat().join("; ")
     };
     let question = |outcome| asked(Purpose::Ask, [200, 210], (LOOK, outcome));
     let late = || message_for(vec![asked(Purpose::Retry, [30, 1_000], absent())]);

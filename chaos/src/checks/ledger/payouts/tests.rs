@@ -622,7 +622,7 @@ fn run_without_coverage_is_inconclusive() {
     let require = |run: &mut Run| _ = run.required.insert("lost_response".to_owned(), 1);
     let (finding, _) = checked(require);
     assert!(
-        finding.violations == 0 && finding.inconclusive[0].contains("`lost_response` is 0"),
+        finding.violations == 0 && finding.inconclusive[0].text.contains("`lost_response` is 0"),
         "{finding:?}"
     );
     assert!(checked(|run| _ = run.required.insert("due".to_owned(), 3)).0.is_safety_inconclusive());

@@ -236,7 +236,8 @@ fn run_without_coverage_is_inconclusive() {
     for (call, words) in missing {
         let finding = finding_after(|run| drop(run.calls.remove(call)));
         assert!(
-            finding.violations == 0 && finding.inconclusive.iter().any(|why| why.contains(words)),
+            finding.violations == 0
+                && finding.inconclusive.iter().any(|why| why.text.contains(words)),
             "{finding:?}"
         );
     }

@@ -18,7 +18,7 @@ use stampede_chaos_util::plain::plain;
 use super::serials::{Claim, claims_do_not_overlap};
 use crate::evidence::Loss;
 use crate::evidence::loss::LostSerials;
-use crate::{Evidence, Finding, Invariant, Replay};
+use crate::{Evidence, Finding, Invariant, Replay, Violation};
 
 /// The reasons with which a watcher's cursor from another history is refused.
 const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];
@@ -376,10 +376,10 @@ pub(crate) fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: 
 /// `last_index` is dropped, because the report can show only entries of the surviving log.
 pub(crate) fn safety_violations(source: &Finding, prefix: &str, last_index: u64) -> Finding {
     let mut finding = Finding::default();
-    let missed_objectives = &source.objectives.shown;
-    for shown in source.shown.iter().filter(|shown| !missed_objectives.contains(&shown.text)) {
-        let index = shown.log_index.filter(|index| *index <= last_index);
-        finding.violated(&shown.ops, index, || format!("{prefix}: {}", shown.text));
+    for shown in source.shown.iter().filter(|shown| !shown.rule.is_objective()) {
+        let copy = Violation::of(shown.rule.clone(), format!("{prefix}: {}", shown.text));
+        let log_index = shown.log_index.filter(|index| *index <= last_index);
+        finding.record(Violation { log_index, ..copy.citing(&shown.ops) });
     }
     finding.violations = source.safety_violations();
     finding

@@ -1,31 +1,61 @@
 //! The result of one check: how much it examined, its violations, and any reasons why it is
 //! inconclusive.
 
+mod stored;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_util::words::how_often;
 
-use super::Invariant;
+use self::stored::Stored;
 use crate::measurement::Measurements;
+use crate::{Class, Invariant, Rule};
 
 /// Maximum number of violations, and of inconclusive reasons, whose texts a finding keeps. The
 /// limit applies separately to safety and to objectives, so neither can push out the other.
 /// Violations beyond the limit are still counted.
 const SHOWN_MAX: usize = 20;
-/// The reason why a check of an unfinished run is inconclusive, if it has no other.
-pub(crate) const UNFINISHED: &str = "the run did not finish";
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// One case in which a rule was broken.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
+    pub rule: Rule,
     pub text: String,
     /// The op numbers of the calls that prove the violation.
     pub ops: Vec<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub log_index: Option<u64>,
+    /// The number of the fault that opens the text. It is not stored.
+    pub(crate) fault: Option<u32>,
+    /// When the violation was seen, if its citations do not tell. It is not stored.
+    pub(crate) seen_ns: Option<u64>,
 }
 
 impl Violation {
+    #[must_use]
+    pub const fn of(rule: Rule, text: String) -> Self {
+        Self { rule, text, ops: Vec::new(), log_index: None, fault: None, seen_ns: None }
+    }
+
+    /// A violation that concerns one fault. Its text opens with the fault's number.
+    pub(crate) fn in_fault(rule: Rule, fault: u32, what: &str) -> Self {
+        Self { fault: Some(fault), ..Self::of(rule, format!("fault {fault}: {what}")) }
+    }
+
+    /// The text without the opening that [`Self::in_fault`] gave it.
+    pub(crate) fn what(&self) -> &str {
+        let opening = self.fault.map(|fault| format!("fault {fault}: ")).unwrap_or_default();
+        self.text.strip_prefix(&opening).unwrap_or(&self.text)
+    }
+
+    pub(crate) fn citing(self, ops: &[u64]) -> Self {
+        Self { ops: ops.to_vec(), ..self }
+    }
+
+    pub(crate) fn seen_at(self, at_ns: u64) -> Self {
+        Self { seen_ns: Some(at_ns), ..self }
+    }
+
     /// Formats the calls and the log entry that prove the violation, as a suffix for its text.
     /// Empty if the violation cites neither.
     #[must_use]
@@ -37,16 +67,11 @@ impl Violation {
     }
 }
 
-/// The part of a [`Finding`] that concerns objectives: recovery time, latency and goodput.
-///
-/// Each field is a subset of the finding's field with the same name. Whatever is in the finding but
-/// not here concerns safety.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ObjectiveResults {
-    pub violations: u64,
-    /// The texts of the violations that are shown.
-    pub shown: Vec<String>,
-    pub inconclusive: Vec<String>,
+/// A reason why a rule can be called neither kept nor broken.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Doubt {
+    pub rule: Rule,
+    pub text: String,
 }
 
 /// The result of an invariant as a number of distinct orders.
@@ -60,40 +85,35 @@ pub(crate) struct OrderCount {
     pub(crate) is_exact: bool,
 }
 
+/// The result of an invariant, or of a failure of 2024. It groups the results of the check's rules.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "Stored", into = "Stored")]
 pub struct Finding {
     pub id: String,
     pub name: String,
+    /// For a failure of 2024, the ids of the invariants that it violates. Otherwise empty.
+    pub shown_by: Vec<String>,
     /// The number of items that were examined.
     pub checked: u64,
     /// Counts all violations, including those that are not shown.
     pub violations: u64,
+    /// Counts those of the violations that are missed objectives.
+    pub misses: u64,
     pub shown: Vec<Violation>,
     /// Reasons why the check is inconclusive, even if it has no violation.
-    pub inconclusive: Vec<String>,
-    #[serde(default)]
-    pub objectives: ObjectiveResults,
+    pub inconclusive: Vec<Doubt>,
     /// The bounds that the check tested, each with the worst value measured.
-    #[serde(default, skip_serializing_if = "Measurements::is_empty")]
     pub measurements: Measurements,
     /// What the run would have needed to test the invariant, such as a wrong clock. It is set only
     /// if the finding is neither violated nor inconclusive.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_provoked: Option<String>,
     /// Only V1, V2 and V24 count orders.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) orders: Option<OrderCount>,
-    /// The time at which a violation was seen, keyed by its text. Most violations have none.
-    #[serde(skip)]
-    seen_ns: BTreeMap<String, u64>,
-    /// The earliest violation that names a defect, with its time in nanoseconds.
-    #[serde(skip)]
-    cause: Option<(u64, Violation)>,
+    /// The earliest violation that names a defect.
+    cause: Option<Violation>,
     /// Counts of items that could not be checked, keyed by their description.
-    #[serde(skip)]
-    doubts: BTreeMap<String, u64>,
+    unchecked: BTreeMap<String, u64>,
     /// The reason to give if nothing was examined. An empty check says nothing about the system.
-    #[serde(skip)]
     if_empty: Option<String>,
 }
 
@@ -110,72 +130,87 @@ impl Finding {
         Self { id: id.into(), name: name.into(), ..Self::default() }
     }
 
-    /// Records a safety violation.
+    /// Records a violation of any rule.
+    pub fn record(&mut self, violation: Violation) {
+        self.violations += 1;
+        self.misses += u64::from(violation.rule.is_objective());
+        self.show(violation);
+    }
+
+    /// Records a violation. If an `excuse` says that the tool or the machine was too slow, leaves
+    /// the violation's rule undecided instead.
+    pub(crate) fn record_unless(&mut self, excuse: Option<String>, violation: Violation) {
+        let Some(excuse) = excuse else { return self.record(violation) };
+        self.cannot_judge(violation.rule, format!("{}; but {excuse}", violation.text));
+    }
+
+    /// Records a violation of the check's own rule. One defect can cause millions, so the text is
+    /// made only if it is shown.
     pub fn violated(&mut self, ops: &[u64], log_index: Option<u64>, text: impl FnOnce() -> String) {
         self.violations += 1;
-        self.show(false, log_index, || Violation { text: text(), ops: ops.to_vec(), log_index });
-    }
-
-    /// Records a safety violation that cites no call. `at_ns` is the time at which it was seen.
-    pub(crate) fn violated_at(&mut self, at_ns: u64, log_index: Option<u64>, text: String) {
-        self.seen_ns.entry(text.clone()).or_insert(at_ns);
-        self.violated(&[], log_index, || text);
-    }
-
-    /// Records a safety violation that describes the defect itself, and not a symptom. The
-    /// verdict's explanation opens with such a violation.
-    pub(crate) fn violated_as_cause(&mut self, at_ns: u64, ops: &[u64], text: String) {
-        self.violated(ops, None, || text.clone());
-        self.keep_earlier_cause(at_ns, Violation { text, ops: ops.to_vec(), log_index: None });
-    }
-
-    fn keep_earlier_cause(&mut self, at_ns: u64, violation: Violation) {
-        if self.cause().is_none_or(|(kept_ns, _)| at_ns < kept_ns) {
-            self.cause = Some((at_ns, violation));
+        if let Some(place) = self.place_for(Class::Safety, log_index) {
+            let violation = Violation::of(Rule::of_check(&self.id), text()).citing(ops);
+            self.show_at(place, Violation { log_index, ..violation });
         }
     }
 
-    pub(crate) fn cause(&self) -> Option<(u64, &Violation)> {
-        self.cause.as_ref().map(|(at_ns, violation)| (*at_ns, violation))
+    /// Like [`Self::violated`], for a violation that cites no call and was seen at `at_ns`.
+    pub(crate) fn violated_at(&mut self, at_ns: u64, log_index: Option<u64>, text: String) {
+        let violation = Violation::of(Rule::of_check(&self.id), text).seen_at(at_ns);
+        self.record(Violation { log_index, ..violation });
     }
 
-    pub(crate) fn seen_ns(&self, violation: &Violation) -> Option<u64> {
-        self.seen_ns.get(&violation.text).copied()
+    /// Like [`Self::violated`], for a violation that concerns one fault.
+    pub(crate) fn violated_in_fault(&mut self, fault: u32, log_index: Option<u64>, what: &str) {
+        let violation = Violation::in_fault(Rule::of_check(&self.id), fault, what);
+        self.record(Violation { log_index, ..violation });
+    }
+
+    /// Like [`Self::violated`], for a violation that describes the defect itself, and not a
+    /// symptom. The verdict's explanation opens with such a violation.
+    pub(crate) fn violated_as_cause(&mut self, at_ns: u64, ops: &[u64], text: String) {
+        let violation = Violation::of(Rule::of_check(&self.id), text).citing(ops).seen_at(at_ns);
+        self.record(violation.clone());
+        self.keep_earlier_cause(Some(violation));
+    }
+
+    fn keep_earlier_cause(&mut self, other: Option<Violation>) {
+        self.cause = self.cause.take().into_iter().chain(other).min_by_key(|cause| cause.seen_ns);
+    }
+
+    pub(crate) fn cause(&self) -> Option<(u64, &Violation)> {
+        self.cause.as_ref().and_then(|cause| Some((cause.seen_ns?, cause)))
     }
 
     /// Dates the shown violations that cite this log entry, unless they have a time.
     pub(crate) fn date_entry(&mut self, log_index: u64, at_ns: u64) {
-        for violation in self.shown.iter().filter(|shown| shown.log_index == Some(log_index)) {
-            self.seen_ns.entry(violation.text.clone()).or_insert(at_ns);
+        for violation in self.shown.iter_mut().filter(|shown| shown.log_index == Some(log_index)) {
+            violation.seen_ns.get_or_insert(at_ns);
         }
     }
 
-    /// Records a missed objective: a bound that a correct system can exceed on a slow machine.
-    pub fn missed(&mut self, ops: &[u64], text: String) {
-        self.violations += 1;
-        self.objectives.violations += 1;
-        self.show(true, None, || Violation { text, ops: ops.to_vec(), log_index: None });
+    fn show(&mut self, violation: Violation) {
+        if let Some(place) = self.place_for(violation.rule.class, violation.log_index) {
+            self.show_at(place, violation);
+        }
     }
 
-    fn show(
-        &mut self,
-        is_objective: bool,
-        log_index: Option<u64>,
-        violation: impl FnOnce() -> Violation,
-    ) {
-        let objectives_shown = self.objectives.shown.len();
-        let shown =
-            if is_objective { objectives_shown } else { self.shown.len() - objectives_shown };
-        if shown < SHOWN_MAX {
-            let violation = violation();
-            self.objectives.shown.extend(is_objective.then(|| violation.text.clone()));
-            self.shown.push(violation);
-        } else if log_index.is_some_and(|index| self.is_earliest(index))
-            && let Some(last) = self.shown.iter().rposition(|shown| !self.is_objective(shown))
-        {
-            // The list is full, but the verdict's explanation needs the earliest violation. So this
-            // one replaces the last safety violation in the list.
-            self.shown[last] = violation();
+    /// The position in `shown` for a new violation, if it deserves one.
+    fn place_for(&self, class: Class, log_index: Option<u64>) -> Option<usize> {
+        if self.shown.iter().filter(|shown| shown.rule.class == class).count() < SHOWN_MAX {
+            return Some(self.shown.len());
+        }
+
+        // The list is full, but the verdict's explanation needs the earliest violation. So that one
+        // replaces the last safety violation in the list.
+        log_index.filter(|index| self.is_earliest(*index))?;
+        self.shown.iter().rposition(|shown| !shown.rule.is_objective())
+    }
+
+    fn show_at(&mut self, place: usize, violation: Violation) {
+        match self.shown.get_mut(place) {
+            Some(replaced) => *replaced = violation,
+            None => self.shown.push(violation),
         }
     }
 
@@ -183,13 +218,10 @@ impl Finding {
         self.shown.iter().filter_map(|shown| shown.log_index).all(|shown| log_index < shown)
     }
 
-    fn is_objective(&self, violation: &Violation) -> bool {
-        self.objectives.shown.contains(&violation.text)
-    }
-
     /// The shown violations of safety or, if there are none, the missed objectives.
     pub fn gravest(&self) -> impl Iterator<Item = &Violation> {
-        self.shown.iter().filter(|shown| self.only_missed_objectives() || !self.is_objective(shown))
+        let shown = self.shown.iter();
+        shown.filter(|shown| self.only_missed_objectives() || !shown.rule.is_objective())
     }
 
     /// The result in a few words.
@@ -205,45 +237,33 @@ impl Finding {
         format!("{failed} {times}")
     }
 
-    /// Records why safety cannot be confirmed.
+    /// Records why a rule can be called neither kept nor broken.
+    pub(crate) fn cannot_judge(&mut self, rule: Rule, why: impl Into<String>) {
+        if self.doubts_about(rule.class).count() < SHOWN_MAX {
+            self.inconclusive.push(Doubt { rule, text: why.into() });
+        }
+    }
+
+    /// Like [`Self::cannot_judge`], for the check's own rule.
     pub fn mark_inconclusive(&mut self, why: impl Into<String>) {
-        if self.inconclusive.len() - self.objectives.inconclusive.len() < SHOWN_MAX {
-            self.inconclusive.push(why.into());
-        }
+        self.cannot_judge(Rule::of_check(&self.id), why);
     }
 
-    /// Records why an objective can be called neither met nor missed.
-    pub(crate) fn unmeasured(&mut self, why: impl Into<String>) {
-        if self.objectives.inconclusive.len() < SHOWN_MAX {
-            let why = why.into();
-            self.objectives.inconclusive.push(why.clone());
-            self.inconclusive.push(why);
-        }
+    fn doubts_about(&self, class: Class) -> impl Iterator<Item = &Doubt> {
+        self.inconclusive.iter().filter(move |doubt| doubt.rule.class == class)
     }
 
-    /// Records an exceeded bound as a missed objective. If an `excuse` says that the tool or the
-    /// machine was too slow, records the objective as unmeasured instead.
-    pub(crate) fn missed_unless(&mut self, excuse: Option<String>, ops: &[u64], why: String) {
-        match excuse {
-            Some(excuse) => self.unmeasured(format!("{why}; but {excuse}")),
-            None => self.missed(ops, why),
-        }
-    }
-
-    /// Removes the missed objectives, and returns the texts of those that were shown.
-    pub(crate) fn take_misses(&mut self) -> Vec<String> {
-        let missed = std::mem::take(&mut self.objectives.shown);
-        self.shown.retain(|shown| !missed.contains(&shown.text));
+    /// Removes the missed objectives, and returns those that were shown.
+    pub(crate) fn take_misses(&mut self) -> Vec<Violation> {
         self.violations = self.safety_violations();
-        self.objectives.violations = 0;
-        missed
+        self.misses = 0;
+        self.shown.extract_if(.., |shown| shown.rule.is_objective()).collect()
     }
 
     /// Keeps only the results that concern safety.
     pub(crate) fn drop_objectives(&mut self) {
         self.take_misses();
-        let unmeasured = std::mem::take(&mut self.objectives.inconclusive);
-        self.inconclusive.retain(|why| !unmeasured.contains(why));
+        self.inconclusive.retain(|doubt| !doubt.rule.is_objective());
         self.measurements = Measurements::default();
     }
 
@@ -255,19 +275,24 @@ impl Finding {
         self.not_provoked = None;
 
         if self.violations == 0 && !self.is_safety_inconclusive() {
-            self.mark_inconclusive(UNFINISHED);
+            self.cannot_judge(Rule::FINISHED, "the run did not finish");
         }
     }
 
     /// The violations that are not missed objectives.
     #[must_use]
     pub fn safety_violations(&self) -> u64 {
-        self.violations.saturating_sub(self.objectives.violations)
+        self.violations.saturating_sub(self.misses)
     }
 
     #[must_use]
     pub fn is_safety_inconclusive(&self) -> bool {
-        self.inconclusive.len() > self.objectives.inconclusive.len()
+        self.doubts_about(Class::Safety).next().is_some()
+    }
+
+    #[must_use]
+    pub fn has_unmeasured_objective(&self) -> bool {
+        self.doubts_about(Class::Objective).next().is_some()
     }
 
     /// Whether it has violations, and all of them are missed objectives.
@@ -279,7 +304,7 @@ impl Finding {
     /// Records that `count` items could not be checked. The reason reads "{count} {what}".
     pub(crate) fn doubt(&mut self, count: u64, what: &str) {
         if count > 0 {
-            *self.doubts.entry(what.to_owned()).or_default() += count;
+            *self.unchecked.entry(what.to_owned()).or_default() += count;
         }
     }
 
@@ -295,31 +320,24 @@ impl Finding {
     pub(crate) fn merge(&mut self, other: Self) {
         self.checked += other.checked;
         self.violations += other.violations;
-        self.objectives.violations += other.objectives.violations;
-        for violation in other.shown {
-            let is_objective = other.objectives.shown.contains(&violation.text);
-            self.show(is_objective, violation.log_index, || violation);
-        }
-        self.seen_ns.extend(other.seen_ns);
-        if let Some((at_ns, violation)) = other.cause {
-            self.keep_earlier_cause(at_ns, violation);
-        }
+        self.misses += other.misses;
+        other.shown.into_iter().for_each(|violation| self.show(violation));
+        self.keep_earlier_cause(other.cause);
         self.measurements.merge(other.measurements);
-        for why in other.inconclusive {
-            match (self.inconclusive.contains(&why), other.objectives.inconclusive.contains(&why)) {
-                (true, _) => {}
-                (false, true) => self.unmeasured(why),
-                (false, false) => self.mark_inconclusive(why),
+        for Doubt { rule, text } in other.inconclusive {
+            // Every shard may give the same reason.
+            if self.inconclusive.iter().all(|doubt| doubt.text != text) {
+                self.cannot_judge(rule, text);
             }
         }
-        other.doubts.iter().for_each(|(what, count)| self.doubt(*count, what));
+        other.unchecked.iter().for_each(|(what, count)| self.doubt(*count, what));
         self.if_empty = self.if_empty.take().or(other.if_empty);
     }
 
     /// Finalises the finding once the whole run has been examined.
     #[must_use]
     pub(crate) fn conclude(mut self) -> Self {
-        for (what, count) in std::mem::take(&mut self.doubts) {
+        for (what, count) in std::mem::take(&mut self.unchecked) {
             self.mark_inconclusive(format!("{count} {what}"));
         }
         if let Some(what) =
@@ -378,7 +396,7 @@ mod tests {
         finding.merge(other);
         let finding = finding.conclude();
         assert_eq!(
-            (finding.checked, finding.inconclusive),
+            (finding.checked, finding.reasons()),
             (3, vec!["a gap".into(), "another".into(), "5 things".into()])
         );
         let mut many = Finding::new("V1", "");
@@ -391,8 +409,8 @@ mod tests {
         let noisy = || {
             let mut finding = Finding::new("V14", "");
             for nth in 0..2 * SHOWN_MAX {
-                finding.missed(&[], format!("slow {nth}"));
-                finding.unmeasured(format!("too few {nth}"));
+                finding.record(Violation::of(Rule::P99, format!("slow {nth}")));
+                finding.cannot_judge(Rule::P99, format!("too few {nth}"));
             }
             finding
         };
@@ -407,18 +425,16 @@ mod tests {
         for finding in [record_safety(noisy()), merged] {
             assert_eq!((finding.safety_violations(), finding.is_safety_inconclusive()), (1, true));
             assert_eq!(finding.shown.last().map(|shown| shown.text.as_str()), Some("lost"));
-            assert_eq!(
-                (finding.objectives.shown.len(), finding.objectives.inconclusive.len()),
-                (SHOWN_MAX, SHOWN_MAX)
-            );
+            assert_eq!(finding.shown.len(), SHOWN_MAX + 1);
+            assert_eq!(finding.inconclusive.len(), SHOWN_MAX + 1);
         }
     }
 
     #[test]
     fn merging_keeps_timing_results_out_of_safety() {
         let mut timing = Finding::new("V12", "");
-        timing.missed(&[1], "slow".into());
-        timing.unmeasured("too few");
+        timing.record(Violation::of(Rule::KNOWN, "slow".into()).citing(&[1]));
+        timing.cannot_judge(Rule::KNOWN, "too few");
         let mut merged = Finding::new("V12", "");
         merged.merge(timing.clone());
         assert_eq!(merged, timing);
@@ -427,7 +443,7 @@ mod tests {
     #[test]
     fn empty_check_is_inconclusive_unless_violated() {
         let empty = || Finding::new("V1", "").inconclusive_if_empty("no call");
-        assert_eq!(empty().conclude().inconclusive, ["there was nothing to check: no call"]);
+        assert_eq!(empty().conclude().reasons(), ["there was nothing to check: no call"]);
         let mut merged = Finding::new("V1", "");
         merged.merge(empty());
         assert_eq!(
