@@ -4,16 +4,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
 use stampede_api::handler::Handler;
 use stampede_api::handler::read_pool::Lane;
 use stampede_base::clock;
 use stampede_consensus::{Consistency, RetryReason};
+use stampede_net::Call;
 use stampede_net::connection::shutdown::stopped;
-use stampede_net::deadline;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::metrics::CallMetrics;
-use stampede_net::security::{Export, Rights};
+use stampede_net::security::Export;
 use stampede_peers::{ClusterIdentity, ClusterNode};
 use stampede_proto::admin::backup_service_server::BackupService;
 use stampede_proto::admin::read_backup_request::Request as Asked;
@@ -109,7 +109,6 @@ impl Admin {
         let permits = Arc::new(Semaphore::new(limits::BACKUP_CALLS_MAX));
         Backups {
             source: self.backup_source(),
-            calls: self.calls.clone(),
             permits,
             stop: self.stop.clone(),
             encrypts: self.encrypts_backups,
@@ -264,7 +263,6 @@ impl PinnedBackup {
 
 pub(crate) struct Backups {
     source: BackupSource,
-    calls: Arc<CallMetrics>,
     permits: Arc<Semaphore>,
     encrypts: bool,
     stop: watch::Receiver<bool>,
@@ -277,19 +275,18 @@ impl Backups {
     /// another node. Returns the call's permit, and the audit hashes at `indexes`.
     async fn admit(
         &self,
+        call: &Call,
         requests: &mut Streaming<ReadBackupRequest>,
-        within: Duration,
         indexes: Vec<u64>,
-        rights: &Rights,
     ) -> Result<(OwnedSemaphorePermit, Vec<String>), Status> {
-        let Some(Asked::Open(open)) = next_request(requests, within).await? else {
+        let Some(Asked::Open(open)) = next_request(requests, call.budget).await? else {
             return Err(Failure::invalid("open", "must be the first request").status());
         };
         let consistency = if open.stale { Consistency::Stale } else { Consistency::Linearizable };
-        self.source.catch_up(consistency, within).await.map_err(|failure| failure.status())?;
+        self.source.catch_up(consistency, call.budget).await?;
         let mut hashes = Vec::new();
         for index in indexes {
-            let hash = self.source.audit_hash(index).await.map_err(|failure| failure.status())?;
+            let hash = self.source.audit_hash(index).await?;
             hashes.extend(hash.map(|hash| format!("{index}={hash}")));
         }
         let permit = self.permits.clone().try_acquire_owned().map_err(|_| {
@@ -300,9 +297,9 @@ impl Backups {
             .status()
         })?;
         if open.stale {
-            rights.record_or_log_export(Export::Backup).await;
+            call.rights.record_or_log_export(Export::Backup).await;
         } else {
-            rights.record_export(Export::Backup).await.map_err(|failure| failure.status())?;
+            call.rights.record_export(Export::Backup).await?;
         }
         Ok((permit, hashes))
     }
@@ -316,15 +313,9 @@ impl BackupService for Backups {
         &self,
         request: Request<Streaming<ReadBackupRequest>>,
     ) -> Result<Response<Self::ReadBackupStream>, Status> {
-        let call = self.calls.read_backup.start();
-        let rights = Rights::from_request(&request);
-        let indexes = list_in(request.metadata()).filter_map(|index| index.parse().ok()).collect();
-        let within = deadline::budget(request.metadata());
-        let mut requests = request.into_inner();
-        let (permit, hashes) = match self.admit(&mut requests, within, indexes, &rights).await {
-            Ok(admitted) => admitted,
-            Err(status) => return Err(call.fail(status)),
-        };
+        let (call, mut requests) = Call::begin(request);
+        let indexes = list_in(&call.metadata).filter_map(|index| index.parse().ok()).collect();
+        let (permit, hashes) = self.admit(&call, &mut requests, indexes).await?;
         let (responses, stream) = mpsc::channel(1);
         let source = self.source.clone();
         let stop = self.stop.clone();
@@ -341,7 +332,7 @@ impl BackupService for Backups {
                 let _ = responses.send_timeout(Err(status), limits::STREAMING_READ_TIMEOUT).await;
             }
         });
-        let mut response = Response::new(call.until_the_end_of(ReceiverStream::new(stream)));
+        let mut response = Response::new(ReceiverStream::new(stream).boxed());
         set_list(response.metadata_mut(), hashes.into_iter());
         if self.encrypts {
             response.metadata_mut().insert(ENCRYPTS, MetadataValue::from_static("true"));

@@ -1,8 +1,6 @@
 //! `stampede.admin.v1.DrillLedgerService`: what a drill needs besides the usual services.
 
-use std::time::Instant;
-
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::drill_ledger::{METADATA_KEY, webhook_secrets};
 use stampede_net::errors::Failure;
 use stampede_proto::admin::drill_ledger_service_server::DrillLedgerService;
@@ -17,16 +15,13 @@ impl DrillLedgerService for Admin {
         &self,
         request: Request<GetWebhookSecretRequest>,
     ) -> Result<Response<GetWebhookSecretResponse>, Status> {
-        let secret = async {
-            let drill =
-                self.handler.drill().ok_or_else(|| Failure::invalid(METADATA_KEY, "is missing"))?;
-            let real = self.handler.for_ledger(None);
-            let key = real.presumed_original_key();
-            real.check_original_key(key, Instant::now() + deadline::budget(request.metadata()))
-                .await?;
-            let [secret, _] = webhook_secrets(key, drill);
-            Ok(GetWebhookSecretResponse { secret })
-        };
-        self.calls.get_webhook_secret.respond(secret).await
+        let (call, _) = Call::begin(request);
+        let drill =
+            self.handler.drill().ok_or_else(|| Failure::invalid(METADATA_KEY, "is missing"))?;
+        let real = self.handler.for_ledger(None);
+        let key = real.presumed_original_key();
+        real.check_original_key(key, call.deadline).await?;
+        let [secret, _] = webhook_secrets(key, drill);
+        Ok(Response::new(GetWebhookSecretResponse { secret }))
     }
 }

@@ -2,7 +2,6 @@
 //! port.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use rustls::pki_types::CertificateDer;
 use stampede_api::handler::Handler;
@@ -13,9 +12,8 @@ use stampede_domain::limits::REVOKED_NAME_MARGIN_MS;
 use stampede_domain::portal::PortalAccounts;
 use stampede_domain::{Caller, Credential, LedgerTime, Role};
 use stampede_net::errors::Failure;
-use stampede_net::metrics::CallMetrics;
-use stampede_net::security::{Certificate, Holder, Rights};
-use stampede_net::{deadline, fields};
+use stampede_net::security::{Certificate, Holder};
+use stampede_net::{Call, fields};
 use stampede_peers::{ClusterNode, GrpcPeers, node_keys};
 use stampede_proto::admin;
 use stampede_proto::admin::credential_service_server::CredentialService;
@@ -36,7 +34,6 @@ const OWN_ISSUER: &str = "CN=stampede CA ";
 pub struct Keys {
     handler: Handler<ClusterNode>,
     peers: GrpcPeers,
-    calls: Arc<CallMetrics>,
     archive: Option<Arc<ArchiveFlushes>>,
     endpoints: Endpoints,
 }
@@ -48,7 +45,6 @@ impl Admin {
         Keys {
             handler: self.handler.clone(),
             peers: self.peers.clone(),
-            calls: self.calls.clone(),
             archive: self.archive.clone(),
             endpoints: self.endpoints(),
         }
@@ -56,33 +52,27 @@ impl Admin {
 }
 
 impl Keys {
-    async fn change<Q: Sync>(
-        &self,
-        request: &Request<Q>,
-        change: AccessChange,
-    ) -> Result<(), Status> {
+    async fn change(&self, call: &Call, change: AccessChange) -> Result<(), Status> {
         let node = self.handler.node();
-        let within = deadline::budget(request.metadata());
-        node.change_access(change, Rights::from_request(request).audited_caller(), within)
-            .await
-            .map_err(|error| {
-                let leader =
-                    if let MemberError::NotLeader { leader } = &error { *leader } else { None };
-                self.handler.with_leader(error.into(), leader)
-            })?;
+        let changed = node.change_access(change, call.rights.audited_caller(), call.budget).await;
+        changed.map_err(|error| {
+            let leader =
+                if let MemberError::NotLeader { leader } = &error { *leader } else { None };
+            self.handler.with_leader(error.into(), leader)
+        })?;
         Ok(())
     }
 
-    async fn create<Q: Sync>(
+    async fn create(
         &self,
-        request: &Request<Q>,
+        call: &Call,
         key: &admin::CreateKeyRequest,
         expires_at: Option<LedgerTime>,
     ) -> Result<Response<admin::CreateKeyResponse>, Status> {
         let (id, secret, holder) = new_key(key)?;
         if holder.role == Role::Portal && !key.share_accounts {
             let wanted = PortalAccounts::new(holder.name(), holder.accounts());
-            self.handler.check_overlap(&wanted, deadline::budget(request.metadata())).await?;
+            self.handler.check_overlap(&wanted, call.budget).await?;
         }
 
         let change = match expires_at {
@@ -91,23 +81,22 @@ impl Keys {
                 LifeCycleChange::CreateExpiringKey { id, secret, holder, expires_at }.into()
             }
         };
-        self.change(request, change).await?;
+        self.change(call, change).await?;
         Ok(Response::new(admin::CreateKeyResponse {}))
     }
 
     /// Runs `revocation`, and then flushes the archive in the time that the request has left. A
     /// failed flush does not fail the call, because the revocation is already in effect.
-    async fn revoke<Q: Sync>(
+    async fn revoke(
         &self,
-        request: &Request<Q>,
+        call: &Call,
         revocation: impl Future<Output = Result<(), Status>>,
     ) -> Result<admin::RevocationBackup, Status> {
-        let deadline = Instant::now() + deadline::budget(request.metadata());
         revocation.await?;
         let Some(archive) = &self.archive else { return Ok(admin::RevocationBackup::default()) };
 
         // Leave time for the response. A caller that has revoked its own credentials cannot retry.
-        let within = deadline.saturating_duration_since(Instant::now()) * 3 / 4;
+        let within = call.time_left() * 3 / 4;
         let flushed = archive.flush(within).await;
         Ok(admin::RevocationBackup {
             backed_up: flushed.is_ok(),
@@ -117,9 +106,10 @@ impl Keys {
 
     async fn revoke_presented(
         &self,
-        request: &Request<admin::RevokeCertificateRequest>,
+        request: &admin::RevokeCertificateRequest,
+        call: &Call,
     ) -> Result<(), Status> {
-        let admin::RevokeCertificateRequest { certificate: der, intermediates } = request.get_ref();
+        let admin::RevokeCertificateRequest { certificate: der, intermediates } = request;
         let invalid = |problem| Failure::invalid("certificate", problem);
         let certificate = Certificate::parse(der).map_err(invalid)?;
         let mut chain = Vec::new();
@@ -128,59 +118,22 @@ impl Keys {
             chain.extend([der].into_iter().chain(rest).map(|der| CertificateDer::from(&der[..])));
         }
         let Holder::Client(holder) =
-            Rights::from_request(request).holder_of(&certificate, &chain).map_err(invalid)?
+            call.rights.holder_of(&certificate, &chain).map_err(invalid)?
         else {
             let node = self.handler.node();
-            let within = deadline::budget(request.metadata());
-            let revoked = node_keys::revoke(
-                node,
-                &self.peers,
-                &certificate,
-                Rights::from_request(request).audited_caller(),
-                within,
-            )
-            .await;
+            let caller = call.rights.audited_caller();
+            let revoked =
+                node_keys::revoke(node, &self.peers, &certificate, caller, call.budget).await;
             revoked.map_err(|failure| self.handler.with_leader(failure, node.status().leader))?;
             return Ok(());
         };
         let expires_at = node_keys::expiry_of(&certificate);
         let revoked = RevokedCertificate { holder, expires_at };
         self.change(
-            request,
+            call,
             AccessChange::RevokeCertificate { public_key: certificate.public_key, revoked },
         )
         .await
-    }
-
-    async fn revoke_all(
-        &self,
-        request: Request<admin::RevokeNameRequest>,
-    ) -> Result<Response<admin::RevokedName>, Status> {
-        let asked = name_to_revoke(request.get_ref())?;
-        let may_be_portal = asked.in_every_role || asked.holder.role == Role::Portal;
-
-        // The credentials go first, because the ledger may refuse the change of an endpoint.
-        let mut disabled = Ok(false);
-        let revocation = async {
-            self.change(&request, LifeCycleChange::RevokeName(asked).into()).await?;
-            if may_be_portal {
-                let rights = Rights::from_request(&request);
-                // Leave time for the archive.
-                let within = deadline::budget(request.metadata()) / 2;
-                disabled = self.endpoints.disable(asked.holder.name(), &rights, within).await;
-            }
-            Ok::<_, Status>(())
-        };
-        let backup = Some(self.revoke(&request, revocation).await?);
-
-        let in_force = self.handler.node().ledger().access().name_revoked_until(&asked.holder);
-        let valid_from_until = in_force.unwrap_or(asked.valid_from_until);
-        Ok(Response::new(admin::RevokedName {
-            backup,
-            endpoint_disabled: disabled == Ok(true),
-            endpoint_problem: disabled.err().map(|failure| failure.message).unwrap_or_default(),
-            ..revoked_name(&RevokedName { valid_from_until, ..asked })
-        }))
     }
 }
 
@@ -275,43 +228,40 @@ impl KeyService for Keys {
         &self,
         request: Request<admin::CreateKeyRequest>,
     ) -> Result<Response<admin::CreateKeyResponse>, Status> {
-        self.calls.create_key.count(self.create(&request, request.get_ref(), None)).await
+        let (call, request) = Call::begin(request);
+        self.create(&call, &request, None).await
     }
 
     async fn list_keys(
         &self,
         request: Request<admin::ListKeysRequest>,
     ) -> Result<Response<admin::ListKeysResponse>, Status> {
-        let read = self.handler.read(
-            Consistency::Linearizable,
-            deadline::budget(request.metadata()),
-            |view| Ok(list(view)),
-        );
-        self.calls.list_keys.count(async { Ok(Response::new(read.await?.1)) }).await
+        let (call, _) = Call::begin(request);
+        let (_, keys) = self
+            .handler
+            .read(Consistency::Linearizable, call.budget, |view| Ok(list(view)))
+            .await?;
+        Ok(Response::new(keys))
     }
 
     async fn revoke_key(
         &self,
         request: Request<admin::RevokeKeyRequest>,
     ) -> Result<Response<admin::RevokeKeyResponse>, Status> {
-        let revoked = async {
-            let id = fields::fixed_bytes("key_id", &request.get_ref().key_id)?;
-            let revocation = self.change(&request, AccessChange::RevokeKey { id });
-            let backup = Some(self.revoke(&request, revocation).await?);
-            Ok(Response::new(admin::RevokeKeyResponse { backup }))
-        };
-        self.calls.revoke_key.count(revoked).await
+        let (call, request) = Call::begin(request);
+        let id = fields::fixed_bytes("key_id", &request.key_id)?;
+        let revocation = self.change(&call, AccessChange::RevokeKey { id });
+        let backup = Some(self.revoke(&call, revocation).await?);
+        Ok(Response::new(admin::RevokeKeyResponse { backup }))
     }
 
     async fn revoke_certificate(
         &self,
         request: Request<admin::RevokeCertificateRequest>,
     ) -> Result<Response<admin::RevokeCertificateResponse>, Status> {
-        let revoked = async {
-            let backup = Some(self.revoke(&request, self.revoke_presented(&request)).await?);
-            Ok(Response::new(admin::RevokeCertificateResponse { backup }))
-        };
-        self.calls.revoke_certificate.count(revoked).await
+        let (call, request) = Call::begin(request);
+        let backup = Some(self.revoke(&call, self.revoke_presented(&request, &call)).await?);
+        Ok(Response::new(admin::RevokeCertificateResponse { backup }))
     }
 }
 
@@ -321,19 +271,41 @@ impl CredentialService for Keys {
         &self,
         request: Request<admin::CreateExpiringKeyRequest>,
     ) -> Result<Response<admin::CreateKeyResponse>, Status> {
-        let created = async {
-            let admin::CreateExpiringKeyRequest { key, expires_at_ms } = request.get_ref();
-            let key = key.as_ref().ok_or_else(|| Failure::invalid("key", "is required"))?;
-            let expires_at = expiry(*expires_at_ms)?;
-            self.create(&request, key, Some(expires_at)).await
-        };
-        self.calls.create_expiring_key.count(created).await
+        let (call, request) = Call::begin(request);
+        let admin::CreateExpiringKeyRequest { key, expires_at_ms } = request;
+        let key = key.ok_or_else(|| Failure::invalid("key", "is required"))?;
+        let expires_at = expiry(expires_at_ms)?;
+        self.create(&call, &key, Some(expires_at)).await
     }
 
     async fn revoke_name(
         &self,
         request: Request<admin::RevokeNameRequest>,
     ) -> Result<Response<admin::RevokedName>, Status> {
-        self.calls.revoke_name.count(self.revoke_all(request)).await
+        let (call, request) = Call::begin(request);
+        let asked = name_to_revoke(&request)?;
+        let may_be_portal = asked.in_every_role || asked.holder.role == Role::Portal;
+
+        // The credentials go first, because the ledger may refuse the change of an endpoint.
+        let mut disabled = Ok(false);
+        let revocation = async {
+            self.change(&call, LifeCycleChange::RevokeName(asked).into()).await?;
+            if may_be_portal {
+                // Leave time for the archive.
+                let within = call.budget / 2;
+                disabled = self.endpoints.disable(asked.holder.name(), &call.rights, within).await;
+            }
+            Ok::<_, Status>(())
+        };
+        let backup = Some(self.revoke(&call, revocation).await?);
+
+        let in_force = self.handler.node().ledger().access().name_revoked_until(&asked.holder);
+        let valid_from_until = in_force.unwrap_or(asked.valid_from_until);
+        Ok(Response::new(admin::RevokedName {
+            backup,
+            endpoint_disabled: disabled == Ok(true),
+            endpoint_problem: disabled.err().map(|failure| failure.message).unwrap_or_default(),
+            ..revoked_name(&RevokedName { valid_from_until, ..asked })
+        }))
     }
 }

@@ -8,9 +8,8 @@ use parking_lot::Mutex;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{LeaseChange, RecoveryCommand, RecoveryOutcome};
 use stampede_domain::{LedgerView as _, Outcome, SeriesCode};
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::Failure;
-use stampede_net::security::Rights;
 use stampede_proto::admin::lease_service_server::LeaseService;
 use stampede_proto::admin::{AbandonLeasesRequest, AbandonLeasesResponse};
 use stampede_storage::RocksView;
@@ -60,39 +59,6 @@ impl Admin {
             tokio::time::sleep(LEASE_TICK / 5).await;
         }
     }
-
-    async fn abandon(
-        &self,
-        request: &Request<AbandonLeasesRequest>,
-    ) -> Result<AbandonLeasesResponse, Failure> {
-        let within = deadline::budget(request.metadata());
-        let named = &request.get_ref().target;
-        let read = |view: &RocksView| Ok(view.totals()?.recovery.leases);
-        let (_, leases) = self.handler.read(Consistency::Linearizable, within / 2, read).await?;
-        match leases.target.as_deref() {
-            None => return Ok(AbandonLeasesResponse { receipt: None }),
-            Some(target) if !is_name_of(named, target) => {
-                return Err(Failure::invalid("target", format!("must be {target}")));
-            }
-            Some(_) => {}
-        }
-        let change = LeaseChange {
-            revision: leases.revision,
-            target: None,
-            record: 0,
-            ceilings: Vec::new(),
-        };
-        let command =
-            Rights::from_request(request).attribute(RecoveryCommand::SetLeases(change).into())?;
-        let done = Outcome::Recovery(Box::new(RecoveryOutcome::Done));
-        let receipt = self.execute(command, &done, ("target", named.clone()), within / 2).await?;
-        tracing::warn!(
-            event = "leases_abandoned",
-            location = named,
-            "the cluster no longer obeys the ceilings in this target"
-        );
-        Ok(AbandonLeasesResponse { receipt: Some(receipt) })
-    }
 }
 
 /// Whether `name` refers to `target`. For an S3 bucket, the name may omit the `#…` suffix that
@@ -108,6 +74,33 @@ impl LeaseService for Admin {
         &self,
         request: Request<AbandonLeasesRequest>,
     ) -> Result<Response<AbandonLeasesResponse>, Status> {
-        self.calls.abandon_leases.respond(self.abandon(&request)).await
+        let (call, request) = Call::begin(request);
+        let named = &request.target;
+        let read = |view: &RocksView| Ok(view.totals()?.recovery.leases);
+        let (_, leases) =
+            self.handler.read(Consistency::Linearizable, call.budget / 2, read).await?;
+        match leases.target.as_deref() {
+            None => return Ok(Response::new(AbandonLeasesResponse { receipt: None })),
+            Some(target) if !is_name_of(named, target) => {
+                return Err(Failure::invalid("target", format!("must be {target}")).into());
+            }
+            Some(_) => {}
+        }
+        let change = LeaseChange {
+            revision: leases.revision,
+            target: None,
+            record: 0,
+            ceilings: Vec::new(),
+        };
+        let command = call.rights.attribute(RecoveryCommand::SetLeases(change).into())?;
+        let done = Outcome::Recovery(Box::new(RecoveryOutcome::Done));
+        let receipt =
+            self.execute(command, &done, ("target", named.clone()), call.budget / 2).await?;
+        tracing::warn!(
+            event = "leases_abandoned",
+            location = named,
+            "the cluster no longer obeys the ceilings in this target"
+        );
+        Ok(Response::new(AbandonLeasesResponse { receipt: Some(receipt) }))
     }
 }

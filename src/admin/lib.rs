@@ -12,7 +12,7 @@ pub(crate) mod exports;
 mod keys;
 pub mod leases;
 pub mod limits;
-pub mod members;
+mod members;
 pub mod new_cluster;
 mod pagination;
 mod payment_lists;
@@ -31,7 +31,6 @@ pub mod waiting_port;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use members::Members;
 use pagination::Paginator;
 use stampede_api::handler::{Handler, unexpected_reply};
 use stampede_console::{Diagnostics, Sources};
@@ -129,32 +128,22 @@ impl Admin {
 
     /// Returns a copy of this service that works on the ledger of `drill`.
     pub(crate) fn for_drill(&self, drill: DrillId) -> Self {
-        Self {
-            handler: self.handler.for_ledger(Some(drill)),
-            calls: self.calls.of_drills().clone(),
-            ..self.clone()
-        }
-    }
-
-    /// Creates the admin port's `MemberService`.
-    pub fn members(&self) -> Members {
-        Members::new(self.handler.clone(), self.identity.clone(), self.calls.clone())
-            .with_peers(self.peers.clone())
+        Self { handler: self.handler.for_ledger(Some(drill)), ..self.clone() }
     }
 
     /// Creates the admin port's `EndpointService`.
     pub(crate) fn endpoints(&self) -> Endpoints {
-        Endpoints { handler: self.handler.clone(), calls: self.calls.clone() }
+        Endpoints { handler: self.handler.clone() }
     }
 
     /// Creates the admin port's `QuotaService`.
     pub fn quotas(&self) -> Quotas {
-        Quotas { handler: self.handler.clone(), calls: self.calls.clone() }
+        Quotas { handler: self.handler.clone() }
     }
 
     /// Creates the admin port's `SupportService`. `node` supplies the diagnostics.
     pub(crate) fn support(&self, node: Arc<dyn Diagnostics>) -> Support {
-        Support::new(node, self.calls.clone(), self.stop.clone())
+        Support::new(node, self.stop.clone())
     }
 
     fn console_sources(&self) -> Sources {

@@ -1,15 +1,11 @@
 //! `stampede.admin.v1.PaymentService`: reversals, corrections and voids for the seller's fault.
 
-use std::sync::Arc;
-
 use stampede_api::handler::{Handler, unexpected_reply};
 use stampede_api::wire;
 use stampede_api::wire::validate::{self, BadField};
 use stampede_domain::{Command, Outcome};
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::Failure;
-use stampede_net::metrics::CallMetrics;
-use stampede_net::security::Rights;
 use stampede_peers::ClusterNode;
 use stampede_proto::admin::payment_service_server::PaymentService;
 use stampede_proto::{admin, v1};
@@ -19,35 +15,31 @@ use super::Admin;
 
 pub(crate) struct Payments {
     handler: Handler<ClusterNode>,
-    calls: Arc<CallMetrics>,
 }
 
 impl Admin {
     /// Creates the admin port's `PaymentService`.
     pub(crate) fn payments(&self) -> Payments {
-        Payments { handler: self.handler.clone(), calls: self.calls.clone() }
+        Payments { handler: self.handler.clone() }
     }
 }
 
 impl Payments {
-    /// Executes a request. `respond` returns `None` if the outcome does not belong to this kind of
+    /// Serves a request. `respond` returns `None` if the outcome does not belong to this kind of
     /// command.
     async fn execute<Q, A>(
         &self,
         request: Request<Q>,
         validate: fn(&Q) -> Result<Command, BadField>,
         respond: fn(Option<v1::Receipt>, Outcome, Option<v1::PresentState>) -> Option<A>,
-    ) -> Result<A, Failure> {
-        let command = validate(request.get_ref())?;
-        let within = deadline::budget(request.metadata());
-        let (receipt, outcome, present) = self
-            .handler
-            .execute_with_state(command, &Rights::from_request(&request), within)
-            .await?;
+    ) -> Result<Response<A>, Status> {
+        let (call, request) = Call::begin(request);
+        let command = validate(&request)?;
+        let (receipt, outcome, present) = self.handler.execute_with_state(command, &call).await?;
         if let Outcome::Refused(refusal) = outcome {
-            return Err(Failure::refused(refusal, Some(receipt)));
+            return Err(Failure::refused(refusal, Some(receipt)).into());
         }
-        respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)
+        Ok(Response::new(respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)?))
     }
 }
 
@@ -65,8 +57,7 @@ impl PaymentService for Payments {
                 reversed: Some(wire::reversed_payment(&reversed)),
             })
         };
-        let executed = self.execute(request, validate::reverse_payment, respond);
-        self.calls.reverse_payment.respond(executed).await
+        self.execute(request, validate::reverse_payment, respond).await
     }
 
     async fn correct_entry(
@@ -81,8 +72,7 @@ impl PaymentService for Payments {
                 correction: Some(wire::correction(&correction)),
             })
         };
-        let executed = self.execute(request, validate::correct_entry, respond);
-        self.calls.correct_entry.respond(executed).await
+        self.execute(request, validate::correct_entry, respond).await
     }
 
     async fn void_for_seller_fault(
@@ -93,7 +83,6 @@ impl PaymentService for Payments {
             let Outcome::OrderVoided { refund } = outcome else { return None };
             Some(v1::VoidOrderResponse { receipt, present, refund_idr: wire::idr(refund) })
         };
-        let executed = self.execute(request, validate::void_for_seller_fault, respond);
-        self.calls.void_for_seller_fault.respond(executed).await
+        self.execute(request, validate::void_for_seller_fault, respond).await
     }
 }

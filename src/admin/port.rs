@@ -60,9 +60,11 @@ pub async fn serve_admin(
     signals: Signals,
 ) -> Result<(), ServeError> {
     let listener = listener.into();
+    let calls = admin.calls.clone();
     let [real, drills] = services(admin, node, &signals)?.map(Routes::prepare);
     let rest = Arc::new(Rest::for_admin_port(&listener).map_err(ServeError::Reflection)?);
-    let port = AdminPort { grpc: Guarded { access: listener.access.clone(), real, drills }, rest };
+    let port =
+        AdminPort { grpc: Guarded { access: listener.access.clone(), calls, real, drills }, rest };
     let http1 =
         http1::Server::new(protocols::http1_limits(Share::ADMIN_PORT), || (), signals.stop.clone());
     let in_rest = {
@@ -115,8 +117,7 @@ fn services(
         .add_service(PerDrill::new(move |drill| payments_of(&for_payments.for_drill(drill))))
         .add_service(PerDrill::new(move |drill| refunds_of(for_refunds.for_drill(drill))))
         .add_service(PerDrill::new(move |drill| quotas_of(&for_quotas.for_drill(drill))))
-        .add_service(PerDrill::new(move |drill| secrets_of(for_secrets.for_drill(drill))))
-        .add_service(support.clone());
+        .add_service(PerDrill::new(move |drill| secrets_of(for_secrets.for_drill(drill))));
     let real = standard_services(proto::OPERATOR_DESCRIPTORS, signals)?
         .add_service(accepting!(BackupServiceServer::new(admin.backups()), CALL_BYTES_MAX))
         .add_service(accepting!(

@@ -1,16 +1,12 @@
 //! `stampede.admin.v1.QuotaService`: sets and lists the limits on unpaid stamps.
 
-use std::sync::Arc;
-
 use stampede_api::handler::{Handler, unexpected_reply};
 use stampede_api::wire::portals::quota_terms;
 use stampede_consensus::Consistency;
 use stampede_domain::portal::{Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaTerms};
 use stampede_domain::{LedgerView as _, Outcome};
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::Failure;
-use stampede_net::metrics::CallMetrics;
-use stampede_net::security::Rights;
 use stampede_peers::ClusterNode;
 use stampede_proto::admin;
 use stampede_proto::admin::quota_limit::Limit as WireLimit;
@@ -22,7 +18,6 @@ use crate::limits;
 
 pub struct Quotas {
     pub(crate) handler: Handler<ClusterNode>,
-    pub calls: Arc<CallMetrics>,
 }
 
 fn portal(name: &str) -> Result<Option<PortalName>, Failure> {
@@ -98,35 +93,28 @@ impl QuotaService for Quotas {
         &self,
         request: Request<admin::SetQuotaRequest>,
     ) -> Result<Response<admin::SetQuotaResponse>, Status> {
-        let set = async {
-            let command =
-                Rights::from_request(&request).attribute(command(request.get_ref())?.into())?;
-            let (receipt, outcome) =
-                self.handler.execute(command, deadline::budget(request.metadata())).await?;
-            if let Outcome::Refused(refusal) = outcome {
-                return Err(Failure::refused(refusal, Some(receipt)));
-            }
-            if outcome != Outcome::PortalUpdated {
-                return Err(unexpected_reply());
-            }
-            Ok(admin::SetQuotaResponse { receipt: Some(receipt) })
-        };
-        self.calls.set_quota.respond(set).await
+        let (call, request) = Call::begin(request);
+        let command = call.rights.attribute(command(&request)?.into())?;
+        let (receipt, outcome) = self.handler.execute(command, call.budget).await?;
+        if let Outcome::Refused(refusal) = outcome {
+            return Err(Failure::refused(refusal, Some(receipt)).into());
+        }
+        if outcome != Outcome::PortalUpdated {
+            return Err(unexpected_reply().into());
+        }
+        Ok(Response::new(admin::SetQuotaResponse { receipt: Some(receipt) }))
     }
 
     async fn list_quotas(
         &self,
         request: Request<admin::ListQuotasRequest>,
     ) -> Result<Response<admin::ListQuotasResponse>, Status> {
-        let listed = async {
-            let only = portal(&request.get_ref().portal)?;
-            let within = deadline::budget(request.metadata());
-            let (mark, listed) = self
-                .handler
-                .read(Consistency::Linearizable, within, move |view| list(view, only))
-                .await?;
-            Ok(admin::ListQuotasResponse { mark: Some(mark), ..listed })
-        };
-        self.calls.list_quotas.respond(listed).await
+        let (call, request) = Call::begin(request);
+        let only = portal(&request.portal)?;
+        let (mark, listed) = self
+            .handler
+            .read(Consistency::Linearizable, call.budget, move |view| list(view, only))
+            .await?;
+        Ok(Response::new(admin::ListQuotasResponse { mark: Some(mark), ..listed }))
     }
 }

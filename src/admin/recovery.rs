@@ -6,8 +6,6 @@
 //! payout script sends the money before it settles. The list of refunds due therefore omits held
 //! refunds too.
 
-use std::time::Duration;
-
 use stampede_api::handler::read_pool::Lane;
 use stampede_api::handler::unexpected_reply;
 use stampede_api::wire::{self, validate};
@@ -18,15 +16,13 @@ use stampede_domain::{
     Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Refusal, Rupiah,
     Series, Totals,
 };
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::security::Rights;
 use stampede_proto::admin::recovery_service_server::RecoveryService;
 use stampede_proto::admin::{self, PayoutEffect};
 use stampede_proto::v1;
 use stampede_refunds::survey::holds_refunds;
 use stampede_storage::{RocksView, StorageError};
-use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::Admin;
@@ -148,68 +144,25 @@ fn check_finish(
 }
 
 impl Admin {
-    async fn read_recovery(&self, within: Duration) -> Result<admin::GetRecoveryResponse, Failure> {
-        let deadline = Instant::now() + within;
-        let (mark, view) =
-            self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+    async fn read_recovery(&self, call: &Call) -> Result<admin::GetRecoveryResponse, Failure> {
+        let (mark, view) = self
+            .handler
+            .read(Consistency::Linearizable, call.budget, |view| Ok(view.clone()))
+            .await?;
         let read = move || summarize(&view);
-        let summary = self.handler.look_up_in(Lane::Recovery, deadline, read).await?;
+        let summary = self.handler.look_up_in(Lane::Recovery, call.deadline.into(), read).await?;
         Ok(admin::GetRecoveryResponse { mark: Some(mark), ..summary })
     }
 
     /// Executes a command that only changes the state of the recovery.
-    async fn take_step<Q: Sync>(
-        &self,
-        request: &Request<Q>,
-        step: RecoveryCommand,
-        within: Duration,
-    ) -> Result<v1::Receipt, Failure> {
-        let command = Rights::from_request(request).attribute(step.into())?;
-        let (receipt, outcome) = self.handler.execute(command, within).await?;
+    async fn take_step(&self, call: &Call, step: RecoveryCommand) -> Result<v1::Receipt, Failure> {
+        let command = call.rights.attribute(step.into())?;
+        let (receipt, outcome) = self.handler.execute(command, call.time_left()).await?;
         if let Outcome::Refused(refusal) = outcome {
             return Err(Failure::refused(refusal, Some(receipt)));
         }
         let Outcome::Recovery(_) = outcome else { return Err(unexpected_reply()) };
         Ok(receipt)
-    }
-
-    async fn record_payout(
-        &self,
-        request: Request<admin::RecordLostPayoutRequest>,
-    ) -> Result<admin::RecordLostPayoutResponse, Failure> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let admin::RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference } =
-            request.into_inner();
-        let settlement = admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference };
-        let Command::SettleRefund { payment, amount, reference } =
-            validate::settle_refund(&settlement)?
-        else {
-            unreachable!("a valid request is a settlement");
-        };
-        let command = RecoveryCommand::RecordLostPayout { payment, amount, reference }.into();
-        let (receipt, outcome, present) =
-            self.handler.execute_with_state(command, &rights, within).await?;
-        let (effect, loss) = match outcome {
-            Outcome::RefundSettled => (PayoutEffect::Settled, Rupiah::ZERO),
-            Outcome::Recovery(outcome)
-                if matches!(*outcome, RecoveryOutcome::VoidedAndSettled { .. }) =>
-            {
-                (PayoutEffect::VoidedAndSettled, Rupiah::ZERO)
-            }
-            Outcome::PaymentReversed(reversed) => (PayoutEffect::Reversed, reversed.reversal.loss),
-            Outcome::Refused(refusal) => {
-                return Err(Failure::refused(refusal, Some(receipt))
-                    .about("payment", settlement.payment_id));
-            }
-            _ => return Err(unexpected_reply()),
-        };
-        Ok(admin::RecordLostPayoutResponse {
-            receipt: Some(receipt),
-            effect: effect.into(),
-            loss_idr: wire::idr(loss),
-            present,
-        })
     }
 }
 
@@ -219,69 +172,86 @@ impl RecoveryService for Admin {
         &self,
         request: Request<admin::GetRecoveryRequest>,
     ) -> Result<Response<admin::GetRecoveryResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        self.calls.get_recovery.respond(self.read_recovery(within)).await
+        let (call, _) = Call::begin(request);
+        Ok(Response::new(self.read_recovery(&call).await?))
     }
 
     async fn list_held_refunds(
         &self,
         request: Request<admin::ListHeldRefundsRequest>,
     ) -> Result<Response<admin::ListHeldRefundsResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let request = request.get_ref();
-        let listed = async {
-            let admin::ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
-                .refunds_page(Listed::Held, "", (request.page_size, &request.page_token), within)
-                .await?;
-            Ok(admin::ListHeldRefundsResponse { mark, refunds, next_page_token })
-        };
-        self.calls.list_held_refunds.respond(listed).await
+        let (call, request) = Call::begin(request);
+        let admin::ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
+            .refunds_page(Listed::Held, "", (request.page_size, &request.page_token), &call)
+            .await?;
+        Ok(Response::new(admin::ListHeldRefundsResponse { mark, refunds, next_page_token }))
     }
 
     async fn resume_traffic(
         &self,
         request: Request<admin::ResumeTrafficRequest>,
     ) -> Result<Response<admin::ResumeTrafficResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let resumed = async {
-            let receipt = self.take_step(&request, RecoveryCommand::Resume, within).await?;
-            if !receipt.replayed {
-                tracing::info!(
-                    event = "traffic_resumed",
-                    "the restored cluster accepts orders, payments and stampings again"
-                );
-            }
-            Ok(admin::ResumeTrafficResponse { receipt: Some(receipt) })
-        };
-        self.calls.resume_traffic.respond(resumed).await
+        let (call, _) = Call::begin(request);
+        let receipt = self.take_step(&call, RecoveryCommand::Resume).await?;
+        if !receipt.replayed {
+            tracing::info!(
+                event = "traffic_resumed",
+                "the restored cluster accepts orders, payments and stampings again"
+            );
+        }
+        Ok(Response::new(admin::ResumeTrafficResponse { receipt: Some(receipt) }))
     }
 
     async fn record_lost_payout(
         &self,
         request: Request<admin::RecordLostPayoutRequest>,
     ) -> Result<Response<admin::RecordLostPayoutResponse>, Status> {
-        self.calls.record_lost_payout.respond(self.record_payout(request)).await
+        let (call, request) = Call::begin(request);
+        let admin::RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference } = request;
+        let settlement = admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference };
+        let Command::SettleRefund { payment, amount, reference } =
+            validate::settle_refund(&settlement)?
+        else {
+            unreachable!("a valid request is a settlement");
+        };
+        let command = RecoveryCommand::RecordLostPayout { payment, amount, reference }.into();
+        let (receipt, outcome, present) = self.handler.execute_with_state(command, &call).await?;
+        let (effect, loss) = match outcome {
+            Outcome::RefundSettled => (PayoutEffect::Settled, Rupiah::ZERO),
+            Outcome::Recovery(outcome)
+                if matches!(*outcome, RecoveryOutcome::VoidedAndSettled { .. }) =>
+            {
+                (PayoutEffect::VoidedAndSettled, Rupiah::ZERO)
+            }
+            Outcome::PaymentReversed(reversed) => (PayoutEffect::Reversed, reversed.reversal.loss),
+            Outcome::Refused(refusal) => {
+                let refused = Failure::refused(refusal, Some(receipt));
+                return Err(refused.about("payment", settlement.payment_id).into());
+            }
+            _ => return Err(unexpected_reply().into()),
+        };
+        Ok(Response::new(admin::RecordLostPayoutResponse {
+            receipt: Some(receipt),
+            effect: effect.into(),
+            loss_idr: wire::idr(loss),
+            present,
+        }))
     }
 
     async fn finish_recovery(
         &self,
         request: Request<admin::FinishRecoveryRequest>,
     ) -> Result<Response<admin::FinishRecoveryResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let finished = async {
-            let started = Instant::now();
-            let recovery = self.read_recovery(within).await?;
-            check_finish(&recovery, request.get_ref().refund_waiting)?;
-            let left = within.saturating_sub(started.elapsed());
-            let receipt = self.take_step(&request, RecoveryCommand::Finish, left).await?;
-            if !receipt.replayed {
-                tracing::info!(
-                    event = "recovery_finished",
-                    "the recovery is finished, so refunds and voids are released"
-                );
-            }
-            Ok(admin::FinishRecoveryResponse { receipt: Some(receipt) })
-        };
-        self.calls.finish_recovery.respond(finished).await
+        let (call, request) = Call::begin(request);
+        let recovery = self.read_recovery(&call).await?;
+        check_finish(&recovery, request.refund_waiting)?;
+        let receipt = self.take_step(&call, RecoveryCommand::Finish).await?;
+        if !receipt.replayed {
+            tracing::info!(
+                event = "recovery_finished",
+                "the recovery is finished, so refunds and voids are released"
+            );
+        }
+        Ok(Response::new(admin::FinishRecoveryResponse { receipt: Some(receipt) }))
     }
 }

@@ -3,8 +3,6 @@
 //! A payout script pays whatever `ListRefundsDue` returns, and settles only afterwards. So that
 //! list has only the refunds that nobody else is paying or going to pay.
 
-use std::time::Duration;
-
 use stampede_api::handler::unexpected_reply;
 use stampede_api::wire::filters::RefundFilter;
 use stampede_api::wire::validate::{self, BadField};
@@ -17,9 +15,8 @@ use stampede_domain::refund::status::{RefundContext, RefundStatus};
 use stampede_domain::{
     AccountId, Command, LedgerView, Outcome, PaymentName, Place, Refund, RefundReason,
 };
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::security::Rights;
 use stampede_proto::admin::refund_service_server::RefundService;
 use stampede_proto::admin::{
     self, ClaimRefundResponse, ListRefundsDueResponse, RefundStepResponse,
@@ -27,7 +24,6 @@ use stampede_proto::admin::{
 use stampede_proto::v1;
 use stampede_refunds::survey::holds_refunds;
 use stampede_storage::{PageBudget, RocksView, StorageError};
-use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::Admin;
@@ -166,41 +162,35 @@ fn read_claimed(view: &RocksView, name: &PaymentName) -> Result<ClaimRefundRespo
     })
 }
 
-type Validate<Q> = fn(&Q) -> Result<Command, BadField>;
-
 impl Admin {
     pub(super) async fn refunds_page(
         &self,
         listed: Listed,
         account_id: &str,
         (page_size, page_token): (u32, &str),
-        within: Duration,
+        call: &Call,
     ) -> Result<ListRefundsDueResponse, Failure> {
         let size = validate::page_size(page_size)?;
         let after = validate::page_after(page_token)?;
         let account =
             (!account_id.is_empty()).then(|| validate::account_id(account_id)).transpose()?;
-        let deadline = Instant::now() + within;
-        let (mark, view) =
-            self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+        let (mark, view) = self
+            .handler
+            .read(Consistency::Linearizable, call.budget, |view| Ok(view.clone()))
+            .await?;
         // A long list must not delay the same caller's console or backup.
         let subject = format!("refunds of {account_id}");
         let read = move || listed.page(&view, account.as_ref(), after, size);
-        let page = self.handler.look_up_page_about(subject, deadline, read).await?;
+        let page = self.handler.look_up_page_about(subject, call.deadline.into(), read).await?;
         Ok(ListRefundsDueResponse { mark: Some(mark), ..page })
     }
 
-    async fn execute_refund_command<Q: Sync>(
+    async fn execute_refund_command(
         &self,
-        request: &Request<Q>,
-        validate: Validate<Q>,
+        command: Command,
+        call: &Call,
     ) -> Result<(v1::Receipt, RefundOutcome, Option<v1::PresentState>), Failure> {
-        let command = validate(request.get_ref())?;
-        let within = deadline::budget(request.metadata());
-        let (receipt, outcome, present) = self
-            .handler
-            .execute_with_state(command, &Rights::from_request(request), within)
-            .await?;
+        let (receipt, outcome, present) = self.handler.execute_with_state(command, call).await?;
         if let Outcome::Refused(refusal) = outcome {
             return Err(Failure::refused(refusal, Some(receipt)));
         }
@@ -208,37 +198,16 @@ impl Admin {
         Ok((receipt, *outcome, present))
     }
 
-    async fn refund_step<Q: Sync>(
+    /// Serves a request whose response says only that the step was taken.
+    async fn refund_step<Q>(
         &self,
         request: Request<Q>,
-        validate: Validate<Q>,
-    ) -> Result<RefundStepResponse, Failure> {
-        let (receipt, _, present) = self.execute_refund_command(&request, validate).await?;
-        Ok(RefundStepResponse { receipt: Some(receipt), present })
-    }
-
-    async fn claim(
-        &self,
-        request: &Request<admin::ClaimRefundRequest>,
-    ) -> Result<ClaimRefundResponse, Failure> {
-        let deadline = Instant::now() + deadline::budget(request.metadata());
-        let name =
-            validate::payment_name(&request.get_ref().gateway, &request.get_ref().payment_id)?;
-        let (receipt, ..) = self.execute_refund_command(request, validate_refunds::claim).await?;
-
-        // A state that includes a new claim also includes every write that preceded the call. A
-        // repeat has only the first claim's position, so `u64::MAX` forces a linearizable read.
-        let position = receipt.position.filter(|_| !receipt.replayed);
-        let log_index = position.map_or(u64::MAX, |position| position.log_index);
-        let look_up = move |view: &RocksView| read_claimed(view, &name);
-        let read = self.handler.short_read_after_write(log_index, deadline.into_std(), look_up);
-        // The claim has taken effect, so a failed read must not look like a refusal. Report an
-        // unknown outcome instead.
-        let unknown = |failure: Failure| {
-            Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt)
-        };
-        let claimed = read.await.map_err(unknown)?;
-        Ok(ClaimRefundResponse { receipt: Some(receipt), ..claimed })
+        validate: fn(&Q) -> Result<Command, BadField>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        let (call, request) = Call::begin(request);
+        let command = validate(&request)?;
+        let (receipt, _, present) = self.execute_refund_command(command, &call).await?;
+        Ok(Response::new(RefundStepResponse { receipt: Some(receipt), present }))
     }
 }
 
@@ -248,144 +217,141 @@ impl RefundService for Admin {
         &self,
         request: Request<admin::GetRefundPolicyRequest>,
     ) -> Result<Response<admin::GetRefundPolicyResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let found = async {
-            let context = |view: &RocksView| Ok(wire::refund_context(&view.totals()?));
-            let (mark, context) =
-                self.handler.read(Consistency::Linearizable, within, context).await?;
-            Ok(admin::GetRefundPolicyResponse {
-                mark: Some(mark),
-                policy: Some(wire::refund_policy(&context.payouts.policy)),
-                spent_today_idr: wire::idr(context.payouts.spent_on(context.now)),
-            })
-        };
-        self.calls.get_refund_policy.respond(found).await
+        let (call, _) = Call::begin(request);
+        let context = |view: &RocksView| Ok(wire::refund_context(&view.totals()?));
+        let (mark, context) =
+            self.handler.read(Consistency::Linearizable, call.budget, context).await?;
+        Ok(Response::new(admin::GetRefundPolicyResponse {
+            mark: Some(mark),
+            policy: Some(wire::refund_policy(&context.payouts.policy)),
+            spent_today_idr: wire::idr(context.payouts.spent_on(context.now)),
+        }))
     }
 
     async fn set_refund_policy(
         &self,
         request: Request<admin::SetRefundPolicyRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        let step = self.refund_step(request, validate_refunds::set_policy);
-        self.calls.set_refund_policy.respond(step).await
+        self.refund_step(request, validate_refunds::set_policy).await
     }
 
     async fn list_refunds(
         &self,
         request: Request<admin::ListRefundsRequest>,
     ) -> Result<Response<admin::ListRefundsResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let request = request.get_ref();
-        let listed = async {
-            let (filter, policy) = validate_refunds::list(request)?;
-            let ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
-                .refunds_page(
-                    Listed::Matching(filter, policy),
-                    &request.account_id,
-                    (request.page_size, &request.page_token),
-                    within,
-                )
-                .await?;
-            Ok(admin::ListRefundsResponse { mark, refunds, next_page_token })
-        };
-        self.calls.list_refunds.respond(listed).await
+        let (call, request) = Call::begin(request);
+        let (filter, policy) = validate_refunds::list(&request)?;
+        let ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
+            .refunds_page(
+                Listed::Matching(filter, policy),
+                &request.account_id,
+                (request.page_size, &request.page_token),
+                &call,
+            )
+            .await?;
+        Ok(Response::new(admin::ListRefundsResponse { mark, refunds, next_page_token }))
     }
 
     async fn claim_refund(
         &self,
         request: Request<admin::ClaimRefundRequest>,
     ) -> Result<Response<ClaimRefundResponse>, Status> {
-        self.calls.claim_refund.respond(self.claim(&request)).await
+        let (call, request) = Call::begin(request);
+        let name = validate::payment_name(&request.gateway, &request.payment_id)?;
+        let command = validate_refunds::claim(&request)?;
+        let (receipt, ..) = self.execute_refund_command(command, &call).await?;
+
+        // A state that includes a new claim also includes every write that preceded the call. A
+        // repeat has only the first claim's position, so `u64::MAX` forces a linearizable read.
+        let position = receipt.position.filter(|_| !receipt.replayed);
+        let log_index = position.map_or(u64::MAX, |position| position.log_index);
+        let look_up = move |view: &RocksView| read_claimed(view, &name);
+        let read = self.handler.short_read_after_write(log_index, call.deadline, look_up);
+        // The claim has taken effect, so a failed read must not look like a refusal. Report an
+        // unknown outcome instead.
+        let unknown = |failure: Failure| {
+            Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt)
+        };
+        let claimed = read.await.map_err(unknown)?;
+        Ok(Response::new(ClaimRefundResponse { receipt: Some(receipt), ..claimed }))
     }
 
     async fn unclaim_refund(
         &self,
         request: Request<admin::ClaimRefundRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        let step = self.refund_step(request, validate_refunds::unclaim);
-        self.calls.unclaim_refund.respond(step).await
+        self.refund_step(request, validate_refunds::unclaim).await
     }
 
     async fn retry_refund(
         &self,
         request: Request<admin::RetryRefundRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        let step = self.refund_step(request, validate_refunds::retry);
-        self.calls.retry_refund.respond(step).await
+        self.refund_step(request, validate_refunds::retry).await
     }
 
     async fn abandon_attempt(
         &self,
         request: Request<admin::AbandonAttemptRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        let step = self.refund_step(request, validate_refunds::abandon);
-        self.calls.abandon_attempt.respond(step).await
+        self.refund_step(request, validate_refunds::abandon).await
     }
 
     async fn open_dispute(
         &self,
         request: Request<admin::TransferRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        let step = self.refund_step(request, validate_refunds::open_dispute);
-        self.calls.open_dispute.respond(step).await
+        self.refund_step(request, validate_refunds::open_dispute).await
     }
 
     async fn fail_transfer(
         &self,
         request: Request<admin::TransferRequest>,
     ) -> Result<Response<admin::FailTransferResponse>, Status> {
-        let failed = async {
-            let (receipt, outcome, present) =
-                self.execute_refund_command(&request, validate_refunds::fail_transfer).await?;
-            let RefundOutcome::TransferFailed(failed) = outcome else {
-                return Err(unexpected_reply());
-            };
-            Ok(admin::FailTransferResponse {
-                receipt: Some(receipt),
-                failed: Some(wire::transfer_failed(&failed)),
-                present,
-            })
+        let (call, request) = Call::begin(request);
+        let command = validate_refunds::fail_transfer(&request)?;
+        let (receipt, outcome, present) = self.execute_refund_command(command, &call).await?;
+        let RefundOutcome::TransferFailed(failed) = outcome else {
+            return Err(unexpected_reply().into());
         };
-        self.calls.fail_transfer.respond(failed).await
+        Ok(Response::new(admin::FailTransferResponse {
+            receipt: Some(receipt),
+            failed: Some(wire::transfer_failed(&failed)),
+            present,
+        }))
     }
 
     async fn approve_entry(
         &self,
         request: Request<admin::ApproveEntryRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        let step = self.refund_step(request, validate_refunds::approve);
-        self.calls.approve_entry.respond(step).await
+        self.refund_step(request, validate_refunds::approve).await
     }
 
     async fn list_corrected_entries(
         &self,
         request: Request<admin::ListCorrectedEntriesRequest>,
     ) -> Result<Response<admin::ListCorrectedEntriesResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let request = request.get_ref();
-        let listed = async {
-            let size = validate::page_size(request.page_size)?;
-            let shown = format!("corrected entries {:?}", self.handler.drill());
-            let read = move |view: &RocksView, from: &[u8]| view.corrected_entries_page(from, size);
-            let (mark, records, next_page_token) =
-                self.lists.page(&self.handler, &request.page_token, shown, within, read).await?;
+        let (call, request) = Call::begin(request);
+        let size = validate::page_size(request.page_size)?;
+        let shown = format!("corrected entries {:?}", self.handler.drill());
+        let read = move |view: &RocksView, from: &[u8]| view.corrected_entries_page(from, size);
+        let (mark, records, next_page_token) =
+            self.lists.page(&self.handler, &request.page_token, shown, call.budget, read).await?;
 
-            let mut entries = Vec::new();
-            for record in &records {
-                let own = record.own_entries();
-                entries.extend(own.map(|entry| wire::corrected_entry(&record.payment, entry)));
-            }
-            let mark = Some(mark);
-            Ok(admin::ListCorrectedEntriesResponse { mark, entries, next_page_token })
-        };
-        self.calls.list_corrected_entries.respond(listed).await
+        let mut entries = Vec::new();
+        for record in &records {
+            let own = record.own_entries();
+            entries.extend(own.map(|entry| wire::corrected_entry(&record.payment, entry)));
+        }
+        let mark = Some(mark);
+        Ok(Response::new(admin::ListCorrectedEntriesResponse { mark, entries, next_page_token }))
     }
 
     async fn allow_entry(
         &self,
         request: Request<admin::AllowEntryRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        let step = self.refund_step(request, validate_refunds::allow);
-        self.calls.allow_entry.respond(step).await
+        self.refund_step(request, validate_refunds::allow).await
     }
 }

@@ -14,8 +14,8 @@ use stampede_domain::series::Origin;
 use stampede_domain::{
     Command, FeatureLevel, KeyCheck, LedgerView as _, Outcome, SeriesCode, serial_keys,
 };
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::security::Rights;
 use stampede_proto::{admin, v1};
 use stampede_storage::RocksView;
 
@@ -70,10 +70,8 @@ impl Admin {
     pub(super) async fn open_with_current_key(
         &self,
         request: &admin::OpenSeriesRequest,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<v1::Receipt, Failure> {
-        let deadline = Instant::now() + within;
         let command = |key_check, origin| -> Result<Command, Failure> {
             let Command::OpenSeries(terms) = validate::open_series(request, key_check)? else {
                 unreachable!("the request opens a series");
@@ -88,7 +86,7 @@ impl Admin {
             Ok((view.series(code)?, keys, view.totals()?.origin, new_cluster::is_new(view)?))
         };
         let (_, (series, keys, origin, is_new)) =
-            self.handler.read(Consistency::Linearizable, within, look_up).await?;
+            self.handler.read(Consistency::Linearizable, call.budget, look_up).await?;
         let command = match series {
             // Use the key of the existing series, so that a retry gives the same command even if
             // the key was rotated in between.
@@ -96,11 +94,11 @@ impl Admin {
             None if self.handler.drill().is_some() => command(self.handler.key_check(), None)?,
             None => {
                 let key_check = self
-                    .key_of_new_series(&keys, deadline)
+                    .key_of_new_series(&keys, call.deadline)
                     .await
                     .map_err(|it| it.about("series", code.to_string()))?;
                 if is_new {
-                    self.check_target_is_usable(time_left(deadline)).await?;
+                    self.check_target_is_usable(call.time_left()).await?;
                 }
                 // A new cluster of mixed releases could print a lost one's codes. With an origin,
                 // its first series is refused until the upgrade is finalized.
@@ -114,12 +112,12 @@ impl Admin {
                 command(key_check, origin)?
             }
         };
-        let command = rights.attribute(command)?;
+        let command = call.rights.attribute(command)?;
         let about = ("series", code.to_string());
         let receipt =
-            self.execute(command, &Outcome::SeriesOpened, about, time_left(deadline)).await?;
+            self.execute(command, &Outcome::SeriesOpened, about, call.time_left()).await?;
         if self.handler.drill().is_none() {
-            self.wait_for_first_lease(code, time_left(deadline)).await;
+            self.wait_for_first_lease(code, call.time_left()).await;
         }
         Ok(receipt)
     }
@@ -161,14 +159,13 @@ impl Admin {
 
     pub(super) async fn serial_keys(
         &self,
-        within: Duration,
+        call: &Call,
     ) -> Result<admin::GetSerialKeysResponse, Failure> {
-        let deadline = Instant::now() + within;
         let look_up = |view: &RocksView| {
             Ok((view.all_series()?, serial_keys::of_ledger(view)?, view.totals()?.origin))
         };
         let (mark, (series, keys, origin)) =
-            self.handler.read(Consistency::Linearizable, within, look_up).await?;
+            self.handler.read(Consistency::Linearizable, call.budget, look_up).await?;
         let key = |check: KeyCheck| admin::LedgerSerialKey {
             key_check: hex::encode(check),
             series_codes: series
@@ -182,7 +179,7 @@ impl Admin {
             key_checks: held.iter().flatten().map(hex::encode).collect(),
             problem: held.err().unwrap_or_default(),
         };
-        let members = self.survey_keys(deadline).await.into_iter().map(member).collect();
+        let members = self.survey_keys(call.deadline).await.into_iter().map(member).collect();
         let origin = self.origin_of_new_series(origin).map(uuid::Uuid::from_bytes);
         Ok(admin::GetSerialKeysResponse {
             origin: origin.map(|origin| origin.to_string()).unwrap_or_default(),
@@ -195,14 +192,12 @@ impl Admin {
     pub(super) async fn rotate(
         &self,
         request: &admin::RotateSerialKeyRequest,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<admin::RotateSerialKeyResponse, Failure> {
-        let deadline = Instant::now() + within;
         let to = validate::key_check(&request.key_check)?;
         let (_, keys) = self
             .handler
-            .read(Consistency::Linearizable, time_left(deadline), serial_keys::of_ledger)
+            .read(Consistency::Linearizable, call.time_left(), serial_keys::of_ledger)
             .await?;
         let from = match keys[..] {
             [] => {
@@ -218,7 +213,7 @@ impl Admin {
         };
         if !keys.contains(&to) {
             let needed = [&[to], &keys[..]].concat();
-            let members = self.survey_keys(deadline).await;
+            let members = self.survey_keys(call.deadline).await;
             let obstacles: Vec<_> = members
                 .iter()
                 .filter_map(|member| member.describe_unknown().or(member.describe_missing(&needed)))
@@ -227,10 +222,10 @@ impl Admin {
                 return Err(Failure::new(Reason::SerialKeyMissing, obstacles.join("; ")));
             }
         }
-        let command = rights.attribute(Command::RotateSerialKey { from, to })?;
+        let command = call.rights.attribute(Command::RotateSerialKey { from, to })?;
         let about = ("key_check", hex::encode(to));
         let receipt =
-            self.execute(command, &Outcome::SerialKeyRotated, about, time_left(deadline)).await?;
+            self.execute(command, &Outcome::SerialKeyRotated, about, call.time_left()).await?;
         Ok(admin::RotateSerialKeyResponse {
             receipt: Some(receipt),
             rotation: Some(wire::key_rotation(from, to)),

@@ -1,12 +1,13 @@
 //! The RPC methods of `stampede.admin.v1.AdminService`.
 
+use futures_util::StreamExt as _;
 use futures_util::stream::{self, BoxStream};
 use stampede_api::wire::{self, validate};
 use stampede_consensus::{Consistency, TransferError};
 use stampede_domain::{LedgerView, Order, Outcome};
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::security::{Export, Rights};
+use stampede_net::security::Export;
 use stampede_proto::admin::admin_service_server::AdminService;
 use stampede_proto::{admin, v1};
 use stampede_storage::codec::corrupt;
@@ -24,267 +25,224 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::InitRequest>,
     ) -> Result<Response<admin::InitResponse>, Status> {
-        let initialized = async {
-            let within = deadline::budget(request.metadata());
-            let deadline = tokio::time::Instant::now() + within;
-            let named = Some(request.into_inner().cluster_name).filter(|name| !name.is_empty());
-            let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
-            validate::cluster_name(&name)?;
-            let cluster_id = self.initialize(name, within).await?;
-            self.raise_initial_level(deadline).await;
-            let status = self.node().status();
-            let level = status.level.0;
-            let supported_level = status.supported_level.0;
-            Ok(admin::InitResponse { cluster_id, level, supported_level })
-        };
-        self.calls.init.respond(initialized).await
+        let (call, request) = Call::begin(request);
+        let named = Some(request.cluster_name).filter(|name| !name.is_empty());
+        let name = named.unwrap_or_else(|| self.node().settings().cluster_name.clone());
+        validate::cluster_name(&name)?;
+        let cluster_id = self.initialize(name, call.budget).await?;
+        self.raise_initial_level(call.deadline.into()).await;
+        let status = self.node().status();
+        let level = status.level.0;
+        let supported_level = status.supported_level.0;
+        Ok(Response::new(admin::InitResponse { cluster_id, level, supported_level }))
     }
 
     async fn get_status(
         &self,
-        _request: Request<admin::GetStatusRequest>,
+        request: Request<admin::GetStatusRequest>,
     ) -> Result<Response<admin::GetStatusResponse>, Status> {
-        let read = async {
-            let status =
-                status::status(&self.handler, &self.identity.data().identity(), self.started).await;
-            Ok((self.complete_status)(status))
-        };
-        self.calls.get_status.respond(read).await
+        Call::begin(request);
+        let status =
+            status::status(&self.handler, &self.identity.data().identity(), self.started).await;
+        Ok(Response::new((self.complete_status)(status)))
     }
 
     async fn transfer_leader(
         &self,
         request: Request<admin::TransferLeaderRequest>,
     ) -> Result<Response<admin::TransferLeaderResponse>, Status> {
-        let transferred = async {
-            let within = deadline::budget(request.metadata());
-            let to = Some(request.into_inner().to_node_id).filter(|to| *to != 0);
-            let leader_id = self.node().transfer_leader(to, within).await.map_err(|error| {
-                let leader = match &error {
-                    TransferError::NotLeader { leader } => *leader,
-                    _ => None,
-                };
-                let mut failure = Failure::from(error);
-                if let Some(why) = self.node().why_no_successor(to) {
-                    failure.message = format!("{}: {why}", failure.message);
-                }
-                self.handler.with_leader(failure, leader)
-            })?;
-            Ok(admin::TransferLeaderResponse { leader_id })
-        };
-        self.calls.transfer_leader.respond(transferred).await
+        let (call, request) = Call::begin(request);
+        let to = Some(request.to_node_id).filter(|to| *to != 0);
+        let leader_id = self.node().transfer_leader(to, call.budget).await.map_err(|error| {
+            let leader = match &error {
+                TransferError::NotLeader { leader } => *leader,
+                _ => None,
+            };
+            let mut failure = Failure::from(error);
+            if let Some(why) = self.node().why_no_successor(to) {
+                failure.message = format!("{}: {why}", failure.message);
+            }
+            self.handler.with_leader(failure, leader)
+        })?;
+        Ok(Response::new(admin::TransferLeaderResponse { leader_id }))
     }
 
     async fn set_drained(
         &self,
         request: Request<admin::SetDrainedRequest>,
     ) -> Result<Response<admin::SetDrainedResponse>, Status> {
-        let set = async {
-            let drained = request.get_ref().drained;
-            match self.handler.drill() {
-                None => self.node().set_drained(drained),
-                Some(_) => self.node().set_drained_by_drill(drained).map_err(|cause| {
-                    let rule = "a drill may drain only the leader, and only while all voters \
-                                are in service";
-                    Failure::new(Reason::NotEligible, format!("{cause}: {rule}"))
-                })?,
-            }
-            Ok(admin::SetDrainedResponse {})
-        };
-        self.calls.set_drained.respond(set).await
+        let (_, request) = Call::begin(request);
+        let drained = request.drained;
+        match self.handler.drill() {
+            None => self.node().set_drained(drained),
+            Some(_) => self.node().set_drained_by_drill(drained).map_err(|cause| {
+                let rule = "a drill may drain only the leader, and only while all voters \
+                            are in service";
+                Failure::new(Reason::NotEligible, format!("{cause}: {rule}"))
+            })?,
+        }
+        Ok(Response::new(admin::SetDrainedResponse {}))
     }
 
     async fn trigger_snapshot(
         &self,
         request: Request<admin::TriggerSnapshotRequest>,
     ) -> Result<Response<admin::TriggerSnapshotResponse>, Status> {
-        let taken = async {
-            let within = deadline::budget(request.metadata());
-            let snapshot_index = self.node().trigger_snapshot(within).await?;
-            Ok(admin::TriggerSnapshotResponse { snapshot_index })
-        };
-        self.calls.trigger_snapshot.respond(taken).await
+        let (call, _) = Call::begin(request);
+        let snapshot_index =
+            self.node().trigger_snapshot(call.budget).await.map_err(Failure::from)?;
+        Ok(Response::new(admin::TriggerSnapshotResponse { snapshot_index }))
     }
 
     async fn open_series(
         &self,
         request: Request<admin::OpenSeriesRequest>,
     ) -> Result<Response<admin::OpenSeriesResponse>, Status> {
-        let opened = async {
-            let within = deadline::budget(request.metadata());
-            let receipt = self
-                .open_with_current_key(request.get_ref(), &Rights::from_request(&request), within)
-                .await?;
-            Ok(admin::OpenSeriesResponse { receipt: Some(receipt) })
-        };
-        self.calls.open_series.respond(opened).await
+        let (call, request) = Call::begin(request);
+        let receipt = self.open_with_current_key(&request, &call).await?;
+        Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
     }
 
     async fn set_series_state(
         &self,
         request: Request<admin::SetSeriesStateRequest>,
     ) -> Result<Response<admin::SetSeriesStateResponse>, Status> {
-        let set = async {
-            let within = deadline::budget(request.metadata());
-            let command = validate::set_series_state(request.get_ref())?;
-            let command = Rights::from_request(&request).attribute(command)?;
-            let about = ("series", request.get_ref().series_code.clone());
-            let receipt = self.execute(command, &Outcome::SeriesStateSet, about, within).await?;
-            Ok(admin::SetSeriesStateResponse { receipt: Some(receipt) })
-        };
-        self.calls.set_series_state.respond(set).await
+        let (call, request) = Call::begin(request);
+        let command = validate::set_series_state(&request)?;
+        let command = call.rights.attribute(command)?;
+        let about = ("series", request.series_code.clone());
+        let receipt = self.execute(command, &Outcome::SeriesStateSet, about, call.budget).await?;
+        Ok(Response::new(admin::SetSeriesStateResponse { receipt: Some(receipt) }))
     }
 
     async fn get_serial_keys(
         &self,
         request: Request<admin::GetSerialKeysRequest>,
     ) -> Result<Response<admin::GetSerialKeysResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        self.calls.get_serial_keys.respond(self.serial_keys(within)).await
+        let (call, _) = Call::begin(request);
+        Ok(Response::new(self.serial_keys(&call).await?))
     }
 
     async fn rotate_serial_key(
         &self,
         request: Request<admin::RotateSerialKeyRequest>,
     ) -> Result<Response<admin::RotateSerialKeyResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let rights = Rights::from_request(&request);
-        self.calls.rotate_serial_key.respond(self.rotate(request.get_ref(), &rights, within)).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.rotate(&request, &call).await?))
     }
 
     async fn set_policy(
         &self,
         request: Request<admin::SetPolicyRequest>,
     ) -> Result<Response<admin::SetPolicyResponse>, Status> {
-        let set = async {
-            let within = deadline::budget(request.metadata());
-            let command = Rights::from_request(&request)
-                .attribute(validate::set_policy(request.get_ref())?)?;
-            let about = ("policy", request.get_ref().version.to_string());
-            let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
-            Ok(admin::SetPolicyResponse { receipt: Some(receipt) })
-        };
-        self.calls.set_policy.respond(set).await
+        let (call, request) = Call::begin(request);
+        let command = call.rights.attribute(validate::set_policy(&request)?)?;
+        let about = ("policy", request.version.to_string());
+        let receipt = self.execute(command, &Outcome::PolicySet, about, call.budget).await?;
+        Ok(Response::new(admin::SetPolicyResponse { receipt: Some(receipt) }))
     }
 
     async fn get_policy(
         &self,
         request: Request<admin::GetPolicyRequest>,
     ) -> Result<Response<admin::GetPolicyResponse>, Status> {
-        let read = async {
-            let within = deadline::budget(request.metadata());
-            let in_force = |view: &RocksView| {
-                let totals = view.totals()?;
-                let version = totals.policy_version;
-                let policy = view.policy(version)?;
-                if version > 0 && policy.is_none() {
-                    return Err(corrupt(
-                        "policies",
-                        format_args!("version {version} is in force and missing"),
-                    ));
-                }
-                Ok((policy, recovery::state(&totals)))
-            };
-            let (mark, (policy, recovery)) =
-                self.handler.read(Consistency::Linearizable, within, in_force).await?;
-            let policy = Some(wire::policy(policy.as_ref()));
-            Ok(admin::GetPolicyResponse { mark: Some(mark), policy, recovery })
+        let (call, _) = Call::begin(request);
+        let in_force = |view: &RocksView| {
+            let totals = view.totals()?;
+            let version = totals.policy_version;
+            let policy = view.policy(version)?;
+            if version > 0 && policy.is_none() {
+                return Err(corrupt(
+                    "policies",
+                    format_args!("version {version} is in force and missing"),
+                ));
+            }
+            Ok((policy, recovery::state(&totals)))
         };
-        self.calls.get_policy.respond(read).await
+        let (mark, (policy, recovery)) =
+            self.handler.read(Consistency::Linearizable, call.budget, in_force).await?;
+        let policy = Some(wire::policy(policy.as_ref()));
+        Ok(Response::new(admin::GetPolicyResponse { mark: Some(mark), policy, recovery }))
     }
 
     async fn settle_refund(
         &self,
         request: Request<admin::SettleRefundRequest>,
     ) -> Result<Response<admin::SettleRefundResponse>, Status> {
-        let settled = async {
-            let within = deadline::budget(request.metadata());
-            let command = validate::settle_refund(request.get_ref())?;
-            let (receipt, outcome, present) = self
-                .handler
-                .execute_with_state(command, &Rights::from_request(&request), within)
-                .await?;
-            if let Outcome::Refused(refusal) = outcome {
-                return Err(Failure::refused(refusal, Some(receipt))
-                    .about("payment", request.into_inner().payment_id));
-            }
-            Ok(admin::SettleRefundResponse { receipt: Some(receipt), present })
-        };
-        self.calls.settle_refund.respond(settled).await
+        let (call, request) = Call::begin(request);
+        let command = validate::settle_refund(&request)?;
+        let (receipt, outcome, present) = self.handler.execute_with_state(command, &call).await?;
+        if let Outcome::Refused(refusal) = outcome {
+            let refused = Failure::refused(refusal, Some(receipt));
+            return Err(refused.about("payment", request.payment_id).into());
+        }
+        Ok(Response::new(admin::SettleRefundResponse { receipt: Some(receipt), present }))
     }
 
     async fn list_refunds_due(
         &self,
         request: Request<admin::ListRefundsDueRequest>,
     ) -> Result<Response<admin::ListRefundsDueResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let request = request.get_ref();
+        let (call, request) = Call::begin(request);
         let page = self.refunds_page(
             Listed::PayableByHand,
             &request.account_id,
             (request.page_size, &request.page_token),
-            within,
+            &call,
         );
-        self.calls.list_refunds_due.respond(page).await
+        Ok(Response::new(page.await?))
     }
 
     async fn list_orders(
         &self,
         request: Request<admin::ListOrdersRequest>,
     ) -> Result<Response<admin::ListOrdersResponse>, Status> {
-        let listed = async {
-            let within = deadline::budget(request.metadata());
-            let request = request.get_ref();
-            let size = validate::page_size(request.page_size)?;
-            let filter = validate::order_filter(request)?;
-            let token = &request.page_token;
-            let shown = format!("{filter:?} {:?}", self.handler.drill());
-            let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
-                let is_wanted = |order: &Order| filter.matches(order);
-                let ended = |state| view.ended_orders_page(state, from, size, is_wanted);
-                match (&filter.account, filter.states.as_slice()) {
-                    (Some(account), _) => {
-                        view.account_orders_page(account, sorted, from, size, is_wanted)
-                    }
-                    (None, [v1::OrderState::AwaitingPayment]) => {
-                        view.unpaid_orders_page(sorted, from, size, is_wanted)
-                    }
-                    (None, [v1::OrderState::Cancelled]) => ended(EndedState::Cancelled),
-                    (None, [v1::OrderState::Expired]) => ended(EndedState::Expired),
-                    (None, [v1::OrderState::Voided]) => ended(EndedState::Voided),
-                    (None, _) => view.orders_page(from, size, is_wanted),
+        let (call, request) = Call::begin(request);
+        let size = validate::page_size(request.page_size)?;
+        let filter = validate::order_filter(&request)?;
+        let token = &request.page_token;
+        let shown = format!("{filter:?} {:?}", self.handler.drill());
+        let read = move |view: &RocksView, sorted: &mut SortedKeys, from: &[u8]| {
+            let is_wanted = |order: &Order| filter.matches(order);
+            let ended = |state| view.ended_orders_page(state, from, size, is_wanted);
+            match (&filter.account, filter.states.as_slice()) {
+                (Some(account), _) => {
+                    view.account_orders_page(account, sorted, from, size, is_wanted)
                 }
-            };
-            let (mark, orders, next_page_token) =
-                self.lists.sorted_page(&self.handler, token, shown, within, read).await?;
-            let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
-            Ok(admin::ListOrdersResponse { mark: Some(mark), orders, next_page_token })
+                (None, [v1::OrderState::AwaitingPayment]) => {
+                    view.unpaid_orders_page(sorted, from, size, is_wanted)
+                }
+                (None, [v1::OrderState::Cancelled]) => ended(EndedState::Cancelled),
+                (None, [v1::OrderState::Expired]) => ended(EndedState::Expired),
+                (None, [v1::OrderState::Voided]) => ended(EndedState::Voided),
+                (None, _) => view.orders_page(from, size, is_wanted),
+            }
         };
-        self.calls.list_orders.respond(listed).await
+        let (mark, orders, next_page_token) =
+            self.lists.sorted_page(&self.handler, token, shown, call.budget, read).await?;
+        let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
+        Ok(Response::new(admin::ListOrdersResponse { mark: Some(mark), orders, next_page_token }))
     }
 
     async fn list_payments(
         &self,
         request: Request<admin::ListPaymentsRequest>,
     ) -> Result<Response<admin::ListPaymentsResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        self.calls.list_payments.respond(self.payments_page(request.get_ref(), within)).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.payments_page(&request, call.budget).await?))
     }
 
     async fn list_series(
         &self,
         request: Request<admin::ListSeriesRequest>,
     ) -> Result<Response<admin::ListSeriesResponse>, Status> {
-        let listed = async {
-            let within = deadline::budget(request.metadata());
-            let (mark, series) = self
-                .handler
-                .read(Consistency::Linearizable, within, |view| view.all_series())
-                .await?;
-            let series = series.iter().map(wire::series).collect();
-            Ok(admin::ListSeriesResponse { mark: Some(mark), series })
-        };
-        self.calls.list_series.respond(listed).await
+        let (call, _) = Call::begin(request);
+        let (mark, series) = self
+            .handler
+            .read(Consistency::Linearizable, call.budget, |view| view.all_series())
+            .await?;
+        let series = series.iter().map(wire::series).collect();
+        Ok(Response::new(admin::ListSeriesResponse { mark: Some(mark), series }))
     }
 
     type ScanLedgerStream = BoxStream<'static, Result<admin::ScanLedgerResponse, Status>>;
@@ -295,17 +253,11 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ScanLedgerRequest>,
     ) -> Result<Response<Self::ScanLedgerStream>, Status> {
-        let call = self.calls.scan_ledger.start();
-        let permit = match self.exports.try_acquire() {
-            Ok(permit) => permit,
-            Err(failure) => return Err(call.fail(failure.status())),
-        };
-        Rights::from_request(&request).record_or_log_export(Export::Scan).await;
+        let (call, _) = Call::begin(request);
+        let permit = self.exports.try_acquire()?;
+        call.rights.record_or_log_export(Export::Scan).await;
         let scan = self.node().ledger().scan().of_ledger(self.handler.drill());
-        let scan = match self.lists.admit_scan(scan) {
-            Ok(scan) => scan,
-            Err(failure) => return Err(call.fail(failure.status())),
-        };
+        let scan = self.lists.admit_scan(scan)?;
         let applied_index = scan.meta().applied.map_or(0, |applied| applied.index);
         let node_id = self.node().status().node_id;
         let handler = self.handler.clone();
@@ -314,7 +266,7 @@ impl AdminService for Admin {
             send_scan(&scan, node_id, &rebuilds, sender)
                 .unwrap_or_else(|error| Err(handler.stop_for(error).status()))
         });
-        let mut response = Response::new(call.until_the_end_of(records));
+        let mut response = Response::new(records);
         response.metadata_mut().insert(stampede_proto::SCAN_INDEX_KEY, applied_index.into());
         Ok(response)
     }
@@ -325,36 +277,28 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ExportLogRequest>,
     ) -> Result<Response<Self::ExportLogStream>, Status> {
-        let call = self.calls.export_log.start();
-        let permit = match self.exports.try_acquire() {
-            Ok(permit) => permit,
-            Err(failure) => return Err(call.fail(failure.status())),
-        };
-        Rights::from_request(&request).record_or_log_export(Export::Log).await;
-        let within = deadline::budget(request.metadata());
-        let from = request.into_inner().from_index;
+        let (call, request) = Call::begin(request);
+        let permit = self.exports.try_acquire()?;
+        call.rights.record_or_log_export(Export::Log).await;
+        let from = request.from_index;
         if self.handler.drill().is_some() {
-            let entries = match audit_stream::end_index(&self.handler, from, within).await {
-                Ok(end) => export_of_drill(self.handler.clone(), from, end),
-                Err(failure) => return Err(call.fail(failure.status())),
-            };
+            let end = audit_stream::end_index(&self.handler, from, call.budget).await?;
+            let entries = export_of_drill(self.handler.clone(), from, end);
             let entries = permit.forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| {
                 entry.log_index + 1
             });
-            return Ok(Response::new(call.until_the_end_of(entries)));
+            return Ok(Response::new(entries));
         }
         let Some(applied) = self.node().status().applied else {
-            return Ok(Response::new(call.until_the_end_of(stream::empty())));
+            return Ok(Response::new(stream::empty().boxed()));
         };
         // Read the first page now, so that an unavailable start index fails the call itself.
-        let first = match self.node().export_log(from, limits::EXPORT_ENTRIES_PAGE).await {
-            Ok(first) => first,
-            Err(error) => return Err(call.fail(export_failure(&self.handler, error).status())),
-        };
+        let first = self.node().export_log(from, limits::EXPORT_ENTRIES_PAGE).await;
+        let first = first.map_err(|error| export_failure(&self.handler, error))?;
         let entries = export(self.handler.clone(), first, applied.index);
         let entries = permit
             .forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| entry.log_index + 1);
-        Ok(Response::new(call.until_the_end_of(entries)))
+        Ok(Response::new(entries))
     }
 
     type ExportAuditStream = BoxStream<'static, Result<admin::ExportAuditResponse, Status>>;
@@ -363,29 +307,17 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::ExportAuditRequest>,
     ) -> Result<Response<Self::ExportAuditStream>, Status> {
-        let call = self.calls.export_audit.start();
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let from = request.into_inner().from_index;
-        let begun = async {
-            let permit = self.exports.try_acquire()?;
-            audit_stream::end_index(&self.handler, from, within).await?;
-            rights.record_export(Export::Audit).await?;
-            // Read the end again, so that the export includes the audit record of the export
-            // itself.
-            let end = audit_stream::end_index(&self.handler, from, within).await?;
-            let records = audit_stream::export(self.handler.clone(), from, end);
-            Ok::<_, Failure>(permit.forward(
-                from,
-                records,
-                limits::HISTORY_ENTRIES_AHEAD,
-                |record| record.log_index + 1,
-            ))
-        };
-        match begun.await {
-            Ok(records) => Ok(Response::new(call.until_the_end_of(records))),
-            Err(failure) => Err(call.fail(failure.status())),
-        }
+        let (call, request) = Call::begin(request);
+        let from = request.from_index;
+        let permit = self.exports.try_acquire()?;
+        audit_stream::end_index(&self.handler, from, call.budget).await?;
+        call.rights.record_export(Export::Audit).await?;
+        // Read the end again, so that the export includes the audit record of the export itself.
+        let end = audit_stream::end_index(&self.handler, from, call.budget).await?;
+        let records = audit_stream::export(self.handler.clone(), from, end);
+        let records = permit
+            .forward(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| record.log_index + 1);
+        Ok(Response::new(records))
     }
 
     type WatchLedgerStream = BoxStream<'static, Result<admin::WatchLedgerResponse, Status>>;
@@ -394,41 +326,27 @@ impl AdminService for Admin {
         &self,
         request: Request<admin::WatchLedgerRequest>,
     ) -> Result<Response<Self::WatchLedgerStream>, Status> {
-        let call = self.calls.watch_ledger.start();
-        let within = deadline::budget(request.metadata());
-        let request = request.into_inner();
+        let (call, request) = Call::begin(request);
         let from = request.from_index;
-        let begun = async {
-            let permit = self.watches.try_acquire()?;
-            audit_stream::end_index(&self.handler, from, within).await?;
-            audit_stream::check_same_history(&self.handler, from, &request.after).await?;
-            let events = audit_stream::watch(self.handler.clone(), from, self.stop.clone());
-            Ok::<_, Failure>(
-                permit
-                    .forward(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index),
-            )
-        };
-        match begun.await {
-            Ok(events) => Ok(Response::new(call.until_the_end_of(events))),
-            Err(failure) => Err(call.fail(failure.status())),
-        }
+        let permit = self.watches.try_acquire()?;
+        audit_stream::end_index(&self.handler, from, call.budget).await?;
+        audit_stream::check_same_history(&self.handler, from, &request.after).await?;
+        let events = audit_stream::watch(self.handler.clone(), from, self.stop.clone());
+        let events =
+            permit.forward(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index);
+        Ok(Response::new(events))
     }
 
     async fn list_digests(
         &self,
         request: Request<admin::ListDigestsRequest>,
     ) -> Result<Response<admin::ListDigestsResponse>, Status> {
-        let listed = async {
-            let digests = self.node().recent_digests(request.into_inner().from_index);
-            let digests = digests.into_iter().take(limits::DIGESTS_LISTED_MAX);
-            let digests = digests
-                .map(|(log_index, digest)| admin::IndexDigest {
-                    log_index,
-                    digest: digest.to_string(),
-                })
-                .collect();
-            Ok(admin::ListDigestsResponse { digests })
-        };
-        self.calls.list_digests.respond(listed).await
+        let (_, request) = Call::begin(request);
+        let digests = self.node().recent_digests(request.from_index);
+        let digests = digests.into_iter().take(limits::DIGESTS_LISTED_MAX);
+        let digests = digests
+            .map(|(log_index, digest)| admin::IndexDigest { log_index, digest: digest.to_string() })
+            .collect();
+        Ok(Response::new(admin::ListDigestsResponse { digests }))
     }
 }

@@ -9,8 +9,8 @@ use std::time::Duration;
 use futures_util::stream::BoxStream;
 use stampede_api::wire::validate;
 use stampede_console::Diagnostics;
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::metrics::CallMetrics;
 use stampede_proto::admin;
 use stampede_proto::admin::support_service_server::SupportService;
 use tokio::sync::watch;
@@ -21,24 +21,31 @@ use crate::streaming::ResponseStreamLimiter;
 
 pub(crate) struct Support {
     node: Arc<dyn Diagnostics>,
-    calls: Arc<CallMetrics>,
     bundles: ResponseStreamLimiter,
 }
 
 impl Support {
     #[must_use]
-    pub(crate) fn new(
-        node: Arc<dyn Diagnostics>,
-        calls: Arc<CallMetrics>,
-        stop: watch::Receiver<bool>,
-    ) -> Self {
-        Self { node, calls, bundles: ResponseStreamLimiter::debug_bundles(stop) }
+    pub(crate) fn new(node: Arc<dyn Diagnostics>, stop: watch::Receiver<bool>) -> Self {
+        Self { node, bundles: ResponseStreamLimiter::debug_bundles(stop) }
+    }
+}
+
+#[tonic::async_trait]
+impl SupportService for Support {
+    async fn get_log_level(
+        &self,
+        request: Request<admin::GetLogLevelRequest>,
+    ) -> Result<Response<admin::GetLogLevelResponse>, Status> {
+        Call::begin(request);
+        Ok(Response::new(admin::GetLogLevelResponse { level: Some(self.node.log_level()) }))
     }
 
-    fn set_log_level(
+    async fn set_log_level(
         &self,
-        request: &admin::SetLogLevelRequest,
-    ) -> Result<admin::LogLevel, Failure> {
+        request: Request<admin::SetLogLevelRequest>,
+    ) -> Result<Response<admin::SetLogLevelResponse>, Status> {
+        let (_, request) = Call::begin(request);
         let within = if request.filter.is_empty() {
             Duration::ZERO
         } else {
@@ -47,44 +54,19 @@ impl Support {
         self.node
             .set_log_level(&request.filter, within)
             .map_err(|problem| Failure::invalid("filter", problem))?;
-        Ok(self.node.log_level())
-    }
-}
-
-#[tonic::async_trait]
-impl SupportService for Support {
-    async fn get_log_level(
-        &self,
-        _request: Request<admin::GetLogLevelRequest>,
-    ) -> Result<Response<admin::GetLogLevelResponse>, Status> {
-        let answer =
-            async { Ok(admin::GetLogLevelResponse { level: Some(self.node.log_level()) }) };
-        self.calls.get_log_level.respond(answer).await
-    }
-
-    async fn set_log_level(
-        &self,
-        request: Request<admin::SetLogLevelRequest>,
-    ) -> Result<Response<admin::SetLogLevelResponse>, Status> {
-        let answer = async {
-            let level = self.set_log_level(request.get_ref())?;
-            Ok(admin::SetLogLevelResponse { level: Some(level) })
-        };
-        self.calls.set_log_level.respond(answer).await
+        Ok(Response::new(admin::SetLogLevelResponse { level: Some(self.node.log_level()) }))
     }
 
     async fn get_metrics(
         &self,
-        _request: Request<admin::GetMetricsRequest>,
+        request: Request<admin::GetMetricsRequest>,
     ) -> Result<Response<admin::GetMetricsResponse>, Status> {
-        let answer = async {
-            let node = self.node.clone();
-            let page = tokio::task::spawn_blocking(move || node.metrics_page()).await;
-            let page = page.map_err(|lost| lost.to_string()).and_then(|page| page);
-            let page = page.map_err(|problem| Failure::new(Reason::StorageFailed, problem))?;
-            Ok(admin::GetMetricsResponse { page })
-        };
-        self.calls.get_metrics.respond(answer).await
+        Call::begin(request);
+        let node = self.node.clone();
+        let page = tokio::task::spawn_blocking(move || node.metrics_page()).await;
+        let page = page.map_err(|lost| lost.to_string()).and_then(|page| page);
+        let page = page.map_err(|problem| Failure::new(Reason::StorageFailed, problem))?;
+        Ok(Response::new(admin::GetMetricsResponse { page }))
     }
 
     type CollectDebugFilesStream =
@@ -94,16 +76,11 @@ impl SupportService for Support {
         &self,
         request: Request<admin::CollectDebugFilesRequest>,
     ) -> Result<Response<Self::CollectDebugFilesStream>, Status> {
-        let call = self.calls.collect_debug_files.start();
-        let request = request.into_inner();
-        let begun = validate::metrics_interval(request.metrics_apart_ms)
-            .and_then(|apart| Ok((apart, self.bundles.try_acquire()?)));
-        let (apart, answer) = match begun {
-            Ok(begun) => begun,
-            Err(failure) => return Err(call.fail(failure.status())),
-        };
+        let (_, request) = Call::begin(request);
+        let apart = validate::metrics_interval(request.metrics_apart_ms)?;
+        let permit = self.bundles.try_acquire()?;
         let node = self.node.clone();
-        let parts = answer.spawn_blocking(limits::DEBUG_CHUNKS_AHEAD, move |sender| {
+        let parts = permit.spawn_blocking(limits::DEBUG_CHUNKS_AHEAD, move |sender| {
             let files = node.debug_files(!request.unredacted, apart);
             files.into_iter().try_for_each(|(name, content)| {
                 // An empty file is still sent as one part.
@@ -118,6 +95,6 @@ impl SupportService for Support {
                 })
             })
         });
-        Ok(Response::new(call.until_the_end_of(parts)))
+        Ok(Response::new(parts))
     }
 }

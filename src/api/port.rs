@@ -18,7 +18,7 @@ use stampede_net::connection::shutdown::stopped;
 use stampede_net::connection::{http1, protocols};
 use stampede_net::drill_ledger::{self, PerDrill};
 use stampede_net::limits::CALL_BYTES_MAX;
-use stampede_net::methods::Port;
+use stampede_net::methods::{self, Method, Port};
 use stampede_net::metrics::CallMetrics;
 use stampede_net::security::{Remote, Rights};
 use stampede_net::server::{ServeError, Signals, standard_services};
@@ -150,9 +150,8 @@ fn grpc_services<N: LedgerNode>(
     let documents = backend.with_drills(Limiter::Shared, |backend| {
         accepting!(DocumentServiceServer::new(backend.issuance()), CALL_BYTES_MAX)
     });
-    let events = backend.with_drills(Limiter::Own, move |Backend { handler, calls, stop }| {
-        let events =
-            Events { handler, calls, feed: feed.clone(), in_flight: in_flight.clone(), stop };
+    let events = backend.with_drills(Limiter::Own, move |Backend { handler, stop, .. }| {
+        let events = Events { handler, feed: feed.clone(), in_flight: in_flight.clone(), stop };
         accepting!(EventServiceServer::new(events), CALL_BYTES_MAX)
     });
     let stamps = backend.without_drills(|backend| {
@@ -178,9 +177,10 @@ fn grpc_services<N: LedgerNode>(
     let public_url = listener.public_url.as_deref().map(|url| PublicUrl(url.into()));
 
     Ok(move |mut request: Request<Body>, remote: &Remote| {
-        let revocable = match access.authorize(&mut request, remote) {
+        let method = methods::find(request.uri().path());
+        let revocable = match access.authorize(&mut request, method, remote) {
             Ok(revocable) => revocable,
-            Err(failure) => return denials.deny(failure, request),
+            Err(failure) => return denials.deny(failure, method, request),
         };
 
         let sharer =
@@ -203,7 +203,7 @@ fn grpc_services<N: LedgerNode>(
         }
 
         // A stream or a wait for events may last until after its credentials are revoked.
-        let served = route(request)?;
+        let served = route(method, request)?;
         if is_stream {
             Ok(served.map_ok(|response| revocable.watch(response)).boxed())
         } else if service == EVENTS {
@@ -281,7 +281,7 @@ struct Instances<S> {
 }
 
 /// Function that admits and serves the calls of one gRPC service.
-type Route = Box<dyn Fn(Request<Body>) -> CallResponse + Send + Sync>;
+type Route = Box<dyn Fn(Option<&'static Method>, Request<Body>) -> CallResponse + Send + Sync>;
 
 impl<S> Instances<S>
 where
@@ -291,9 +291,11 @@ where
 {
     /// Returns the function that passes each call to its instance.
     fn route(self) -> Route {
-        let route = move |request: Request<Body>| match &self.drills {
-            Some(drills) if drill_ledger::drill_id(&request).is_some() => drills.call(request),
-            _ => self.real.call(request),
+        let route = move |method, request: Request<Body>| match &self.drills {
+            Some(drills) if drill_ledger::drill_id(&request).is_some() => {
+                drills.call(method, request)
+            }
+            _ => self.real.call(method, request),
         };
         Box::new(route)
     }

@@ -5,8 +5,6 @@
 //! refund keeps only its last attempt. Refusals and corrections come from the audit trail, which
 //! has an index of them.
 
-use std::time::{Duration, Instant};
-
 use stampede_api::wire;
 use stampede_consensus::Consistency;
 use stampede_domain::refund::failure::FailedTransferOf;
@@ -14,6 +12,7 @@ use stampede_domain::{
     Correction, LedgerTime, LedgerView as _, Order, OrderId, OrderState, Outcome, Payment, Place,
     Refund, RefundReason, ReversalKind, ReversedPayment, Rupiah, Stamping,
 };
+use stampede_net::Call;
 use stampede_net::errors::Failure;
 use stampede_proto::admin::order_event::Event;
 use stampede_proto::admin::{self, OrderChange, OrderEvent};
@@ -41,15 +40,14 @@ type TimedEvent = (Place, LedgerTime, Event);
 pub(super) async fn get(
     sources: &Sources,
     order_id: &str,
-    within: Duration,
+    call: &Call,
 ) -> Result<admin::GetOrderHistoryResponse, Failure> {
-    let until = Instant::now() + within;
     let id = OrderId::parse(order_id).map_err(|error| Failure::invalid("order_id", error))?;
     let handler = &sources.handler;
     let (mark, view) =
-        handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+        handler.read(Consistency::Linearizable, call.budget, |view| Ok(view.clone())).await?;
     let look_up = move || read(&view, id, false);
-    let history = handler.look_up_page_about(id.to_string(), until.into(), look_up).await?;
+    let history = handler.look_up_page_about(id.to_string(), call.deadline.into(), look_up).await?;
 
     let mut response = admin::GetOrderHistoryResponse { mark: Some(mark), ..Default::default() };
     if let Some(history) = history {

@@ -22,8 +22,7 @@ use cluster::{Survey, Surveyed};
 use shared_result::SharedResult;
 use stampede_api::Handler;
 use stampede_net::errors::Failure;
-use stampede_net::security::Rights;
-use stampede_net::{CallMetrics, deadline};
+use stampede_net::{Call, CallMetrics};
 use stampede_peers::{ClusterIdentity, ClusterNode, GrpcPeers};
 use stampede_proto::admin;
 use stampede_proto::admin::console_service_server::ConsoleService;
@@ -83,44 +82,33 @@ impl ConsoleService for Console {
         &self,
         request: Request<admin::GetClusterRequest>,
     ) -> Result<Response<admin::GetClusterResponse>, Status> {
-        let caller = Rights::from_request(&request)
-            .caller()
-            .map(|caller| caller.to_string())
-            .unwrap_or_default();
-        let answer = async {
-            let (cluster, _) = self.surveyed().await;
-            Ok(admin::GetClusterResponse { caller, ..cluster })
-        };
-        self.sources.calls.get_cluster.respond(answer).await
+        let (call, _) = Call::begin(request);
+        let caller = call.rights.caller().map(|caller| caller.to_string()).unwrap_or_default();
+        let (cluster, _) = self.surveyed().await;
+        Ok(Response::new(admin::GetClusterResponse { caller, ..cluster }))
     }
 
     async fn get_money(
         &self,
-        _request: Request<admin::GetMoneyRequest>,
+        request: Request<admin::GetMoneyRequest>,
     ) -> Result<Response<admin::GetMoneyResponse>, Status> {
-        self.sources
-            .calls
-            .get_money
-            .respond(self.money.get(money::read(self.sources.clone())))
-            .await
+        Call::begin(request);
+        Ok(Response::new(self.money.get(money::read(self.sources.clone())).await?))
     }
 
     async fn search(
         &self,
         request: Request<admin::SearchRequest>,
     ) -> Result<Response<admin::SearchResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let answer = search::run(&self.sources, &request.get_ref().query, &rights, within);
-        self.sources.calls.search.respond(answer).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(search::run(&self.sources, &request.query, &call).await?))
     }
 
     async fn get_order_history(
         &self,
         request: Request<admin::GetOrderHistoryRequest>,
     ) -> Result<Response<admin::GetOrderHistoryResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let answer = history::get(&self.sources, &request.get_ref().order_id, within);
-        self.sources.calls.get_order_history.respond(answer).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(history::get(&self.sources, &request.order_id, &call).await?))
     }
 }

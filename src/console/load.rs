@@ -7,7 +7,7 @@ use stampede_api::wire;
 use stampede_base::clock;
 use stampede_consensus::admission::PriorityClass;
 use stampede_net::connection::shutdown::stopped;
-use stampede_net::methods::{self, CallKind};
+use stampede_net::methods::CallKind;
 use stampede_net::metrics::CallMetrics;
 use stampede_peers::ClusterNode;
 use stampede_proto::admin::{LoadSample, ShedCalls};
@@ -22,11 +22,9 @@ use crate::limits;
 pub(super) fn shed(node: &ClusterNode, calls: &CallMetrics) -> Vec<ShedCalls> {
     // Reads have no priority class, so the counters by class miss them. Count the reads that ended
     // with `RESOURCE_EXHAUSTED` instead, because a read gets that code only when it is shed.
-    let reads = methods::all()
-        .filter(|(_, method)| matches!(method.kind, Some(CallKind::Read | CallKind::Public)))
-        .filter_map(|(service, method)| {
-            calls.iter().find(|it| it.service == service && it.method == method.name)
-        })
+    let reads = calls
+        .iter()
+        .filter(|it| matches!(it.method.kind, Some(CallKind::Read | CallKind::Public)))
         .filter_map(|method| method.handled().nth(Code::ResourceExhausted as usize))
         .map(|(_, count)| count);
     let classes =

@@ -1,7 +1,6 @@
 //! The console's one search box: tries the query as a serial code, an order id and a payment id.
 
 use std::ops::RangeInclusive;
-use std::time::{Duration, Instant};
 
 use stampede_api::handler::CodeBudget;
 use stampede_api::issuance::Issuance;
@@ -10,7 +9,8 @@ use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::{Gateway, OrderId, PaymentId, PaymentName};
 use stampede_net::errors::Failure;
-use stampede_net::security::{Rights, table};
+use stampede_net::security::Rights;
+use stampede_net::{Call, methods};
 use stampede_proto::admin::{OrderHistory, PaymentMatch, SearchResponse};
 use stampede_proto::v1;
 use stampede_storage::{RocksView, StorageError};
@@ -73,7 +73,7 @@ pub(super) fn cleaned(typed: &str) -> Result<&str, Failure> {
 
 pub(super) fn shows_documents(rights: &Rights) -> bool {
     let may_scan =
-        |role| table::row(SCAN_LEDGER).is_some_and(|(_, allowed)| allowed.includes(role));
+        |role| methods::find(SCAN_LEDGER).is_some_and(|scan| scan.allowed.includes(role));
     rights.caller().is_none_or(|caller| may_scan(caller.role))
 }
 
@@ -102,29 +102,25 @@ struct Found {
 pub(super) async fn run(
     sources: &Sources,
     typed: &str,
-    rights: &Rights,
-    within: Duration,
+    call: &Call,
 ) -> Result<SearchResponse, Failure> {
-    let until = Instant::now() + within;
     let handler = &sources.handler;
     let query = Query::parse(typed)?;
-    let left = || until.saturating_duration_since(Instant::now());
     let mut stamp = None;
     if let Some(code) = query.code.clone() {
         let issuance = Issuance::new(handler.clone(), sources.calls.clone(), sources.stop.clone());
         stamp = Some(
-            issuance
-                .verify(&v1::VerifySerialRequest { code, ..Default::default() }, rights, within)
-                .await?,
+            issuance.verify(&v1::VerifySerialRequest { code, ..Default::default() }, call).await?,
         );
     }
     let holder = stamp.as_ref().and_then(|stamp| OrderId::parse(&stamp.order_id).ok());
-    let shows_documents = shows_documents(rights);
+    let shows_documents = shows_documents(&call.rights);
     let (mark, view) =
-        handler.read(Consistency::Linearizable, left(), |view| Ok(view.clone())).await?;
+        handler.read(Consistency::Linearizable, call.time_left(), |view| Ok(view.clone())).await?;
     // A search is quick, so it does not queue behind the pages of reports and exports.
     let look_up = move || find(&view, &query, holder, shows_documents);
-    let found = handler.look_up_page_about("search".to_owned(), until.into(), look_up).await?;
+    let found =
+        handler.look_up_page_about("search".to_owned(), call.deadline.into(), look_up).await?;
 
     let mut response = SearchResponse {
         mark: Some(mark),
@@ -143,10 +139,8 @@ pub(super) async fn run(
     if let Some(History { id, order, events, refunds, now, is_incomplete }) = found.history {
         let codes = match order.as_ref().and_then(|order| order.serials()) {
             Some(range) => {
-                handler
-                    .range_with_codes(&range, until, &mut CodeBudget::per_response(rights))
-                    .await?
-                    .codes
+                let mut budget = CodeBudget::per_response(&call.rights);
+                handler.range_with_codes(&range, call.deadline, &mut budget).await?.codes
             }
             None => Vec::new(),
         };

@@ -403,6 +403,7 @@ fn is_timeout(error: &axum::Error) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use stampede_api::admission::sharer::Sharer;
     use stampede_api::wire;
     use stampede_consensus::{
         Consistency, Read, ReadError, RetryReason, StreamOrder, SubmitError, Submitted,
@@ -486,8 +487,10 @@ mod tests {
         let orders = |count| vec![wire::validate::place_order(&order).unwrap(); count];
         [
             handler.submit(orders(1), LONG).await,
-            handler.submit_from(None, orders(2), LONG).await,
-            handler.submit_from(Some(&StreamOrder::default()), orders(2), LONG).await,
+            handler.submit_from(Sharer::Others, None, orders(2), LONG).await,
+            handler
+                .submit_from(Sharer::Others, Some(&StreamOrder::default()), orders(2), LONG)
+                .await,
         ]
         .map(|submitted| submitted.is_err_and(|failure| failure.reason == Reason::Overloaded))
     }

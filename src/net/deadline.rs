@@ -17,7 +17,7 @@ const HEADER: &str = "grpc-timeout";
 
 /// Returns the part of the call's timeout that the node may use.
 #[must_use]
-pub fn budget(metadata: &MetadataMap) -> Duration {
+pub(crate) fn budget(metadata: &MetadataMap) -> Duration {
     let Some(asked) = requested(metadata) else {
         return stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
     };

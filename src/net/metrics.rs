@@ -1,22 +1,29 @@
 //! gRPC server metrics in the shape of go-grpc-prometheus: calls started, calls handled by status
 //! code, and latency. Every series exists from the start.
 //!
-//! A call that its client cancels counts as `Canceled`. A request that never reaches a service,
-//! such as an unknown method or an oversized message, is not counted here.
+//! A port passes each call through [`CallMetrics::count`], which ends the count. The count begins
+//! only when the handler gets the request, in [`Call::begin`](crate::Call::begin). So a request
+//! that never reaches a handler, such as a denied, malformed or oversized one, is not counted here,
+//! unless load shedding rejects it. A call that its client cancels counts as `Canceled`.
 
-use std::collections::BTreeMap;
-use std::future::Future;
-use std::sync::Arc;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, VecDeque};
+use std::convert::Infallible;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use futures_util::stream::{self, BoxStream};
-use futures_util::{Stream, StreamExt};
+use http_body_util::BodyExt as _;
+use hyper::{HeaderMap, Response};
+use parking_lot::Mutex;
 use stampede_base::metrics::publish::{Label, Page, US_PER_SECOND};
 use stampede_base::metrics::{Counter, Latencies};
-use tonic::{Code, Response, Status};
+use stampede_proto::admin::LoadSample;
+use stampede_proto::v1::issuance_service_server::SERVICE_NAME as ISSUANCE;
+use tonic::body::Body;
+use tonic::{Code, Status};
 
-use crate::errors::Failure;
-pub use crate::methods::CallMetrics;
+use crate::methods::by_portal::PortalCounters;
+use crate::methods::{self, Method, Streams};
 
 /// Names of the codes as go-grpc-prometheus spells them, by number.
 pub(crate) const CODE_NAMES: [&str; 17] = [
@@ -42,25 +49,14 @@ pub(crate) const CODE_NAMES: [&str; 17] = [
 /// Metrics of one gRPC method.
 #[derive(Debug)]
 pub struct MethodCalls {
-    pub service: &'static str,
-    pub method: &'static str,
-    /// `unary`, `server_stream` or `bidi_stream`.
-    pub kind: &'static str,
+    service: &'static str,
+    pub method: &'static Method,
     started: Counter,
     handled: [Counter; CODE_NAMES.len()],
     took: Latencies,
 }
 
 impl MethodCalls {
-    pub(super) fn new(
-        service: &'static str,
-        method: &'static str,
-        kind: &'static str,
-    ) -> Arc<Self> {
-        let (started, handled, took) = Default::default();
-        Arc::new(Self { service, method, kind, started, handled, took })
-    }
-
     #[must_use]
     pub fn started(&self) -> u64 {
         self.started.get()
@@ -76,116 +72,181 @@ impl MethodCalls {
     pub fn took(&self) -> &Latencies {
         &self.took
     }
-
-    /// Counts a call; it ends with [`Call::end`], or as cancelled when dropped.
-    #[must_use]
-    pub fn start(self: &Arc<Self>) -> Call {
-        self.started.add(1);
-        Call { method: self.clone(), since: Instant::now(), code: Code::Cancelled }
-    }
-
-    /// Counts `call` from now until its response.
-    pub async fn count<T>(
-        self: &Arc<Self>,
-        call: impl Future<Output = Result<T, Status>>,
-    ) -> Result<T, Status> {
-        let counted = self.start();
-        let answer = call.await;
-        counted.end(answer.as_ref().err().map_or(Code::Ok, Status::code));
-        answer
-    }
-
-    /// Like [`Self::count`], for a call that yields the response's message.
-    pub async fn respond<T>(
-        self: &Arc<Self>,
-        call: impl Future<Output = Result<T, Failure>>,
-    ) -> Result<Response<T>, Status> {
-        self.count(async { Ok(Response::new(call.await?)) }).await
-    }
 }
 
-/// A call in flight.
-#[derive(Debug)]
-pub struct Call {
-    method: Arc<MethodCalls>,
-    since: Instant,
-    code: Code,
+tokio::task_local! {
+    /// The timer of the call that is being served. A request extension would cost an allocation.
+    static CURRENT: RefCell<Timer>;
 }
 
-impl Call {
+/// The count of one call. If it has started, dropping it counts the call as cancelled.
+#[derive(Debug, Default)]
+pub struct Timer {
+    /// `None` if the method has no metrics.
+    calls: Option<Arc<MethodCalls>>,
+    since: Option<Instant>,
+    code: Option<Code>,
+}
+
+impl Timer {
+    /// Takes the current call's timer, so that the handler decides when and how the call ends.
+    pub fn take_current() -> Self {
+        CURRENT.try_with(RefCell::take).unwrap_or_default()
+    }
+
+    pub(crate) fn start_current(now: Instant) {
+        // A handler that is called directly has no timer.
+        let _ = CURRENT.try_with(|timer| timer.borrow_mut().start(now));
+    }
+
+    fn start(&mut self, now: Instant) {
+        debug_assert!(self.since.is_none(), "a call begins once");
+        let Some(calls) = &self.calls else { return };
+        calls.started.add(1);
+        self.since = Some(now);
+    }
+
     pub fn end(mut self, code: Code) {
-        self.code = code;
+        let has_skipped_begin = self.calls.is_some() && self.since.is_none() && code == Code::Ok;
+        debug_assert!(!has_skipped_begin, "every handler starts with `Call::begin`");
+        self.code = Some(code);
     }
 
-    /// Counts a call that failed before its stream started, and returns its status.
-    pub fn fail(self, status: Status) -> Status {
-        self.end(status.code());
-        status
-    }
+    /// Ends a unary call or a failed one now, and a stream when its last frame is sent.
+    fn end_with(self, response: Response<Body>) -> Response<Body> {
+        let is_stream = self.calls.as_ref().is_some_and(|it| it.method.streams != Streams::Neither);
+        let failure = code_in(response.headers());
+        if failure.is_some() || !is_stream {
+            self.end(failure.unwrap_or(Code::Ok));
+            return response;
+        }
 
-    /// Counts a response stream when it ends, under its final status. A stream that is dropped
-    /// early counts as cancelled.
-    pub fn until_the_end_of<T: Send + 'static>(
-        self,
-        answers: impl Stream<Item = Result<T, Status>> + Send + 'static,
-    ) -> BoxStream<'static, Result<T, Status>> {
-        stream::unfold((answers.boxed(), self), |(mut answers, mut call)| async move {
-            let Some(answer) = answers.next().await else {
-                let code = if call.code == Code::Cancelled { Code::Ok } else { call.code };
-                call.end(code);
-                return None;
-            };
-            if let Err(status) = &answer {
-                call.code = status.code();
-            }
-            Some((answer, (answers, call)))
+        let mut timer = self;
+        response.map(|body| {
+            Body::new(body.map_frame(move |frame| {
+                if let Some(code) = frame.trailers_ref().and_then(code_in) {
+                    std::mem::take(&mut timer).end(code);
+                }
+                frame
+            }))
         })
-        .boxed()
     }
 }
 
-impl Drop for Call {
+impl Drop for Timer {
     fn drop(&mut self) {
-        self.method.handled[self.code as usize].add(1);
-        self.method.took.record(self.since.elapsed());
+        let Some((calls, since)) = self.calls.as_ref().zip(self.since) else { return };
+        calls.handled[self.code.unwrap_or(Code::Cancelled) as usize].add(1);
+        calls.took.record(since.elapsed());
     }
+}
+
+fn code_in(headers: &HeaderMap) -> Option<Code> {
+    headers.get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes()))
+}
+
+/// The metrics of every method, and the other counters of a node's ports.
+#[derive(Debug)]
+pub struct CallMetrics {
+    /// Indexed by `Method::index`.
+    methods: Vec<Arc<MethodCalls>>,
+    /// Orders refused because their series had too few stamps left. They end with
+    /// `ResourceExhausted`, as shed requests do, so the availability SLI subtracts them.
+    pub stock_exhausted: Counter,
+    /// Unary orders that a quota refused. The availability SLI subtracts these too.
+    pub quota_exceeded: Counter,
+    pub portals: PortalCounters,
+    /// Connections to the client port that were closed at the connection limit.
+    pub client_connections_turned_away: Counter,
+    /// Genuine recovery receipts that the ledger contradicts.
+    pub receipt_conflicts: Counter,
+    /// The history in the console's charts, oldest first.
+    pub recent_load: Mutex<VecDeque<LoadSample>>,
+    of_drills: OnceLock<Arc<Self>>,
 }
 
 impl CallMetrics {
     #[must_use]
-    pub fn all(&self) -> Vec<&MethodCalls> {
-        self.iter().map(Arc::as_ref).collect()
+    pub fn new() -> Arc<Self> {
+        let methods = methods::counted().map(|(service, method)| {
+            let (started, handled, took) = Default::default();
+            Arc::new(MethodCalls { service, method, started, handled, took })
+        });
+        Arc::new(Self {
+            methods: methods.collect(),
+            stock_exhausted: Counter::default(),
+            quota_exceeded: Counter::default(),
+            portals: PortalCounters::default(),
+            client_connections_turned_away: Counter::default(),
+            receipt_conflicts: Counter::default(),
+            recent_load: Mutex::default(),
+            of_drills: OnceLock::new(),
+        })
+    }
+
+    /// Returns the metrics for drills' calls, which are kept separately so that the SLIs describe
+    /// only real customers.
+    #[must_use]
+    pub fn of_drills(&self) -> &Arc<Self> {
+        self.of_drills.get_or_init(Self::new)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &MethodCalls> {
+        self.methods.iter().map(Arc::as_ref)
     }
 
     /// Returns the metrics of a request path, `/SERVICE/METHOD`.
-    pub fn find(&self, path: &str) -> Option<&Arc<MethodCalls>> {
-        let (service, method) = path.strip_prefix('/')?.split_once('/')?;
-        self.iter().find(|calls| calls.method == method && calls.service == service)
+    pub fn find(&self, path: &str) -> Option<&MethodCalls> {
+        self.iter().nth(methods::find(path)?.index)
     }
 
     /// The unary methods of `IssuanceService`. Streams are left out, because a stream's duration is
     /// not the latency of one request.
     pub fn unary_client_calls(&self) -> impl Iterator<Item = &MethodCalls> {
-        self.all()
-            .into_iter()
-            .filter(|method| method.service == self.place_order.service && method.kind == "unary")
+        self.iter().filter(|it| it.service == ISSUANCE && it.method.streams == Streams::Neither)
+    }
+
+    /// Counts a call of `method` under the status of its response, if `served` reaches a handler.
+    pub fn count<F>(
+        &self,
+        method: Option<&Method>,
+        served: F,
+    ) -> impl Future<Output = F::Output> + use<F>
+    where
+        F: Future<Output = Result<Response<Body>, Infallible>>,
+    {
+        CURRENT.scope(RefCell::new(self.timer(method)), async {
+            let Ok(response) = served.await;
+            Ok(Timer::take_current().end_with(response))
+        })
+    }
+
+    /// Counts a call that is rejected with `code` before it reaches a handler.
+    pub fn count_rejection(&self, method: Option<&Method>, code: Code) {
+        let mut timer = self.timer(method);
+        timer.start(Instant::now());
+        timer.end(code);
+    }
+
+    fn timer(&self, method: Option<&Method>) -> Timer {
+        let calls = method.and_then(|method| self.methods.get(method.index)).cloned();
+        Timer { calls, since: None, code: None }
     }
 }
 
 pub fn publish(page: &mut Page, calls: &CallMetrics) {
-    let all = calls.all();
     page.counters(
         "grpc_server_started_total",
         "Calls started",
-        all.iter().map(|call| (names(call), call.started())),
+        calls.iter().map(|call| (names(call), call.started())),
     );
-    let handled = all.iter().flat_map(|call| {
+    let handled = calls.iter().flat_map(|call| {
         let [kind, service, method] = names(call);
         call.handled()
             .map(move |(code, count)| ([kind, service, method, ("grpc_code", code)], count))
     });
     page.counters("grpc_server_handled_total", "Calls finished, by status code", handled);
-    let took = all.iter().map(|call| (names(call), call.took()));
+    let took = calls.iter().map(|call| (names(call), call.took()));
     page.latencies_of("grpc_server_handling_seconds", "Call latency", took);
     publish_drills(page, calls.of_drills());
     page.counter(
@@ -213,8 +274,7 @@ pub fn publish(page: &mut Page, calls: &CallMetrics) {
 
 /// Publishes the calls to drill ledgers, summed over their methods.
 fn publish_drills(page: &mut Page, calls: &CallMetrics) {
-    let all = calls.all();
-    let started = all.iter().map(|call| call.started()).sum();
+    let started = calls.iter().map(|call| call.started()).sum();
     page.counter(
         "stampede_drill_ledger_calls_total",
         "Calls to drill ledgers, which the other call metrics leave out",
@@ -223,9 +283,8 @@ fn publish_drills(page: &mut Page, calls: &CallMetrics) {
     let mut handled = BTreeMap::new();
     let mut buckets = BTreeMap::new();
     let mut sum_us = 0;
-    for call in
-        all.iter().filter(|call| call.kind == "unary" && call.service.starts_with("stampede.v1."))
-    {
+    let unary = calls.iter().filter(|call| call.method.streams == Streams::Neither);
+    for call in unary.filter(|call| call.service.starts_with("stampede.v1.")) {
         call.handled().for_each(|(code, count)| *handled.entry(code).or_insert(0_u64) += count);
         call.took()
             .buckets()
@@ -248,40 +307,83 @@ fn publish_drills(page: &mut Page, calls: &CallMetrics) {
 }
 
 fn names(call: &MethodCalls) -> [Label<'static>; 3] {
-    [("grpc_type", call.kind), ("grpc_service", call.service), ("grpc_method", call.method)]
+    let kind = call.method.streams.label();
+    [("grpc_type", kind), ("grpc_service", call.service), ("grpc_method", call.method.name)]
 }
 
 #[cfg(test)]
 mod tests {
+    use futures_util::{FutureExt as _, stream};
+    use http_body_util::StreamBody;
+    use hyper::body::Frame;
+
     use super::*;
 
-    #[tokio::test]
-    async fn call_is_counted_once_under_its_code_even_when_cancelled() {
+    const PLACE_ORDER: &str = "/stampede.v1.IssuanceService/PlaceOrder";
+    const SCAN_LEDGER: &str = "/stampede.admin.v1.AdminService/ScanLedger";
+
+    /// Polls a call once. Its handler never responds if `response` is `None`.
+    fn serve(calls: &CallMetrics, path: &str, response: Option<Response<Body>>) -> Option<Body> {
+        let handler = async {
+            Timer::start_current(Instant::now());
+            let Some(response) = response else { return std::future::pending().await };
+            Ok(response)
+        };
+        let Ok(response) = calls.count(methods::find(path), handler).now_or_never()?;
+        Some(response.into_body())
+    }
+
+    fn handled(calls: &CallMetrics, path: &str) -> Vec<(&'static str, u64)> {
+        calls.find(path).unwrap().handled().filter(|(_, count)| *count > 0).collect()
+    }
+
+    #[test]
+    fn each_method_finds_its_own_metrics() {
         let calls = CallMetrics::new();
-        calls.place_order.count(async { Ok::<_, Status>(()) }).await.unwrap();
-        calls.place_order.count(async { Err::<(), _>(Status::not_found("")) }).await.unwrap_err();
-        drop(calls.place_order.start());
-        assert_eq!(calls.place_order.started(), 3);
-        let handled: Vec<_> = calls.place_order.handled().filter(|(_, count)| *count > 0).collect();
-        assert_eq!(handled, [("OK", 1), ("Canceled", 1), ("NotFound", 1)]);
-        assert_eq!(calls.place_order.took().buckets().map(|(_, count)| count).sum::<u64>(), 3);
+        for (service, method) in methods::counted() {
+            let found = calls.find(&format!("/{service}/{}", method.name)).unwrap();
+            assert_eq!((found.service, found.method.name), (service, method.name));
+        }
+        assert!(calls.find("/grpc.health.v1.Health/Check").is_none());
+    }
+
+    #[test]
+    fn call_is_counted_once_under_its_code_even_when_cancelled() {
+        let calls = CallMetrics::new();
+        for response in [Some(Response::default()), Some(Status::not_found("").into_http()), None] {
+            serve(&calls, PLACE_ORDER, response);
+        }
+        assert_eq!(handled(&calls, PLACE_ORDER), [("OK", 1), ("Canceled", 1), ("NotFound", 1)]);
+        let orders = calls.find(PLACE_ORDER).unwrap();
+        assert_eq!(orders.started(), 3);
+        assert_eq!(orders.took().buckets().map(|(_, count)| count).sum::<u64>(), 3);
+    }
+
+    #[tokio::test]
+    async fn request_that_reaches_no_handler_is_not_counted() {
+        let calls = CallMetrics::new();
+        let undecodable = async { Ok(Status::internal("").into_http()) };
+        calls.count(methods::find(PLACE_ORDER), undecodable).await.unwrap();
+        assert_eq!(calls.find(PLACE_ORDER).unwrap().started(), 0);
+        assert_eq!(handled(&calls, PLACE_ORDER), []);
     }
 
     #[tokio::test]
     async fn stream_is_counted_under_its_final_status() {
         let calls = CallMetrics::new();
-        let answers = |last: Result<(), Status>| {
-            calls.scan_ledger.start().until_the_end_of(stream::iter([Ok(()), last]))
+        let answers = |last: Status| {
+            let trailers = last.into_http::<()>().into_parts().0.headers;
+            let frames = [Frame::data(bytes::Bytes::from("record")), Frame::trailers(trailers)];
+            let body = Body::new(StreamBody::new(stream::iter(frames.map(Ok::<_, Status>))));
+            serve(&calls, SCAN_LEDGER, Some(Response::new(body))).unwrap()
         };
-        let counted =
-            || calls.scan_ledger.handled().filter(|(_, count)| *count > 0).collect::<Vec<_>>();
-        let mut unread = answers(Ok(()));
-        assert!(unread.next().await.is_some());
-        assert_eq!(counted(), []);
+        let mut unread = answers(Status::ok(""));
+        assert!(unread.frame().await.is_some());
+        assert_eq!(handled(&calls, SCAN_LEDGER), []);
         drop(unread);
-        assert_eq!(counted(), [("Canceled", 1)]);
-        answers(Ok(())).count().await;
-        answers(Err(Status::internal(""))).count().await;
-        assert_eq!(counted(), [("OK", 1), ("Canceled", 1), ("Internal", 1)]);
+        assert_eq!(handled(&calls, SCAN_LEDGER), [("Canceled", 1)]);
+        answers(Status::ok("")).collect().await.unwrap();
+        answers(Status::internal("")).collect().await.unwrap();
+        assert_eq!(handled(&calls, SCAN_LEDGER), [("OK", 1), ("Canceled", 1), ("Internal", 1)]);
     }
 }

@@ -18,9 +18,8 @@ use stampede_domain::portal::{
 use stampede_domain::{
     AccountId, LedgerTime, LedgerView as _, Outcome, Refusal, Role, serial_keys,
 };
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::metrics::CallMetrics;
 use stampede_net::security::Rights;
 use stampede_peers::ClusterNode;
 use stampede_proto::admin::change_endpoint_request::Change;
@@ -37,7 +36,6 @@ use crate::{limits, sender};
 
 pub struct Endpoints {
     pub handler: Handler<ClusterNode>,
-    pub calls: Arc<CallMetrics>,
 }
 
 fn portal(name: &str) -> Result<PortalName, Failure> {
@@ -417,69 +415,52 @@ impl Endpoints {
     }
 }
 
-fn deadline_of<T>(request: &Request<T>) -> Instant {
-    Instant::now() + deadline::budget(request.metadata())
-}
-
 #[tonic::async_trait]
 impl EndpointService for Endpoints {
     async fn change_endpoint(
         &self,
         request: Request<admin::ChangeEndpointRequest>,
     ) -> Result<Response<admin::ChangeEndpointResponse>, Status> {
-        let changed = async {
-            let receipt = self
-                .change(request.get_ref(), &Rights::from_request(&request), deadline_of(&request))
-                .await?;
-            Ok(admin::ChangeEndpointResponse { receipt: Some(receipt) })
-        };
-        self.calls.change_endpoint.respond(changed).await
+        let (call, request) = Call::begin(request);
+        let receipt = self.change(&request, &call.rights, call.deadline.into()).await?;
+        Ok(Response::new(admin::ChangeEndpointResponse { receipt: Some(receipt) }))
     }
 
     async fn list_endpoints(
         &self,
         request: Request<admin::ListEndpointsRequest>,
     ) -> Result<Response<admin::ListEndpointsResponse>, Status> {
-        let listed = async {
-            let name = &request.get_ref().portal;
-            let within = deadline::budget(request.metadata());
-            let only = (!name.is_empty()).then(|| portal(name)).transpose()?;
-            let (mark, endpoints) = self
-                .handler
-                .read(Consistency::Linearizable, within, move |view| list(view, only))
-                .await?;
-            Ok(admin::ListEndpointsResponse { mark: Some(mark), endpoints })
-        };
-        self.calls.list_endpoints.respond(listed).await
+        let (call, request) = Call::begin(request);
+        let name = &request.portal;
+        let only = (!name.is_empty()).then(|| portal(name)).transpose()?;
+        let (mark, endpoints) = self
+            .handler
+            .read(Consistency::Linearizable, call.budget, move |view| list(view, only))
+            .await?;
+        Ok(Response::new(admin::ListEndpointsResponse { mark: Some(mark), endpoints }))
     }
 
     async fn get_endpoint_secret(
         &self,
         request: Request<admin::GetEndpointSecretRequest>,
     ) -> Result<Response<admin::GetEndpointSecretResponse>, Status> {
-        let secret = async {
-            let (_, endpoint) =
-                self.existing(&request.get_ref().portal, deadline_of(&request)).await?;
-            let secret = Secret::derive(self.handler.keys(), endpoint.secret);
-            let secret =
-                secret.map_err(|why| Failure::new(Reason::SerialKeyMismatch, why))?.reveal();
-            Ok(admin::GetEndpointSecretResponse { secret })
-        };
-        self.calls.get_endpoint_secret.respond(secret).await
+        let (call, request) = Call::begin(request);
+        let (_, endpoint) = self.existing(&request.portal, call.deadline.into()).await?;
+        let secret = Secret::derive(self.handler.keys(), endpoint.secret);
+        let secret = secret.map_err(|why| Failure::new(Reason::SerialKeyMismatch, why))?.reveal();
+        Ok(Response::new(admin::GetEndpointSecretResponse { secret }))
     }
 
     async fn list_delivery_failures(
         &self,
         request: Request<admin::ListDeliveryFailuresRequest>,
     ) -> Result<Response<admin::ListDeliveryFailuresResponse>, Status> {
-        let listed = async {
-            let deadline = deadline_of(&request);
-            let (mark, endpoint) = self.existing(&request.get_ref().portal, deadline).await?;
-            let reader = self.reader(deadline).await?;
-            let failures =
-                self.handler.look_up_page(deadline, move || failures(&reader, &endpoint)).await?;
-            Ok(admin::ListDeliveryFailuresResponse { mark: Some(mark), failures })
-        };
-        self.calls.list_delivery_failures.respond(listed).await
+        let (call, request) = Call::begin(request);
+        let deadline = call.deadline.into();
+        let (mark, endpoint) = self.existing(&request.portal, deadline).await?;
+        let reader = self.reader(deadline).await?;
+        let failures =
+            self.handler.look_up_page(deadline, move || failures(&reader, &endpoint)).await?;
+        Ok(Response::new(admin::ListDeliveryFailuresResponse { mark: Some(mark), failures }))
     }
 }

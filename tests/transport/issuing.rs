@@ -60,7 +60,7 @@ async fn order_is_placed_paid_read_and_verified() {
     let status = node.client.get_order(missing).await.unwrap_err();
     assert_error(&status, Code::NotFound, "ORDER_UNKNOWN");
     assert!(info(&status).metadata.contains_key("read_index"));
-    assert_eq!(node.calls.get_order.started(), 2);
+    assert_eq!(node.calls.find("/stampede.v1.IssuanceService/GetOrder").unwrap().started(), 2);
     node.stop().await;
 }
 

@@ -152,7 +152,7 @@ pub(crate) fn spawn_client_port<N: LedgerNode>(
         Refunder::new(handler.clone(), Apis::default(), Settings::default(), Arc::default());
     let readiness = Readiness::new(signals.serving.clone());
     let feed = Arc::default();
-    let links = stampede_refunds::payout_links(refunder, calls.clone());
+    let links = stampede_refunds::payout_links(refunder);
     tokio::spawn(serve_client(listener.into(), handler, links, feed, calls, signals, readiness));
 }
 
@@ -225,11 +225,10 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
             let calls = calls.clone();
             move || node_summary(&node, &calls, None)
         }),
-        calls.clone(),
         on_storage_error,
         signals.stop.clone(),
     );
-    tokio::spawn(serve_peers(peer.into(), peer_service, signals.stop));
+    tokio::spawn(serve_peers(peer.into(), peer_service, calls.clone(), signals.stop));
     TestNode {
         client: IssuanceServiceClient::new(channel(&client_address).await),
         admin: AdminServiceClient::new(channel(&admin_address).await),

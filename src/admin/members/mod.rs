@@ -2,85 +2,53 @@
 
 mod repair;
 
-use std::sync::Arc;
-use std::time::{Duration, Instant};
-
 use stampede_api::handler::Handler;
 use stampede_api::wire::{status, validate};
 use stampede_consensus::{MemberChange, MemberError, MemberLevels, MemberPlan, Quorum, limits};
-use stampede_domain::Caller;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::metrics::CallMetrics;
-use stampede_net::security::Rights;
-use stampede_net::{deadline, fields};
-use stampede_peers::{ClusterIdentity, ClusterNode, DialOverrides, GrpcPeers, node_keys};
+use stampede_net::{Call, fields};
+use stampede_peers::{ClusterIdentity, ClusterNode, GrpcPeers, node_keys};
 use stampede_proto::admin;
 use stampede_proto::admin::member_service_server::MemberService;
 use stampede_storage::LedgerStore as _;
 use stampede_storage::proto::MemberNode;
 use tonic::{Request, Response, Status};
 
-pub struct Members {
+use super::Admin;
+
+pub(crate) struct Members {
     handler: Handler<ClusterNode>,
     identity: ClusterIdentity,
     peers: GrpcPeers,
-    calls: Arc<CallMetrics>,
 }
 
-/// The caller of a call, and its deadline.
-#[derive(Clone, Copy)]
-struct CallContext {
-    caller: Option<Caller>,
-    deadline: Instant,
-}
-
-impl CallContext {
-    fn from_request<T>(request: &Request<T>) -> Self {
-        Self {
-            caller: Rights::from_request(request).audited_caller(),
-            deadline: Instant::now() + deadline::budget(request.metadata()),
+impl Admin {
+    /// Creates the handler that implements both `MemberService` and `RepairService`.
+    pub(crate) fn members(&self) -> Members {
+        Members {
+            handler: self.handler.clone(),
+            identity: self.identity.clone(),
+            peers: self.peers.clone(),
         }
-    }
-
-    fn left(self) -> Duration {
-        self.deadline.saturating_duration_since(Instant::now())
     }
 }
 
 impl Members {
-    #[must_use]
-    pub fn new(
-        handler: Handler<ClusterNode>,
-        identity: ClusterIdentity,
-        calls: Arc<CallMetrics>,
-    ) -> Self {
-        Self {
-            handler,
-            peers: GrpcPeers::new(identity.clone(), DialOverrides::default()),
-            identity,
-            calls,
-        }
-    }
-
-    pub(super) fn with_peers(self, peers: GrpcPeers) -> Self {
-        Self { peers, ..self }
-    }
-
     async fn change(
         &self,
         change: MemberChange,
         dry_run: bool,
-        context: CallContext,
+        call: &Call,
     ) -> Result<admin::MemberPlan, Failure> {
         let change_members = async |dry_run| {
-            let made = self.handler.node().change_members(change, dry_run, context.left()).await;
+            let made = self.handler.node().change_members(change, dry_run, call.time_left()).await;
             made.map(plan).map_err(|error| self.failure(error))
         };
         let removed = change.removes().filter(|_| self.identity.tls().is_some());
         // Record the request in the audit trail only if it would change something. The command line
         // repeats the same request to poll for completion.
         if !dry_run
-            && (context.caller.is_some() || removed.is_some())
+            && (call.rights.caller().is_some() || removed.is_some())
             && !change_members(true).await?.was_done
         {
             let request = match change {
@@ -88,9 +56,9 @@ impl Members {
                 MemberChange::Remove { node_id } => format!("remove member {node_id}"),
                 MemberChange::Replace { old, new } => format!("replace member {old} with {new}"),
             };
-            self.record(&request, context).await?;
+            self.record(&request, call).await?;
             if removed.is_some() {
-                node_keys::record(self.handler.node(), &self.peers, context.left())
+                node_keys::record(self.handler.node(), &self.peers, call.time_left())
                     .await
                     .map_err(|error| self.failure(error))?;
             }
@@ -103,10 +71,10 @@ impl Members {
         Ok(admin::MemberPlan { certificate: certificate.to_owned(), certificate_note, ..plan })
     }
 
-    async fn record(&self, request: &str, context: CallContext) -> Result<(), Failure> {
+    async fn record(&self, request: &str, call: &Call) -> Result<(), Failure> {
         self.handler
             .node()
-            .record_request(request, context.caller, context.left())
+            .record_request(request, call.rights.audited_caller(), call.time_left())
             .await
             .map_err(|error| self.failure(error))
     }
@@ -114,109 +82,6 @@ impl Members {
     fn failure(&self, error: MemberError) -> Failure {
         let leader = if let MemberError::NotLeader { leader } = &error { *leader } else { None };
         self.handler.with_leader(error.into(), leader)
-    }
-
-    fn list(&self) -> Result<admin::ListMembersResponse, Failure> {
-        let node = self.handler.node();
-        let now = node.status();
-        if !now.leads() {
-            return Err(self.failure(MemberError::NotLeader { leader: now.leader }));
-        }
-        let meta = node.ledger().meta();
-        let tokens = meta.cluster.tokens.iter().map(|(id, token)| admin::OpenToken {
-            token_id: id.to_vec(),
-            expires_at_ms: millis(token.expires_at.0),
-            node_id: token.admitted.map_or(0, |admitted| admitted.node_id),
-        });
-        let voters = now.members.iter().filter(|member| member.voter);
-        let heard = voters.clone().filter(|member| member.heard == Some(true));
-        let present = Quorum {
-            voters: voters.map(|member| member.node_id).collect(),
-            heard: heard.map(|member| member.node_id).collect(),
-        };
-        Ok(admin::ListMembersResponse {
-            leader_id: now.node_id,
-            joint: now.joint,
-            quorum: Some(quorum(&present)),
-            tokens: tokens.collect(),
-            cluster_name: self.identity.data().identity().cluster_name,
-            promote_lag_entries_max: limits::PROMOTE_LAG_ENTRIES_MAX,
-            members: status::members(&now),
-        })
-    }
-
-    async fn set_address(
-        &self,
-        request: admin::SetMemberAddressRequest,
-        context: CallContext,
-    ) -> Result<admin::SetMemberAddressResponse, Failure> {
-        let node_id = node_id("node_id", request.node_id)?;
-        let peer_address = request.peer_address;
-        let client_address = request.client_address;
-        if peer_address.is_empty() && client_address.is_empty() {
-            return Err(Failure::invalid("peer_address", "or client_address must be given"));
-        }
-        for (field, address) in
-            [("peer_address", &peer_address), ("client_address", &client_address)]
-        {
-            if !address.is_empty() && !fields::is_host_port(address) {
-                return Err(Failure::invalid(
-                    field,
-                    format_args!("must be host:port, is {address:?}"),
-                ));
-            }
-        }
-        self.record(&format!("set the address of member {node_id}"), context).await?;
-        let set = self
-            .handler
-            .node()
-            .set_address(MemberNode { node_id, peer_address, client_address }, context.left())
-            .await;
-        let (MemberNode { peer_address, client_address, .. }, was_done) =
-            set.map_err(|error| self.failure(error))?;
-        Ok(admin::SetMemberAddressResponse { peer_address, client_address, was_done })
-    }
-
-    async fn upgrade_status(&self) -> Result<admin::GetUpgradeStatusResponse, Failure> {
-        let survey = self.handler.node().survey_levels().await;
-        if survey.members.is_empty() {
-            return Err(Failure::new(Reason::NoLeader, "this node knows no members yet"));
-        }
-        let member = |member: &MemberLevels| admin::MemberLevels {
-            node_id: member.node_id,
-            voter: member.voter,
-            supported_level: member.levels.map(|levels| levels.supported.0),
-            data_level: member.levels.map(|levels| levels.pledged.0),
-        };
-        let target = survey.highest_supported();
-        Ok(admin::GetUpgradeStatusResponse {
-            level: survey.level().0,
-            target_level: target.0,
-            obstacle: survey.check(target).err().map(|error| error.to_string()).unwrap_or_default(),
-            members: survey.members.iter().map(member).collect(),
-        })
-    }
-
-    async fn create_token(
-        &self,
-        request: admin::CreateJoinTokenRequest,
-        context: CallContext,
-    ) -> Result<admin::CreateJoinTokenResponse, Failure> {
-        let token = fields::fixed_bytes("token_id", &request.token_id)?;
-        let secret = fields::fixed_bytes("secret_blake3", &request.secret_blake3)?;
-        let valid_for_ms = validate::token_validity(request.valid_for_ms)?;
-        self.record(&format!("create join token {}", hex::encode(token)), context).await?;
-        let issued =
-            self.handler.node().issue_token(token, secret, valid_for_ms, context.left()).await;
-        let issued = issued.map_err(|error| self.failure(error))?;
-        let identity = self.identity.data().identity();
-        let members = self.handler.node().status().members;
-        Ok(admin::CreateJoinTokenResponse {
-            cluster_id: identity.cluster_id,
-            cluster_name: identity.cluster_name,
-            expires_at_ms: millis(issued.expires_at.0),
-            peer_addresses: members.into_iter().map(|member| member.peer_address).collect(),
-        })
     }
 }
 
@@ -248,103 +113,174 @@ fn node_id(field: &'static str, node_id: u64) -> Result<u64, Failure> {
 impl MemberService for Members {
     async fn list_members(
         &self,
-        _request: Request<admin::ListMembersRequest>,
+        request: Request<admin::ListMembersRequest>,
     ) -> Result<Response<admin::ListMembersResponse>, Status> {
-        self.calls.list_members.respond(async { self.list() }).await
+        Call::begin(request);
+        let node = self.handler.node();
+        let now = node.status();
+        if !now.leads() {
+            return Err(self.failure(MemberError::NotLeader { leader: now.leader }).into());
+        }
+        let meta = node.ledger().meta();
+        let tokens = meta.cluster.tokens.iter().map(|(id, token)| admin::OpenToken {
+            token_id: id.to_vec(),
+            expires_at_ms: millis(token.expires_at.0),
+            node_id: token.admitted.map_or(0, |admitted| admitted.node_id),
+        });
+        let voters = now.members.iter().filter(|member| member.voter);
+        let heard = voters.clone().filter(|member| member.heard == Some(true));
+        let present = Quorum {
+            voters: voters.map(|member| member.node_id).collect(),
+            heard: heard.map(|member| member.node_id).collect(),
+        };
+        Ok(Response::new(admin::ListMembersResponse {
+            leader_id: now.node_id,
+            joint: now.joint,
+            quorum: Some(quorum(&present)),
+            tokens: tokens.collect(),
+            cluster_name: self.identity.data().identity().cluster_name,
+            promote_lag_entries_max: limits::PROMOTE_LAG_ENTRIES_MAX,
+            members: status::members(&now),
+        }))
     }
 
     async fn create_join_token(
         &self,
         request: Request<admin::CreateJoinTokenRequest>,
     ) -> Result<Response<admin::CreateJoinTokenResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        self.calls.create_join_token.respond(self.create_token(request.into_inner(), context)).await
+        let (call, request) = Call::begin(request);
+        let token = fields::fixed_bytes("token_id", &request.token_id)?;
+        let secret = fields::fixed_bytes("secret_blake3", &request.secret_blake3)?;
+        let valid_for_ms = validate::token_validity(request.valid_for_ms)?;
+        self.record(&format!("create join token {}", hex::encode(token)), &call).await?;
+        let issued =
+            self.handler.node().issue_token(token, secret, valid_for_ms, call.time_left()).await;
+        let issued = issued.map_err(|error| self.failure(error))?;
+        let identity = self.identity.data().identity();
+        let members = self.handler.node().status().members;
+        Ok(Response::new(admin::CreateJoinTokenResponse {
+            cluster_id: identity.cluster_id,
+            cluster_name: identity.cluster_name,
+            expires_at_ms: millis(issued.expires_at.0),
+            peer_addresses: members.into_iter().map(|member| member.peer_address).collect(),
+        }))
     }
 
     async fn promote_member(
         &self,
         request: Request<admin::PromoteMemberRequest>,
     ) -> Result<Response<admin::PromoteMemberResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        let request = request.into_inner();
-        let promoted = async {
-            let change = MemberChange::Promote { node_id: node_id("node_id", request.node_id)? };
-            let plan = Some(self.change(change, request.dry_run, context).await?);
-            Ok(admin::PromoteMemberResponse { plan })
-        };
-        self.calls.promote_member.respond(promoted).await
+        let (call, request) = Call::begin(request);
+        let change = MemberChange::Promote { node_id: node_id("node_id", request.node_id)? };
+        let plan = Some(self.change(change, request.dry_run, &call).await?);
+        Ok(Response::new(admin::PromoteMemberResponse { plan }))
     }
 
     async fn remove_member(
         &self,
         request: Request<admin::RemoveMemberRequest>,
     ) -> Result<Response<admin::RemoveMemberResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        let request = request.into_inner();
-        let removed = async {
-            let change = MemberChange::Remove { node_id: node_id("node_id", request.node_id)? };
-            let plan = Some(self.change(change, request.dry_run, context).await?);
-            Ok(admin::RemoveMemberResponse { plan })
-        };
-        self.calls.remove_member.respond(removed).await
+        let (call, request) = Call::begin(request);
+        let change = MemberChange::Remove { node_id: node_id("node_id", request.node_id)? };
+        let plan = Some(self.change(change, request.dry_run, &call).await?);
+        Ok(Response::new(admin::RemoveMemberResponse { plan }))
     }
 
     async fn replace_member(
         &self,
         request: Request<admin::ReplaceMemberRequest>,
     ) -> Result<Response<admin::ReplaceMemberResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        let request = request.into_inner();
-        let replaced = async {
-            let old = request.old_node_id;
-            let new = request.new_node_id;
-            let change = MemberChange::Replace {
-                old: node_id("old_node_id", old)?,
-                new: node_id("new_node_id", new)?,
-            };
-            if old == new {
-                return Err(Failure::invalid("new_node_id", "must differ from old_node_id"));
-            }
-            let plan = Some(self.change(change, request.dry_run, context).await?);
-            Ok(admin::ReplaceMemberResponse { plan })
+        let (call, request) = Call::begin(request);
+        let old = request.old_node_id;
+        let new = request.new_node_id;
+        let change = MemberChange::Replace {
+            old: node_id("old_node_id", old)?,
+            new: node_id("new_node_id", new)?,
         };
-        self.calls.replace_member.respond(replaced).await
+        if old == new {
+            return Err(Failure::invalid("new_node_id", "must differ from old_node_id").into());
+        }
+        let plan = Some(self.change(change, request.dry_run, &call).await?);
+        Ok(Response::new(admin::ReplaceMemberResponse { plan }))
     }
 
     async fn set_member_address(
         &self,
         request: Request<admin::SetMemberAddressRequest>,
     ) -> Result<Response<admin::SetMemberAddressResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        self.calls.set_member_address.respond(self.set_address(request.into_inner(), context)).await
+        let (call, request) = Call::begin(request);
+        let node_id = node_id("node_id", request.node_id)?;
+        let peer_address = request.peer_address;
+        let client_address = request.client_address;
+        if peer_address.is_empty() && client_address.is_empty() {
+            return Err(Failure::invalid("peer_address", "or client_address must be given").into());
+        }
+        for (field, address) in
+            [("peer_address", &peer_address), ("client_address", &client_address)]
+        {
+            if !address.is_empty() && !fields::is_host_port(address) {
+                let limit = format!("must be host:port, is {address:?}");
+                return Err(Failure::invalid(field, limit).into());
+            }
+        }
+        self.record(&format!("set the address of member {node_id}"), &call).await?;
+        let set = self
+            .handler
+            .node()
+            .set_address(MemberNode { node_id, peer_address, client_address }, call.time_left())
+            .await;
+        let (MemberNode { peer_address, client_address, .. }, was_done) =
+            set.map_err(|error| self.failure(error))?;
+        Ok(Response::new(admin::SetMemberAddressResponse {
+            peer_address,
+            client_address,
+            was_done,
+        }))
     }
 
     async fn get_upgrade_status(
         &self,
-        _request: Request<admin::GetUpgradeStatusRequest>,
+        request: Request<admin::GetUpgradeStatusRequest>,
     ) -> Result<Response<admin::GetUpgradeStatusResponse>, Status> {
-        self.calls.get_upgrade_status.respond(self.upgrade_status()).await
+        Call::begin(request);
+        let survey = self.handler.node().survey_levels().await;
+        if survey.members.is_empty() {
+            return Err(Failure::new(Reason::NoLeader, "this node knows no members yet").into());
+        }
+        let member = |member: &MemberLevels| admin::MemberLevels {
+            node_id: member.node_id,
+            voter: member.voter,
+            supported_level: member.levels.map(|levels| levels.supported.0),
+            data_level: member.levels.map(|levels| levels.pledged.0),
+        };
+        let target = survey.highest_supported();
+        Ok(Response::new(admin::GetUpgradeStatusResponse {
+            level: survey.level().0,
+            target_level: target.0,
+            obstacle: survey.check(target).err().map(|error| error.to_string()).unwrap_or_default(),
+            members: survey.members.iter().map(member).collect(),
+        }))
     }
 
     async fn finalize_upgrade(
         &self,
         request: Request<admin::FinalizeUpgradeRequest>,
     ) -> Result<Response<admin::FinalizeUpgradeResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        let finalized = async {
-            let (before, after) = self
-                .handler
-                .node()
-                .finalize_upgrade(context.left())
-                .await
-                .map_err(|error| self.failure(error))?;
-            if after > before {
-                // Feature level 0 cannot record a request, so the request is recorded after the
-                // level was raised.
-                self.record(&format!("finalize the upgrade to level {after}"), context).await?;
-            }
-            Ok(admin::FinalizeUpgradeResponse { previous_level: before.0, level: after.0 })
-        };
-        self.calls.finalize_upgrade.respond(finalized).await
+        let (call, _) = Call::begin(request);
+        let (before, after) = self
+            .handler
+            .node()
+            .finalize_upgrade(call.time_left())
+            .await
+            .map_err(|error| self.failure(error))?;
+        if after > before {
+            // Feature level 0 cannot record a request, so the request is recorded after the level
+            // was raised.
+            self.record(&format!("finalize the upgrade to level {after}"), &call).await?;
+        }
+        Ok(Response::new(admin::FinalizeUpgradeResponse {
+            previous_level: before.0,
+            level: after.0,
+        }))
     }
 }

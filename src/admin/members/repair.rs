@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use stampede_consensus::MemberError;
 use stampede_domain::caller::ShortText;
+use stampede_net::Call;
 use stampede_net::errors::Failure;
 use stampede_peers::node_keys;
 use stampede_proto::admin::repair_service_server::RepairService;
@@ -15,146 +16,26 @@ use stampede_proto::admin::{
 use stampede_storage::ClusterCommand;
 use tonic::{Request, Response, Status};
 
-use super::{CallContext, Members};
+use super::Members;
 
 impl Members {
-    async fn give_up(
-        &self,
-        request: GiveUpMembersRequest,
-        context: CallContext,
-    ) -> Result<GiveUpMembersResponse, Failure> {
-        let members: BTreeSet<u64> = request.node_ids.into_iter().collect();
-        if members.is_empty() || members.contains(&0) {
-            return Err(Failure::invalid("node_ids", "must list node ids, which start at 1"));
-        }
-        let node = self.handler.node();
-        let plan = node.give_up(&members, request.dry_run).await?;
-        if !request.dry_run && !plan.was_begun {
-            let caller = context.caller.map(|caller| caller.to_string());
-            tracing::warn!(
-                event = "give_up_requested",
-                ?members,
-                caller = caller.as_deref(),
-                "an operator has given up absent members"
-            );
-        }
-        if !request.dry_run && plan.is_removed {
-            self.record_give_up(&members, context).await?;
-        }
-        let certificate_notes = members
-            .iter()
-            .filter_map(|member| {
-                node_keys::describe_removal(node.ledger(), &self.identity, *member)
-            })
-            .map(|(_, note)| note)
-            .collect();
-        Ok(GiveUpMembersResponse {
-            cluster_name: self.identity.data().identity().cluster_name,
-            remaining_voter_ids: plan.remaining_voters.into_iter().collect(),
-            was_begun: plan.was_begun,
-            removed: plan.is_removed,
-            certificate_notes,
-        })
-    }
-
     /// Records in the audit trail who gave up the members. Writing the record needs a leader, so it
     /// happens only after the removal.
-    async fn record_give_up(
-        &self,
-        members: &BTreeSet<u64>,
-        context: CallContext,
-    ) -> Result<(), Failure> {
+    async fn record_give_up(&self, members: &BTreeSet<u64>, call: &Call) -> Result<(), Failure> {
         let node = self.handler.node();
-        let Some(caller) = context.caller else {
+        let Some(caller) = call.rights.audited_caller() else {
             return Ok(());
         };
         for member in members {
             let request = format!("give up member {member}");
             let request = ShortText::new(&request).expect("a request is a few words and a node id");
             let record = ClusterCommand::RecordRequest { request, caller };
-            match node.record(record, context.left()).await {
+            match node.record(record, call.time_left()).await {
                 Ok(()) | Err(MemberError::LevelTooLow(_)) => {}
                 Err(error) => return Err(self.failure(error)),
             }
         }
         Ok(())
-    }
-
-    async fn trust(
-        &self,
-        dry_run: bool,
-        context: CallContext,
-    ) -> Result<TrustDisksResponse, Failure> {
-        let node = self.handler.node();
-        if node.leader_term().is_none() {
-            return Err(self.failure(MemberError::NotLeader { leader: node.status().leader }));
-        }
-
-        let was_needed = node.doubts_history();
-        if was_needed && !dry_run {
-            self.record("trust the disks", context).await?;
-            node.trust_history().await.map_err(|error| self.failure(error))?;
-            tracing::warn!(
-                event = "disks_trusted",
-                "an operator has let the cluster sell, although the backup target has not \
-                 confirmed its history"
-            );
-        }
-        let cluster_name = self.identity.data().identity().cluster_name;
-        Ok(TrustDisksResponse { cluster_name, was_needed })
-    }
-
-    async fn confirm_date(
-        &self,
-        dry_run: bool,
-        context: CallContext,
-    ) -> Result<TrustClocksResponse, Failure> {
-        let node = self.handler.node();
-        let status = node.status();
-        let not_leader = || self.failure(MemberError::NotLeader { leader: status.leader });
-        let clocks = status.clocks.ok_or_else(not_leader)?;
-
-        let was_needed = clocks.refused_ms > 0;
-        if was_needed && !dry_run {
-            self.record("trust the clocks", context).await?;
-            node.trust_clocks();
-            tracing::warn!(
-                event = "clocks_trusted",
-                ahead_ms = clocks.refused_ms,
-                "an operator has let ledger time follow a jump of the clocks"
-            );
-        }
-        let cluster_name = self.identity.data().identity().cluster_name;
-        Ok(TrustClocksResponse { cluster_name, was_needed, clock_ms: clocks.quorum_ms })
-    }
-
-    async fn choose(
-        &self,
-        ChooseLedgerRequest { node_id, dry_run }: ChooseLedgerRequest,
-        context: CallContext,
-    ) -> Result<ChooseLedgerResponse, Failure> {
-        let choose = async |dry_run| {
-            let chosen = self.handler.node().choose_ledger(node_id, dry_run).await;
-            chosen.map_err(|error| self.failure(error))
-        };
-
-        let differing = choose(true).await?;
-        if !dry_run {
-            if differing.is_some() {
-                self.record(&format!("choose the ledger of member {node_id}"), context).await?;
-                tracing::warn!(
-                    event = "ledger_chosen",
-                    member = node_id,
-                    "an operator has named this member's ledger as the right one"
-                );
-            }
-            choose(false).await?;
-        }
-        Ok(ChooseLedgerResponse {
-            cluster_name: self.identity.data().identity().cluster_name,
-            was_needed: differing.is_some(),
-            differing_node_ids: differing.into_iter().flatten().collect(),
-        })
     }
 }
 
@@ -164,33 +45,120 @@ impl RepairService for Members {
         &self,
         request: Request<GiveUpMembersRequest>,
     ) -> Result<Response<GiveUpMembersResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        self.calls.give_up_members.respond(self.give_up(request.into_inner(), context)).await
+        let (call, request) = Call::begin(request);
+        let members: BTreeSet<u64> = request.node_ids.into_iter().collect();
+        if members.is_empty() || members.contains(&0) {
+            return Err(Failure::invalid("node_ids", "must list node ids, which start at 1").into());
+        }
+        let node = self.handler.node();
+        let plan = node.give_up(&members, request.dry_run).await.map_err(Failure::from)?;
+        if !request.dry_run && !plan.was_begun {
+            let caller = call.rights.audited_caller().map(|caller| caller.to_string());
+            tracing::warn!(
+                event = "give_up_requested",
+                ?members,
+                caller = caller.as_deref(),
+                "an operator has given up absent members"
+            );
+        }
+        if !request.dry_run && plan.is_removed {
+            self.record_give_up(&members, &call).await?;
+        }
+        let certificate_notes = members
+            .iter()
+            .filter_map(|member| {
+                node_keys::describe_removal(node.ledger(), &self.identity, *member)
+            })
+            .map(|(_, note)| note)
+            .collect();
+        Ok(Response::new(GiveUpMembersResponse {
+            cluster_name: self.identity.data().identity().cluster_name,
+            remaining_voter_ids: plan.remaining_voters.into_iter().collect(),
+            was_begun: plan.was_begun,
+            removed: plan.is_removed,
+            certificate_notes,
+        }))
     }
 
     async fn trust_disks(
         &self,
         request: Request<TrustDisksRequest>,
     ) -> Result<Response<TrustDisksResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        let dry_run = request.into_inner().dry_run;
-        self.calls.trust_disks.respond(self.trust(dry_run, context)).await
+        let (call, request) = Call::begin(request);
+        let node = self.handler.node();
+        if node.leader_term().is_none() {
+            let leader = node.status().leader;
+            return Err(self.failure(MemberError::NotLeader { leader }).into());
+        }
+
+        let was_needed = node.doubts_history();
+        if was_needed && !request.dry_run {
+            self.record("trust the disks", &call).await?;
+            node.trust_history().await.map_err(|error| self.failure(error))?;
+            tracing::warn!(
+                event = "disks_trusted",
+                "an operator has let the cluster sell, although the backup target has not \
+                 confirmed its history"
+            );
+        }
+        let cluster_name = self.identity.data().identity().cluster_name;
+        Ok(Response::new(TrustDisksResponse { cluster_name, was_needed }))
     }
 
     async fn trust_clocks(
         &self,
         request: Request<TrustClocksRequest>,
     ) -> Result<Response<TrustClocksResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        let dry_run = request.into_inner().dry_run;
-        self.calls.trust_clocks.respond(self.confirm_date(dry_run, context)).await
+        let (call, request) = Call::begin(request);
+        let node = self.handler.node();
+        let status = node.status();
+        let not_leader = || self.failure(MemberError::NotLeader { leader: status.leader });
+        let clocks = status.clocks.ok_or_else(not_leader)?;
+
+        let was_needed = clocks.refused_ms > 0;
+        if was_needed && !request.dry_run {
+            self.record("trust the clocks", &call).await?;
+            node.trust_clocks();
+            tracing::warn!(
+                event = "clocks_trusted",
+                ahead_ms = clocks.refused_ms,
+                "an operator has let ledger time follow a jump of the clocks"
+            );
+        }
+        let cluster_name = self.identity.data().identity().cluster_name;
+        Ok(Response::new(TrustClocksResponse {
+            cluster_name,
+            was_needed,
+            clock_ms: clocks.quorum_ms,
+        }))
     }
 
     async fn choose_ledger(
         &self,
         request: Request<ChooseLedgerRequest>,
     ) -> Result<Response<ChooseLedgerResponse>, Status> {
-        let context = CallContext::from_request(&request);
-        self.calls.choose_ledger.respond(self.choose(request.into_inner(), context)).await
+        let (call, ChooseLedgerRequest { node_id, dry_run }) = Call::begin(request);
+        let choose = async |dry_run| {
+            let chosen = self.handler.node().choose_ledger(node_id, dry_run).await;
+            chosen.map_err(|error| self.failure(error))
+        };
+
+        let differing = choose(true).await?;
+        if !dry_run {
+            if differing.is_some() {
+                self.record(&format!("choose the ledger of member {node_id}"), &call).await?;
+                tracing::warn!(
+                    event = "ledger_chosen",
+                    member = node_id,
+                    "an operator has named this member's ledger as the right one"
+                );
+            }
+            choose(false).await?;
+        }
+        Ok(Response::new(ChooseLedgerResponse {
+            cluster_name: self.identity.data().identity().cluster_name,
+            was_needed: differing.is_some(),
+            differing_node_ids: differing.into_iter().flatten().collect(),
+        }))
     }
 }

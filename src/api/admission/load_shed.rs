@@ -30,7 +30,7 @@ use stampede_consensus::{RetryReason, SubmitError};
 use stampede_net::connection::http2::{CallResponse, headers_only_response};
 use stampede_net::deadline;
 use stampede_net::errors::{Failure, Reason, of_library};
-use stampede_net::methods::{self, CallKind, KINDS};
+use stampede_net::methods::{CallKind, KINDS, Method};
 use stampede_net::metrics::CallMetrics;
 use tokio::sync::Semaphore;
 use tonic::body::Body;
@@ -121,8 +121,8 @@ impl<S> LoadShed<S> {
 }
 
 /// A path that names no method is limited like a read, until the service rejects it.
-fn kind_of(path: &str) -> CallKind {
-    methods::find(path).and_then(|method| method.kind).unwrap_or(CallKind::Read)
+fn kind_of(method: Option<&Method>) -> CallKind {
+    method.and_then(|method| method.kind).unwrap_or(CallKind::Read)
 }
 
 fn status_headers(status: &Status) -> HeaderMap {
@@ -142,7 +142,8 @@ impl Shared {
         if is_excess { None } else { self.limiter.try_acquire_for(sharer, kind) }
     }
 
-    fn shed(&self, kind: CallKind, path: &str) -> HeaderMap {
+    fn shed(&self, method: Option<&Method>) -> HeaderMap {
+        let kind = kind_of(method);
         if let Some(class) = kind.class() {
             (self.callbacks.shed)(class);
         }
@@ -150,20 +151,18 @@ impl Shared {
         if kind == CallKind::NewOrder {
             let turn =
                 self.orders_shed.fetch_add(1, Ordering::Relaxed) % self.order_shed_responses.len();
-            return self.count_rejection(path, &self.order_shed_responses[turn]);
+            return self.count_rejection(method, &self.order_shed_responses[turn]);
         }
-        self.count_rejection(path, &self.shed_responses[kind as usize])
+        self.count_rejection(method, &self.shed_responses[kind as usize])
     }
 
-    fn reject_disk_low(&self, path: &str) -> HeaderMap {
+    fn reject_disk_low(&self, method: Option<&Method>) -> HeaderMap {
         (self.callbacks.disk_low)();
-        self.count_rejection(path, &self.disk_low)
+        self.count_rejection(method, &self.disk_low)
     }
 
-    fn count_rejection(&self, path: &str, response: &HeaderMap) -> HeaderMap {
-        if let Some(counted) = self.calls.find(path) {
-            counted.start().end(Code::ResourceExhausted);
-        }
+    fn count_rejection(&self, method: Option<&Method>, response: &HeaderMap) -> HeaderMap {
+        self.calls.count_rejection(method, Code::ResourceExhausted);
         response.clone()
     }
 }
@@ -176,25 +175,26 @@ where
         + 'static,
     S::Future: Send + 'static,
 {
-    pub fn call<B>(&self, request: Request<B>) -> CallResponse
+    /// Admits or rejects a call of `method`, and counts it.
+    pub fn call<B>(&self, method: Option<&'static Method>, request: Request<B>) -> CallResponse
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
-        let path = request.uri().path();
-        let kind = kind_of(path);
+        let kind = kind_of(method);
+        let calls = &self.shared.calls;
 
         if let Err(failure) = deadline::check(request.headers()) {
-            self.shared.calls.find(path).inspect(|calls| calls.start().end(failure.reason.code()));
-            return self.deny(failure, request);
+            calls.count_rejection(method, failure.reason.code());
+            return self.deny(failure, method, request);
         }
         if kind == CallKind::NewOrder && (self.shared.callbacks.refuses_new_orders)() {
-            return self.reject(self.shared.reject_disk_low(path), request.into_body());
+            return self.reject(self.shared.reject_disk_low(method), request.into_body());
         }
 
         let sharer = Sharer::from_extensions(request.extensions());
         let Some(permit) = self.shared.admit(sharer, kind) else {
-            let headers = self.shared.shed(kind, path);
+            let headers = self.shared.shed(method);
             // A stream's body does not end before the response, so do not wait for it.
             return if kind == CallKind::Stream {
                 Err(headers)
@@ -205,8 +205,8 @@ where
 
         let mut request = request.map(Body::new);
         if kind == CallKind::Batch {
-            let served = self.clone().call_batch(request, permit);
-            return Ok(served.map_ok(of_library::explain).boxed());
+            let served = self.clone().call_batch(method, request, permit);
+            return Ok(calls.count(method, served).map_ok(of_library::explain).boxed());
         }
 
         let mut inner = self.inner.clone();
@@ -214,7 +214,7 @@ where
             // A stream outlives the start of its response, so the body holds the permit.
             let served =
                 inner.call(request.map(|body| LimitedBody::streaming(body, permit).boxed()));
-            return Ok(served.map_ok(of_library::explain).boxed());
+            return Ok(calls.count(method, served).map_ok(of_library::explain).boxed());
         }
 
         let within = deadline::body_timeout(request.headers());
@@ -228,6 +228,7 @@ where
             }
         }));
 
+        let served = calls.count(method, served);
         let permit = permit.timed(within);
         Ok(async move {
             let Ok(response) = sharer.scope(served).await;
@@ -239,13 +240,18 @@ where
     }
 
     /// Rejects a call without counting it as shed.
-    pub fn deny<B>(&self, failure: Failure, request: Request<B>) -> CallResponse
+    pub fn deny<B>(
+        &self,
+        failure: Failure,
+        method: Option<&Method>,
+        request: Request<B>,
+    ) -> CallResponse
     where
         B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
         B::Error: Into<StdError>,
     {
         let headers = status_headers(&failure.status());
-        if kind_of(request.uri().path()) == CallKind::Stream {
+        if kind_of(method) == CallKind::Stream {
             Err(headers)
         } else {
             self.reject(headers, request.into_body())
@@ -256,10 +262,11 @@ where
     /// declared message length before the bytes have arrived.
     async fn call_batch(
         mut self,
+        method: Option<&'static Method>,
         mut request: Request<Body>,
         mut permit: Permit,
     ) -> Result<Response<Body>, Infallible> {
-        debug_assert!(kind_of(request.uri().path()) == CallKind::Batch, "only a batch is buffered");
+        debug_assert!(kind_of(method) == CallKind::Batch, "only a batch is buffered");
 
         let decoder = Decoder::take_from(&mut request);
         let (head, body) = request.into_parts();
@@ -277,7 +284,7 @@ where
             };
             if !permit.try_grow_to(whole.len() + piece.len()) {
                 drop((whole, piece, permit));
-                let refusal = self.reject(self.shared.shed(CallKind::Batch, head.uri.path()), body);
+                let refusal = self.reject(self.shared.shed(method), body);
                 return match refusal {
                     Ok(after_draining) => after_draining.await,
                     Err(headers) => Ok(headers_only_response(headers)),
@@ -294,7 +301,7 @@ where
                 Err(failure) => return Ok(failure.status().into_http()),
             };
             if !permit.try_grow_to(whole.len().max(received_bytes)) {
-                let headers = self.shared.shed(CallKind::Batch, head.uri.path());
+                let headers = self.shared.shed(method);
                 return Ok(headers_only_response(headers));
             }
         }
@@ -339,6 +346,7 @@ mod tests {
     use futures_util::StreamExt;
     use http_body_util::StreamBody;
     use hyper::body::Frame;
+    use stampede_net::methods;
     use tonic_types::StatusExt;
 
     use super::*;
@@ -362,8 +370,8 @@ mod tests {
         }
     }
 
-    fn request(path: &str) -> Request<Body> {
-        Request::builder().uri(path).body(Body::empty()).unwrap()
+    fn call(shedder: &LoadShed<Silent>, path: &str, body: Body) -> CallResponse {
+        shedder.call(methods::find(path), Request::new(body))
     }
 
     const PLACE_ORDER: &str = "/stampede.v1.IssuanceService/PlaceOrder";
@@ -396,7 +404,7 @@ mod tests {
 
     /// Makes a call that is admitted and stays in flight.
     fn admitted(shedder: &LoadShed<Silent>, path: &str) -> CallResponse {
-        let response = shedder.call(request(path));
+        let response = call(shedder, path, Body::empty());
         assert!(response.is_ok(), "{path} should be admitted");
         response
     }
@@ -410,7 +418,9 @@ mod tests {
 
     #[track_caller]
     fn assert_shed(shedder: &LoadShed<Silent>, path: &str) -> Status {
-        let Err(headers) = shedder.call(request(path)) else { panic!("{path} was admitted") };
+        let Err(headers) = call(shedder, path, Body::empty()) else {
+            panic!("{path} was admitted")
+        };
         assert_exhausted(&headers)
     }
 
@@ -455,7 +465,8 @@ mod tests {
             assert_eq!(rejection, Some(limits::NEW_ORDER_RETRY_DELAYS[turn]), "retry delays vary");
         }
         assert_eq!(shed.load(Ordering::Relaxed), 2);
-        let handled: u64 = shedder.shared.calls.place_order.handled().map(|(_, count)| count).sum();
+        let orders = shedder.shared.calls.find(PLACE_ORDER).unwrap();
+        let handled: u64 = orders.handled().map(|(_, count)| count).sum();
         assert_eq!(handled, 2);
         permit.push(admitted(&shedder, RECORD_PAYMENT));
         drop(permit.remove(0));
@@ -468,9 +479,8 @@ mod tests {
         let (send, comes) = tokio::sync::mpsc::unbounded_channel::<Bytes>();
         let comes = tokio_stream::wrappers::UnboundedReceiverStream::new(comes);
         let body = StreamBody::new(comes.map(|bytes| Ok::<_, Status>(Frame::data(bytes))));
-        let late = Request::builder().uri(SUBMIT_BATCH).body(Body::new(body)).unwrap();
-        let mut rejection =
-            shedder.call(late).unwrap_or_else(|_| panic!("no bytes have arrived yet"));
+        let mut rejection = call(&shedder, SUBMIT_BATCH, Body::new(body))
+            .unwrap_or_else(|_| panic!("no bytes have arrived yet"));
         // More than the body limit of a single command.
         for _ in 0..3 {
             send.send(Bytes::from_static(&[0; stampede_net::limits::CALL_BYTES_MAX])).unwrap();
@@ -511,8 +521,7 @@ mod tests {
     fn batch_byte_limit_sheds_batches_and_new_orders() {
         let shedder = shedder(|_| WIDE, Arc::default());
         let largest = Bytes::from(vec![0; limits::CLIENT_MESSAGE_BYTES_MAX]);
-        let batch =
-            || shedder.call(request(SUBMIT_BATCH).map(|_| Full::new(largest.clone()))).unwrap();
+        let batch = || call(&shedder, SUBMIT_BATCH, Body::new(Full::new(largest.clone()))).unwrap();
         let each_bytes = largest.len()
             + stampede_domain::limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES;
         let mut kept: Vec<_> =

@@ -14,11 +14,10 @@ use stampede_consensus::Consistency;
 use stampede_domain::portal::FeedPosition;
 use stampede_domain::{LedgerTime, Role};
 use stampede_net::connection::protocols::http1_limits;
-use stampede_net::deadline;
 use stampede_net::errors::{Failure, Reason};
 use stampede_net::methods::CallKind;
-use stampede_net::metrics::CallMetrics;
 use stampede_net::security::Rights;
+use stampede_net::{Call, deadline};
 use stampede_proto::v1;
 use stampede_proto::v1::event_service_server::EventService;
 use stampede_storage::StorageError;
@@ -37,7 +36,6 @@ use crate::wire::validate;
 
 pub struct Events<N> {
     pub handler: Handler<N>,
-    pub calls: Arc<CallMetrics>,
     pub feed: Arc<Feed>,
     pub in_flight: Arc<InFlight>,
     pub stop: watch::Receiver<bool>,
@@ -135,9 +133,9 @@ fn start(request: &v1::ListEventsRequest) -> Result<Start, Failure> {
     }
 }
 
-/// Returns the time limit of one read, and how long the call may wait for events.
-fn timing(request: &Request<v1::ListEventsRequest>) -> Result<(Duration, Duration), Failure> {
-    let wait = Duration::from_millis(request.get_ref().wait_ms.into());
+/// Returns how long the call may wait for events.
+fn wait_for_events(request: &v1::ListEventsRequest, call: &Call) -> Result<Duration, Failure> {
+    let wait = Duration::from_millis(request.wait_ms.into());
     let max = limits::EVENT_WAIT_MAX;
     if wait > max {
         return Err(Failure::invalid(
@@ -145,11 +143,9 @@ fn timing(request: &Request<v1::ListEventsRequest>) -> Result<(Duration, Duratio
             format_args!("must be at most {}, is {}", max.as_millis(), wait.as_millis()),
         ));
     }
-    let within = deadline::budget(request.metadata());
     // If the caller set a deadline, keep an eighth of it for the last read and the response.
-    let has_deadline = deadline::requested(request.metadata()).is_some();
-    let wait = if has_deadline { wait.min(within - within / 8) } else { wait };
-    Ok((within, wait))
+    let has_deadline = deadline::requested(&call.metadata).is_some();
+    Ok(if has_deadline { wait.min(call.budget - call.budget / 8) } else { wait })
 }
 
 type Listed = (v1::ListEventsResponse, Cursor);
@@ -202,11 +198,11 @@ impl<N: LedgerNode> Events<N> {
         &self,
         consistency: Consistency,
         (start, size): (Start, usize),
-        request: &Request<v1::ListEventsRequest>,
+        call: &Call,
         deadline: Instant,
     ) -> Result<Listed, Failure> {
-        let rights = Rights::from_request(request);
-        let sharer = Sharer::from_extensions(request.extensions());
+        let rights = call.rights.clone();
+        let sharer = Sharer::from_extensions(&call.extensions);
         let permit = self.handler.limiter().try_acquire_for(sharer, CallKind::Read);
         let _permit = permit.ok_or_else(|| overloaded("too many reads are in flight"))?;
         let within = deadline.saturating_duration_since(Instant::now());
@@ -219,20 +215,22 @@ impl<N: LedgerNode> Events<N> {
             .look_up_in(Lane::Feed, deadline, move || list(&reader, start, size, &rights))
             .await?
     }
+}
 
-    async fn poll(
+#[tonic::async_trait]
+impl<N: LedgerNode> EventService for Events<N> {
+    async fn list_events(
         &self,
-        request: &Request<v1::ListEventsRequest>,
-    ) -> Result<v1::ListEventsResponse, Failure> {
-        let begun = Instant::now();
-        let rights = Rights::from_request(request);
-        let (within, wait) = timing(request)?;
-        let start = start(request.get_ref())?;
-        let size = validate::page_size(request.get_ref().page_size)?;
-        let _slot = self.in_flight.enter(rights.caller().map(|caller| caller.to_string()))?;
-        let (mut response, mut next) =
-            self.read(Consistency::Linearizable, (start, size), request, begun + within).await?;
-        let until = begun + wait;
+        request: Request<v1::ListEventsRequest>,
+    ) -> Result<Response<v1::ListEventsResponse>, Status> {
+        let (call, request) = Call::begin(request);
+        let until = Instant::now() + wait_for_events(&request, &call)?;
+        let start = start(&request)?;
+        let size = validate::page_size(request.page_size)?;
+        let _slot = self.in_flight.enter(call.rights.caller().map(|caller| caller.to_string()))?;
+        let (mut response, mut next) = self
+            .read(Consistency::Linearizable, (start, size), &call, call.deadline.into())
+            .await?;
         while response.events.is_empty()
             && !response.has_more
             && Instant::now() < until
@@ -244,26 +242,15 @@ impl<N: LedgerNode> Events<N> {
             if self.handler.node().applied_index() >= Some(next.position.log_index) {
                 // If this read fails, return the empty page from before, which is still valid. If
                 // the error persists, the next call reports it.
-                let Ok(later) = self
-                    .read(Consistency::Stale, (Start::Cursor(next), size), request, until)
-                    .await
+                let Ok(later) =
+                    self.read(Consistency::Stale, (Start::Cursor(next), size), &call, until).await
                 else {
                     break;
                 };
                 (response, next) = later;
             }
         }
-        Ok(response)
-    }
-}
-
-#[tonic::async_trait]
-impl<N: LedgerNode> EventService for Events<N> {
-    async fn list_events(
-        &self,
-        request: Request<v1::ListEventsRequest>,
-    ) -> Result<Response<v1::ListEventsResponse>, Status> {
-        self.calls.list_events.respond(self.poll(&request)).await
+        Ok(Response::new(response))
     }
 }
 

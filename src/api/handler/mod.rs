@@ -5,6 +5,7 @@
 
 mod accounts;
 mod key_check;
+mod present;
 pub mod read_pool;
 mod read_timer;
 mod submit;
@@ -14,6 +15,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use key_check::Keys;
+pub(crate) use present::Executed;
 use read_pool::{Lane, ReadPool, ReadPoolError};
 use read_timer::ReadTimer;
 use stampede_base::metrics::Counter;
@@ -30,7 +32,6 @@ use stampede_proto::v1;
 use stampede_storage::StorageError;
 
 use crate::admission::concurrency_limit::ConcurrencyLimiter;
-use crate::admission::sharer::Sharer;
 use crate::ledger_node::LedgerNode;
 use crate::{limits, wire};
 
@@ -48,8 +49,6 @@ pub struct Handler<N> {
     inner: Arc<Inner<N>>,
     /// The drill whose ledger every write and read uses in place of the real one.
     drill: Option<DrillId>,
-    /// The caller whose fair share the writes use.
-    sharer: Sharer,
 }
 
 struct Inner<N> {
@@ -63,7 +62,7 @@ struct Inner<N> {
 
 impl<N> Clone for Handler<N> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone(), drill: self.drill, sharer: self.sharer }
+        Self { inner: self.inner.clone(), drill: self.drill }
     }
 }
 
@@ -80,19 +79,13 @@ impl<N: LedgerNode> Handler<N> {
         let drill_keys = Keys::for_drills();
         let inner =
             Inner { node, real_keys, drill_keys, reads, limiter: Arc::default(), on_storage_error };
-        Ok(Self { inner: Arc::new(inner), drill: None, sharer: Sharer::Others })
+        Ok(Self { inner: Arc::new(inner), drill: None })
     }
 
     /// Returns the handler of a drill's ledger, or of the real one.
     #[must_use]
     pub fn for_ledger(&self, drill: Option<DrillId>) -> Self {
         Self { drill, ..self.clone() }
-    }
-
-    /// Returns the handler for the writes of one call to the client port.
-    #[must_use]
-    pub(super) fn for_caller<T>(&self, request: &tonic::Request<T>) -> Self {
-        Self { sharer: Sharer::from_extensions(request.extensions()), ..self.clone() }
     }
 
     pub const fn drill(&self) -> Option<DrillId> {

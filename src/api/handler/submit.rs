@@ -10,6 +10,7 @@ use stampede_net::errors::{Failure, Reason};
 use stampede_net::methods::CallKind;
 
 use super::Handler;
+use crate::admission::sharer::Sharer;
 use crate::ledger_node::LedgerNode;
 
 impl<N: LedgerNode> Handler<N> {
@@ -41,10 +42,12 @@ impl<N: LedgerNode> Handler<N> {
         self.propose(None, commands, within).await
     }
 
-    /// Submits a client's batch. If the batch arrived on a stream, `stream` keeps that stream's
-    /// batches in order. The batch is enqueued when the future is first polled.
+    /// Submits a client's batch, within the fair share of `sharer`. If the batch arrived on a
+    /// stream, `stream` keeps that stream's batches in order. The batch is enqueued when the future
+    /// is first polled.
     pub async fn submit_from(
         &self,
+        sharer: Sharer,
         stream: Option<&StreamOrder>,
         commands: Vec<Command>,
         within: Duration,
@@ -55,7 +58,7 @@ impl<N: LedgerNode> Handler<N> {
         // cancellation or a stamping costs the log as much as an order.
         let charged = commands.iter().filter(|command| !command.is_confirmation()).count();
         let has_payments = charged < commands.len();
-        let acquire = || self.inner.limiter.try_acquire_orders(self.sharer, charged, has_payments);
+        let acquire = || self.inner.limiter.try_acquire_orders(sharer, charged, has_payments);
         let permit = class.is_shed_with_reads().then(acquire);
 
         match &permit {

@@ -7,11 +7,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use stampede_domain::{Order, SeriesCode};
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::security::Rights;
 use stampede_proto::v1;
 use stampede_storage::RocksView;
-use tokio::time::Instant;
 
 use super::Issuance;
 use crate::ledger_node::LedgerNode;
@@ -25,20 +24,19 @@ impl<N: LedgerNode> Issuance<N> {
     pub(super) async fn account_orders(
         &self,
         request: &v1::ListAccountOrdersRequest,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<v1::ListAccountOrdersResponse, Failure> {
-        let deadline = Instant::now() + within;
         let account = validate::account_id(&request.account_id)?;
         let states = validate::order_states(&request.states)?;
         let size = validate::page_size(request.page_size)?;
         let from = validate::page_after(&request.page_token)?;
-        rights.check_account(&account)?;
-        let (mark, view) = self.indexed_view(request.consistency, within).await?;
+        call.rights.check_account(&account)?;
+        let (mark, view) = self.indexed_view(request.consistency, call.budget).await?;
         let is_wanted = move |order: &Order| matches_any(&states, wire::order_state(&order.state));
         let subject = account.as_str().to_owned();
         let read = move || view.newest_orders_page(&account, from, size, is_wanted);
-        let (orders, next) = self.handler.look_up_page_about(subject, deadline, read).await?;
+        let (orders, next) =
+            self.handler.look_up_page_about(subject, call.deadline.into(), read).await?;
         Ok(v1::ListAccountOrdersResponse {
             mark: Some(mark),
             orders: orders.iter().map(|order| wire::order(order, Vec::new())).collect(),
@@ -51,13 +49,11 @@ impl<N: LedgerNode> Issuance<N> {
     pub(super) async fn balance(
         &self,
         request: &v1::GetBalanceRequest,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<v1::GetBalanceResponse, Failure> {
-        let deadline = Instant::now() + within;
         let account = validate::account_id(&request.account_id)?;
-        rights.check_account(&account)?;
-        let (mark, view) = self.indexed_view(request.consistency, within).await?;
+        call.rights.check_account(&account)?;
+        let (mark, view) = self.indexed_view(request.consistency, call.budget).await?;
         let mut unused = BTreeMap::<SeriesCode, u64>::new();
         let mut from = None;
         loop {
@@ -66,9 +62,9 @@ impl<N: LedgerNode> Issuance<N> {
             let subject = account.to_string();
             let read = move || view.balance_page(&account, from);
             let page = if from.is_none() {
-                self.handler.look_up(deadline, read).await?
+                self.handler.look_up(call.deadline.into(), read).await?
             } else {
-                self.handler.look_up_page_about(subject, deadline, read).await?
+                self.handler.look_up_page_about(subject, call.deadline.into(), read).await?
             };
             page.unused
                 .into_iter()
@@ -91,13 +87,13 @@ impl<N: LedgerNode> Issuance<N> {
 
     pub(super) async fn stock(
         &self,
-        request: v1::GetStockRequest,
-        within: Duration,
+        request: &v1::GetStockRequest,
+        call: &Call,
     ) -> Result<v1::GetStockResponse, Failure> {
         let all_series = |view: &N::View| N::indexed(view).map(RocksView::all_series).transpose();
         let (mark, series) = self
             .handler
-            .read(validate::consistency(request.consistency)?, within, all_series)
+            .read(validate::consistency(request.consistency)?, call.budget, all_series)
             .await?;
         Ok(v1::GetStockResponse {
             mark: Some(mark),

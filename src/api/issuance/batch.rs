@@ -9,9 +9,11 @@ use stampede_net::security::Rights;
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 
+use super::Issuance;
 use super::new_ids::BrokenRule;
 use super::outcomes::BatchReport;
-use crate::handler::{CodeBudget, Handler, unexpected_reply};
+use crate::admission::sharer::Sharer;
+use crate::handler::{CodeBudget, unexpected_reply};
 use crate::ledger_node::LedgerNode;
 use crate::wire::{self, validate};
 
@@ -23,7 +25,7 @@ pub(super) struct CheckedBatch {
     report: BatchReport,
 }
 
-impl<N: LedgerNode> Handler<N> {
+impl<N: LedgerNode> Issuance<N> {
     /// Validates a batch, which may need a read of the ledger. To keep its batches in order, a
     /// stream must await this before it takes the next batch.
     pub(super) async fn check_batch(
@@ -65,10 +67,11 @@ impl<N: LedgerNode> Handler<N> {
     /// Submits a batch. `results[i]` is the result of `commands[i]`, whatever happens to the
     /// others. `stream` is the stream that it arrived on, if any. The batch is enqueued when the
     /// future is first polled.
-    pub(super) async fn submit_batch(
+    pub(super) async fn execute_batch(
         &self,
         batch: CheckedBatch,
         rights: &Rights,
+        sharer: Sharer,
         stream: Option<&StreamOrder>,
     ) -> v1::SubmitBatchResponse {
         let deadline = batch.deadline;
@@ -82,7 +85,7 @@ impl<N: LedgerNode> Handler<N> {
         let submitted = if commands.is_empty() {
             Ok(Submitted { term: 0, replies: Vec::new() })
         } else {
-            self.submit_from(stream, commands.clone(), within).await
+            self.handler.submit_from(sharer, stream, commands.clone(), within).await
         };
         let executed: Vec<_> = (submitted.iter())
             .flat_map(|submitted| submitted.replies.iter().map(|reply| (reply, submitted.term)))
@@ -91,7 +94,7 @@ impl<N: LedgerNode> Handler<N> {
                 (command, wire::receipt(reply.place, reply.replayed, term), &reply.outcome)
             })
             .collect();
-        let states = self.present_states(&executed, rights, deadline).await;
+        let states = self.handler.present_states(&executed, rights, deadline).await;
         let records = self.call_records(&executed, rights, deadline).await;
         let mut states = states.into_iter().enumerate();
         let mut budget = CodeBudget::per_response(rights);

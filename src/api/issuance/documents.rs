@@ -1,13 +1,12 @@
 //! `stampede.v1.DocumentService`: the list of an account's used stamps, and the calls of a sealer.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use stampede_domain::serial_code::{self, SerialCode};
 use stampede_domain::stamping::{DocumentCommand, SealedFile};
 use stampede_domain::{Outcome, Role, SeriesCode, StampNumber, drill};
 use stampede_net::errors::Failure;
-use stampede_net::security::Rights;
-use stampede_net::{deadline, methods};
+use stampede_net::{Call, methods};
 use stampede_proto::v1;
 use stampede_proto::v1::document_service_server::DocumentService;
 use tonic::{Request, Response, Status};
@@ -27,23 +26,21 @@ impl<N: LedgerNode> Issuance<N> {
     pub async fn account_stamps(
         &self,
         request: &v1::ListAccountStampsRequest,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<v1::ListAccountStampsResponse, Failure> {
-        let deadline = Instant::now() + within;
         let query = documents::stamp_query(request)?;
-        rights.check_account(&query.account)?;
-        let (mark, view) = self.indexed_view(request.consistency, within).await?;
+        call.rights.check_account(&query.account)?;
+        let (mark, view) = self.indexed_view(request.consistency, call.budget).await?;
         let asked = query.clone();
         let subject = query.account.as_str().to_owned();
         let read = move || view.stamps_page(&asked);
-        let page = self.handler.look_up_page_about(subject, deadline.into(), read).await?;
+        let page = self.handler.look_up_page_about(subject, call.deadline.into(), read).await?;
         // A clerk sees no digests or references, here as in the console.
-        let shows_documents = rights.caller().is_none_or(|caller| caller.role != Role::Clerk);
+        let shows_documents = call.rights.caller().is_none_or(|caller| caller.role != Role::Clerk);
         let mut stamps = Vec::with_capacity(page.stamps.len());
         for stamp in &page.stamps {
-            let code = if rights.sees_codes() {
-                self.handler.code_of(stamp.series, stamp.number, deadline).await?
+            let code = if call.rights.sees_codes() {
+                self.code_of(stamp.series, stamp.number, call.deadline).await?
             } else {
                 String::new()
             };
@@ -52,53 +49,6 @@ impl<N: LedgerNode> Issuance<N> {
         let next_page_token =
             page.next.map(|next| documents::page_token(&query, next)).unwrap_or_default();
         Ok(v1::ListAccountStampsResponse { mark: Some(mark), stamps, next_page_token })
-    }
-
-    async fn sealing(
-        &self,
-        rights: &Rights,
-        within: Duration,
-    ) -> Result<v1::CheckSealingResponse, Failure> {
-        self.handler.require_sales(within).await?;
-        let may_call = |path| {
-            rights.caller().is_none_or(|caller| {
-                methods::find(path).is_some_and(|it| it.allowed.includes(caller.role))
-            })
-        };
-        Ok(v1::CheckSealingResponse {
-            may_stamp: may_call("/stampede.v1.IssuanceService/StampFromAccount"),
-            may_record_seals: may_call("/stampede.v1.DocumentService/RecordSeal"),
-            feature_level: self.handler.node().level().0,
-        })
-    }
-
-    async fn seal(
-        &self,
-        request: &v1::RecordSealRequest,
-        rights: &Rights,
-        within: Duration,
-    ) -> Result<v1::RecordSealResponse, Failure> {
-        let deadline = Instant::now() + within;
-        let (code, document, file) = documents::record_seal(request)?;
-        let (series, number) = self.genuine_serial(&code, within).await?;
-        let sealed = SealedFile { series, number, document, file };
-        let command = DocumentCommand::RecordSeal(sealed).into();
-        let within = deadline.saturating_duration_since(Instant::now());
-        let (receipt, outcome, present) =
-            self.handler.execute_with_state(command, rights, within).await?;
-        if let Outcome::Refused(refusal) = outcome {
-            return Err(Failure::refused(refusal, Some(receipt)));
-        }
-        let Outcome::SealRecorded { count } = outcome else { return Err(unexpected_reply()) };
-        let recovery_receipt = self.handler.receipt_of_seal(sealed, receipt, deadline).await;
-        Ok(v1::RecordSealResponse {
-            receipt: Some(receipt),
-            present,
-            // `count` can exceed the maximum, because recovery receipts may put back more seals
-            // than a sealer may record.
-            seals_left: stampede_domain::limits::SEALS_MAX.saturating_sub(count),
-            recovery_receipt: recovery_receipt.map_err(|failure| failure.of_executed(receipt))?,
-        })
     }
 
     /// Returns the serial number of a code if the code is genuine, which means that it was made
@@ -132,27 +82,52 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
         &self,
         request: Request<v1::ListAccountStampsRequest>,
     ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let listed = self.account_stamps(request.get_ref(), &rights, within);
-        self.calls.list_account_stamps.respond(listed).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.account_stamps(&request, &call).await?))
     }
 
     async fn check_sealing(
         &self,
         request: Request<v1::CheckSealingRequest>,
     ) -> Result<Response<v1::CheckSealingResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        self.calls.check_sealing.respond(self.sealing(&rights, within)).await
+        let (call, _) = Call::begin(request);
+        self.handler.require_sales(call.budget).await?;
+        let may_call = |path| {
+            call.rights.caller().is_none_or(|caller| {
+                methods::find(path).is_some_and(|it| it.allowed.includes(caller.role))
+            })
+        };
+        Ok(Response::new(v1::CheckSealingResponse {
+            may_stamp: may_call("/stampede.v1.IssuanceService/StampFromAccount"),
+            may_record_seals: may_call("/stampede.v1.DocumentService/RecordSeal"),
+            feature_level: self.handler.node().level().0,
+        }))
     }
 
     async fn record_seal(
         &self,
         request: Request<v1::RecordSealRequest>,
     ) -> Result<Response<v1::RecordSealResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        self.calls.record_seal.respond(self.seal(request.get_ref(), &rights, within)).await
+        let (call, request) = Call::begin(request);
+        let (code, document, file) = documents::record_seal(&request)?;
+        let (series, number) = self.genuine_serial(&code, call.budget).await?;
+        let sealed = SealedFile { series, number, document, file };
+        let command = DocumentCommand::RecordSeal(sealed).into();
+        let (receipt, outcome, present) = self.handler.execute_with_state(command, &call).await?;
+        if let Outcome::Refused(refusal) = outcome {
+            return Err(Failure::refused(refusal, Some(receipt)).into());
+        }
+        let Outcome::SealRecorded { count } = outcome else {
+            return Err(unexpected_reply().into());
+        };
+        let recovery_receipt = self.receipt_of_seal(sealed, receipt, call.deadline).await;
+        Ok(Response::new(v1::RecordSealResponse {
+            receipt: Some(receipt),
+            present,
+            // `count` can exceed the maximum, because recovery receipts may put back more seals
+            // than a sealer may record.
+            seals_left: stampede_domain::limits::SEALS_MAX.saturating_sub(count),
+            recovery_receipt: recovery_receipt.map_err(|failure| failure.of_executed(receipt))?,
+        }))
     }
 }

@@ -1,13 +1,11 @@
 //! `GetOrder` and `GetPayment`. A record that the caller may not see is reported as unknown.
 
-use std::time::{Duration, Instant};
-
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::recovery::LostSale;
 use stampede_domain::refund::status::RefundContext;
 use stampede_domain::{Caller, LedgerView, Payment, PaymentName, Refund, Role};
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::security::Rights;
 use stampede_proto::v1;
 
 use super::{Issuance, receipts};
@@ -20,10 +18,9 @@ impl<N: LedgerNode> Issuance<N> {
     pub(super) async fn order(
         &self,
         request: &v1::GetOrderRequest,
-        rights: Rights,
-        within: Duration,
+        call: Call,
     ) -> Result<v1::GetOrderResponse, Failure> {
-        let until = Instant::now() + within;
+        let Call { rights, budget: within, deadline, .. } = call;
         let mut budget = CodeBudget::per_response(&rights);
         let id = validate::order_id(&request.order_id)?;
         let consistency = validate::consistency(request.consistency)?;
@@ -68,14 +65,15 @@ impl<N: LedgerNode> Issuance<N> {
                 .with("read_index", mark.read_index));
         };
         let codes = match order.serials() {
-            Some(range) => self.handler.range_with_codes(&range, until, &mut budget).await?.codes,
+            Some(range) => {
+                self.handler.range_with_codes(&range, deadline, &mut budget).await?.codes
+            }
             None => Vec::new(),
         };
         Ok(v1::GetOrderResponse {
             mark: Some(mark),
             recovery_receipt: self
-                .handler
-                .receipt_of_sale(sale.filter(|_| !codes.is_empty()), until)
+                .receipt_of_sale(sale.filter(|_| !codes.is_empty()), deadline)
                 .await?,
             unconfirmed,
             order: Some(wire::order(&order, codes)),
@@ -87,21 +85,21 @@ impl<N: LedgerNode> Issuance<N> {
     pub(super) async fn payment(
         &self,
         request: &v1::GetPaymentRequest,
-        rights: Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<v1::GetPaymentResponse, Failure> {
+        let caller = call.rights.caller();
         let name = validate::payment_name(&request.gateway, &request.payment_id)?;
         let asked = name.clone();
         let consistency = validate::consistency(request.consistency)?;
         let look_up = move |view: &N::View| {
-            let Some(payment) = visible_payment(view, &asked, rights.caller())? else {
+            let Some(payment) = visible_payment(view, &asked, caller)? else {
                 return Ok(None);
             };
             let refund = view.refund(&payment.name)?;
             let context = wire::refund_context(&view.totals()?);
-            with_refund(view, &(payment, refund), &context, rights.caller()).map(Some)
+            with_refund(view, &(payment, refund), &context, caller).map(Some)
         };
-        let (mark, found) = self.handler.short_read(consistency, within, look_up).await?;
+        let (mark, found) = self.handler.short_read(consistency, call.budget, look_up).await?;
         let Some(found) = found else {
             let message = format!("no payment {name} as of index {}", mark.read_index);
             let failure =

@@ -10,7 +10,6 @@ mod idempotency_key;
 mod look_ups;
 mod new_ids;
 mod outcomes;
-mod present;
 mod quota;
 mod receipts;
 mod records;
@@ -24,27 +23,27 @@ use std::time::Instant;
 use futures_util::stream::BoxStream;
 pub use outcomes::refund_reason;
 use outcomes::{BatchReport, Named, note_ids, note_reply};
-use present::Executed;
 use records::{CommandRecords, Records};
 use stampede_domain::{
     Command, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code,
 };
+use stampede_net::Call;
 use stampede_net::connection::request_log::LogIndex;
-use stampede_net::deadline;
 use stampede_net::errors::{Failure, Reason};
 use stampede_net::metrics::CallMetrics;
-use stampede_net::security::Rights;
 use stampede_proto::v1;
 use stampede_proto::v1::command_result::Result as CommandResponse;
 use stampede_proto::v1::issuance_service_server::IssuanceService;
 use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::handler::{CodeBudget, Handler, unexpected_reply};
+use crate::admission::sharer::Sharer;
+use crate::handler::{CodeBudget, Executed, Handler, unexpected_reply};
 use crate::ledger_node::LedgerNode;
 use crate::wire;
 use crate::wire::validate::{self, BadField};
 
+#[derive(Clone)]
 pub struct Issuance<N> {
     handler: Handler<N>,
     calls: Arc<CallMetrics>,
@@ -66,30 +65,26 @@ impl<N: LedgerNode> Issuance<N> {
         about: fn(&Q) -> (&'static str, &str),
         response: fn(CommandResponse) -> Option<A>,
     ) -> Result<Response<A>, Status> {
-        let notes = note_ids(&request);
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let command = validate(request.get_ref()).map_err(Failure::from)?;
+        let (call, request) = Call::begin(request);
+        let notes = note_ids(&call, &request);
+        let command = validate(&request)?;
         let lacks_reference = matches!(command.as_stamp(), Some((_, _, None)));
 
-        let deadline = Instant::now() + within;
-        let handler = self.handler.for_caller(&request);
-        let metadata = request.metadata();
+        let Call { ref rights, deadline, .. } = call;
         let responded = async {
-            let command = idempotency_key::attach(command, metadata);
+            let command = idempotency_key::attach(command, &call.metadata);
             let command = rights.attribute(command)?;
-            self.handler.check_new_ids(&command, &rights, deadline).await?;
+            self.check_new_ids(&command, rights, deadline).await?;
 
-            let left = deadline.saturating_duration_since(Instant::now());
-            let (receipt, outcome) = handler.execute(command.clone(), left).await?;
+            let (receipt, outcome) =
+                self.handler.execute(command.clone(), call.time_left()).await?;
             note_reply(&mut notes.subject(), receipt, &outcome);
 
             let executed = (&command, receipt, &outcome);
-            let present = self.handler.present_state(executed, &rights, deadline).await?;
-            let records = self.handler.call_records(&[executed], &rights, deadline).await;
-            let mut budget = CodeBudget::per_response(&rights);
+            let present = self.handler.present_state(executed, rights, deadline).await?;
+            let records = self.call_records(&[executed], rights, deadline).await;
+            let mut budget = CodeBudget::per_response(rights);
             let responded = self
-                .handler
                 .command_response(executed, present, records.get(0), deadline, &mut budget)
                 .await?;
             Ok((responded, receipt))
@@ -100,7 +95,7 @@ impl<N: LedgerNode> Issuance<N> {
             if failure.reason == Reason::DocumentRefReused && lacks_reference {
                 idempotency_key::reword_refusal(&mut failure);
             }
-            let (kind, name) = about(request.get_ref());
+            let (kind, name) = about(&request);
             failure.about(kind, name)
         })?;
 
@@ -120,9 +115,7 @@ impl<N: LedgerNode> Issuance<N> {
             _ => {}
         }
     }
-}
 
-impl<N: LedgerNode> Handler<N> {
     /// Converts the outcome of one of this service's commands.
     async fn command_response(
         &self,
@@ -155,8 +148,8 @@ impl<N: LedgerNode> Handler<N> {
                 response.set_outcome(wire::payment_outcome(outcome));
 
                 if let PaymentOutcome::Applied(range) = *outcome {
-                    let serials =
-                        self.range_with_codes(&range, deadline, budget).await.map_err(executed)?;
+                    let serials = self.handler.range_with_codes(&range, deadline, budget).await;
+                    let serials = serials.map_err(executed)?;
                     let sale =
                         receipts::sale_by(command, range).filter(|_| !serials.codes.is_empty());
                     response.recovery_receipt = self
@@ -241,7 +234,8 @@ impl<N: LedgerNode> Handler<N> {
         number: StampNumber,
         deadline: Instant,
     ) -> Result<String, Failure> {
-        let key = self.code_key(series, self.key_of_series(series, deadline).await?);
+        let key = self.handler.key_of_series(series, deadline).await?;
+        let key = self.handler.code_key(series, key);
         Ok(serial_code::encode(&key, series, number).as_str().to_owned())
     }
 }
@@ -261,156 +255,131 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::PlaceOrderRequest>,
     ) -> Result<Response<v1::PlaceOrderResponse>, Status> {
-        let written = self.write(
-            request,
-            validate::place_order,
-            |it| ("order", &it.order_id),
-            only!(PlaceOrder),
-        );
-        self.calls.place_order.count(written).await
+        self.write(request, validate::place_order, |it| ("order", &it.order_id), only!(PlaceOrder))
+            .await
     }
 
     async fn record_payment(
         &self,
         request: Request<v1::RecordPaymentRequest>,
     ) -> Result<Response<v1::RecordPaymentResponse>, Status> {
-        let written = self.write(
+        self.write(
             request,
             validate::record_payment,
             |it| ("payment", &it.payment_id),
             only!(RecordPayment),
-        );
-        self.calls.record_payment.count(written).await
+        )
+        .await
     }
 
     async fn cancel_order(
         &self,
         request: Request<v1::CancelOrderRequest>,
     ) -> Result<Response<v1::CancelOrderResponse>, Status> {
-        let written = self.write(
+        self.write(
             request,
             validate::cancel_order,
             |it| ("order", &it.order_id),
             only!(CancelOrder),
-        );
-        self.calls.cancel_order.count(written).await
+        )
+        .await
     }
 
     async fn void_order(
         &self,
         request: Request<v1::VoidOrderRequest>,
     ) -> Result<Response<v1::VoidOrderResponse>, Status> {
-        let written = self.write(
-            request,
-            validate::void_order,
-            |it| ("order", &it.order_id),
-            only!(VoidOrder),
-        );
-        self.calls.void_order.count(written).await
+        self.write(request, validate::void_order, |it| ("order", &it.order_id), only!(VoidOrder))
+            .await
     }
 
     async fn stamp_document(
         &self,
         request: Request<v1::StampDocumentRequest>,
     ) -> Result<Response<v1::StampDocumentResponse>, Status> {
-        let written = self.write(
+        self.write(
             request,
             validate::stamp_document,
             |it| ("order", &it.order_id),
             only!(StampDocument),
-        );
-        self.calls.stamp_document.count(written).await
+        )
+        .await
     }
 
     async fn stamp_from_account(
         &self,
         request: Request<v1::StampFromAccountRequest>,
     ) -> Result<Response<v1::StampFromAccountResponse>, Status> {
-        let written = self.write(
+        self.write(
             request,
             validate::stamp_from_account,
             |it| ("account", &it.account_id),
             only!(StampFromAccount),
-        );
-        self.calls.stamp_from_account.count(written).await
+        )
+        .await
     }
 
     async fn get_order(
         &self,
         request: Request<v1::GetOrderRequest>,
     ) -> Result<Response<v1::GetOrderResponse>, Status> {
-        note_ids(&request);
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let found = self.order(request.get_ref(), rights, within);
-        self.calls.get_order.respond(found).await
+        let (call, request) = Call::begin(request);
+        note_ids(&call, &request);
+        Ok(Response::new(self.order(&request, call).await?))
     }
 
     async fn get_payment(
         &self,
         request: Request<v1::GetPaymentRequest>,
     ) -> Result<Response<v1::GetPaymentResponse>, Status> {
-        note_ids(&request);
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let found = self.payment(request.get_ref(), rights, within);
-        self.calls.get_payment.respond(found).await
+        let (call, request) = Call::begin(request);
+        note_ids(&call, &request);
+        Ok(Response::new(self.payment(&request, &call).await?))
     }
 
     async fn list_account_orders(
         &self,
         request: Request<v1::ListAccountOrdersRequest>,
     ) -> Result<Response<v1::ListAccountOrdersResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let listed = self.account_orders(request.get_ref(), &rights, within);
-        self.calls.list_account_orders.respond(listed).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.account_orders(&request, &call).await?))
     }
 
     async fn get_balance(
         &self,
         request: Request<v1::GetBalanceRequest>,
     ) -> Result<Response<v1::GetBalanceResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let balance = self.balance(request.get_ref(), &rights, within);
-        self.calls.get_balance.respond(balance).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.balance(&request, &call).await?))
     }
 
     async fn get_stock(
         &self,
         request: Request<v1::GetStockRequest>,
     ) -> Result<Response<v1::GetStockResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        self.calls.get_stock.respond(self.stock(*request.get_ref(), within)).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.stock(&request, &call).await?))
     }
 
     async fn verify_serial(
         &self,
         request: Request<v1::VerifySerialRequest>,
     ) -> Result<Response<v1::VerifySerialResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let verified = self.verify(request.get_ref(), &rights, within);
-        self.calls.verify_serial.respond(verified).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.verify(&request, &call).await?))
     }
 
     async fn submit_batch(
         &self,
         request: Request<v1::SubmitBatchRequest>,
     ) -> Result<Response<v1::SubmitBatchResponse>, Status> {
-        let submitted = async {
-            let within = deadline::budget(request.metadata());
-            let handler = self.handler.for_caller(&request);
-            let report = BatchReport::new("SubmitBatch", &request, &self.calls);
-            let rights = Rights::from_request(&request);
-            let batch = request.into_inner();
-            validate::batch_size(batch.commands.len())?;
+        let (call, batch) = Call::begin(request);
+        validate::batch_size(batch.commands.len())?;
 
-            let batch = handler.check_batch(batch, &rights, report, within).await;
-            Ok(handler.submit_batch(batch, &rights, None).await)
-        };
-        self.calls.submit_batch.respond(submitted).await
+        let report = BatchReport::new("SubmitBatch", &call, &self.calls);
+        let batch = self.check_batch(batch, &call.rights, report, call.budget).await;
+        let sharer = Sharer::from_extensions(&call.extensions);
+        Ok(Response::new(self.execute_batch(batch, &call.rights, sharer, None).await))
     }
 
     type SubmitStreamStream = BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>;
@@ -419,6 +388,7 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<Streaming<v1::SubmitBatchRequest>>,
     ) -> Result<Response<Self::SubmitStreamStream>, Status> {
-        Ok(Response::new(self.respond_to_stream(request)))
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.respond_to_stream(call, request)))
     }
 }

@@ -15,7 +15,7 @@ use stampede_input::personal;
 use stampede_net::errors::Failure;
 use stampede_net::security::Rights;
 
-use crate::handler::Handler;
+use super::Issuance;
 use crate::ledger_node::LedgerNode;
 use crate::wire::validate::BadField;
 
@@ -83,7 +83,7 @@ impl BrokenRule {
     }
 }
 
-impl<N: LedgerNode> Handler<N> {
+impl<N: LedgerNode> Issuance<N> {
     /// Checks the new ids of a command. The caller's right to give the command was checked before.
     pub(super) async fn check_new_ids(
         &self,
@@ -129,7 +129,7 @@ impl<N: LedgerNode> Handler<N> {
                 Ok(rest)
             };
             let within = deadline.saturating_duration_since(Instant::now());
-            let (_, still_unknown) = self.read(consistency, within, look_up).await?;
+            let (_, still_unknown) = self.handler.read(consistency, within, look_up).await?;
             unknown = still_unknown;
         }
         Ok(broken_rules

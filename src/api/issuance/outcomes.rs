@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use stampede_consensus::admission::places_order;
 use stampede_domain::{Command, Outcome, PaymentOutcome};
+use stampede_net::Call;
 use stampede_net::connection::request_log::log_refusal;
 use stampede_net::errors::Failure;
 use stampede_net::methods::by_portal::Step;
@@ -63,10 +64,10 @@ macro_rules! named_by_order {
 named_by_order!(CancelOrderRequest, VoidOrderRequest, StampDocumentRequest, GetOrderRequest);
 
 /// Notes the ids of a call that has been authorised and admitted.
-pub(super) fn note_ids(request: &tonic::Request<impl Named>) -> Notes {
-    let notes = Notes::of(request.extensions());
+pub(super) fn note_ids(call: &Call, request: &impl Named) -> Notes {
+    let notes = Notes::of(&call.extensions);
     let mut subject = notes.subject();
-    request.get_ref().name_in(&mut subject);
+    request.name_in(&mut subject);
     subject.is_unverified = false;
     drop(subject);
     notes
@@ -102,12 +103,8 @@ pub(super) struct BatchReport {
 }
 
 impl BatchReport {
-    pub(super) fn new<T>(
-        method: &'static str,
-        request: &tonic::Request<T>,
-        calls: &Arc<CallMetrics>,
-    ) -> Self {
-        let subject = Notes::of(request.extensions()).subject().clone();
+    pub(super) fn new(method: &'static str, call: &Call, calls: &Arc<CallMetrics>) -> Self {
+        let subject = Notes::of(&call.extensions).subject().clone();
         Self { method, calls: calls.clone(), subject: Subject { is_unverified: false, ..subject } }
     }
 

@@ -1,7 +1,7 @@
 //! Recovery receipts: builds them for responses, and implements `stampede.v1.ReceiptService`, which
 //! redeems a receipt to put back a lost sale, stamping or seal.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand};
@@ -10,9 +10,8 @@ use stampede_domain::{
     Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment, Refusal,
     Reply, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
 };
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
-use stampede_net::security::Rights;
 use stampede_proto::v1;
 use stampede_proto::v1::receipt_service_server::ReceiptService;
 use stampede_storage::StorageError;
@@ -21,7 +20,7 @@ use tonic::{Request, Response, Status};
 
 use super::Issuance;
 use super::records::{CommandRecords, Records};
-use crate::handler::{Handler, unexpected_reply};
+use crate::handler::unexpected_reply;
 use crate::ledger_node::LedgerNode;
 use crate::wire::{self, validate};
 
@@ -77,7 +76,7 @@ pub(super) fn sale_by(command: &Command, serials: SerialRange) -> Option<LostSal
     Some(LostSale { order, account: None, serials, payment: payment.clone(), amount, details })
 }
 
-impl<N: LedgerNode> Handler<N> {
+impl<N: LedgerNode> Issuance<N> {
     /// Returns the recovery receipt of a sale. It is empty in a drill's ledger, because test stamps
     /// need not be recovered.
     pub(super) async fn receipt_of_sale(
@@ -85,8 +84,10 @@ impl<N: LedgerNode> Handler<N> {
         sale: Option<LostSale>,
         deadline: Instant,
     ) -> Result<String, Failure> {
-        let Some(sale) = sale.filter(|_| self.drill().is_none()) else { return Ok(String::new()) };
-        let key = self.key_of_series(sale.serials.series, deadline).await?;
+        let Some(sale) = sale.filter(|_| self.handler.drill().is_none()) else {
+            return Ok(String::new());
+        };
+        let key = self.handler.key_of_series(sale.serials.series, deadline).await?;
         Ok(receipt::encode((&sale, key), None, None))
     }
 
@@ -101,7 +102,8 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<String, Failure> {
         // For a replay, use the amount and the fee that the ledger recorded. The repeated request
         // may state them differently, for example without the fee.
-        if let Some(sale) = sale.as_mut().filter(|_| executed.replayed && self.drill().is_none())
+        if let Some(sale) =
+            sale.as_mut().filter(|_| executed.replayed && self.handler.drill().is_none())
             && let Some(Records::Sale(recorded)) = records.map_err(Failure::clone)?
         {
             sale.amount = recorded.amount;
@@ -117,11 +119,11 @@ impl<N: LedgerNode> Handler<N> {
         sealed: Option<DocumentDigest>,
         deadline: Instant,
     ) -> Result<String, Failure> {
-        let Some(sale) = sale.as_ref().filter(|_| self.drill().is_none()) else {
+        let Some(sale) = sale.as_ref().filter(|_| self.handler.drill().is_none()) else {
             return Ok(String::new());
         };
-        let sale_key = self.key_of_series(sale.serials.series, deadline).await?;
-        let stamping_key = self.key_of_series(stamping.series, deadline).await?;
+        let sale_key = self.handler.key_of_series(sale.serials.series, deadline).await?;
+        let stamping_key = self.handler.key_of_series(stamping.series, deadline).await?;
         Ok(receipt::encode((sale, sale_key), Some((stamping, stamping_key)), sealed))
     }
 
@@ -139,6 +141,7 @@ impl<N: LedgerNode> Handler<N> {
         };
         let log_index = executed.position.unwrap_or_default().log_index;
         let records = self
+            .handler
             .read_after_write(log_index, deadline, look_up)
             .await?
             .ok_or_else(unexpected_reply)?;
@@ -152,8 +155,7 @@ impl<N: LedgerNode> Handler<N> {
         &self,
         sale: &LostSale,
         keys: Vec<(SeriesCode, KeyCheck)>,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<(), Failure> {
         let order = sale.order;
         let look_up = move |view: &N::View| {
@@ -165,7 +167,7 @@ impl<N: LedgerNode> Handler<N> {
             Ok((keys_match, view.order(order)?.map(|order| order.account)))
         };
         let (_, (keys_match, account)) =
-            self.read(Consistency::Linearizable, within, look_up).await?;
+            self.handler.read(Consistency::Linearizable, call.budget, look_up).await?;
         let keys_match =
             keys_match.ok_or_else(|| Failure::refused(Refusal::SeriesUnknown, None))?;
         if keys_match.contains(&false) {
@@ -174,7 +176,7 @@ impl<N: LedgerNode> Handler<N> {
         let other_account =
             account.filter(|account| sale.account.as_ref().is_some_and(|stated| stated != account));
         match other_account {
-            Some(account) if rights.sees_account(&account) => {
+            Some(account) if call.rights.sees_account(&account) => {
                 Err(Failure::refused(Refusal::ReceiptConflict, None))
             }
             Some(_) => Err(Failure::refused(Refusal::OrderUnknown, None)),
@@ -185,11 +187,9 @@ impl<N: LedgerNode> Handler<N> {
     async fn redeem(
         &self,
         request: &v1::RedeemReceiptRequest,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<v1::RedeemReceiptResponse, Failure> {
-        let deadline = Instant::now() + within;
-        let decoded = receipt::decode(&request.recovery_receipt, self.keys());
+        let decoded = receipt::decode(&request.recovery_receipt, self.handler.keys());
         let receipt::Receipt { mut sale, stamping, seal, keys } =
             decoded.map_err(|invalid| Failure::invalid(FIELD, invalid))?;
         let lacks_account = sale.account.is_none();
@@ -211,17 +211,15 @@ impl<N: LedgerNode> Handler<N> {
         let commands: Vec<_> = commands
             .into_iter()
             .flatten()
-            .map(|command| rights.attribute(command.into()))
+            .map(|command| call.rights.attribute(command.into()))
             .collect::<Result<_, _>>()?;
         // Check the account id only if it came from the request. An id from the receipt was already
         // accepted by the ledger once.
         if lacks_account {
-            self.check_new_ids(&commands[0], rights, deadline).await?;
+            self.check_new_ids(&commands[0], &call.rights, call.deadline).await?;
         }
-        self.check_receipt(&sale, keys, rights, within).await?;
-        let submitted = self
-            .submit(commands.clone(), deadline.saturating_duration_since(Instant::now()))
-            .await?;
+        self.check_receipt(&sale, keys, call).await?;
+        let submitted = self.handler.submit(commands.clone(), call.time_left()).await?;
         let commit_info_of =
             |reply: &Reply| wire::receipt(reply.place, reply.replayed, submitted.term);
         for reply in &submitted.replies {
@@ -244,12 +242,14 @@ impl<N: LedgerNode> Handler<N> {
         let (command, reply) =
             commands.last().zip(submitted.replies.last()).ok_or_else(unexpected_reply)?;
         let receipt = commit_info_of(reply);
-        let present =
-            self.present_state((command, receipt, &reply.outcome), rights, deadline).await?;
+        let present = self
+            .handler
+            .present_state((command, receipt, &reply.outcome), &call.rights, call.deadline)
+            .await?;
         let mut code = String::new();
         if let Some(LostStamping { series, number, .. }) = stamping {
             code = self
-                .code_of(series, number, deadline)
+                .code_of(series, number, call.deadline)
                 .await
                 .map_err(|failure| failure.of_executed(receipt))?;
         }
@@ -268,15 +268,11 @@ impl<N: LedgerNode> ReceiptService for Issuance<N> {
         &self,
         request: Request<v1::RedeemReceiptRequest>,
     ) -> Result<Response<v1::RedeemReceiptResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let redeemed = async {
-            let redeemed = self.handler.redeem(request.get_ref(), &rights, within).await;
-            if redeemed.as_ref().is_err_and(|failure| failure.reason == Reason::ReceiptConflict) {
-                self.calls.receipt_conflicts.add(1);
-            }
-            redeemed
-        };
-        self.calls.redeem_receipt.respond(redeemed).await
+        let (call, request) = Call::begin(request);
+        let redeemed = self.redeem(&request, &call).await;
+        if redeemed.as_ref().is_err_and(|failure| failure.reason == Reason::ReceiptConflict) {
+            self.calls.receipt_conflicts.add(1);
+        }
+        Ok(Response::new(redeemed?))
     }
 }

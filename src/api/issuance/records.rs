@@ -16,10 +16,10 @@ use stampede_domain::{
 use stampede_net::errors::Failure;
 use stampede_net::security::Rights;
 
-use super::present::Executed;
+use super::Issuance;
 use super::quota;
 use super::receipts::{self, StampRecords};
-use crate::handler::Handler;
+use crate::handler::Executed;
 use crate::ledger_node::LedgerNode;
 use crate::limits;
 
@@ -72,7 +72,7 @@ impl Query {
     }
 }
 
-impl<N: LedgerNode> Handler<N> {
+impl<N: LedgerNode> Issuance<N> {
     pub(super) async fn call_records(
         &self,
         executed: &[Executed<'_>],
@@ -93,9 +93,9 @@ impl<N: LedgerNode> Handler<N> {
         let is_short = queries.len() <= limits::INLINE_READ_COMMANDS_MAX;
         let look_up = move |view: &N::View| read_all(view, &queries);
         CallRecords(if is_short {
-            self.short_read_after_write(log_index, deadline, look_up).await
+            self.handler.short_read_after_write(log_index, deadline, look_up).await
         } else {
-            self.read_after_write(log_index, deadline, look_up).await
+            self.handler.read_after_write(log_index, deadline, look_up).await
         })
     }
 
@@ -104,7 +104,7 @@ impl<N: LedgerNode> Handler<N> {
         (command, commit_info, outcome): Executed<'_>,
         rights: &Rights,
     ) -> Option<Query> {
-        let is_real = self.drill().is_none();
+        let is_real = self.handler.drill().is_none();
         if let Outcome::StampedFromAccount { order, series, number } = *outcome {
             return Some(Query::Stamp(order, series, number));
         }

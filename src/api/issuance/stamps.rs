@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use qrcode::render::svg;
 use qrcode::{Color, EcLevel, QrCode};
-use stampede_net::deadline;
+use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
 use stampede_net::security::{Remote, Rights};
 use stampede_proto::v1::stamp_service_server::StampService;
@@ -48,49 +48,44 @@ impl<N: LedgerNode> StampService for Issuance<N> {
         &self,
         request: Request<v1::CheckStampRequest>,
     ) -> Result<Response<v1::VerifySerialResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let v1::CheckStampRequest { code, document_sha256 } = request.into_inner();
-        let checked = async {
-            let request = v1::VerifySerialRequest { code, document_sha256, ..Default::default() };
-            let verified =
-                self.verify(&request, &Rights::default(), within).await.map_err(for_the_public)?;
-            // Omit the read position, because its log index would tell the public how busy the
-            // seller is.
-            Ok(v1::VerifySerialResponse { order_id: String::new(), mark: None, ..verified })
-        };
-        self.calls.check_stamp.respond(checked).await
+        let (call, request) = Call::begin(request);
+        let anonymous = Call { rights: Rights::default(), ..call };
+        let v1::CheckStampRequest { code, document_sha256 } = request;
+        let request = v1::VerifySerialRequest { code, document_sha256, ..Default::default() };
+        let verified = self.verify(&request, &anonymous).await.map_err(for_the_public)?;
+        // Omit the read position, because its log index would tell the public how busy the seller
+        // is.
+        Ok(Response::new(v1::VerifySerialResponse {
+            order_id: String::new(),
+            mark: None,
+            ..verified
+        }))
     }
 
     async fn get_stamp_qr(
         &self,
         request: Request<v1::GetStampQrRequest>,
     ) -> Result<Response<v1::GetStampQrResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let (_, extensions, v1::GetStampQrRequest { code, format }) = request.into_parts();
-        let drawn = async {
-            let format = ImageFormat::try_from(format)
-                .map_err(|_| Failure::invalid("format", "must be PNG or SVG"))?;
-            let base = extensions.get::<PublicUrl>();
-            let request = v1::VerifySerialRequest { code, ..Default::default() };
-            let verified = self.verify(&request, &rights, within).await?;
-            // Refuse a code that was not issued. The image ends up on a document, where a wrong
-            // code could not be corrected.
-            if !matches!(
-                verified.status(),
-                SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided
-            ) {
-                return Err(Failure::new(
-                    Reason::StampUnknown,
-                    "no issued stamp has this code: check it for typing errors",
-                ));
-            }
-            let why = "may be an address that the public cannot open: the operator must set \
-                       serials.public_url";
-            let PublicUrl(base) = base.ok_or_else(|| Failure::invalid("host", why))?;
-            draw(format!("{base}/verify/{}", verified.code), format)
-        };
-        self.calls.get_stamp_qr.respond(drawn).await
+        let (call, request) = Call::begin(request);
+        let v1::GetStampQrRequest { code, format } = request;
+        let format = ImageFormat::try_from(format)
+            .map_err(|_| Failure::invalid("format", "must be PNG or SVG"))?;
+        let base = call.extensions.get::<PublicUrl>();
+        let request = v1::VerifySerialRequest { code, ..Default::default() };
+        let verified = self.verify(&request, &call).await?;
+        // Refuse a code that was not issued. The image ends up on a document, where a wrong code
+        // could not be corrected.
+        if !matches!(
+            verified.status(),
+            SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided
+        ) {
+            let message = "no issued stamp has this code: check it for typing errors";
+            return Err(Failure::new(Reason::StampUnknown, message).into());
+        }
+        let why = "may be an address that the public cannot open: the operator must set \
+                   serials.public_url";
+        let PublicUrl(base) = base.ok_or_else(|| Failure::invalid("host", why))?;
+        Ok(Response::new(draw(format!("{base}/verify/{}", verified.code), format)?))
     }
 }
 

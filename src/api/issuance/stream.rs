@@ -7,17 +7,17 @@ use futures_util::StreamExt;
 use futures_util::future::OptionFuture;
 use futures_util::stream::{self, BoxStream};
 use stampede_consensus::StreamOrder;
-use stampede_net::deadline;
+use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_net::errors::{Failure, Reason, of_library};
-use stampede_net::metrics::Call;
 use stampede_net::security::Rights;
+use stampede_net::{Call, deadline};
 use stampede_proto::v1;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
-use tonic::{Code, Request, Status, Streaming};
+use tonic::{Status, Streaming};
 
 use super::Issuance;
 use super::outcomes::BatchReport;
-use crate::handler::Handler;
+use crate::admission::sharer::Sharer;
 use crate::ledger_node::LedgerNode;
 use crate::limits;
 use crate::wire::validate;
@@ -25,31 +25,26 @@ use crate::wire::validate;
 impl<N: LedgerNode> Issuance<N> {
     pub(super) fn respond_to_stream(
         &self,
-        request: Request<Streaming<v1::SubmitBatchRequest>>,
+        call: Call,
+        incoming: Streaming<v1::SubmitBatchRequest>,
     ) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
-        let call = self.calls.submit_stream.start();
-        let ends = deadline::requested(request.metadata()).map(|asked| Instant::now() + asked);
-        let rights = Rights::from_request(&request);
-        let handler = self.handler.for_caller(&request);
-        let report = BatchReport::new("SubmitStream", &request, &self.calls);
-        let order = StreamOrder::default();
-        let batches = admitted_batches(request.into_inner(), self.stop.clone(), ends);
+        let ends = deadline::requested(&call.metadata).map(|asked| Instant::now() + asked);
+        let batches = admitted_batches(incoming, self.stop.clone(), ends);
+        let shared = Arc::new(BatchStream {
+            service: self.clone(),
+            report: BatchReport::new("SubmitStream", &call, &self.calls),
+            sharer: Sharer::from_extensions(&call.extensions),
+            rights: call.rights,
+            order: StreamOrder::default(),
+            ends,
+        });
         // The client's reading drives the stream: with this many responses unread, no further batch
         // is accepted. Other clients are not affected. Batches are first polled in arrival order.
         let responses = batches
-            .then(move |batch| {
-                check_batch(
-                    handler.clone(),
-                    rights.clone(),
-                    report.clone(),
-                    order.clone(),
-                    batch,
-                    ends,
-                )
-            })
+            .then(move |batch| shared.clone().check(batch))
             .map(|checked| async { Ok(checked?.await) })
             .buffer_unordered(limits::STREAM_BATCHES_IN_FLIGHT_MAX);
-        defer_error(responses.boxed(), call)
+        defer_error(responses.boxed())
     }
 }
 
@@ -57,31 +52,33 @@ impl<N: LedgerNode> Issuance<N> {
 /// batch is answered.
 type AdmittedBatch = (v1::SubmitBatchRequest, OwnedSemaphorePermit);
 
-/// Validates a batch, and returns a future that submits it.
-async fn check_batch<N: LedgerNode>(
-    handler: Handler<N>,
+/// What the batches of one stream share.
+struct BatchStream<N> {
+    service: Issuance<N>,
     rights: Rights,
+    sharer: Sharer,
     report: BatchReport,
     order: StreamOrder,
-    batch: Result<AdmittedBatch, Status>,
     ends: Option<Instant>,
-) -> Result<impl Future<Output = v1::SubmitBatchResponse> + Send, Status> {
-    let (batch, share) = batch?;
-    let left = ends.map_or(stampede_consensus::limits::CALL_DEADLINE_DEFAULT, |ends| {
-        ends.saturating_duration_since(Instant::now())
-    });
-    let batch = handler
-        .check_batch(
-            batch,
-            &rights,
-            report,
-            left.min(stampede_consensus::limits::CALL_DEADLINE_DEFAULT),
-        )
-        .await;
-    Ok(async move {
-        let _share = share;
-        handler.submit_batch(batch, &rights, Some(&order)).await
-    })
+}
+
+impl<N: LedgerNode> BatchStream<N> {
+    /// Validates a batch, and returns a future that submits it.
+    async fn check(
+        self: Arc<Self>,
+        batch: Result<AdmittedBatch, Status>,
+    ) -> Result<impl Future<Output = v1::SubmitBatchResponse> + Send, Status> {
+        let (batch, share) = batch?;
+        let within = self.ends.map_or(CALL_DEADLINE_DEFAULT, |ends| {
+            ends.saturating_duration_since(Instant::now()).min(CALL_DEADLINE_DEFAULT)
+        });
+        let batch =
+            self.service.check_batch(batch, &self.rights, self.report.clone(), within).await;
+        Ok(async move {
+            let _share = share;
+            self.service.execute_batch(batch, &self.rights, self.sharer, Some(&self.order)).await
+        })
+    }
 }
 
 /// Yields a stream's batches until one is rejected as a whole, the port closes, the deadline
@@ -135,18 +132,14 @@ fn admitted_batches(
 /// Defers the error that ends the stream until the batches in flight have been answered.
 fn defer_error(
     responses: BoxStream<'static, Result<v1::SubmitBatchResponse, Status>>,
-    call: Call,
 ) -> BoxStream<'static, Result<v1::SubmitBatchResponse, Status>> {
-    let state = (responses, Some(call), None::<Status>);
-    stream::unfold(state, |(mut responses, mut call, mut error)| async move {
+    stream::unfold(Some((responses, None)), |state| async move {
+        let (mut responses, mut error) = state?;
         loop {
             match responses.next().await {
-                Some(Ok(response)) => return Some((Ok(response), (responses, call, error))),
+                Some(Ok(response)) => return Some((Ok(response), Some((responses, error)))),
                 Some(Err(status)) => error = Some(status),
-                None => {
-                    call.take()?.end(error.as_ref().map_or(Code::Ok, Status::code));
-                    return error.take().map(|status| (Err(status), (responses, None, None)));
-                }
+                None => return error.map(|status| (Err(status), None)),
             }
         }
     })

@@ -1,7 +1,5 @@
 //! Verification of a printed code: its tag, then the state of its stamp in the ledger.
 
-use std::time::{Duration, Instant};
-
 use stampede_consensus::Consistency;
 use stampede_domain::serial_code::{self, SerialCode};
 use stampede_domain::stamping::SerialOrigin;
@@ -9,8 +7,8 @@ use stampede_domain::{
     DocumentDigest, LedgerView, Order, Series, SeriesCode, StampNumber, Stamping, drill, restore,
     serial_keys,
 };
+use stampede_net::Call;
 use stampede_net::errors::Failure;
-use stampede_net::security::Rights;
 use stampede_proto::v1;
 use stampede_storage::StorageError;
 use stampede_storage::codec::corrupt;
@@ -31,10 +29,8 @@ impl<N: LedgerNode> Issuance<N> {
     pub async fn verify(
         &self,
         request: &v1::VerifySerialRequest,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<v1::VerifySerialResponse, Failure> {
-        let until = Instant::now() + within;
         let consistency = validate::consistency(request.consistency)?;
         let document = validate::optional_document(&request.document_sha256)?;
         let Ok(clean) = serial_code::normalize(&request.code) else { return Ok(mistyped()) };
@@ -49,14 +45,12 @@ impl<N: LedgerNode> Issuance<N> {
             stamp = self.handler.stamp_of(series, code);
             if stamp.is_none() {
                 // The check may read the ledger, and learn its origin.
-                self.handler.check_all_keys(series, until).await?;
+                self.handler.check_all_keys(series, call.deadline).await?;
                 stamp = self.handler.stamp_of(series, code);
             }
         }
         match stamp {
-            Some(stamp) => {
-                self.serial_status(code, stamp, document, rights, consistency, within).await
-            }
+            Some(stamp) => self.serial_status(code, stamp, document, consistency, call).await,
             None if clean.has_check_as_typed(&request.code) => Ok(forged()),
             None => Ok(mistyped()),
         }
@@ -70,9 +64,8 @@ impl<N: LedgerNode> Issuance<N> {
         code: &str,
         (series, number): (SeriesCode, StampNumber),
         document: Option<DocumentDigest>,
-        rights: &Rights,
         consistency: Consistency,
-        within: Duration,
+        call: &Call,
     ) -> Result<v1::VerifySerialResponse, Failure> {
         let stamp = v1::VerifySerialResponse {
             code: code.to_owned(),
@@ -95,7 +88,7 @@ impl<N: LedgerNode> Issuance<N> {
             ))
         };
         let (mark, ((keys, origin), series, held, compared)) =
-            self.handler.read(consistency, within, with_keys).await?;
+            self.handler.read(consistency, call.budget, with_keys).await?;
         self.handler.cache_ledger_keys(&keys, origin, consistency);
         if let Some(series) = series
             && let key = self.handler.cache_key_check(&series)?.for_codes(series.origin)
@@ -113,7 +106,7 @@ impl<N: LedgerNode> Issuance<N> {
         };
         // Show the order id only to callers that may see its account. Otherwise anyone who reads a
         // code off a document could find the buyer's other stamps.
-        if rights.sees_account(&order.account) {
+        if call.rights.sees_account(&order.account) {
             response.order_id = order.id.to_string();
         }
         response.issued_at_ms = order.issue().map_or(0, |issue| wire::ms(issue.at.0));

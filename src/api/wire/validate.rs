@@ -82,6 +82,12 @@ impl From<BadField> for Failure {
     }
 }
 
+impl From<BadField> for tonic::Status {
+    fn from(bad: BadField) -> Self {
+        Failure::from(bad).status()
+    }
+}
+
 pub(super) trait Field<T> {
     fn field(self, field: &'static str) -> Result<T, BadField>;
 }

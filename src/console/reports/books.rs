@@ -4,6 +4,7 @@ use stampede_api::wire::{self, validate};
 use stampede_base::clock;
 use stampede_domain::books::{Amounts, Book, Movement, MovementKind};
 use stampede_domain::{Command, FeatureLevel, Gateway, LedgerTime, SeriesCode};
+use stampede_net::Call;
 use stampede_net::errors::Failure;
 use stampede_proto::admin;
 use stampede_proto::admin::book_service_server::BookService;
@@ -13,9 +14,9 @@ use stampede_storage::{RocksView, StorageError};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
+use super::Reports;
 use super::days::{self, Day};
 use super::filter::optional;
-use super::{Reports, deadline_of};
 
 #[tonic::async_trait]
 impl BookService for Reports {
@@ -23,17 +24,16 @@ impl BookService for Reports {
         &self,
         request: Request<admin::GetBooksRequest>,
     ) -> Result<Response<admin::GetBooksResponse>, Status> {
-        let deadline = deadline_of(&request);
-        self.console.sources.calls.get_books.respond(self.books(request.get_ref(), deadline)).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.books(&request, call.deadline.into()).await?))
     }
 
     async fn list_movements(
         &self,
         request: Request<admin::ListMovementsRequest>,
     ) -> Result<Response<admin::ListMovementsResponse>, Status> {
-        let deadline = deadline_of(&request);
-        let answer = self.movements(request.get_ref(), deadline);
-        self.console.sources.calls.list_movements.respond(answer).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(self.movements(&request, call.deadline.into()).await?))
     }
 }
 

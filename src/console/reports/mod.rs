@@ -15,16 +15,12 @@ mod pacer;
 mod sales;
 mod trail;
 
-use std::sync::Arc;
-
 use filter::List;
 use pacer::Pacer;
 use stampede_api::issuance::Issuance;
 use stampede_api::wire;
 use stampede_domain::{Command, LedgerView as _};
-use stampede_net::deadline;
-use stampede_net::metrics::MethodCalls;
-use stampede_net::security::Rights;
+use stampede_net::Call;
 use stampede_proto::admin::report_service_server::ReportService;
 use stampede_proto::{admin, v1};
 use stampede_storage::codec::decode_audit_record;
@@ -49,10 +45,6 @@ impl Console {
     }
 }
 
-fn deadline_of<T>(request: &Request<T>) -> Instant {
-    Instant::now() + deadline::budget(request.metadata())
-}
-
 fn restored_at_ms(view: &RocksView, log_index: u64) -> Result<u64, StorageError> {
     let record =
         view.audit_record(log_index)?.map(|bytes| decode_audit_record(&bytes)).transpose()?;
@@ -68,12 +60,12 @@ fn restored_at_ms(view: &RocksView, log_index: u64) -> Result<u64, StorageError>
 impl Reports {
     async fn list(
         &self,
-        calls: &Arc<MethodCalls>,
         list: List,
         request: Request<admin::ListNewestRequest>,
     ) -> Result<Response<admin::ListNewestResponse>, Status> {
-        let deadline = deadline_of(&request);
-        calls.respond(lists::page(&self.pacer, list, request.get_ref(), deadline)).await
+        let (call, request) = Call::begin(request);
+        let page = lists::page(&self.pacer, list, &request, call.deadline.into());
+        Ok(Response::new(page.await?))
     }
 
     /// Returns the time of the restore, or `None` if the ledger was never restored. If the read
@@ -100,73 +92,67 @@ impl ReportService for Reports {
         &self,
         request: Request<admin::ListNewestRequest>,
     ) -> Result<Response<admin::ListNewestResponse>, Status> {
-        self.list(&self.console.sources.calls.list_newest_orders, List::Orders, request).await
+        self.list(List::Orders, request).await
     }
 
     async fn list_newest_payments(
         &self,
         request: Request<admin::ListNewestRequest>,
     ) -> Result<Response<admin::ListNewestResponse>, Status> {
-        self.list(&self.console.sources.calls.list_newest_payments, List::Payments, request).await
+        self.list(List::Payments, request).await
     }
 
     async fn list_newest_refunds(
         &self,
         request: Request<admin::ListNewestRequest>,
     ) -> Result<Response<admin::ListNewestResponse>, Status> {
-        self.list(&self.console.sources.calls.list_newest_refunds, List::Refunds, request).await
+        self.list(List::Refunds, request).await
     }
 
     async fn get_account(
         &self,
         request: Request<admin::GetAccountRequest>,
     ) -> Result<Response<admin::GetAccountResponse>, Status> {
-        let deadline = deadline_of(&request);
-        let answer = account::read(&self.pacer, &request.get_ref().account_id, deadline);
-        self.console.sources.calls.get_account.respond(answer).await
+        let (call, request) = Call::begin(request);
+        let answer = account::read(&self.pacer, &request.account_id, call.deadline.into());
+        Ok(Response::new(answer.await?))
     }
 
     async fn list_used_stamps(
         &self,
         request: Request<v1::ListAccountStampsRequest>,
     ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
+        let (call, request) = Call::begin(request);
         let sources = &self.console.sources;
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
         let issuance =
             Issuance::new(sources.handler.clone(), sources.calls.clone(), sources.stop.clone());
-        let answer = issuance.account_stamps(request.get_ref(), &rights, within);
-        sources.calls.list_used_stamps.respond(answer).await
+        Ok(Response::new(issuance.account_stamps(&request, &call).await?))
     }
 
     async fn find(
         &self,
         request: Request<admin::FindRequest>,
     ) -> Result<Response<admin::FindResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let deadline = deadline_of(&request);
-        let answer = find::page(&self.pacer, request.get_ref(), &rights, deadline);
-        self.console.sources.calls.find_records.respond(answer).await
+        let (call, request) = Call::begin(request);
+        let answer = find::page(&self.pacer, &request, &call.rights, call.deadline.into());
+        Ok(Response::new(answer.await?))
     }
 
     async fn get_sales(
         &self,
         request: Request<admin::GetSalesRequest>,
     ) -> Result<Response<admin::GetSalesResponse>, Status> {
-        let deadline = deadline_of(&request);
-        let answer = sales::read(&self.pacer, request.get_ref(), deadline);
-        self.console.sources.calls.get_sales.respond(answer).await
+        let (call, request) = Call::begin(request);
+        Ok(Response::new(sales::read(&self.pacer, &request, call.deadline.into()).await?))
     }
 
     async fn get_nodes(
         &self,
-        _request: Request<admin::GetNodesRequest>,
+        request: Request<admin::GetNodesRequest>,
     ) -> Result<Response<admin::GetNodesResponse>, Status> {
-        let answer = async {
-            let ((_, nodes), restored_at_ms) =
-                tokio::join!(self.console.surveyed(), self.restored_at_ms());
-            Ok(admin::GetNodesResponse { nodes, restored_at_ms })
-        };
-        self.console.sources.calls.get_nodes.respond(answer).await
+        Call::begin(request);
+        let ((_, nodes), restored_at_ms) =
+            tokio::join!(self.console.surveyed(), self.restored_at_ms());
+        Ok(Response::new(admin::GetNodesResponse { nodes, restored_at_ms }))
     }
 }

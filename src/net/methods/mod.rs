@@ -9,10 +9,20 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+use std::sync::LazyLock;
+
 use stampede_consensus::admission::PriorityClass;
 use stampede_domain::Role;
-pub use table::CallMetrics;
-pub(crate) use table::SERVICES;
+
+/// The table's services, with their methods numbered.
+static SERVICES: LazyLock<Vec<(&str, Vec<Method>)>> = LazyLock::new(|| {
+    let mut indexes = 0..;
+    let numbered = |(service, methods): &table::Service| {
+        let methods = methods.iter().zip(&mut indexes);
+        (*service, methods.map(|(method, index)| Method { index, ..*method }).collect())
+    };
+    table::COUNTED.iter().chain(table::UNCOUNTED).map(numbered).collect()
+});
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Allowed {
@@ -71,6 +81,8 @@ impl Port {
 
 #[derive(Debug, Clone, Copy)]
 pub struct Method {
+    /// The position in [`all`], by which a call finds its metrics.
+    pub(crate) index: usize,
     pub name: &'static str,
     pub allowed: Allowed,
     pub(crate) streams: Streams,
@@ -80,6 +92,9 @@ pub struct Method {
     /// Whether a node serves this method even while it is too far behind to know of all revoked
     /// credentials.
     pub(crate) is_served_while_behind: bool,
+    /// Whether the method concerns no ledger, so that a drill's call is served and counted like any
+    /// other.
+    pub(crate) is_shared_with_drills: bool,
 }
 
 /// Group of calls that share a limit, roughly from last shed to first shed.
@@ -167,12 +182,14 @@ const fn client(name: &'static str, kind: CallKind, allowed: Allowed) -> Method 
 
 const fn admin(name: &'static str, allowed: Allowed) -> Method {
     Method {
+        index: 0,
         name,
         allowed,
         streams: Streams::Neither,
         kind: None,
         route: None,
         is_served_while_behind: false,
+        is_shared_with_drills: false,
     }
 }
 
@@ -191,6 +208,10 @@ impl Method {
         Self { is_served_while_behind: true, ..self }
     }
 
+    const fn shared_with_drills(self) -> Self {
+        Self { is_shared_with_drills: true, ..self }
+    }
+
     const fn get(self, path: &'static str) -> Self {
         Self { route: Some(Route { method: "GET", path, output: Output::Json }), ..self }
     }
@@ -206,7 +227,7 @@ impl Method {
 
 impl Streams {
     /// The value of the metric label `grpc_type`.
-    const fn label(self) -> &'static str {
+    pub(crate) const fn label(self) -> &'static str {
         match self {
             Self::Neither => "unary",
             Self::Server => "server_stream",
@@ -227,4 +248,9 @@ pub fn all() -> impl Iterator<Item = (&'static str, &'static Method)> {
     SERVICES
         .iter()
         .flat_map(|(service, methods)| methods.iter().map(move |method| (*service, method)))
+}
+
+/// Returns the methods that have metrics. They are the first of [`all`].
+pub(crate) fn counted() -> impl Iterator<Item = (&'static str, &'static Method)> {
+    all().take(table::COUNTED.iter().map(|(_, methods)| methods.len()).sum())
 }

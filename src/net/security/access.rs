@@ -33,7 +33,8 @@ use super::rights::Rights;
 use super::tls::{Tls, TlsMode};
 use crate::drill_ledger::{self, METADATA_KEY as DRILL_KEY};
 use crate::errors::{Failure, Reason};
-use crate::methods::{self, Allowed};
+use crate::methods::{self, Allowed, Method};
+use crate::metrics::CallMetrics;
 use crate::subject::Notes;
 
 /// The access policy of a node. The default checks nothing.
@@ -120,17 +121,18 @@ impl Access {
         }
     }
 
-    /// Authorizes a call, and attaches its caller's [`Rights`] and its drill to the request. The
-    /// returned value can cut the response off if the credentials are revoked later.
+    /// Authorizes a call of `method`, and attaches its caller's [`Rights`] and its drill to the
+    /// request. The returned value can cut the response off if the credentials are revoked later.
     ///
     /// # Errors
     /// `TLS_REQUIRED`, `CREDENTIALS_INVALID`, `NOT_PERMITTED` or `CATCHING_UP`.
     pub fn authorize<B>(
         &self,
         request: &mut Request<B>,
+        method: Option<&Method>,
         remote: &Remote,
     ) -> Result<Revocable, Failure> {
-        let drill = drill_of(request)?;
+        let drill = drill_of(request.headers(), method)?;
         if let Some(drill) = drill {
             request.extensions_mut().insert(drill);
         }
@@ -143,13 +145,19 @@ impl Access {
         let now = LedgerTime(clock::unix_ms());
         let note_use = |grant: &Grant| policy.note_use(grant, &state, now);
         let notes = request.extensions().get();
-        let checked =
-            policy.check(path, request.headers(), remote.proof(), (&state, now), notes, note_use);
+        let checked = policy.check(
+            (path, method),
+            request.headers(),
+            remote.proof(),
+            (&state, now),
+            notes,
+            note_use,
+        );
         let needs_current_keys = || match &checked {
             Ok(None | Some(Grant { basis: Basis::LocalSocket, .. })) | Err(Denied::Ended(_)) => {
                 false
             }
-            Ok(Some(_)) => methods::find(path).is_some_and(|method| !method.is_served_while_behind),
+            Ok(Some(_)) => method.is_some_and(|method| !method.is_served_while_behind),
             Err(Denied::For(denial, _)) => {
                 *denial == Denial::CredentialsInvalid && bearer_key(request.headers()).is_some()
             }
@@ -191,15 +199,15 @@ impl Policy {
     /// of any genuine credentials, even if they have ended.
     fn check(
         &self,
-        path: &str,
+        (path, method): (&str, Option<&Method>),
         headers: &HeaderMap,
         proof: &Proof,
         (state, now): (&AccessState, LedgerTime),
         notes: Option<&Notes>,
         note_use: impl FnOnce(&Grant),
     ) -> Result<Option<Grant>, Denied> {
-        let (method, allowed) = methods::find(path)
-            .map_or(("this method", None), |method| (method.name, Some(method.allowed)));
+        let (method, allowed) =
+            method.map_or(("this method", None), |method| (method.name, Some(method.allowed)));
         let is_plaintext = matches!(proof, Proof::Plaintext);
         if allowed == Some(Allowed::Anyone) {
             return Ok(None);
@@ -331,9 +339,9 @@ fn has_misplaced_key(headers: &HeaderMap) -> bool {
 
 /// Returns the drill that a call's metadata names, and fails if drills may not call the method.
 /// Methods that need no credentials, such as health checks, ignore the metadata.
-fn drill_of<B>(request: &Request<B>) -> Result<Option<DrillId>, Failure> {
-    let Some(value) = request.headers().get(DRILL_KEY) else { return Ok(None) };
-    match methods::find(request.uri().path()).map(|method| method.allowed) {
+fn drill_of(headers: &HeaderMap, method: Option<&Method>) -> Result<Option<DrillId>, Failure> {
+    let Some(value) = headers.get(DRILL_KEY) else { return Ok(None) };
+    match method.map(|method| method.allowed) {
         Some(Allowed::Anyone | Allowed::Public) => Ok(None),
         Some(allowed) if allowed.includes(Role::Drill) => {
             let drill = value.to_str().ok().and_then(DrillId::parse);
@@ -352,10 +360,11 @@ pub fn bearer_key(headers: &HeaderMap) -> Option<&str> {
         .filter(|token| scheme.eq_ignore_ascii_case("bearer") && token.starts_with(api_key::PREFIX))
 }
 
-/// The services of a port, behind its access check.
+/// The services of a port, behind its access check and its call metrics.
 #[derive(Clone)]
 pub struct Guarded {
     pub access: Access,
+    pub calls: Arc<CallMetrics>,
     pub real: Routes,
     /// The services for the calls of a drill.
     pub drills: Routes,
@@ -372,16 +381,19 @@ impl Service<Request<Body>> for Guarded {
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         let remote = request.extensions().get::<Remote>().cloned().unwrap_or_default();
-        match self.access.authorize(&mut request, &remote) {
-            Ok(revocable) => {
-                let routes = if drill_ledger::drill_id(&request).is_some() {
-                    &mut self.drills
-                } else {
-                    &mut self.real
-                };
-                routes.call(request).map_ok(|response| revocable.watch(response)).boxed()
-            }
-            Err(failure) => ready(Ok(failure.status().into_http())).boxed(),
-        }
+        let method = methods::find(request.uri().path());
+        let revocable = match self.access.authorize(&mut request, method, &remote) {
+            Ok(revocable) => revocable,
+            Err(failure) => return ready(Ok(failure.status().into_http())).boxed(),
+        };
+
+        let is_shared = method.is_some_and(|method| method.is_shared_with_drills);
+        let (routes, calls) = if drill_ledger::drill_id(&request).is_some() && !is_shared {
+            (&mut self.drills, self.calls.of_drills())
+        } else {
+            (&mut self.real, &self.calls)
+        };
+        let served = calls.count(method, routes.call(request));
+        served.map_ok(|response| revocable.watch(response)).boxed()
     }
 }

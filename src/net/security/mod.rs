@@ -1,7 +1,7 @@
 //! TLS, authentication and authorization. `docs/operate/security.md` has the threat model.
 //!
 //! A connection is trusted while its certificate chains to a current CA and has not expired
-//! (`stream`). A call is allowed if its credentials name a role that `table` lists for the method
+//! (`stream`). A call is allowed if its credentials name a role that the method's row lists
 //! ([`Access`]). Within the method, the caller's [`Rights`] decide which orders it may see or
 //! change.
 
@@ -18,7 +18,6 @@ mod recorder;
 mod revocable;
 mod rights;
 mod stream;
-pub mod table;
 mod tls;
 mod verifier;
 mod without_ledger;

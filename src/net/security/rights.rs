@@ -65,11 +65,6 @@ impl Rights {
         }))
     }
 
-    /// Returns the rights that [`super::Access`] attached to a request.
-    pub fn from_request<T>(request: &tonic::Request<T>) -> Self {
-        request.extensions().get::<Self>().cloned().unwrap_or_default()
-    }
-
     pub fn caller(&self) -> Option<Caller> {
         self.0.as_ref().map(|identified| identified.caller)
     }

@@ -146,7 +146,7 @@ impl Ports {
         let served = stampede_api::port::serve_cluster(
             listeners.client,
             edge.clone(),
-            stampede_refunds::payout_links(refunder.clone(), calls.clone()),
+            stampede_refunds::payout_links(refunder.clone()),
             feed,
             calls.clone(),
             signals(&close_outer),
@@ -250,8 +250,9 @@ fn serve_peers(
         move || node_summary(&node, &calls, Some(&*internals))
     });
     let stop = close.subscribe();
-    let service = Peers::new(node, identity, secrets, summary, calls.clone(), on_error, stop);
-    let served = stampede_peers::service::serve_peers(listener, service, close.subscribe());
+    let service = Peers::new(node, identity, secrets, summary, on_error, stop);
+    let served =
+        stampede_peers::service::serve_peers(listener, service, calls.clone(), close.subscribe());
     JoinSet::from_iter([served.map(ended("peer"))])
 }
 

@@ -3,7 +3,6 @@
 mod snapshot_intake;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
@@ -24,10 +23,10 @@ use stampede_domain::FeatureLevel;
 use stampede_net::connection::listener::{Listener, connections};
 use stampede_net::connection::shutdown::stopped;
 use stampede_net::errors::{Failure, OnStorageError, Reason, stop_for};
-use stampede_net::metrics::{CallMetrics, MethodCalls};
+use stampede_net::metrics::{CallMetrics, Timer};
 use stampede_net::security::{Acceptor, Guarded, Tls};
 use stampede_net::server::{ServeError, settings};
-use stampede_net::{deadline, fields};
+use stampede_net::{Call, fields};
 use stampede_storage::LedgerStore as _;
 use stampede_storage::data_dir::NodeIdentity;
 use stampede_storage::proto::MemberNode;
@@ -52,7 +51,6 @@ pub struct Peers {
     identity: ClusterIdentity,
     gateway_secrets: GatewaySecrets,
     summary: Summary,
-    calls: Arc<CallMetrics>,
     on_storage_error: OnStorageError,
     snapshots: SnapshotIntake,
     /// Becomes true when the port closes. It ends the peers' streams, which never end by
@@ -67,12 +65,11 @@ impl Peers {
         identity: ClusterIdentity,
         gateway_secrets: GatewaySecrets,
         summary: Summary,
-        calls: Arc<CallMetrics>,
         on_storage_error: OnStorageError,
         stop: watch::Receiver<bool>,
     ) -> Self {
         let snapshots = SnapshotIntake::new(node.clone(), stop.clone());
-        Self { node, identity, gateway_secrets, summary, calls, on_storage_error, snapshots, stop }
+        Self { node, identity, gateway_secrets, summary, on_storage_error, snapshots, stop }
     }
 
     pub(crate) fn gate(&self, acceptor: Acceptor) -> PeerGate {
@@ -83,58 +80,16 @@ impl Peers {
         self.identity.admit(metadata, &self.node.ledger().meta())
     }
 
-    /// Passes a unary call to consensus, if it comes from a member.
-    async fn serve_member<Q, A, F>(
-        &self,
-        calls: &Arc<MethodCalls>,
-        request: Request<Q>,
-        handle: impl FnOnce(Q) -> F,
-    ) -> Result<Response<A>, Status>
-    where
-        F: Future<Output = Result<A, PeerError>>,
-    {
-        let handled = async move {
-            self.check_member(request.metadata())?;
-            handle(request.into_inner()).await.map_err(Failure::from)
-        };
-        calls.respond(handled).await
+    /// Begins a call that only a member may make.
+    fn begin_from_member<Q>(&self, request: Request<Q>) -> Result<(Call, Q), Failure> {
+        let (call, request) = Call::begin(request);
+        self.check_member(&call.metadata)?;
+        Ok((call, request))
     }
+}
 
-    async fn admit_joiner(
-        &self,
-        request: AdmitRequest,
-        within: Duration,
-    ) -> Result<AdmitResponse, Failure> {
-        let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.data().identity();
-        let JoinIds { token, joiner } = validate_admit_request(&request, &cluster_id)?;
-        // Only the leader compares the keys. A follower that itself has a wrong key would otherwise
-        // refuse a valid node.
-        if self.identity.peer_lacks_a_serial_key(&request.serial_key_checks)
-            && self.node.status().leads()
-        {
-            return Err(Failure::new(
-                Reason::OtherSerialKey,
-                "the joining node lacks a serial key that the leader holds",
-            ));
-        }
-        let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
-        let supported = FeatureLevel(supported_level);
-        let addresses = MemberNode { node_id: 0, peer_address, client_address };
-        let result =
-            match self.node.admit(token, &secret, joiner, addresses, supported, within).await {
-                Ok(node_id) => {
-                    admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name })
-                }
-                Err(MemberError::NotLeader { leader }) => {
-                    let members = self.node.status().members;
-                    let leader = members.into_iter().find(|member| Some(member.node_id) == leader);
-                    let peer_address = leader.map(|leader| leader.peer_address).unwrap_or_default();
-                    admit_response::Result::AskLeader(AskLeader { peer_address })
-                }
-                Err(error) => return Err(error.into()),
-            };
-        Ok(AdmitResponse { result: Some(result) })
-    }
+fn respond<A>(result: Result<A, PeerError>) -> Result<Response<A>, Status> {
+    Ok(Response::new(result.map_err(Failure::from)?))
 }
 
 #[tonic::async_trait]
@@ -146,9 +101,9 @@ impl PeerService for Peers {
         &self,
         request: Request<Streaming<AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
-        let call = self.calls.append.start();
-        self.check_member(request.metadata())?;
-        let incoming = request.into_inner();
+        let (call, incoming) = Call::begin(request);
+        let timer = Timer::take_current();
+        self.check_member(&call.metadata)?;
         let stopped = stopped(self.stop.clone());
         // A broken request ends the stream, because skipping it would lose its entries.
         let unread = Arc::new(Mutex::new(None));
@@ -166,9 +121,10 @@ impl PeerService for Peers {
             .node
             .on_append(requests.boxed())
             .map(|response| response.map_err(|error| Failure::from(error).status()));
+        // The call counts as cancelled unless it gets to the end of the leader's requests.
         let end = stream::once(async move {
             let status = unread.lock().take();
-            call.end(status.as_ref().map_or(Code::Ok, Status::code));
+            timer.end(status.as_ref().map_or(Code::Ok, Status::code));
             status
         });
         let end = end.filter_map(|status| std::future::ready(status.map(Err)));
@@ -179,80 +135,103 @@ impl PeerService for Peers {
         &self,
         request: Request<IdentifyRequest>,
     ) -> Result<Response<IdentifyResponse>, Status> {
-        let identified = async {
-            let NodeIdentity { cluster_id, cluster_name, .. } =
-                self.identity.identify(request.metadata())?;
-            let status = self.node.status();
-            // A term above 0 also shows that the cluster exists, because a vote is granted only
-            // after some member has started the log.
-            let made = status.initialized || status.term > 0;
-            let certificates = self.identity.tls().map(Tls::current);
-            let own = certificates.as_ref().map(|certificates| &certificates.own);
-            Ok(IdentifyResponse {
-                cluster_id,
-                cluster_name,
-                made,
-                restored: self.node.restored_members().is_some(),
-                serial_key_checks: self.identity.serial_key_checks.to_vec(),
-                // Read `is_overriding` before the membership. In the other order, the response
-                // could say that the address overrides have ended, but carry a membership with
-                // the old addresses.
-                overrides_addresses: self.identity.addresses().is_overriding(),
-                membership: self.node.ledger().meta().membership,
-                leads: self.node.hears_a_majority(),
-                certificate_key_blake3: own
-                    .map(|own| own.public_key.to_vec().into())
-                    .unwrap_or_default(),
-                certificate_expires_at_ms: own.map_or(0, |own| node_keys::expiry_of(own).0),
-                gateway_secrets: (self.gateway_secrets)(),
-            })
-        };
-        self.calls.identify.respond(identified).await
+        let (call, _) = Call::begin(request);
+        let NodeIdentity { cluster_id, cluster_name, .. } =
+            self.identity.identify(&call.metadata)?;
+        let status = self.node.status();
+        // A term above 0 also shows that the cluster exists, because a vote is granted only after
+        // some member has started the log.
+        let made = status.initialized || status.term > 0;
+        let certificates = self.identity.tls().map(Tls::current);
+        let own = certificates.as_ref().map(|certificates| &certificates.own);
+        Ok(Response::new(IdentifyResponse {
+            cluster_id,
+            cluster_name,
+            made,
+            restored: self.node.restored_members().is_some(),
+            serial_key_checks: self.identity.serial_key_checks.to_vec(),
+            // Read `is_overriding` before the membership. In the other order, the response
+            // could say that the address overrides have ended, but carry a membership with
+            // the old addresses.
+            overrides_addresses: self.identity.addresses().is_overriding(),
+            membership: self.node.ledger().meta().membership,
+            leads: self.node.hears_a_majority(),
+            certificate_key_blake3: own
+                .map(|own| own.public_key.to_vec().into())
+                .unwrap_or_default(),
+            certificate_expires_at_ms: own.map_or(0, |own| node_keys::expiry_of(own).0),
+            gateway_secrets: (self.gateway_secrets)(),
+        }))
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
-        let joined = async {
-            let failed = |error| stop_for(&self.on_storage_error, &error);
-            self.identity.join(request.metadata(), failed).await?;
-            Ok(JoinResponse {})
-        };
-        self.calls.join.respond(joined).await
+        let (call, _) = Call::begin(request);
+        let failed = |error| stop_for(&self.on_storage_error, &error);
+        self.identity.join(&call.metadata, failed).await?;
+        Ok(Response::new(JoinResponse {}))
     }
 
     async fn admit(
         &self,
         request: Request<AdmitRequest>,
     ) -> Result<Response<AdmitResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        self.calls.admit.respond(self.admit_joiner(request.into_inner(), within)).await
+        let (call, request) = Call::begin(request);
+        let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.data().identity();
+        let JoinIds { token, joiner } = validate_admit_request(&request, &cluster_id)?;
+        // Only the leader compares the keys. A follower that itself has a wrong key would otherwise
+        // refuse a valid node.
+        if self.identity.peer_lacks_a_serial_key(&request.serial_key_checks)
+            && self.node.status().leads()
+        {
+            let message = "the joining node lacks a serial key that the leader holds";
+            return Err(Failure::new(Reason::OtherSerialKey, message).into());
+        }
+        let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
+        let supported = FeatureLevel(supported_level);
+        let addresses = MemberNode { node_id: 0, peer_address, client_address };
+        let admitted = self.node.admit(token, &secret, joiner, addresses, supported, call.budget);
+        let result = match admitted.await {
+            Ok(node_id) => {
+                admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name })
+            }
+            Err(MemberError::NotLeader { leader }) => {
+                let members = self.node.status().members;
+                let leader = members.into_iter().find(|member| Some(member.node_id) == leader);
+                let peer_address = leader.map(|leader| leader.peer_address).unwrap_or_default();
+                admit_response::Result::AskLeader(AskLeader { peer_address })
+            }
+            Err(error) => return Err(Failure::from(error).into()),
+        };
+        Ok(Response::new(AdmitResponse { result: Some(result) }))
     }
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
-        let handle = |message| self.node.on_vote(message);
-        self.serve_member(&self.calls.vote, request, handle).await
+        let (_, request) = self.begin_from_member(request)?;
+        respond(self.node.on_vote(request).await)
     }
 
     async fn pre_vote(
         &self,
         request: Request<VoteRequest>,
     ) -> Result<Response<VoteResponse>, Status> {
-        let handle = |message| self.node.on_pre_vote(message);
-        self.serve_member(&self.calls.pre_vote, request, handle).await
+        let (_, request) = self.begin_from_member(request)?;
+        respond(self.node.on_pre_vote(request).await)
     }
 
     async fn transfer_snapshot(
         &self,
         request: Request<Streaming<SnapshotRequest>>,
     ) -> Result<Response<Self::TransferSnapshotStream>, Status> {
-        let call = self.calls.transfer_snapshot.start();
-        self.check_member(request.metadata())?;
+        let (call, parts) = Call::begin(request);
+        let timer = Timer::take_current();
+        self.check_member(&call.metadata)?;
         let (reports, progress) = mpsc::channel(1);
         let snapshots = self.snapshots.clone();
-        // The transfer has its own task, so that a complete snapshot is installed even if the
-        // connection breaks.
+        // The transfer has its own task, so that a complete snapshot is installed and counted even
+        // if the connection breaks.
         tokio::spawn(async move {
-            let last = snapshots.resume(request.into_inner(), &reports).await;
-            call.end(last.as_ref().map_or_else(Status::code, |_| Code::Ok));
+            let last = snapshots.resume(parts, &reports).await;
+            timer.end(last.as_ref().map_or_else(Status::code, |_| Code::Ok));
             drop(reports.send(last.map(|step| SnapshotProgress { step: Some(step) })).await);
         });
         Ok(Response::new(ReceiverStream::new(progress)))
@@ -262,73 +241,64 @@ impl PeerService for Peers {
         &self,
         request: Request<TransferLeaderRequest>,
     ) -> Result<Response<TransferLeaderResponse>, Status> {
-        let handle = |message| self.node.on_transfer_leader(message);
-        self.serve_member(&self.calls.peer_transfer_leader, request, handle).await
+        let (_, request) = self.begin_from_member(request)?;
+        respond(self.node.on_transfer_leader(request).await)
     }
 
     async fn propose(
         &self,
         request: Request<ProposeRequest>,
     ) -> Result<Response<ProposeResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let handle = |message| self.node.on_propose(message, within);
-        self.serve_member(&self.calls.propose, request, handle).await
+        let (call, request) = self.begin_from_member(request)?;
+        respond(self.node.on_propose(request, call.budget).await)
     }
 
     async fn read_index(
         &self,
         request: Request<ReadIndexRequest>,
     ) -> Result<Response<ReadIndexResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let handle = |message| self.node.on_read_index(message, within);
-        self.serve_member(&self.calls.read_index, request, handle).await
+        let (call, request) = self.begin_from_member(request)?;
+        respond(self.node.on_read_index(request, call.budget).await)
     }
 
     async fn level(
         &self,
         request: Request<LevelRequest>,
     ) -> Result<Response<LevelResponse>, Status> {
-        let handle = |message| self.node.on_level(message);
-        self.serve_member(&self.calls.level, request, handle).await
+        let (_, request) = self.begin_from_member(request)?;
+        respond(self.node.on_level(request).await)
     }
 
     async fn inspect(
         &self,
         request: Request<InspectRequest>,
     ) -> Result<Response<InspectResponse>, Status> {
-        let handle = |message| self.node.on_inspect(message);
-        self.serve_member(&self.calls.inspect, request, handle).await
+        let (_, request) = self.begin_from_member(request)?;
+        respond(self.node.on_inspect(request).await)
     }
 
     async fn summary(
         &self,
         request: Request<SummaryRequest>,
     ) -> Result<Response<SummaryResponse>, Status> {
-        let summarized = async {
-            self.check_member(request.metadata())?;
-            Ok((self.summary)())
-        };
-        self.calls.summary.respond(summarized).await
+        self.begin_from_member(request)?;
+        Ok(Response::new((self.summary)()))
     }
 
     async fn fitness(
         &self,
         request: Request<FitnessReport>,
     ) -> Result<Response<FitnessReport>, Status> {
-        let exchanged = async {
-            self.check_member(request.metadata())?;
-            Ok(self.node.on_fitness(request.into_inner()))
-        };
-        self.calls.fitness.respond(exchanged).await
+        let (_, report) = self.begin_from_member(request)?;
+        Ok(Response::new(self.node.on_fitness(report)))
     }
 
     async fn digest(
         &self,
         request: Request<DigestRequest>,
     ) -> Result<Response<DigestResponse>, Status> {
-        let within = deadline::budget(request.metadata());
-        let handle = |message| self.node.on_digest(message, within);
-        self.serve_member(&self.calls.digest, request, handle).await
+        let (call, request) = self.begin_from_member(request)?;
+        respond(self.node.on_digest(request, call.budget).await)
     }
 }
 
@@ -339,6 +309,7 @@ impl PeerService for Peers {
 pub fn serve_peers(
     listener: Listener,
     peers: Peers,
+    calls: Arc<CallMetrics>,
     stop: watch::Receiver<bool>,
 ) -> BoxFuture<'static, Result<(), ServeError>> {
     let gate = peers.gate(listener.acceptor.clone());
@@ -348,6 +319,7 @@ pub fn serve_peers(
     let service = InterceptedService::new(service, gate);
     let guarded = Guarded {
         access: listener.access.clone(),
+        calls,
         real: Routes::new(service).prepare(),
         drills: Routes::default(),
     };

@@ -19,9 +19,7 @@ use stampede_domain::Refusal;
 use stampede_input::gateway::Source;
 use stampede_net::errors::{Failure, Reason};
 use stampede_net::limits::CALL_BYTES_MAX;
-use stampede_net::metrics::CallMetrics;
-use stampede_net::security::Rights;
-use stampede_net::{accepting, deadline};
+use stampede_net::{Call, accepting};
 use stampede_proto::v1;
 use stampede_proto::v1::payout_link_service_server::{PayoutLinkService, PayoutLinkServiceServer};
 use tokio::time::timeout;
@@ -31,14 +29,13 @@ use tonic::{Request, Response, Status};
 use crate::{Refunder, limits, unavailable};
 
 /// Returns the client port's `PayoutLinkService`.
-pub fn payout_links<N: LedgerNode>(refunder: Arc<Refunder<N>>, calls: Arc<CallMetrics>) -> Routes {
-    let service = PayoutLinkServiceServer::new(PayoutLinks { refunder, calls });
+pub fn payout_links<N: LedgerNode>(refunder: Arc<Refunder<N>>) -> Routes {
+    let service = PayoutLinkServiceServer::new(PayoutLinks { refunder });
     Routes::new(accepting!(service, CALL_BYTES_MAX)).prepare()
 }
 
 struct PayoutLinks<N> {
     refunder: Arc<Refunder<N>>,
-    calls: Arc<CallMetrics>,
 }
 
 #[tonic::async_trait]
@@ -47,30 +44,27 @@ impl<N: LedgerNode> PayoutLinkService for PayoutLinks<N> {
         &self,
         request: Request<v1::RequestPayoutLinkRequest>,
     ) -> Result<Response<v1::RequestPayoutLinkResponse>, Status> {
-        let rights = Rights::from_request(&request);
-        let within = deadline::budget(request.metadata());
-        let v1::RequestPayoutLinkRequest { gateway, payment_id, email } = request.into_inner();
-        let requested = async {
-            let name = validate::payment_name(&gateway, &payment_id)?;
-            check_email(&email)?;
-            let refunder = Arc::clone(&self.refunder);
-            let shown = name.to_string();
-            let full = |_| Failure::new(Reason::Overloaded, "too many payout links are being made");
-            let slot = Arc::clone(&refunder.link_requests).try_acquire_owned().map_err(full)?;
-            // Run the work in its own task, so that it continues if the caller gives up. Xendit
-            // states a link's id only once, so its response must not be lost.
-            let work = tokio::spawn(async move {
-                let _slot = slot;
-                refunder.request_link(&name, &email, &rights).await
-            });
-            let late = "the deadline passed, and the link may still be made";
-            let response = match timeout(within, work).await {
-                Ok(Ok(response)) => response,
-                Ok(Err(_)) | Err(_) => Err(unavailable(Source::Xendit, late)),
-            };
-            response.map_err(|failure| failure.about("payment", shown))
+        let (call, request) = Call::begin(request);
+        let Call { rights, budget, .. } = call;
+        let v1::RequestPayoutLinkRequest { gateway, payment_id, email } = request;
+        let name = validate::payment_name(&gateway, &payment_id)?;
+        check_email(&email)?;
+        let refunder = Arc::clone(&self.refunder);
+        let shown = name.to_string();
+        let full = |_| Failure::new(Reason::Overloaded, "too many payout links are being made");
+        let slot = Arc::clone(&refunder.link_requests).try_acquire_owned().map_err(full)?;
+        // Run the work in its own task, so that it continues if the caller gives up. Xendit
+        // states a link's id only once, so its response must not be lost.
+        let work = tokio::spawn(async move {
+            let _slot = slot;
+            refunder.request_link(&name, &email, &rights).await
+        });
+        let late = "the deadline passed, and the link may still be made";
+        let response = match timeout(budget, work).await {
+            Ok(Ok(response)) => response,
+            Ok(Err(_)) | Err(_) => Err(unavailable(Source::Xendit, late)),
         };
-        self.calls.request_payout_link.respond(requested).await
+        Ok(Response::new(response.map_err(|failure| failure.about("payment", shown))?))
     }
 }
 

@@ -62,7 +62,8 @@ async fn purchase_in_rest_is_the_same_purchase_in_grpc() {
         (&found["payment"]["amount_idr"], found["payment"].get("refund")),
         (&json!(20_000), None)
     );
-    assert_eq!(node.calls.place_order.started(), 2, "both count as calls of the one method");
+    let orders = node.calls.find("/stampede.v1.IssuanceService/PlaceOrder").unwrap();
+    assert_eq!(orders.started(), 2, "both count as calls of the one method");
     node.stop().await;
 }
 

@@ -1,6 +1,7 @@
 //! Tests of the metrics that dashboards read during an outage or a drill.
 
 use stampede_consensus::status_metrics::publish_members;
+use stampede_net::methods;
 
 use super::*;
 use crate::readiness::tests::member;
@@ -25,10 +26,13 @@ fn new_leader_reports_no_lag_for_a_peer_that_has_not_responded() {
 #[test]
 fn drill_metrics_count_only_the_unary_client_calls_of_drills() {
     let calls = CallMetrics::new();
-    calls.place_order.start().end(tonic::Code::Internal);
-    calls.of_drills().scan_ledger.start().end(tonic::Code::Ok);
-    calls.of_drills().place_order.start().end(tonic::Code::Unavailable);
-    calls.of_drills().record_payment.start().end(tonic::Code::Unavailable);
+    let order = methods::find("/stampede.v1.IssuanceService/PlaceOrder");
+    let payment = methods::find("/stampede.v1.IssuanceService/RecordPayment");
+    let scan = methods::find("/stampede.admin.v1.AdminService/ScanLedger");
+    calls.count_rejection(order, tonic::Code::Internal);
+    calls.of_drills().count_rejection(scan, tonic::Code::Ok);
+    calls.of_drills().count_rejection(order, tonic::Code::Unavailable);
+    calls.of_drills().count_rejection(payment, tonic::Code::Unavailable);
     let page = Page::render(|page| stampede_net::metrics::publish(page, &calls));
     let mut handled = series(&page, "stampede_drill_ledger_handled_total");
     handled.retain(|line| !line.ends_with(" 0"));

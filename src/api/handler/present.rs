@@ -4,7 +4,7 @@
 //! the response also gets the present state from a linearizable read. For a first execution, the
 //! state is derived from the outcome alone, which needs no read.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use stampede_domain::description::{Description, Effect};
 use stampede_domain::ledger::payment_ids;
@@ -12,11 +12,12 @@ use stampede_domain::refund::status::RefundContext;
 use stampede_domain::{
     Command, LedgerView, OrderId, Outcome, Payment, PaymentName, SeriesCode, StampNumber,
 };
+use stampede_net::Call;
 use stampede_net::errors::Failure;
 use stampede_net::security::Rights;
 use stampede_proto::v1::{self, OrderState, PresentState};
 
-use crate::handler::Handler;
+use super::Handler;
 use crate::ledger_node::LedgerNode;
 use crate::wire;
 
@@ -193,7 +194,7 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Like [`Self::present_state`], with one read for all repeats of a batch.
-    pub(super) async fn present_states(
+    pub(crate) async fn present_states(
         &self,
         executed: &[Executed<'_>],
         rights: &Rights,
@@ -236,13 +237,12 @@ impl<N: LedgerNode> Handler<N> {
     pub async fn execute_with_state(
         &self,
         command: Command,
-        rights: &Rights,
-        within: Duration,
+        call: &Call,
     ) -> Result<(v1::Receipt, Outcome, Option<PresentState>), Failure> {
-        let deadline = Instant::now() + within;
-        let command = rights.attribute(command)?;
-        let (receipt, outcome) = self.execute(command.clone(), within).await?;
-        let present = self.present_state((&command, receipt, &outcome), rights, deadline).await?;
+        let command = call.rights.attribute(command)?;
+        let (receipt, outcome) = self.execute(command.clone(), call.time_left()).await?;
+        let present =
+            self.present_state((&command, receipt, &outcome), &call.rights, call.deadline).await?;
         Ok((receipt, outcome, Some(present)))
     }
 }
