@@ -1,13 +1,12 @@
 //! Server of the client port. gRPC and REST calls pass the same access check and load shedding.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
+use hyper::Request;
 use hyper::body::Incoming;
-use hyper::{Request, Response};
 use stampede_base::descriptors::Share;
 use stampede_net::accepting;
 use stampede_net::connection::http2::{self, CallResponse, headers_only_response};
@@ -18,7 +17,7 @@ use stampede_net::connection::shutdown::stopped;
 use stampede_net::connection::{http1, protocols};
 use stampede_net::drill_ledger::{self, PerDrill};
 use stampede_net::limits::CALL_BYTES_MAX;
-use stampede_net::methods::{self, Method, Port};
+use stampede_net::methods::{self, Port};
 use stampede_net::metrics::CallMetrics;
 use stampede_net::security::{Remote, Rights};
 use stampede_net::server::{ServeError, Signals, standard_services};
@@ -39,7 +38,7 @@ use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::service::Routes;
 
-use crate::admission::load_shed::{LoadShed, NodeCallbacks};
+use crate::admission::load_shed::{LoadShed, NodeCallbacks, Serve, Served};
 use crate::admission::sharer::Sharer;
 use crate::events::Feed;
 use crate::events::service::{Events, InFlight};
@@ -154,22 +153,22 @@ fn grpc_services<N: LedgerNode>(
         let events = Events { handler, feed: feed.clone(), in_flight: in_flight.clone(), stop };
         accepting!(EventServiceServer::new(events), CALL_BYTES_MAX)
     });
-    let stamps = backend.without_drills(|backend| {
-        accepting!(StampServiceServer::new(backend.issuance()), CALL_BYTES_MAX)
-    });
-    let receipts = backend.without_drills(|backend| {
-        accepting!(ReceiptServiceServer::new(backend.issuance()), CALL_BYTES_MAX)
-    });
-    let links = backend.without_drills(|_| payout_links);
+    let stamps = accepting!(StampServiceServer::new(backend.clone().issuance()), CALL_BYTES_MAX);
+    let stamps = backend.without_drills(erased(stamps));
+    let receipts =
+        accepting!(ReceiptServiceServer::new(backend.clone().issuance()), CALL_BYTES_MAX);
+    let receipts = backend.without_drills(erased(receipts));
+    let links =
+        backend.without_drills(Box::new(move |request| payout_links.clone().call(request).boxed()));
 
     let denials = issuance.real.clone();
     let routes = BTreeMap::from([
-        (ISSUANCE, issuance.route()),
-        (DOCUMENTS, documents.route()),
-        (EVENTS, events.route()),
-        (STAMPS, stamps.route()),
-        (RECEIPTS, receipts.route()),
-        (PAYOUT_LINKS, links.route()),
+        (ISSUANCE, issuance),
+        (DOCUMENTS, documents),
+        (EVENTS, events),
+        (STAMPS, stamps),
+        (RECEIPTS, receipts),
+        (PAYOUT_LINKS, links),
     ]);
 
     let standard = standard_services(proto::CLIENT_DESCRIPTORS, signals)?.prepare();
@@ -189,7 +188,8 @@ fn grpc_services<N: LedgerNode>(
 
         let path = request.uri().path();
         let is_stream = path == SUBMIT_STREAM;
-        let Some((&service, route)) = service_of(path).and_then(|name| routes.get_key_value(name))
+        let Some((&service, instances)) =
+            service_of(path).and_then(|name| routes.get_key_value(name))
         else {
             let explain = stampede_net::server::explaining(Port::Client, path);
             return Ok(standard.clone().call(request).map_ok(explain).boxed());
@@ -203,7 +203,7 @@ fn grpc_services<N: LedgerNode>(
         }
 
         // A stream or a wait for events may last until after its credentials are revoked.
-        let served = route(method, request)?;
+        let served = instances.for_request(&request).call(method, request)?;
         if is_stream {
             Ok(served.map_ok(|response| revocable.watch(response)).boxed())
         } else if service == EVENTS {
@@ -242,9 +242,9 @@ impl<N: LedgerNode> Backend<N> {
         Issuance::new(self.handler, self.calls, self.stop)
     }
 
-    /// Builds a service that works only on the real ledger.
-    fn without_drills<S>(&self, build: impl FnOnce(Self) -> S) -> Instances<S> {
-        Instances { real: self.shedding(build(self.clone()), Limiter::Shared), drills: None }
+    /// Returns the instance of a service that works only on the real ledger.
+    fn without_drills(&self, service: Serve) -> Instances {
+        Instances { real: self.shedding(service, Limiter::Shared), drills: None }
     }
 
     /// Builds a service that also serves each drill, from that drill's own ledger.
@@ -252,8 +252,11 @@ impl<N: LedgerNode> Backend<N> {
         &self,
         limiter: Limiter,
         build: impl Fn(Self) -> S + Send + Sync + 'static,
-    ) -> Instances<S> {
-        let real = self.shedding(build(self.clone()), limiter);
+    ) -> Instances
+    where
+        S: Service<Request<Body>, Future = Served> + Clone + Send + Sync + 'static,
+    {
+        let real = self.shedding(erased(build(self.clone())), limiter);
 
         let of_drills = Self { calls: self.calls.of_drills().clone(), ..self.clone() };
         let template = of_drills.clone();
@@ -261,10 +264,10 @@ impl<N: LedgerNode> Backend<N> {
             build(Self { handler: template.handler.for_ledger(Some(drill)), ..template.clone() })
         });
 
-        Instances { real, drills: Some(of_drills.shedding(per_drill, limiter)) }
+        Instances { real, drills: Some(of_drills.shedding(erased(per_drill), limiter)) }
     }
 
-    fn shedding<S>(&self, service: S, limiter: Limiter) -> LoadShed<S> {
+    fn shedding(&self, service: Serve, limiter: Limiter) -> LoadShed {
         let limiter = match limiter {
             Limiter::Shared => self.handler.limiter().clone(),
             Limiter::Own => Arc::default(),
@@ -274,29 +277,24 @@ impl<N: LedgerNode> Backend<N> {
     }
 }
 
-/// The instances of one gRPC service, each behind load shedding.
-struct Instances<S> {
-    real: LoadShed<S>,
-    drills: Option<LoadShed<PerDrill<S>>>,
+fn erased<S>(service: S) -> Serve
+where
+    S: Service<Request<Body>, Future = Served> + Clone + Send + Sync + 'static,
+{
+    Box::new(move |request| service.clone().call(request))
 }
 
-/// Function that admits and serves the calls of one gRPC service.
-type Route = Box<dyn Fn(Option<&'static Method>, Request<Body>) -> CallResponse + Send + Sync>;
+/// The instances of one gRPC service, each behind load shedding.
+struct Instances {
+    real: LoadShed,
+    drills: Option<LoadShed>,
+}
 
-impl<S> Instances<S>
-where
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
-    S: Clone + Send + Sync + 'static,
-    S::Future: Send + 'static,
-{
-    /// Returns the function that passes each call to its instance.
-    fn route(self) -> Route {
-        let route = move |method, request: Request<Body>| match &self.drills {
-            Some(drills) if drill_ledger::drill_id(&request).is_some() => {
-                drills.call(method, request)
-            }
-            _ => self.real.call(method, request),
-        };
-        Box::new(route)
+impl Instances {
+    fn for_request(&self, request: &Request<Body>) -> &LoadShed {
+        match &self.drills {
+            Some(drills) if drill_ledger::drill_id(request).is_some() => drills,
+            _ => &self.real,
+        }
     }
 }

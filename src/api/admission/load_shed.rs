@@ -22,6 +22,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use http_body_util::{BodyExt, Full};
 use hyper::{HeaderMap, Request, Response};
@@ -34,7 +35,7 @@ use stampede_net::methods::{CallKind, KINDS, Method};
 use stampede_net::metrics::CallMetrics;
 use tokio::sync::Semaphore;
 use tonic::body::Body;
-use tonic::codegen::{Body as HttpBody, Bytes, Service, StdError};
+use tonic::codegen::Bytes;
 use tonic::{Code, Status};
 
 use crate::admission::body_limit::{LimitedBody, discard_received};
@@ -46,14 +47,19 @@ use crate::limits;
 
 const CONTENT_TYPE: (&str, &str) = ("content-type", "application/grpc");
 
-/// Load-shedding layer in front of the service `S`.
+/// The future of a call's response.
+pub type Served = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+/// A gRPC service. Its type is erased, so that the layer is compiled only once.
+pub type Serve = Box<dyn Fn(Request<Body>) -> Served + Send + Sync>;
+
+/// Load-shedding layer in front of a service.
 #[derive(Clone)]
-pub struct LoadShed<S> {
-    inner: S,
+pub struct LoadShed {
     shared: Arc<Shared>,
 }
 
 struct Shared {
+    serve: Serve,
     limiter: Arc<ConcurrencyLimiter>,
     /// Precomputed responses to a shed call, by kind.
     shed_responses: [HeaderMap; KINDS],
@@ -89,9 +95,9 @@ impl NodeCallbacks {
     }
 }
 
-impl<S> LoadShed<S> {
+impl LoadShed {
     pub fn new(
-        inner: S,
+        serve: Serve,
         limiter: Arc<ConcurrencyLimiter>,
         calls: Arc<CallMetrics>,
         callbacks: NodeCallbacks,
@@ -107,6 +113,7 @@ impl<S> LoadShed<S> {
         let disk_low = SubmitError::Retry { leader: None, reason: RetryReason::DiskLow };
 
         let shared = Shared {
+            serve,
             limiter,
             shed_responses: refusals,
             order_shed_responses: order_refusals,
@@ -116,7 +123,7 @@ impl<S> LoadShed<S> {
             calls,
             callbacks,
         };
-        Self { inner, shared: Arc::new(shared) }
+        Self { shared: Arc::new(shared) }
     }
 }
 
@@ -167,20 +174,13 @@ impl Shared {
     }
 }
 
-impl<S> LoadShed<S>
-where
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>
-        + Clone
-        + Send
-        + 'static,
-    S::Future: Send + 'static,
-{
+impl LoadShed {
     /// Admits or rejects a call of `method`, and counts it.
-    pub fn call<B>(&self, method: Option<&'static Method>, request: Request<B>) -> CallResponse
-    where
-        B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
-        B::Error: Into<StdError>,
-    {
+    pub fn call(
+        &self,
+        method: Option<&'static Method>,
+        mut request: Request<Body>,
+    ) -> CallResponse {
         let kind = kind_of(method);
         let calls = &self.shared.calls;
 
@@ -203,23 +203,22 @@ where
             };
         };
 
-        let mut request = request.map(Body::new);
         if kind == CallKind::Batch {
             let served = self.clone().call_batch(method, request, permit);
             return Ok(calls.count(method, served).map_ok(of_library::explain).boxed());
         }
 
-        let mut inner = self.inner.clone();
         if kind == CallKind::Stream {
             // A stream outlives the start of its response, so the body holds the permit.
-            let served =
-                inner.call(request.map(|body| LimitedBody::streaming(body, permit).boxed()));
+            let served = (self.shared.serve)(
+                request.map(|body| LimitedBody::streaming(body, permit).boxed()),
+            );
             return Ok(calls.count(method, served).map_ok(of_library::explain).boxed());
         }
 
         let within = deadline::body_timeout(request.headers());
         let decoder = Decoder::take_from(&mut request);
-        let served = inner.call(request.map(|body| {
+        let served = (self.shared.serve)(request.map(|body| {
             let body =
                 LimitedBody::unary(body, stampede_net::limits::CALL_BYTES_MAX, within).boxed();
             match decoder {
@@ -240,16 +239,12 @@ where
     }
 
     /// Rejects a call without counting it as shed.
-    pub fn deny<B>(
+    pub fn deny(
         &self,
         failure: Failure,
         method: Option<&Method>,
-        request: Request<B>,
-    ) -> CallResponse
-    where
-        B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
-        B::Error: Into<StdError>,
-    {
+        request: Request<Body>,
+    ) -> CallResponse {
         let headers = status_headers(&failure.status());
         if kind_of(method) == CallKind::Stream {
             Err(headers)
@@ -261,7 +256,7 @@ where
     /// Buffers a batch and passes it on once it is complete. Otherwise tonic would allocate the
     /// declared message length before the bytes have arrived.
     async fn call_batch(
-        mut self,
+        self,
         method: Option<&'static Method>,
         mut request: Request<Body>,
         mut permit: Permit,
@@ -284,7 +279,7 @@ where
             };
             if !permit.try_grow_to(whole.len() + piece.len()) {
                 drop((whole, piece, permit));
-                let refusal = self.reject(self.shared.shed(method), body);
+                let refusal = self.reject(self.shared.shed(method), body.boxed());
                 return match refusal {
                     Ok(after_draining) => after_draining.await,
                     Err(headers) => Ok(headers_only_response(headers)),
@@ -306,17 +301,13 @@ where
             }
         }
 
-        self.inner.call(Request::from_parts(head, Body::new(Full::new(whole)))).await
+        (self.shared.serve)(Request::from_parts(head, Body::new(Full::new(whole)))).await
     }
 
     /// Sends a rejection once the whole request has arrived. An earlier response would reset the
     /// stream while the client is still sending. A client that repeatedly sends data on reset
     /// streams loses its connection.
-    fn reject<B>(&self, headers: HeaderMap, mut body: B) -> CallResponse
-    where
-        B: HttpBody<Data = Bytes> + Send + Unpin + 'static,
-        B::Error: Into<StdError>,
-    {
+    fn reject(&self, headers: HeaderMap, mut body: Body) -> CallResponse {
         if discard_received(&mut body) {
             return Err(headers);
         }
@@ -325,7 +316,7 @@ where
         };
 
         let mut rest = LimitedBody::unary(
-            Body::new(body),
+            body,
             limits::CLIENT_MESSAGE_BYTES_MAX,
             stampede_net::limits::CALL_BODY_TIMEOUT,
         );
@@ -341,7 +332,6 @@ where
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::AtomicBool;
-    use std::task::{Context, Poll};
 
     use futures_util::StreamExt;
     use http_body_util::StreamBody;
@@ -352,25 +342,12 @@ mod tests {
     use super::*;
     use crate::admission::in_flight::CallLimits;
 
-    /// Service that never responds.
-    #[derive(Clone)]
-    struct Silent;
-
-    impl Service<Request<Body>> for Silent {
-        type Response = Response<Body>;
-        type Error = Infallible;
-        type Future = std::future::Pending<Result<Response<Body>, Infallible>>;
-
-        fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-            Poll::Ready(Ok(()))
-        }
-
-        fn call(&mut self, _: Request<Body>) -> Self::Future {
-            std::future::pending()
-        }
+    /// Returns a service that never responds.
+    fn silent() -> Serve {
+        Box::new(|_| std::future::pending().boxed())
     }
 
-    fn call(shedder: &LoadShed<Silent>, path: &str, body: Body) -> CallResponse {
+    fn call(shedder: &LoadShed, path: &str, body: Body) -> CallResponse {
         shedder.call(methods::find(path), Request::new(body))
     }
 
@@ -387,10 +364,7 @@ mod tests {
         move |kind| if kind == limited { CallLimits { own_max, ..WIDE } } else { WIDE }
     }
 
-    fn shedder(
-        bounds: impl Fn(CallKind) -> CallLimits,
-        shed: Arc<AtomicUsize>,
-    ) -> LoadShed<Silent> {
+    fn shedder(bounds: impl Fn(CallKind) -> CallLimits, shed: Arc<AtomicUsize>) -> LoadShed {
         let callbacks = NodeCallbacks {
             refuses_new_orders: Box::new(|| false),
             shed: Box::new(move |_| {
@@ -399,11 +373,11 @@ mod tests {
             disk_low: Box::new(|| panic!("no disk is low")),
         };
         let limiter = Arc::new(ConcurrencyLimiter::with_limits(bounds));
-        LoadShed::new(Silent, limiter, CallMetrics::new(), callbacks)
+        LoadShed::new(silent(), limiter, CallMetrics::new(), callbacks)
     }
 
     /// Makes a call that is admitted and stays in flight.
-    fn admitted(shedder: &LoadShed<Silent>, path: &str) -> CallResponse {
+    fn admitted(shedder: &LoadShed, path: &str) -> CallResponse {
         let response = call(shedder, path, Body::empty());
         assert!(response.is_ok(), "{path} should be admitted");
         response
@@ -417,7 +391,7 @@ mod tests {
     }
 
     #[track_caller]
-    fn assert_shed(shedder: &LoadShed<Silent>, path: &str) -> Status {
+    fn assert_shed(shedder: &LoadShed, path: &str) -> Status {
         let Err(headers) = call(shedder, path, Body::empty()) else {
             panic!("{path} was admitted")
         };
@@ -437,7 +411,7 @@ mod tests {
                 counts.fetch_add(1, Ordering::Relaxed);
             }),
         };
-        let shedder = LoadShed::new(Silent, Arc::default(), CallMetrics::new(), callbacks);
+        let shedder = LoadShed::new(silent(), Arc::default(), CallMetrics::new(), callbacks);
         let details = assert_shed(&shedder, PLACE_ORDER).get_error_details();
         let info = details.error_info().unwrap();
         assert_eq!(info.reason, "DISK_LOW");
