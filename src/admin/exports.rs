@@ -73,7 +73,7 @@ pub(crate) fn send_scan(
                 }
             },
             // A scan omits corrected entries, which `ListCorrectedEntries` returns.
-            Change::Approval(record) => match &record.approval {
+            Change::ClerkRecord(record) => match &record.approval {
                 Some(approval) => Item::Approval(wire::approval(&record.payment, approval)),
                 None => return ControlFlow::Continue(()),
             },

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use stampede_consensus::Consistency;
 use stampede_domain::recovery::{LeaseChange, RecoveryCommand, RecoveryOutcome};
-use stampede_domain::{LedgerView as _, Outcome, SeriesCode};
+use stampede_domain::{LedgerView as _, Outcome, Series, SeriesCode};
 use stampede_net::Call;
 use stampede_net::errors::Failure;
 use stampede_proto::admin::lease_service_server::LeaseService;
@@ -44,7 +44,7 @@ impl Admin {
             let recovery = view.totals()?.recovery;
             let is_pending =
                 is_due && recovery.leases.target.is_none() && !recovery.terms.is_rehearsal;
-            let series = view.series(code)?;
+            let series = view.get::<Series>(&code)?;
             Ok(!is_pending
                 && series
                     .is_some_and(|series| series.free() == 0 || recovery.lease_covers(&series, 1)))

@@ -74,7 +74,7 @@ fn waiting_payments(view: &RocksView, since: u64) -> Result<(u64, Rupiah), Stora
             let can_be_paid = |order: Order| {
                 matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. })
             };
-            if view.order(refund.order)?.is_none_or(can_be_paid) {
+            if view.get::<Order>(&refund.order)?.is_none_or(can_be_paid) {
                 count += 1;
                 sum = sum.plus(refund.amount);
             }

@@ -13,7 +13,8 @@ use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{RefundContext, RefundStatus};
 use stampede_domain::{
-    AccountId, Command, LedgerView, Outcome, PaymentName, Place, Refund, RefundReason,
+    AccountId, Command, LedgerView, Order, Outcome, Payment, PaymentName, Place, Refund,
+    RefundReason,
 };
 use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
@@ -63,7 +64,7 @@ impl Listed {
             return Ok(None);
         }
         // Only a planted bug leaves a refund without its payment.
-        let Some(payment) = view.payment(&refund.payment)? else {
+        let Some(payment) = view.get::<Payment>(&refund.payment)? else {
             return Ok(Some(wire::refund(refund)));
         };
         let status = context.status_in(view, refund, &payment)?;
@@ -120,7 +121,7 @@ impl Listed {
             for refund in &due {
                 let is_in_scope = match account {
                     Some(account) => {
-                        view.order(refund.order)?.is_some_and(|it| it.account == *account)
+                        view.get::<Order>(&refund.order)?.is_some_and(|it| it.account == *account)
                     }
                     None => true,
                 };
@@ -146,14 +147,15 @@ impl Listed {
 /// Reads the refund of a payment, and the account of its buyer.
 fn read_claimed(view: &RocksView, name: &PaymentName) -> Result<ClaimRefundResponse, StorageError> {
     let payment = payment_ids::find(view, name)?;
-    let Some(refund) = payment.map(|payment| view.refund(&payment.name)).transpose()?.flatten()
+    let Some(refund) =
+        payment.map(|payment| view.get::<Refund>(&payment.name)).transpose()?.flatten()
     else {
         return Ok(ClaimRefundResponse::default());
     };
 
     // Anyone may have placed an unknown order since, so its account need not be the payer's.
     let has_order = refund.reason != RefundReason::OrderUnknown;
-    let order = if has_order { view.order(refund.order)? } else { None };
+    let order = if has_order { view.get::<Order>(&refund.order)? } else { None };
     let context = wire::refund_context(&view.totals()?);
     Ok(ClaimRefundResponse {
         receipt: None,

@@ -12,7 +12,7 @@ use stampede_api::wire::{self, validate};
 use stampede_consensus::{Consistency, MemberStatus, Peers as _};
 use stampede_domain::series::Origin;
 use stampede_domain::{
-    Command, FeatureLevel, KeyCheck, LedgerView as _, Outcome, SeriesCode, serial_keys,
+    Command, FeatureLevel, KeyCheck, LedgerView as _, Outcome, Series, SeriesCode, serial_keys,
 };
 use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
@@ -83,7 +83,12 @@ impl Admin {
         let code = SeriesCode::new(&request.series_code).expect("the request is valid");
         let look_up = move |view: &RocksView| {
             let keys = serial_keys::of_ledger(view)?;
-            Ok((view.series(code)?, keys, view.totals()?.origin, new_cluster::is_new(view)?))
+            Ok((
+                view.get::<Series>(&code)?,
+                keys,
+                view.totals()?.origin,
+                new_cluster::is_new(view)?,
+            ))
         };
         let (_, (series, keys, origin, is_new)) =
             self.handler.read(Consistency::Linearizable, call.budget, look_up).await?;

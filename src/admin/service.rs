@@ -4,7 +4,7 @@ use futures_util::StreamExt as _;
 use futures_util::stream::{self, BoxStream};
 use stampede_api::wire::{self, validate};
 use stampede_consensus::{Consistency, TransferError};
-use stampede_domain::{LedgerView, Order, Outcome};
+use stampede_domain::{LedgerView, Order, Outcome, Policy};
 use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
 use stampede_net::security::Export;
@@ -150,7 +150,7 @@ impl AdminService for Admin {
         let in_force = |view: &RocksView| {
             let totals = view.totals()?;
             let version = totals.policy_version;
-            let policy = view.policy(version)?;
+            let policy = view.get::<Policy>(&version)?;
             if version > 0 && policy.is_none() {
                 return Err(corrupt(
                     "policies",

@@ -8,6 +8,7 @@
 use stampede_api::wire;
 use stampede_consensus::Consistency;
 use stampede_domain::refund::failure::FailedTransferOf;
+use stampede_domain::stamping::Seals;
 use stampede_domain::{
     Correction, LedgerTime, LedgerView as _, Order, OrderId, OrderState, Outcome, Payment, Place,
     Refund, RefundReason, ReversalKind, ReversedPayment, Rupiah, Stamping,
@@ -65,7 +66,7 @@ pub(super) fn read(
     id: OrderId,
     shows_documents: bool,
 ) -> Result<Option<History>, StorageError> {
-    let order = view.order(id)?;
+    let order = view.get::<Order>(&id)?;
     let paid = view.payments_of_order(id, limits::SEARCH_PAYMENTS_MAX)?;
     let corrections =
         view.trail_list(TrailList::CorrectionsOfOrder(id), limits::SEARCH_CORRECTIONS_MAX + 1)?;
@@ -172,7 +173,7 @@ fn seal_events(
 ) -> Result<Vec<TimedEvent>, StorageError> {
     let mut events = Vec::new();
     for (series, number) in stampings.iter().flat_map(Stamping::serials) {
-        let Some(seals) = view.seals(series, number)? else { continue };
+        let Some(seals) = view.get::<Seals>(&(series, number))? else { continue };
         for (seal, whole) in seals.files.iter().zip(wire::seals(&seals).files) {
             let shown = if shows_documents {
                 whole

@@ -7,7 +7,7 @@
 use stampede_api::wire;
 use stampede_consensus::Consistency;
 use stampede_domain::refund::obstacle::Obstacle;
-use stampede_domain::{LedgerView as _, Refund, RefundReason, Series};
+use stampede_domain::{LedgerView as _, Payment, Refund, RefundReason, Series};
 use stampede_net::errors::Failure;
 use stampede_proto::admin::{
     DueByAge, DueByReason, DueByStatus, DueSum, GetMoneyResponse, SeriesStock,
@@ -48,7 +48,7 @@ fn summarize(view: &RocksView, survey: &RefundSurvey) -> Result<GetMoneyResponse
     let mut others = Vec::new();
     for refund in oldest_refunds(view, surveyed)? {
         // Skip a refund whose payment is missing. `check invariants` reports that fault.
-        let Some(payment) = view.payment(&refund.payment)? else { continue };
+        let Some(payment) = view.get::<Payment>(&refund.payment)? else { continue };
         let status = context.status_in(view, &refund, &payment)?;
         own_groups.add(&refund, status, context.now);
         let list = if status.is_payable_by_hand() { &mut by_hand } else { &mut others };
@@ -95,7 +95,7 @@ fn oldest_refunds(
 ) -> Result<Vec<Refund>, StorageError> {
     let mut refunds = view.refunds_due(None, limits::CONSOLE_REFUNDS_READ_MAX)?;
     for payment in surveyed.into_iter().flat_map(RefundGroups::oldest) {
-        refunds.extend(view.refund(payment)?.filter(|refund| refund.settled.is_none()));
+        refunds.extend(view.get::<Refund>(payment)?.filter(|refund| refund.settled.is_none()));
     }
     // The index is not quite in the order of age. A refund whose settlement was corrected moves to
     // the end of the index, but keeps its `due_at`.

@@ -3,60 +3,12 @@
 use std::fmt;
 
 use super::command::Command;
-use super::drill::DrillId;
+use super::ledger::Change;
 use super::names::{LedgerTime, OrderId, PaymentName, Place, Rupiah, SeriesCode, StampNumber};
-use super::order::Order;
-use super::payment::{Correction, Payment, PaymentOutcome, ReversedPayment};
-use super::policy::Policy;
-use super::portal::{Endpoint, Quota, QuotaHolder};
+use super::payment::{Correction, PaymentOutcome, ReversedPayment};
 use super::recovery::RecoveryOutcome;
-use super::refund::Refund;
-use super::series::{SerialGap, Series};
-use super::stamping::{Seals, Stamping};
-use super::totals::Totals;
-use crate::payment::clerk_record::ClerkRecord;
+use super::series::SerialGap;
 use crate::refund::command::RefundOutcome;
-
-/// A record's new value, or its removal. Storage derives its indexes from these.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Change {
-    Series(Series),
-    Order(Order),
-    Payment(Payment),
-    Refund(Box<Refund>),
-    Stamping(Stamping),
-    Policy(Policy),
-    Totals(Box<Totals>),
-    Correction(Box<Correction>),
-    /// Only a correction removes a payment or a refund.
-    PaymentRemoved(PaymentName),
-    RefundRemoved(PaymentName),
-    /// A change of a drill's ledger.
-    Drill(Box<(DrillId, Self)>),
-    /// The approval and the corrected entries under one payment id.
-    Approval(Box<ClerkRecord>),
-    Seals(Seals),
-    Quota(Quota),
-    /// Removes a quota whose holder has neither unpaid stamps nor a setting.
-    QuotaRemoved(QuotaHolder),
-    Endpoint(Box<Endpoint>),
-}
-
-// A sale moves a dozen changes several times, so any record that is larger than an order is boxed.
-const _: () = assert!(size_of::<Change>() <= size_of::<Order>() + 8);
-
-impl Change {
-    #[must_use]
-    pub fn in_drill(self, drill: DrillId) -> Self {
-        Self::Drill(Box::new((drill, self)))
-    }
-
-    /// The drill whose ledger it changes, if any, and the change within that ledger.
-    #[must_use]
-    pub fn in_ledger(&self) -> (Option<DrillId>, &Self) {
-        if let Self::Drill(drill) = self { (Some(drill.0), &drill.1) } else { (None, self) }
-    }
-}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {

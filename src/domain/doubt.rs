@@ -11,7 +11,7 @@ use crate::level::FeatureLevel;
 use crate::limits;
 use crate::names::{PaymentName, Place, Rupiah};
 use crate::order::Order;
-use crate::payment::Payment;
+use crate::payment::{Correction, Payment};
 use crate::refund::obstacle::Obstacle;
 use crate::refund::status::{RefundContext, RefundStatus};
 use crate::refund::{Refund, RefundReason};
@@ -55,7 +55,7 @@ pub fn from_order<V: LedgerView>(
     // A clerk's check covers only what the ledger had at that time.
     let is_unchecked = |event: Place| Some(event) > refund.payout.checked;
 
-    let order = view.order(payment.order)?;
+    let order = view.get::<Order>(&payment.order)?;
     let first = order.as_ref().map_or(Ok(None), |order| issuing_payment(view, order))?;
     let is_returned = match (&order, &first) {
         (_, Some(first)) if first.name == payment.name => false,
@@ -93,7 +93,7 @@ pub fn issuing_payment<V: LedgerView>(
 ) -> Result<Option<Payment>, V::Error> {
     let Some(issue) = order.issue() else { return Ok(None) };
     // After a correction, the name may belong to a later payment.
-    Ok(view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place))
+    Ok(view.get::<Payment>(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place))
 }
 
 /// If the buyer has more from `payment` than was paid, returns the position of its last reversal.
@@ -105,7 +105,7 @@ fn latest_loss(payment: &Payment) -> Option<Place> {
 /// If the order's payment was corrected after stamps were used, returns the correction's position.
 fn correction_with_loss<V: LedgerView>(view: &V, order: &Order) -> Result<Option<Place>, V::Error> {
     let Some(issue) = order.issue() else { return Ok(None) };
-    let correction = view.correction(issue.place)?;
+    let correction = view.get::<Correction>(&issue.place)?;
     Ok(correction.filter(|it| it.loss > Rupiah::ZERO).map(|it| it.place))
 }
 

@@ -89,9 +89,9 @@ pub mod totals;
 pub use caller::{Caller, Credential, Role};
 pub use command::Command;
 pub use commands::{apply, clamp_time};
-pub use decision::{Change, Decision, Outcome, Refusal, Reply};
+pub use decision::{Decision, Outcome, Refusal, Reply};
 pub use drill::DrillId;
-pub use ledger::{LedgerView, MemoryLedger, Overlay};
+pub use ledger::{Change, LedgerView, MemoryLedger, Overlay};
 pub use level::{FeatureLevel, LevelTooLow};
 pub use names::{
     AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Percent,

@@ -17,8 +17,8 @@ use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::{
-    Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, Reversal, ReversedAmount,
-    Rupiah,
+    Command, LedgerView, Payment, PaymentDetails, PaymentId, PaymentName, Refund, Reversal,
+    ReversedAmount, Rupiah,
 };
 
 use super::confirm::{Handled, not_now, reversed, unavailable, unknown};
@@ -132,8 +132,9 @@ impl<N: LedgerNode> WebhookServer<N> {
                 if let Some(payment) =
                     name.as_ref().map_or(Ok(None), |name| payment_ids::find(view, name))?
                 {
-                    let has_refund_due =
-                        view.refund(&payment.name)?.is_some_and(|refund| refund.settled.is_none());
+                    let has_refund_due = view
+                        .get::<Refund>(&payment.name)?
+                        .is_some_and(|refund| refund.settled.is_none());
                     *found = Some(Recorded { payment, has_refund_due });
                 }
             }

@@ -9,7 +9,7 @@ use stampede_domain as domain;
 use stampede_domain::refund::command::RefundOutcome;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::{
-    Caller, Command, Credential, LedgerView as _, PaymentName, Refund, Refusal, Reply,
+    Caller, Command, Credential, LedgerView as _, Payment, PaymentName, Refund, Refusal, Reply,
     ReversedPayment, Role, Rupiah, doubt,
 };
 use stampede_net::errors::{Failure, Reason};
@@ -139,8 +139,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         let name = reversed.payment.clone();
         let place = reversal.place;
         let look_up = move |view: &N::View| {
-            let Some(payment) = view.payment(&name)? else { return Ok(false) };
-            let Some(refund) = view.refund(&name)? else { return Ok(false) };
+            let Some(payment) = view.get::<Payment>(&name)? else { return Ok(false) };
+            let Some(refund) = view.get::<Refund>(&name)? else { return Ok(false) };
             let duplicates = refund.assumed_duplicates(&payment);
             if duplicates.iter().any(|duplicate| duplicate.settlement.place == place) {
                 return Ok(true);

@@ -5,7 +5,7 @@ use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::{
-    Command, LedgerView, OrderId, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah,
+    Command, LedgerView, Order, OrderId, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah,
 };
 use stampede_net::errors::Failure;
 
@@ -44,11 +44,14 @@ impl<N: LedgerNode> WebhookServer<N> {
             let recorded = names
                 .iter()
                 .flatten()
-                .find_map(|name| view.payment(name).transpose())
+                .find_map(|name| view.get::<Payment>(name).transpose())
                 .transpose()?;
             // During a recovery, treat the order as existing, because the restore may have lost it.
             // The payment then waits until the order is placed again.
-            Ok((recorded, view.order(ours)?.is_some() || view.totals()?.recovery.open.is_some()))
+            Ok((
+                recorded,
+                view.get::<Order>(&ours)?.is_some() || view.totals()?.recovery.open.is_some(),
+            ))
         };
         let (_, (recorded, exists)) = self
             .handler
@@ -142,7 +145,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         for consistency in [Consistency::Stale, Consistency::Linearizable] {
             let read = self
                 .handler
-                .read(consistency, deadline.left(), move |view| view.order(order))
+                .read(consistency, deadline.left(), move |view| view.get::<Order>(&order))
                 .await;
             if let (_, Some(found)) = read.map_err(unavailable)? {
                 return Ok(Some(found.amount));

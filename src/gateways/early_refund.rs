@@ -7,7 +7,7 @@
 use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::Consistency;
 use stampede_domain::{
-    Command, LedgerView, OrderState, Payment, PaymentName, PaymentOutcome, ReversalKind,
+    Command, LedgerView, Order, OrderState, Payment, PaymentName, PaymentOutcome, ReversalKind,
     ReversedAmount, Rupiah,
 };
 
@@ -26,7 +26,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         let Some((name, returned)) = stated_part(commands) else { return Ok(()) };
         let name = name.clone();
         let look_up = move |view: &N::View| {
-            let payment = view.payment(&name)?.filter(|payment| returned < payment.amount);
+            let payment = view.get::<Payment>(&name)?.filter(|payment| returned < payment.amount);
             payment.map_or(Ok(false), |payment| may_still_issue(view, &payment))
         };
         let read = self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await;
@@ -50,7 +50,7 @@ fn may_still_issue<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V
         return Ok(false);
     }
 
-    let Some(order) = view.order(payment.order)? else { return Ok(true) };
+    let Some(order) = view.get::<Order>(&payment.order)? else { return Ok(true) };
     let is_payable =
         matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. });
     let without_fee = payment.amount.minus_or_zero(payment.fee);

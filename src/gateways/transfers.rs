@@ -12,7 +12,7 @@ use stampede_consensus::Consistency;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::key::attempt_of_key;
 use stampede_domain::{
-    Command, LedgerView, Payment, Reversal, ReversalKind, ReversedAmount, Rupiah,
+    Command, LedgerView, Payment, Refund, Reversal, ReversalKind, ReversedAmount, Rupiah,
     SettlementReference,
 };
 use stampede_input::gateway::UUID_CHARS;
@@ -199,7 +199,7 @@ impl<N: LedgerNode> WebhookServer<N> {
         let reference = &transfer.reference;
         let read = self
             .handler
-            .read(Consistency::Linearizable, deadline.left(), move |view| view.refund(&name))
+            .read(Consistency::Linearizable, deadline.left(), move |view| view.get::<Refund>(&name))
             .await;
         let (_, refund) = read.map_err(unavailable)?;
         let payouts =

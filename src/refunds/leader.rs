@@ -15,7 +15,7 @@ use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
-use stampede_domain::{LedgerView, PaymentName, Place, Refund, Totals};
+use stampede_domain::{LedgerView, Payment, PaymentName, Place, Refund, Totals};
 use stampede_input::gateway::Source;
 use stampede_storage::StorageError;
 use stampede_storage::ledger::Page;
@@ -274,7 +274,7 @@ fn fingerprint_if_handled_by<V: LedgerView>(
     if !has_link && refund.payment.gateway.as_str() != source.name() {
         return Ok(None);
     }
-    let Some(payment) = view.payment(&refund.payment)? else { return Ok(None) };
+    let Some(payment) = view.get::<Payment>(&refund.payment)? else { return Ok(None) };
     let Some(records) = Records::read(view, payment, settings)? else { return Ok(None) };
     Ok((records.gateway_to_ask() == Some(source))
         .then(|| RefundFingerprint::from_records(&records)))

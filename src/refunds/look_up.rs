@@ -100,7 +100,8 @@ impl<N: LedgerNode> Refunder<N> {
             // If the ledger knows a payment only by the merchant's id of the charge, any
             // transaction of that charge may belong to that payment.
             if let Some(charge) = charge {
-                owners.extend(view.payment(&charge)?.filter(|other| other.aliases.is_empty()));
+                owners
+                    .extend(view.get::<Payment>(&charge)?.filter(|other| other.aliases.is_empty()));
             }
             Ok(owners.iter().all(|owner| owner.name == name))
         };

@@ -6,7 +6,7 @@ use stampede_api::wire;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{Attempt, Channel};
 use stampede_domain::refund::status::{Payer, RefundContext, RefundStatus};
-use stampede_domain::{LedgerTime, LedgerView, Payment, Refund, doubt};
+use stampede_domain::{LedgerTime, LedgerView, Order, Payment, Refund, doubt};
 use stampede_input::gateway::Source;
 
 use crate::Settings;
@@ -48,12 +48,12 @@ impl Records {
         payment: Payment,
         settings: Settings,
     ) -> Result<Option<Self>, V::Error> {
-        let Some(refund) = view.refund(&payment.name)? else { return Ok(None) };
+        let Some(refund) = view.get::<Refund>(&payment.name)? else { return Ok(None) };
         let totals = view.totals()?;
         let context = wire::refund_context(&totals);
         let recovered_at = totals.recovery.finished_at;
 
-        let order = view.order(payment.order)?;
+        let order = view.get::<Order>(&payment.order)?;
         let issuing = order.as_ref().map_or(Ok(None), |it| doubt::issuing_payment(view, it))?;
         let first_payment = issuing.filter(|first| first.name != payment.name);
         let has_valid_stamps = order.is_some_and(|order| order.valid_stamps() > 0);

@@ -87,7 +87,7 @@ impl RefundSurvey {
         let page = view.refunds_due(after, REFUND_SURVEY_PAGE_SIZE)?;
         for refund in &page {
             // Skip a refund whose payment is missing. `check invariants` reports that case.
-            if let Some(payment) = view.payment(&refund.payment)? {
+            if let Some(payment) = view.get::<Payment>(&refund.payment)? {
                 let status = context.status_in(view, refund, &payment)?;
                 self.add(&context, refund, &payment, status);
             }

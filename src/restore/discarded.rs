@@ -18,8 +18,8 @@ use stampede_domain::recovery::{LostSale, LostStamping, RecoveryOutcome};
 use stampede_domain::serial_keys::KeyRing;
 use stampede_domain::stamping::SealedFile;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, LedgerTime, LedgerView, OrderId, Outcome, PaymentName,
-    PaymentOutcome, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
+    AccountId, Command, DocumentDigest, LedgerTime, LedgerView, Order, OrderId, Outcome,
+    PaymentName, PaymentOutcome, Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping,
 };
 use stampede_storage::StorageError;
 use stampede_storage::audit::{AuditRecord, AuditedCommand};
@@ -269,7 +269,7 @@ impl DiscardedWrites {
     ) -> Result<(), StorageError> {
         let key_of = |code| {
             Ok::<_, StorageError>(
-                restored.series(code)?.and_then(|series| keys.get(series.key_check)),
+                restored.get::<Series>(&code)?.and_then(|series| keys.get(series.key_check)),
             )
         };
         for (_, sale) in
@@ -318,7 +318,7 @@ impl DiscardedWrites {
 }
 
 fn kept_sale<V: LedgerView>(view: &V, order: OrderId) -> Result<Option<LostSale>, V::Error> {
-    let Some(order) = view.order(order)? else { return Ok(None) };
+    let Some(order) = view.get::<Order>(&order)? else { return Ok(None) };
     let payment =
         order.issue().map(|issue| payment_ids::find(view, &issue.paid_by)).transpose()?.flatten();
     Ok(LostSale::from_order(&order, payment.as_ref()))

@@ -14,7 +14,9 @@ use stampede_base::exit::{Code, Failure};
 use stampede_base::planted::{Bug, RestoreBug};
 use stampede_domain::recovery::RecoveryCommand;
 use stampede_domain::refund::policy::{day_of, start_of_day};
-use stampede_domain::{Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, limits};
+use stampede_domain::{
+    Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, Payment, Refund, limits,
+};
 use stampede_storage::audit::AuditBody;
 use stampede_storage::cluster::ClusterOutcome;
 use stampede_storage::codec::{corrupt, decode_audit_record};
@@ -293,7 +295,7 @@ impl<'a> Rebuild<'a> {
     /// of discarded writes.
     async fn repeat_if_due(&self, term: u64, returned: &DiscardedTransfer) -> Result<(), Failure> {
         let DiscardedTransfer { payment, amount, command, .. } = returned;
-        let refund = self.dir.ledger().view().refund(payment).map_err(failure)?;
+        let refund = self.dir.ledger().view().get::<Refund>(payment).map_err(failure)?;
         let is_due = refund.is_some_and(|refund| {
             refund.settled.is_none() && amount.is_none_or(|amount| amount == refund.amount)
         });
@@ -307,9 +309,11 @@ impl<'a> Rebuild<'a> {
     /// Otherwise the buyer would never get the money.
     async fn repeat_if_kept(&self, term: u64, failed: &DiscardedTransfer) -> Result<(), Failure> {
         let view = self.dir.ledger().view();
-        let Some(payment) = view.payment(&failed.payment).map_err(failure)? else { return Ok(()) };
+        let Some(payment) = view.get::<Payment>(&failed.payment).map_err(failure)? else {
+            return Ok(());
+        };
         let by_hand = view
-            .refund(&payment.name)
+            .get::<Refund>(&payment.name)
             .map_err(failure)?
             .map(|it| it.payouts_by_hand(&payment))
             .unwrap_or_default();

@@ -45,11 +45,9 @@ pub fn apply_entry<V: LedgerView>(
     let records: Vec<_> = edits.iter().map(|edit| EncodedRecord::of(&edit.after)).collect();
 
     for (edit, new) in edits.iter().zip(&records) {
-        let old = edit
-            .before
-            .as_ref()
-            .filter(|before| is_stored(before))
-            .map(|before| EncodedRecord::of(before).value);
+        // Totals that are all zero have an empty encoding, and were never stored.
+        let old = edit.before.as_ref().map(|before| EncodedRecord::of(before).value);
+        let old = old.filter(|value| !value.is_empty());
         meta.digest.replace(&new.key, old.as_deref(), &new.value);
     }
 
@@ -176,10 +174,4 @@ fn expired_order(change: &Change) -> Option<OrderId> {
         Change::Order(order) if matches!(order.state, OrderState::Expired { .. }) => Some(order.id),
         _ => None,
     }
-}
-
-/// Whether `before` exists as a stored record. All-zero totals are the default of an empty ledger,
-/// and were never written.
-fn is_stored(before: &Change) -> bool {
-    !matches!(before.in_ledger().1, Change::Totals(totals) if **totals == domain::Totals::default())
 }

@@ -20,15 +20,13 @@
 //! - forgery. An attacker who can choose records can make their hashes sum to any value, so
 //!   authenticity depends on protecting the disk and the peer connections.
 
-use stampede_domain::Change;
+use std::borrow::Borrow;
 
-use super::codec::{
-    encode_clerk_record, encode_correction, encode_endpoint, encode_order, encode_payment,
-    encode_policy, encode_quota, encode_refund, encode_seals, encode_series, encode_stamping,
-    encode_totals, write_order, write_payment, write_quota, write_stamping,
-};
-use super::keys::Key;
-use super::{AuditHash, StateDigest, keys};
+use stampede_domain::Change;
+use stampede_domain::ledger::Visitor;
+
+use super::keys::{Key, StoredRecord};
+use super::{AuditHash, StateDigest, keys, limits};
 
 /// A record in its stored form.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -41,81 +39,31 @@ pub struct EncodedRecord {
 impl EncodedRecord {
     #[must_use]
     pub fn of(change: &Change) -> Self {
-        match change {
-            Change::Series(series) => {
-                Self { key: keys::series(series.code), value: encode_series(series) }
-            }
-            Change::Order(order) => Self { key: keys::order(order.id), value: encode_order(order) },
-            Change::Payment(payment) => {
-                Self { key: keys::payment(&payment.name), value: encode_payment(payment) }
-            }
-            Change::Refund(refund) => {
-                Self { key: keys::refund(&refund.payment), value: encode_refund(refund) }
-            }
-            Change::Stamping(stamping) => Self {
-                key: keys::stamping(stamping.order, stamping.key()),
-                value: encode_stamping(stamping),
-            },
-            Change::Policy(policy) => {
-                Self { key: keys::policy(policy.terms.version()), value: encode_policy(policy) }
-            }
-            Change::Totals(totals) => {
-                Self { key: keys::TOTALS.to_vec(), value: encode_totals(totals) }
-            }
-            Change::Correction(correction) => Self {
-                key: keys::correction(correction.entry),
-                value: encode_correction(correction),
-            },
-            Change::Seals(seals) => {
-                Self { key: keys::seals(seals.series, seals.number), value: encode_seals(seals) }
-            }
-            Change::Quota(quota) => {
-                Self { key: Key::quota(&quota.holder).to_vec(), value: encode_quota(quota) }
-            }
-            Change::Endpoint(endpoint) => {
-                Self { key: keys::endpoint(endpoint.portal), value: encode_endpoint(endpoint) }
-            }
-            Change::QuotaRemoved(holder) => {
-                Self { key: Key::quota(holder).to_vec(), value: Vec::new() }
-            }
-            Change::Approval(record) => Self {
-                key: Key::clerk_record(&record.payment).to_vec(),
-                value: encode_clerk_record(record),
-            },
-            Change::Drill(drill) => {
-                let Self { key, value } = Self::of(&drill.1);
-                Self { key: keys::in_ledger(Some(drill.0), key), value }
-            }
-            Change::PaymentRemoved(name) => Self { key: keys::payment(name), value: Vec::new() },
-            Change::RefundRemoved(name) => Self { key: keys::refund(name), value: Vec::new() },
-        }
+        let value = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
+        let mut record = Self { key: Vec::new(), value };
+        record.encode(change);
+        record
     }
 
-    /// Overwrites this record with the encoding of `change`. The records that sales and stampings
-    /// write reuse the existing allocations.
+    /// Overwrites this record with the encoding of `change`, and reuses its allocations.
     pub(super) fn encode(&mut self, change: &Change) {
         self.key.clear();
         self.value.clear();
-        match change {
-            Change::Order(order) => {
-                self.key.extend_from_slice(&Key::order(order.id));
-                write_order(&mut self.value, order);
-            }
-            Change::Payment(payment) => {
-                self.key.extend_from_slice(&Key::payment(&payment.name));
-                write_payment(&mut self.value, payment);
-            }
-            Change::Stamping(stamping) => {
-                self.key.extend_from_slice(&Key::stamping(stamping.order, stamping.key()));
-                write_stamping(&mut self.value, stamping);
-            }
-            Change::Quota(quota) => {
-                self.key.extend_from_slice(&Key::quota(&quota.holder));
-                write_quota(&mut self.value, quota);
-            }
-            Change::QuotaRemoved(holder) => self.key.extend_from_slice(&Key::quota(holder)),
-            other => *self = Self::of(other),
+        if let (Some(drill), _) = change.in_ledger() {
+            self.key.extend_from_slice(&Key::in_drill(drill, &[]));
         }
+        change.visit(self);
+    }
+}
+
+impl<R: StoredRecord> Visitor<R> for EncodedRecord {
+    fn put(&mut self, record: &R) {
+        self.key.extend_from_slice(&Key::of::<R>(record.primary_key().borrow()));
+        record.write(&mut self.value);
+    }
+
+    fn remove(&mut self, key: &R::Key) {
+        self.key.extend_from_slice(&Key::of::<R>(key));
     }
 }
 

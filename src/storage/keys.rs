@@ -68,23 +68,27 @@
 mod stack;
 
 use stampede_domain::books::{Holder, Line, MovementKind};
-use stampede_domain::portal::PortalName;
+use stampede_domain::ledger::Record;
+use stampede_domain::payment::clerk_record::ClerkRecord;
+use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use stampede_domain::stamping::Seals;
 use stampede_domain::{
-    AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
-    Place, SeriesCode, SettlementReference, StampNumber, Stamping,
+    AccountId, Change, Correction, DocumentDigest, DrillId, Gateway, LedgerTime, Order, OrderId,
+    Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode,
+    SettlementReference, StampNumber, Stamping, Totals,
 };
 
-pub(crate) use self::stack::Key;
+pub use self::stack::Key;
 use super::StorageError;
-use super::codec::corrupt;
+use super::codec::{Encoding, corrupt};
 
 pub const LOG_VOTE: &[u8] = b"\x00vote";
 pub const LOG_COMMITTED: &[u8] = b"\x00committed";
 pub const LOG_PURGED: &[u8] = b"\x00purged";
 
-/// The first byte of a ledger key. The state digest covers `Totals` to `Policies`, `Corrections`,
-/// `Approvals` to `Endpoints`, and `Audit` through its head. The other tables, except `Meta`, are
-/// indexes derived from those. `Drills` has the same tables for each drill, without the books.
+/// The first byte of a ledger key. The state digest covers the tables of records, and `Audit`
+/// through its head. The other tables, except `Meta`, are indexes derived from those. `Drills` has
+/// the same tables for each drill, without the books.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Table {
@@ -131,6 +135,72 @@ pub enum Table {
 }
 
 pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
+
+/// A kind of record that has a table.
+pub trait StoredRecord: Record + Encoding {
+    const TABLE: Table;
+
+    fn stored_key(key: &Self::Key) -> Key;
+}
+
+/// Decodes a value as the change that writes it.
+pub(crate) type DecodeChange = fn(&[u8]) -> Result<Change, StorageError>;
+
+/// Each entry has a record, its table, and the parts of its key that follow the table's tag.
+macro_rules! record_tables {
+    ($($record:ident in $table:ident: |$key:pat_param| $parts:expr;)*) => {
+        $(impl StoredRecord for $record {
+            const TABLE: Table = Table::$table;
+
+            fn stored_key($key: &Self::Key) -> Key {
+                Key::new(Self::TABLE, &$parts)
+            }
+        })*
+
+        /// The tables of records, in key order.
+        pub(crate) const RECORD_TABLES: &[(Table, DecodeChange)] =
+            &[$((Table::$table, |value| $record::decode(value).map(Record::into_change))),*];
+    };
+}
+
+record_tables! {
+    Totals in Totals: |_| [];
+    Series in Series: |code| [code.as_bytes()];
+    Order in Orders: |id| [id.as_bytes()];
+    Payment in Payments: |name| payment_parts(name);
+    Refund in Refunds: |name| payment_parts(name);
+    Stamping in Stampings: |(order, document)| [order.as_bytes(), document.as_bytes()];
+    Policy in Policies: |version| [&version.to_be_bytes()];
+    Correction in Corrections: |entry| [&place(*entry)];
+    ClerkRecord in Approvals: |name| payment_parts(name);
+    Seals in Seals: |(series, number)| [series.as_bytes(), &number.get().to_be_bytes()];
+    Quota in Quotas: |holder| quota_parts(holder);
+    Endpoint in Endpoints: |portal| [portal.as_str().as_bytes()];
+}
+
+/// Returns the stored key of a record.
+#[must_use]
+pub fn of<R: StoredRecord>(key: &R::Key) -> Vec<u8> {
+    R::stored_key(key).to_vec()
+}
+
+/// A gateway's name contains no slash, so distinct names have distinct keys.
+fn payment_parts(name: &PaymentName) -> [&[u8]; 3] {
+    [name.gateway.as_str().as_bytes(), b"/", name.payment_id.as_str().as_bytes()]
+}
+
+/// The keys of quotas sort in the same order as `QuotaHolder` values.
+fn quota_parts(holder: &QuotaHolder) -> [&[u8]; 2] {
+    match holder {
+        QuotaHolder::Account(account) => account_quota_parts(account),
+        QuotaHolder::Default => [b"d", b""],
+        QuotaHolder::Portal(portal) => [b"p", portal.as_str().as_bytes()],
+    }
+}
+
+fn account_quota_parts(account: &AccountId) -> [&[u8]; 2] {
+    [b"a", account.as_str().as_bytes()]
+}
 
 /// Returns whether the table with this tag serves point look-ups. The other tables are read only by
 /// range, so they need neither a hash table nor a Bloom filter.
@@ -348,16 +418,6 @@ pub(crate) fn decode_drill(key: &[u8]) -> Result<DrillId, StorageError> {
     id.ok_or_else(|| corrupt("drills", "a key names no drill"))
 }
 
-#[must_use]
-pub fn series(code: SeriesCode) -> Vec<u8> {
-    tagged(Table::Series, &[code.as_bytes()])
-}
-
-#[must_use]
-pub fn order(id: OrderId) -> Vec<u8> {
-    Key::order(id).to_vec()
-}
-
 /// # Errors
 /// [`StorageError::Corrupt`] if `key` is not an order key.
 pub fn decode_order(key: &[u8]) -> Result<OrderId, StorageError> {
@@ -367,22 +427,12 @@ pub fn decode_order(key: &[u8]) -> Result<OrderId, StorageError> {
     }
 }
 
-#[must_use]
-pub fn payment(name: &PaymentName) -> Vec<u8> {
-    Key::payment(name).to_vec()
-}
-
 /// Returns the half-open key range of one gateway's payments.
 #[must_use]
 pub(crate) fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
     let bounded =
         |separator: u8| tagged(Table::Payments, &[gateway.as_str().as_bytes(), &[separator]]);
     (bounded(b'/'), bounded(b'/' + 1))
-}
-
-#[must_use]
-pub fn refund(payment: &PaymentName) -> Vec<u8> {
-    Key::payment_in(Table::Refunds, payment).to_vec()
 }
 
 pub(super) fn disputed_payment(payment: &PaymentName) -> Vec<u8> {
@@ -399,19 +449,6 @@ pub fn alias(alias: &PaymentName) -> Vec<u8> {
 pub(crate) fn decode_alias_value(value: &[u8]) -> Result<PaymentId, StorageError> {
     PaymentId::new(&String::from_utf8_lossy(value))
         .map_err(|error| corrupt("alias index", format_args!("a payment id {error}")))
-}
-
-#[must_use]
-pub fn correction(entry: Place) -> Vec<u8> {
-    tagged(Table::Corrections, &[&entry.log_index.to_be_bytes(), &entry.offset.to_be_bytes()])
-}
-
-pub(super) fn seals(series: SeriesCode, number: StampNumber) -> Vec<u8> {
-    tagged(Table::Seals, &[series.as_bytes(), &number.get().to_be_bytes()])
-}
-
-pub(super) fn endpoint(portal: PortalName) -> Vec<u8> {
-    tagged(Table::Endpoints, &[portal.as_str().as_bytes()])
 }
 
 pub(super) fn running_sum(line: &Line, day: u64) -> Vec<u8> {
@@ -487,16 +524,6 @@ pub(super) fn reference(reference: &SettlementReference, at: Place) -> Vec<u8> {
 /// Returns the place in a key of the index of references.
 pub(super) fn decode_reference(key: &[u8]) -> Result<Place, StorageError> {
     decode_place(key).map(inverted)
-}
-
-#[must_use]
-pub fn stamping(order: OrderId, document: DocumentDigest) -> Vec<u8> {
-    Key::stamping(order, document).to_vec()
-}
-
-#[must_use]
-pub fn policy(version: u32) -> Vec<u8> {
-    tagged(Table::Policies, &[&version.to_be_bytes()])
 }
 
 #[must_use]
@@ -578,4 +605,15 @@ pub(crate) fn decode_holder_value(value: &[u8]) -> Result<(OrderId, u32), Storag
         ));
     };
     Ok((OrderId::from_bytes(*id), u32::from_be_bytes(quantity)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tables_of_records_are_listed_in_key_order_and_serve_look_ups() {
+        assert!(RECORD_TABLES.is_sorted_by(|(lower, _), (higher, _)| lower < higher));
+        assert!(RECORD_TABLES.iter().all(|(table, _)| has_look_ups(*table as u8)));
+    }
 }

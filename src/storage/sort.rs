@@ -6,7 +6,7 @@ use std::iter::{from_fn, once};
 use std::path::Path;
 
 use grenad::{ChunkCreator, MergeFunction, SorterBuilder};
-use stampede_domain::invariants::Rows;
+use stampede_domain::ledger::Rows;
 
 use crate::files::io;
 use crate::{StorageError, limits};

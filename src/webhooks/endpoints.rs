@@ -200,7 +200,7 @@ fn list(
         state,
         ..admin::WebhookEndpoint::default()
     };
-    Ok(vec![view.endpoint(portal)?.map_or_else(none, describe)])
+    Ok(vec![view.get::<Endpoint>(&portal)?.map_or_else(none, describe)])
 }
 
 fn failures(
@@ -274,7 +274,7 @@ impl Endpoints {
         portal: PortalName,
         deadline: Instant,
     ) -> Result<Option<Endpoint>, Failure> {
-        let look_up = move |view: &RocksView| view.endpoint(portal);
+        let look_up = move |view: &RocksView| view.get::<Endpoint>(&portal);
         let (_, known) =
             self.handler.read(Consistency::Linearizable, time_left(deadline), look_up).await?;
         Ok(known)
@@ -288,7 +288,9 @@ impl Endpoints {
         let portal = portal(name)?;
         let (mark, found) = self
             .handler
-            .read(Consistency::Linearizable, time_left(deadline), move |view| view.endpoint(portal))
+            .read(Consistency::Linearizable, time_left(deadline), move |view| {
+                view.get::<Endpoint>(&portal)
+            })
             .await?;
         let unknown = || Failure::refused(Refusal::EndpointUnknown, None).about("portal", name);
         Ok((mark, found.filter(Endpoint::exists).ok_or_else(unknown)?))

@@ -89,7 +89,7 @@ impl Deliveries {
     /// Returns the portal's endpoint if this version is still active. The read is linearizable,
     /// because a new leader may not have applied the endpoint's removal yet.
     async fn active_endpoint(&self, portal: PortalName, version: u32) -> Option<Endpoint> {
-        let look_up = move |view: &RocksView| view.endpoint(portal);
+        let look_up = move |view: &RocksView| view.get::<Endpoint>(&portal);
         let (_, endpoint) = self
             .handler
             .read(Consistency::Linearizable, CALL_DEADLINE_DEFAULT, look_up)
@@ -213,8 +213,10 @@ impl Worker {
         let page = self.node.read(move |reader| {
             // If the endpoint has changed, later events must not be sent with its old URL or
             // secret.
-            let is_current =
-                reader.view.endpoint(portal)?.is_some_and(|endpoint| endpoint.version == version);
+            let is_current = reader
+                .view
+                .get::<Endpoint>(&portal)?
+                .is_some_and(|endpoint| endpoint.version == version);
             let is_wanted =
                 |event: &Event| has_type(&event.message.r#type) && is_for(&target, event);
             is_current

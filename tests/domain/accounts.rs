@@ -7,8 +7,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_domain::invariants::{account_indexes_match_records, violations};
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, FeatureLevel, MemoryLedger, OrderState, Outcome, Place,
-    Refusal, Reply, Role,
+    AccountId, Command, DocumentDigest, FeatureLevel, MemoryLedger, Order, OrderState, Outcome,
+    Payment, Place, Refusal, Reply, Role, Stamping,
 };
 
 use crate::properties::{play_in_batches, play_in_overlay, play_one_by_one};
@@ -62,7 +62,7 @@ fn document_keeps_its_first_stamp_whichever_command_asks() {
         replies[9],
         replay_of(9, Outcome::DocumentStamped { series: series_code("A24"), number: stamp(101) })
     );
-    assert_eq!(ledger.all_stampings().count(), 3);
+    assert_eq!(ledger.all::<Stamping>().count(), 3);
 }
 
 #[test]
@@ -92,14 +92,16 @@ fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
             ["A24", "B24"][usize::from(order % 2)],
             stamps,
         ),
-        4..9 if ledger.peek_order(order_id(order)).is_some() => {
+        4..9 if ledger.peek::<Order>(&order_id(order)).is_some() => {
             pay(&id, order, u64::from(stamps) * FACE_VALUE_IDR)
         }
         9 => void(order),
         10 => reverse(&id, ["r1", "c1"].choose(rng).unwrap(), part(FACE_VALUE_IDR)),
         11 => correct(
             &id,
-            ledger.peek_payment(&payment_name(&id)).map_or(1, |payment| payment.recorded.log_index),
+            ledger
+                .peek::<Payment>(&payment_name(&id))
+                .map_or(1, |payment| payment.recorded.log_index),
         ),
         12..15 => stamp_document(order, rng.random_range(0..12)),
         _ => stamp_from(ACCOUNTS.choose(rng).unwrap(), rng.random_range(0..12)),
@@ -113,8 +115,8 @@ fn expected(
     account: &AccountId,
     document: DocumentDigest,
 ) -> Reply {
-    let own = ledger.all_stampings().filter(|it| {
-        it.document == document && ledger.peek_order(it.order).unwrap().account == *account
+    let own = ledger.all::<Stamping>().filter(|it| {
+        it.document == document && ledger.peek::<Order>(&it.order).unwrap().account == *account
     });
     if let Some(first) = own.min_by_key(|stamping| stamping.place) {
         let outcome = Outcome::StampedFromAccount {
@@ -125,7 +127,7 @@ fn expected(
         return Reply { place: first.place, replayed: true, outcome };
     }
     let next_stamps =
-        ledger.all_orders().filter(|order| order.account == *account).filter_map(|order| {
+        ledger.all::<Order>().filter(|order| order.account == *account).filter_map(|order| {
             let OrderState::Issued { issue, stamped } = &order.state else { return None };
             let number = stamp(issue.first.get() + u64::from(*stamped));
             let outcome =

@@ -70,7 +70,7 @@ fn record(
 fn after(rows: impl IntoIterator<Item = (Command, Expect)>) -> Endpoint {
     let rows = [(change(1, set("https://a.example/", 1)), DONE)].into_iter().chain(rows);
     let Ok(endpoint) =
-        play(rows.map(|(command, expect)| (5, command, expect)).collect()).endpoint(shop());
+        play(rows.map(|(command, expect)| (5, command, expect)).collect()).get::<Endpoint>(&shop());
     endpoint.unwrap()
 }
 

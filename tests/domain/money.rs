@@ -3,7 +3,7 @@
 
 use stampede_domain::ReversedAmount::{self, Whole};
 use stampede_domain::limits::{PARTIAL_REVERSALS_MAX, VOID_WINDOW_MS_DEFAULT};
-use stampede_domain::{Command, FeatureLevel, Outcome, PaymentOutcome, Refusal, Rupiah};
+use stampede_domain::{Command, FeatureLevel, Order, Outcome, PaymentOutcome, Refusal, Rupiah};
 
 use crate::books::Books;
 use crate::support::*;
@@ -71,7 +71,7 @@ fn nothing_is_owed_or_stamped_after_the_money_has_gone_back() {
     }
     let mut books = Books::of([paid(), reverse("p", "r1", part(10_000)), stamp_document(1, 1)]);
     books.refuses(&stamp_document(1, 2), Refusal::OrderExhausted);
-    let order = books.ledger.peek_order(order_id(1)).unwrap();
+    let order = books.ledger.peek::<Order>(&order_id(1)).unwrap();
     assert_eq!([100, 101].map(|number| order.voided_at(stamp(number)).is_some()), [false, true]);
     let mut books = Books::of([pay("p", 1, 2_000), reverse("p", "r1", part(500))]);
     books.refuses(&settle("p", 2_000, "t"), Refusal::RefundAmountWrong);

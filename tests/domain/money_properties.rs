@@ -7,7 +7,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_domain::invariants::violations;
 use stampede_domain::{
-    Command, LedgerView, MemoryLedger, Outcome, PaymentOutcome, ReversedAmount, Rupiah, Undone,
+    Command, LedgerView, MemoryLedger, Order, Outcome, Payment, PaymentOutcome, Refund,
+    ReversedAmount, Rupiah, Undone,
 };
 
 use crate::properties::{play_in_batches, play_one_by_one};
@@ -22,7 +23,7 @@ pub(crate) fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Comman
     let order = rng.random_range(1..=3);
     let id = format!("p{}", order + 3 * rng.random_range(0..2));
     let amount = Rupiah::from_idr(*[141, 4_000, 10_000, 15_000].choose(rng).unwrap());
-    let refund = ledger.peek_refund(&payment_name(&id));
+    let refund = ledger.peek::<Refund>(&payment_name(&id));
     match rng.random_range(0..20) {
         0..3 => place(order, "ani", "A24", order.into()),
         3..8 => {
@@ -51,7 +52,7 @@ pub(crate) fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Comman
             correct(
                 &id,
                 settled
-                    .or(ledger.peek_payment(&payment_name(&id)).map(|payment| payment.recorded))
+                    .or(ledger.peek::<Payment>(&payment_name(&id)).map(|payment| payment.recorded))
                     .map_or(1, |at| at.log_index),
             )
         }
@@ -73,9 +74,9 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<&'static str, u64>) -> Vec<(u6
         let before = ledger.clone();
         let reply = execute(&mut ledger, log_index, 1, &command);
         assert_eq!(violations(&ledger), [], "seed {seed}: {command:?}");
-        for order in before.all_orders() {
+        for order in before.all::<Order>() {
             assert_eq!(
-                order_transition_is_valid(Some(order), ledger.peek_order(order.id)),
+                order_transition_is_valid(Some(order), ledger.peek::<Order>(&order.id)),
                 Ok(()),
                 "seed {seed}"
             );
@@ -85,16 +86,16 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<&'static str, u64>) -> Vec<(u6
         } else {
             None
         };
-        for payment in before.all_payments().filter(|payment| Some(&payment.name) != corrected) {
+        for payment in before.all::<Payment>().filter(|payment| Some(&payment.name) != corrected) {
             assert_eq!(
-                payment_never_changed(Some(payment), ledger.peek_payment(&payment.name)),
+                payment_never_changed(Some(payment), ledger.peek::<Payment>(&payment.name)),
                 Ok(()),
                 "seed {seed}"
             );
             assert_eq!(
                 refund_only_settled(
-                    before.peek_refund(&payment.name),
-                    ledger.peek_refund(&payment.name)
+                    before.peek::<Refund>(&payment.name),
+                    ledger.peek::<Refund>(&payment.name)
                 ),
                 Ok(()),
                 "seed {seed}"
@@ -116,7 +117,7 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<&'static str, u64>) -> Vec<(u6
     let Ok(due) = ledger.refunds_due(None, usize::MAX);
     assert_eq!(
         due.len(),
-        ledger.all_refunds().filter(|refund| refund.settled.is_none()).count(),
+        ledger.all::<Refund>().filter(|refund| refund.settled.is_none()).count(),
         "seed {seed}"
     );
     entries

@@ -5,9 +5,11 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use stampede_domain::invariants::violations;
+use stampede_domain::portal::Quota;
 use stampede_domain::{
-    Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay,
-    PaymentOutcome, Place, Refusal, Reply, apply, clamp_time,
+    Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, Outcome, Overlay,
+    Payment, PaymentOutcome, Place, Policy, Refund, Refusal, Reply, Series, Stamping, apply,
+    clamp_time,
 };
 
 use crate::support::*;
@@ -176,17 +178,17 @@ proptest! {
             execute(&mut ledger, log_index, *at, command);
             prop_assert_eq!(violations(&ledger), []);
             prop_assert!(time_before <= ledger_time(&ledger));
-            for id in before.all_orders().chain(ledger.all_orders()).map(|order| order.id) {
-                prop_assert_eq!(order_transition_is_valid(before.peek_order(id), ledger.peek_order(id)), Ok(()));
+            for id in before.all::<Order>().chain(ledger.all::<Order>()).map(|order| order.id) {
+                prop_assert_eq!(order_transition_is_valid(before.peek::<Order>(&id), ledger.peek::<Order>(&id)), Ok(()));
             }
-            for payment in before.all_payments() {
-                prop_assert_eq!(payment_never_changed(Some(payment), ledger.peek_payment(&payment.name)), Ok(()));
+            for payment in before.all::<Payment>() {
+                prop_assert_eq!(payment_never_changed(Some(payment), ledger.peek::<Payment>(&payment.name)), Ok(()));
             }
-            for refund in before.all_refunds() {
-                prop_assert_eq!(refund_only_settled(Some(refund), ledger.peek_refund(&refund.payment)), Ok(()));
+            for refund in before.all::<Refund>() {
+                prop_assert_eq!(refund_only_settled(Some(refund), ledger.peek::<Refund>(&refund.payment)), Ok(()));
             }
-            for stamping in before.all_stampings() {
-                let Ok(after) = ledger.stamping(stamping.order, stamping.document);
+            for stamping in before.all::<Stamping>() {
+                let Ok(after) = ledger.get::<Stamping>(&(stamping.order, stamping.document));
                 prop_assert_eq!(stamping_never_changed(Some(stamping), after.as_ref()), Ok(()));
             }
         }
@@ -213,7 +215,7 @@ proptest! {
                     }
                 }
                 (Command::VoidOrder { order }, Outcome::OrderVoided { refund }) => {
-                    let value = ledger.peek_order(*order).expect("voided").amount.as_idr();
+                    let value = ledger.peek::<Order>(order).expect("voided").amount.as_idr();
                     issued -= value;
                     held += value - refund.as_idr();
                     due += refund.as_idr();
@@ -240,8 +242,8 @@ proptest! {
             let (Command::RecordPayment { payment, order, .. }, Outcome::PaymentRecorded(outcome)) = (&entry.1, &reply.outcome)
                 else { continue };
             let is_applied = matches!(outcome, PaymentOutcome::Applied(_));
-            let is_issued = ledger.peek_order(*order).is_some_and(|order| order.is_issued());
-            let has_refund = ledger.peek_refund(payment).is_some();
+            let is_issued = ledger.peek::<Order>(order).is_some_and(|order| order.is_issued());
+            let has_refund = ledger.peek::<Refund>(payment).is_some();
             prop_assert_eq!(has_refund, !(is_applied && is_issued), "payment {} of order {}", payment, order);
         }
     }
@@ -289,24 +291,24 @@ proptest! {
             prop_assert_eq!(overlay.expiring(until, limit), whole.expiring(until, limit));
         }
         for code in ["A24", "B24", "ZZZ"].map(series_code) {
-            prop_assert_eq!(overlay.series(code), whole.series(code));
+            prop_assert_eq!(overlay.get::<Series>(&code), whole.get::<Series>(&code));
             for number in (0..16).map(stamp) {
                 prop_assert_eq!(overlay.holder(code, number), whole.holder(code, number));
                 prop_assert_eq!(overlay.document(code, number), whole.document(code, number));
             }
         }
         for order in (0..10).map(order_id) {
-            prop_assert_eq!(overlay.order(order), whole.order(order));
+            prop_assert_eq!(overlay.get::<Order>(&order), whole.get::<Order>(&order));
             for document in (0..6).map(document) {
-                prop_assert_eq!(overlay.stamping(order, document), whole.stamping(order, document));
+                prop_assert_eq!(overlay.get::<Stamping>(&(order, document)), whole.get::<Stamping>(&(order, document)));
             }
         }
         for payment in (0..13).map(|number| payment_name(&format!("p{number}"))) {
-            prop_assert_eq!(overlay.payment(&payment), whole.payment(&payment));
-            prop_assert_eq!(overlay.refund(&payment), whole.refund(&payment));
+            prop_assert_eq!(overlay.get::<Payment>(&payment), whole.get::<Payment>(&payment));
+            prop_assert_eq!(overlay.get::<Refund>(&payment), whole.get::<Refund>(&payment));
         }
         for version in 0..5 {
-            prop_assert_eq!(overlay.policy(version), whole.policy(version));
+            prop_assert_eq!(overlay.get::<Policy>(&version), whole.get::<Policy>(&version));
         }
         for after in (0..200).map(|log_index| Place { log_index, offset: 0 }).map(Some).chain([None]) {
             prop_assert_eq!(overlay.refunds_due(after, limit), whole.refunds_due(after, limit));
@@ -314,25 +316,25 @@ proptest! {
         let edits = overlay.take_edits();
         for edit in &edits {
             let before = match &edit.after {
-                Change::Series(series) => base.peek_series(series.code).cloned().map(Change::Series),
-                Change::Order(order) => base.peek_order(order.id).cloned().map(Change::Order),
-                Change::Payment(payment) => base.peek_payment(&payment.name).cloned().map(Change::Payment),
-                Change::Refund(refund) => base.peek_refund(&refund.payment).cloned().map(Box::new).map(Change::Refund),
+                Change::Series(series) => base.peek::<Series>(&series.code).cloned().map(Change::Series),
+                Change::Order(order) => base.peek::<Order>(&order.id).cloned().map(Change::Order),
+                Change::Payment(payment) => base.peek::<Payment>(&payment.name).cloned().map(Change::Payment),
+                Change::Refund(refund) => base.peek::<Refund>(&refund.payment).cloned().map(Box::new).map(Change::Refund),
                 Change::Stamping(stamping) => {
-                    let Ok(before) = base.stamping(stamping.order, stamping.document);
+                    let Ok(before) = base.get::<Stamping>(&(stamping.order, stamping.document));
                     before.map(Change::Stamping)
                 }
                 Change::Policy(policy) => {
-                    let Ok(before) = base.policy(policy.terms.version());
+                    let Ok(before) = base.get::<Policy>(&policy.terms.version());
                     before.map(Change::Policy)
                 }
-                Change::Totals(_) => base.totals().map(Box::new).map(Change::Totals).ok(),
+                Change::Totals(_) => base.peek::<stampede_domain::Totals>(&()).cloned().map(Box::new).map(Change::Totals),
                 Change::Correction(_) | Change::PaymentRemoved(_) | Change::RefundRemoved(_) => unreachable!("see `money.rs`"),
                 Change::Drill(_) => unreachable!("see `drills.rs`"),
-                Change::Approval(_) => unreachable!("see `refunds.rs`"),
+                Change::ClerkRecord(_) => unreachable!("see `refunds.rs`"),
                 Change::Seals(_) => unreachable!("see `documents/`"),
-                Change::Quota(stampede_domain::portal::quota::Quota { holder, .. }) | Change::QuotaRemoved(holder) => {
-                    let Ok(before) = base.quota(holder);
+                Change::Quota(Quota { holder, .. }) | Change::QuotaRemoved(holder) => {
+                    let Ok(before) = base.get::<Quota>(holder);
                     before.map(Change::Quota)
                 }
                 Change::Endpoint(_) => unreachable!("see `endpoints.rs`"),

@@ -7,7 +7,7 @@ use stampede_domain::recovery::{
 };
 use stampede_domain::series::SerialRange;
 use stampede_domain::{
-    AccountId, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
+    AccountId, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Payment,
     PaymentDetails, PaymentOutcome, Refusal, Role, Rupiah, Series, SettlementReference, Totals,
 };
 
@@ -67,7 +67,7 @@ impl Story {
     }
 
     pub(crate) fn series(&self) -> Vec<Series> {
-        self.ledger.all_series().cloned().collect()
+        self.ledger.all::<Series>().cloned().collect()
     }
 
     pub(crate) fn totals(&self) -> Totals {
@@ -344,7 +344,7 @@ fn early_payment_becomes_stamps_once_its_order_is_placed_again() {
     assert_eq!(story.run(paid), issued(50, 2));
     assert_eq!(
         (
-            story.ledger.peek_payment(&payment_name("p2")).unwrap().aliases.len(),
+            story.ledger.peek::<Payment>(&payment_name("p2")).unwrap().aliases.len(),
             story.totals().fees.as_idr()
         ),
         (4, 2_500)

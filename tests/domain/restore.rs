@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 use stampede_domain::restore::{self, Discarded, FloorError};
 use stampede_domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, PaymentOutcome,
-    Refusal, SerialGap, apply, serial_keys,
+    Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Order, Outcome,
+    PaymentOutcome, Refusal, SerialGap, Series, apply, serial_keys,
 };
 
 use crate::recovery::Story;
@@ -33,7 +33,7 @@ impl Story {
 
     fn serials(&self) -> BTreeSet<u64> {
         self.ledger
-            .all_orders()
+            .all::<Order>()
             .filter_map(|order| order.serials())
             .flat_map(|range| range.numbers())
             .collect()
@@ -78,7 +78,7 @@ fn new_series_needs_a_floor_once_restored() {
     let in_gap = |code, number| {
         restore::is_in_gap(
             &totals,
-            story.ledger.series(series_code(code)).unwrap().as_ref(),
+            story.ledger.get::<Series>(&series_code(code)).unwrap().as_ref(),
             stamp(number),
         )
     };
@@ -176,7 +176,7 @@ fn restore_to_any_point_repeats_the_discarded_rotations_and_keeps_the_key_of_eac
     ];
     let keys = |story: &Story| {
         let of_series: Vec<_> =
-            story.ledger.all_series().map(|series| (series.code, series.key_check)).collect();
+            story.ledger.all::<Series>().map(|series| (series.code, series.key_check)).collect();
         (serial_keys::of_ledger(&story.ledger).unwrap(), of_series)
     };
     for point in 0..=all.len() {

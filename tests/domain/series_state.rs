@@ -26,7 +26,7 @@ fn set(state: SeriesState, version: u64) -> Command {
 }
 
 fn series(story: &Story) -> &Series {
-    story.ledger.peek_series(series_code("A24")).unwrap()
+    story.ledger.peek::<Series>(&series_code("A24")).unwrap()
 }
 
 #[test]
@@ -161,6 +161,6 @@ fn restore_repeats_discarded_stops_and_resumes_nothing() {
     story.all(restore::commands(&[[7; 8]], &discarded, &gaps));
     story.all(restore::stops(&kept, &discarded, &gaps));
 
-    let states: Vec<_> = story.ledger.all_series().map(Series::state).collect();
+    let states: Vec<_> = story.ledger.all::<Series>().map(Series::state).collect();
     assert_eq!(states, [Closed, Paused, OnSale, Paused, Closed]);
 }

@@ -8,7 +8,7 @@ use stampede_domain::limits::{
 };
 use stampede_domain::series::{SerialRange, SeriesTerms};
 use stampede_domain::{
-    Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal, Rupiah,
+    Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal, Rupiah, Series,
 };
 
 use crate::support::*;
@@ -254,7 +254,7 @@ fn place_order_reserves_until_stock_is_exhausted() {
         (500, place(3, "ani", "A24", 1), refused(Refusal::StockExhausted)),
     ]);
     assert_eq!(
-        ledger.peek_series(series_code("A24")).map(|series| (series.reserved, series.free())),
+        ledger.peek::<Series>(&series_code("A24")).map(|series| (series.reserved, series.free())),
         Some((10, 0))
     );
 }
@@ -357,7 +357,7 @@ fn cancel_order_cancels_only_unpaid_orders() {
         (3_000, place(2, "budi", "A24", 1), AnswerOf(3)),
     ]);
     assert_eq!(
-        ledger.peek_series(series_code("A24")).map(|series| (series.reserved, series.free())),
+        ledger.peek::<Series>(&series_code("A24")).map(|series| (series.reserved, series.free())),
         Some((0, 9))
     );
 }
@@ -459,7 +459,7 @@ fn void_order_refunds_by_policy_and_retires_serials() {
         (last_moment + 1, pay("p4", 5, 30_000), applied(103, 3)),
         (last_moment + 1, place(6, "fajar", "A24", 1), refused(Refusal::StockExhausted)),
     ]);
-    let series = ledger.peek_series(series_code("A24")).expect("opened");
+    let series = ledger.peek::<Series>(&series_code("A24")).expect("opened");
     assert_eq!((series.issued, series.voided, series.reserved, series.free()), (4, 2, 0, 0));
     assert_eq!(
         ledger.holder(series_code("A24"), stamp(101)),

@@ -53,8 +53,8 @@ fn seals(files: &[(u8, u64)]) -> Seals {
 #[test]
 fn only_valid_transitions_pass() {
     let ledger = clean();
-    let body = ledger.peek_order(order_id(1)).expect("in the fixture");
-    let issued = ledger.peek_order(order_id(2)).expect("in the fixture").state.clone();
+    let body = ledger.peek::<Order>(&order_id(1)).expect("in the fixture");
+    let issued = ledger.peek::<Order>(&order_id(2)).expect("in the fixture").state.clone();
     let place = first_of(90);
     let at = LedgerTime(9_000);
     let OrderState::Issued { issue, .. } = issued.clone() else { panic!("issued in the fixture") };
@@ -88,8 +88,8 @@ fn only_valid_transitions_pass() {
 #[test]
 fn lost_rewritten_or_initially_issued_order_is_detected() {
     let ledger = clean();
-    let awaiting = ledger.peek_order(order_id(1));
-    let issued = ledger.peek_order(order_id(2));
+    let awaiting = ledger.peek::<Order>(&order_id(1));
+    let issued = ledger.peek::<Order>(&order_id(2));
     assert!(!strayed(None, awaiting) && !strayed(None, None));
     assert!(strayed(awaiting, None));
     assert!(strayed(None, issued));
@@ -100,7 +100,7 @@ fn lost_rewritten_or_initially_issued_order_is_detected() {
 #[test]
 fn new_or_unchanged_payment_passes() {
     let ledger = clean();
-    let recorded = ledger.peek_payment(&payment_name("p1"));
+    let recorded = ledger.peek::<Payment>(&payment_name("p1"));
     assert!(recorded.is_some());
     for (before, after) in [(None, None), (None, recorded), (recorded, recorded)] {
         assert_eq!(payment_never_changed(before, after), Ok(()));
@@ -110,7 +110,7 @@ fn new_or_unchanged_payment_passes() {
 #[test]
 fn lost_or_rewritten_payment_is_detected() {
     let ledger = clean();
-    let recorded = ledger.peek_payment(&payment_name("p4"));
+    let recorded = ledger.peek::<Payment>(&payment_name("p4"));
     let changed = |changed: &str| Err(format!("payment {} {changed}", payment_name("p4")));
     assert_eq!(payment_never_changed(recorded, None), changed("vanished"));
     // One refund reason turns into another, which no sum would reveal.
@@ -122,7 +122,7 @@ fn lost_or_rewritten_payment_is_detected() {
 #[test]
 fn refund_changes_only_when_settled() {
     let ledger = clean();
-    let settled = ledger.peek_refund(&payment_name("p3")).expect("in the fixture");
+    let settled = ledger.peek::<Refund>(&payment_name("p3")).expect("in the fixture");
     let due = &Refund { settled: None, ..settled.clone() };
     for (before, after) in [
         (None, Some(due)),
@@ -145,7 +145,7 @@ fn refund_changes_only_when_settled() {
 
 #[test]
 fn lost_or_rewritten_stamping_is_detected() {
-    let there = *clean().all_stampings().next().unwrap();
+    let there = *clean().all::<Stamping>().next().unwrap();
     let other = Stamping { number: stamp(1), ..there };
     for (before, after) in [(None, None), (None, Some(&there)), (Some(&there), Some(&there))] {
         assert_eq!(stamping_never_changed(before, after), Ok(()));

@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use rand::RngExt;
-use stampede_domain::ledger::DrillView;
+use stampede_domain::ledger::{DrillView, Fallible, LookUp, Record};
 use stampede_domain::{
     Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Overlay, Place, Policy,
-    PolicyTerms, Reply, Totals, forward_look_ups,
+    PolicyTerms, Reply, Totals, forward_queries,
 };
 use stampede_storage::audit::{Chain, Replay};
 use stampede_storage::codec::corrupt;
@@ -505,15 +505,18 @@ impl LedgerState for SimView {
     }
 }
 
-impl LedgerView for SimView {
+impl Fallible for SimView {
     type Error = StorageError;
+}
 
-    forward_look_ups!(records, this => this.0.records, |never| match never {});
-
-    fn totals(&self) -> Result<Totals, StorageError> {
-        let Ok(totals) = self.0.records.totals();
-        Ok(totals)
+impl<R: Record> LookUp<R> for SimView {
+    fn look_up(&self, key: &R::Key) -> Result<Option<R>, StorageError> {
+        Ok(self.0.records.peek::<R>(key).cloned())
     }
+}
+
+impl LedgerView for SimView {
+    forward_queries!(indexes, this => this.0.records, |never| match never {});
 
     fn feature_level(&self) -> Result<FeatureLevel, StorageError> {
         Ok(self.0.meta.cluster.level)

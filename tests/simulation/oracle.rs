@@ -13,12 +13,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use stampede_domain::invariants::Tables as _;
 use stampede_domain::series::{SeriesState, StateChange};
+use stampede_domain::stamping::Seals;
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId, OrderState,
-    Outcome, Payment, PaymentName, PaymentOutcome, Place, Reply, SerialRange, SeriesCode,
-    SettlementReference, StampNumber, Stamping, Undone,
+    AccountId, Command, Correction, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId,
+    OrderState, Outcome, Payment, PaymentName, PaymentOutcome, Place, Policy, Refund, Reply,
+    SerialRange, Series, SeriesCode, SettlementReference, StampNumber, Stamping, Undone,
 };
 
 use crate::world::World;
@@ -284,7 +285,7 @@ impl Oracle {
     pub fn final_scan(&self, node_id: u64, ledger: &MemoryLedger) {
         let mut found = Vec::new();
         let mut state = self.lock();
-        for order in ledger.all_orders() {
+        for order in ledger.all::<Order>() {
             if let Some(range) = order.serials() {
                 found.extend(state.sighted(order.id, range));
             }
@@ -297,7 +298,7 @@ impl Oracle {
                 found.push(phantom("PhantomCancel", node_id, "cancelled", order));
             }
         }
-        for payment in ledger.all_payments() {
+        for payment in ledger.all::<Payment>() {
             if !state.could_be(&Id::Payment(payment.name.clone()), |body| {
                 is_body_of_payment(body, payment)
             }) {
@@ -408,7 +409,7 @@ impl State {
     fn wrong_series_states(&self, node_id: u64, ledger: &MemoryLedger) -> Vec<Found> {
         let mut found = Vec::new();
         for (place, change) in &self.series_states {
-            let setting = ledger.peek_series(change.series).and_then(|series| series.setting);
+            let setting = ledger.peek::<Series>(&change.series).and_then(|series| series.setting);
             let is_latest =
                 setting.is_some_and(|it| (it.place, it.state) == (*place, change.state));
             let is_replaced =
@@ -426,7 +427,7 @@ impl State {
                 let is_later = order.series == change.series && order.placed > *place;
                 change.state != SeriesState::OnSale && is_later && is_in_force
             };
-            if let Some(order) = ledger.all_orders().find(is_while_stopped) {
+            if let Some(order) = ledger.all::<Order>().find(is_while_stopped) {
                 let detail = format!("n{node_id}: {order:?} follows {change:?} at {place}");
                 found.push(("OrderOfStoppedSeries", detail));
             }
@@ -478,7 +479,7 @@ impl State {
     /// Finds the entries after an issue that no client can have requested.
     fn phantoms_after_issue(&mut self, node_id: u64, ledger: &MemoryLedger) -> Vec<Found> {
         let mut found = Vec::new();
-        for order in ledger.all_orders() {
+        for order in ledger.all::<Order>() {
             // The domain's invariants tie revoked stamps to reversals and corrections.
             let is_requested =
                 [Id::Void, Id::SellerVoid].iter().any(|id| self.could_be_sent(&id(order.id)));
@@ -489,9 +490,9 @@ impl State {
                 found.push(phantom("PhantomVoid", node_id, "voided", order));
             }
         }
-        for stamping in ledger.all_stampings() {
+        for stamping in ledger.all::<Stamping>() {
             let by_account = ledger
-                .peek_order(stamping.order)
+                .peek::<Order>(&stamping.order)
                 .map(|order| Id::AccountStamp(order.account.clone(), stamping.document));
             let is_requested = match stamping.reference {
                 Some(it) => self.could_be(&Id::Reference(it.to_string()), |body| {
@@ -512,7 +513,7 @@ impl State {
                 stamping.document,
             ));
         }
-        for seals in ledger.seals_by_stamp().flatten() {
+        for seals in ledger.rows::<Seals>().flatten() {
             if !seals
                 .files
                 .iter()
@@ -521,7 +522,7 @@ impl State {
                 found.push(phantom("PhantomSeal", node_id, "recorded all of", &seals));
             }
         }
-        for refund in ledger.all_refunds() {
+        for refund in ledger.all::<Refund>() {
             let Some(settled) = &refund.settled else { continue };
             let is_body = |command: &Command| {
                 matches!(command, Command::SettleRefund { amount, reference, .. }
@@ -534,19 +535,19 @@ impl State {
             }
         }
         for (payment, reversal) in ledger
-            .all_payments()
+            .all::<Payment>()
             .flat_map(|payment| payment.reversals.iter().map(move |it| (payment, it)))
         {
             if !self.could_be_sent(&Id::Reverse(payment.name.clone(), reversal.reference.clone())) {
                 found.push(phantom("PhantomReversal", node_id, "sent", reversal));
             }
         }
-        for correction in ledger.all_corrections() {
+        for correction in ledger.all::<Correction>() {
             if !self.could_be_sent(&Id::Correct(correction.entry)) {
                 found.push(phantom("PhantomCorrection", node_id, "sent", correction));
             }
         }
-        for policy in ledger.all_policies() {
+        for policy in ledger.all::<Policy>() {
             let is_body = |command: &Command| matches!(command, Command::SetPolicy(terms) if *terms == policy.terms);
             if !self.could_be(&Id::Policy(policy.terms.version()), is_body) {
                 found.push(phantom("PhantomPolicy", node_id, "set", policy));
@@ -583,14 +584,14 @@ fn is_body_of_stamping(command: &Command, ledger: &MemoryLedger, record: &Stampi
     let is_its_source = match source {
         StampSource::Order(order) => *order == record.order,
         StampSource::Account(account) => {
-            ledger.peek_order(record.order).is_some_and(|order| order.account == *account)
+            ledger.peek::<Order>(&record.order).is_some_and(|order| order.account == *account)
         }
     };
     is_its_source && (*document, Some(*reference)) == (record.document, record.reference)
 }
 
 fn has_seal(ledger: &MemoryLedger, sealed: &SealedFile, place: Place, outcome: &Outcome) -> bool {
-    let Ok(seals) = ledger.seals(sealed.series, sealed.number);
+    let Ok(seals) = ledger.get::<Seals>(&(sealed.series, sealed.number));
     let mut files = (1..).zip(seals.into_iter().flat_map(|seals| seals.files));
     files.any(|(count, seal)| {
         (seal.file, seal.place, outcome) == (sealed.file, place, &Outcome::SealRecorded { count })
@@ -599,7 +600,7 @@ fn has_seal(ledger: &MemoryLedger, sealed: &SealedFile, place: Place, outcome: &
 
 /// Whether the corrected reversal at `place` is kept, and no longer counts as the refund's payout.
 fn is_second_transfer(ledger: &MemoryLedger, payment: &PaymentName, place: Place) -> bool {
-    let Some(payment) = ledger.peek_payment(payment) else { return false };
+    let Some(payment) = ledger.peek::<Payment>(payment) else { return false };
     payment.reversals.iter().any(|it| it.place == place && it.refund_part.as_idr() == 0)
 }
 
@@ -611,63 +612,63 @@ fn is_kept(
     outcome: &Outcome,
 ) -> Result<(), String> {
     let Ok(kept) = match command {
-        Command::ReversePayment { payment, .. } if ledger.peek_correction(place).is_some() => {
+        Command::ReversePayment { payment, .. } if ledger.peek::<Correction>(&place).is_some() => {
             Ok(is_second_transfer(ledger, payment, place))
         }
-        _ if ledger.peek_correction(place).is_some() => Ok(true),
+        _ if ledger.peek::<Correction>(&place).is_some() => Ok(true),
         Command::CorrectEntry { entry, .. } => {
-            Ok(matches!(outcome, Outcome::EntryCorrected(reported) if ledger.peek_correction(*entry) == Some(reported) && reported.place == place))
+            Ok(matches!(outcome, Outcome::EntryCorrected(reported) if ledger.peek::<Correction>(entry) == Some(reported) && reported.place == place))
         }
-        Command::ReversePayment { payment, .. } => Ok(ledger.peek_payment(payment).is_some_and(|payment| {
+        Command::ReversePayment { payment, .. } => Ok(ledger.peek::<Payment>(payment).is_some_and(|payment| {
             matches!(outcome, Outcome::PaymentReversed(reported) if payment.reversals.contains(&reported.reversal) && reported.reversal.place == place)
         })),
         Command::OpenSeries(terms) => {
-            ledger.series(terms.code()).map(|series| series.is_some_and(|series| series.opened == place))
+            ledger.get::<Series>(&terms.code()).map(|series| series.is_some_and(|series| series.opened == place))
         }
         Command::PlaceOrder { order, .. } => ledger
-            .order(*order)
+            .get::<Order>(order)
             .map(|order| order.is_some_and(|order| order.placed == place && is_body_of_order(command, &order))),
-        Command::RecordPayment { payment, .. } | Command::RecordDetailedPayment { payment, .. } => ledger.payment(payment).map(|payment| {
+        Command::RecordPayment { payment, .. } | Command::RecordDetailedPayment { payment, .. } => ledger.get::<Payment>(payment).map(|payment| {
             payment.is_some_and(|payment| {
                 payment.recorded == place
                     && is_body_of_payment(command, &payment)
                     && *outcome == Outcome::PaymentRecorded(payment.outcome.clone())
             })
         }),
-        Command::CancelOrder { order } => ledger.order(*order).map(|order| {
+        Command::CancelOrder { order } => ledger.get::<Order>(order).map(|order| {
             order.is_some_and(|order| matches!(order.state, OrderState::Cancelled { place: at, .. } if at == place))
         }),
-        Command::VoidOrder { order } | Command::VoidForSellerFault { order } => Ok(ledger.peek_order(*order).is_some_and(|order| {
+        Command::VoidOrder { order } | Command::VoidForSellerFault { order } => Ok(ledger.peek::<Order>(order).is_some_and(|order| {
             let OrderState::Voided { issue, place: at, .. } = &order.state else { return false };
-            let refund = ledger.peek_refund(&issue.paid_by).map(stampede_domain::Refund::total).unwrap_or_default();
+            let refund = ledger.peek::<Refund>(&issue.paid_by).map(Refund::total).unwrap_or_default();
             *at == place && *outcome == Outcome::OrderVoided { refund }
         })),
-        Command::StampDocument { order, document } => ledger.stamping(*order, *document).map(|stamping| {
+        Command::StampDocument { order, document } => ledger.get::<Stamping>(&(*order, *document)).map(|stamping| {
             stamping.is_some_and(|stamping| {
                 let reported = Outcome::DocumentStamped { series: stamping.series, number: stamping.number };
                 stamping.place == place && reported == *outcome
             })
         }),
         Command::StampFromAccount { account, document } => {
-            let is_own = |order| ledger.peek_order(order).is_some_and(|order| order.account == *account);
-            let first = ledger.all_stampings().filter(|it| it.document == *document && is_own(it.order)).min_by_key(|it| it.place);
+            let is_own = |order| ledger.peek::<Order>(&order).is_some_and(|order| order.account == *account);
+            let first = ledger.all::<Stamping>().filter(|it| it.document == *document && is_own(it.order)).min_by_key(|it| it.place);
             Ok(first.is_some_and(|it| {
                 it.place == place && *outcome == Outcome::StampedFromAccount { order: it.order, series: it.series, number: it.number }
             }))
         }
         Command::Document(request) => Ok(match &**request {
             DocumentCommand::RecordSeal(sealed) => has_seal(ledger, sealed, place, outcome),
-            DocumentCommand::Stamp { .. } => ledger.all_stampings().any(|it @ &Stamping { order, series, number, .. }| {
+            DocumentCommand::Stamp { .. } => ledger.all::<Stamping>().any(|it @ &Stamping { order, series, number, .. }| {
                 let reports = [Outcome::DocumentStamped { series, number }, Outcome::StampedFromAccount { order, series, number }];
                 it.place == place && reports.contains(outcome) && is_body_of_stamping(command, ledger, it)
             }),
         }),
-        Command::SettleRefund { payment, amount, reference } => Ok(ledger.peek_refund(payment).is_some_and(|refund| {
+        Command::SettleRefund { payment, amount, reference } => Ok(ledger.peek::<Refund>(payment).is_some_and(|refund| {
             let settled = refund.settled.as_ref().map(|settled| (settled.place, &settled.reference));
             refund.amount == *amount && settled == Some((place, reference))
         })),
         Command::SetPolicy(terms) => ledger
-            .policy(terms.version())
+            .get::<Policy>(&terms.version())
             .map(|policy| policy.is_some_and(|policy| policy.terms == *terms && policy.set == place)),
         Command::VoidPaidOrder { .. } => unreachable!("the simulation's voids name no payment"),
         Command::ExpireOrders { .. }
@@ -889,7 +890,7 @@ mod tests {
     fn unrequested_void_is_detected() {
         let found = violations(|oracle| {
             tell(oracle, &place(1), &placed(5));
-            let mut order = ledger_with_the_order(5).peek_order(ORDER).expect("there").clone();
+            let mut order = ledger_with_the_order(5).peek::<Order>(&ORDER).expect("there").clone();
             let at = LedgerTime(1);
             let paid_by = payment_name("p-1");
             let place = Place { log_index: 6, offset: 0 };

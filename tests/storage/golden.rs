@@ -19,6 +19,7 @@ use stampede_domain::{
 };
 use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede_storage::cluster::{AdmittedNode, ClusterOutcome, ClusterRefusal, Token};
+use stampede_storage::codec::Encoding;
 use stampede_storage::proto::{
     AppliedMembership, MemberNode, Membership, SnapshotFile, SnapshotManifest, Vote, VoterSet,
 };
@@ -374,28 +375,28 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
         ("key log purged", keys::LOG_PURGED.to_vec()),
         ("key meta", keys::META.to_vec()),
         ("key totals", keys::TOTALS.to_vec()),
-        ("key series", keys::series(series_code(1))),
-        ("key order", keys::order(order_id(0x0102_0304))),
-        ("key payment", keys::payment(&payment_name(5))),
+        ("key series", keys::of::<Series>(&series_code(1))),
+        ("key order", keys::of::<Order>(&order_id(0x0102_0304))),
+        ("key payment", keys::of::<Payment>(&payment_name(5))),
         ("key expiry", keys::expiry(time, order_id(0x0102_0304))),
         ("key holder", keys::holder(series_code(1), number)),
-        ("key refund", keys::refund(&payment_name(5))),
-        ("key stamping", keys::stamping(order_id(0x0102_0304), document(7))),
-        ("key policy", keys::policy(3)),
+        ("key refund", keys::of::<Refund>(&payment_name(5))),
+        ("key stamping", keys::of::<Stamping>(&(order_id(0x0102_0304), document(7)))),
+        ("key policy", keys::of::<Policy>(&3)),
         ("key refund due", keys::refund_due(place(11))),
         ("key document", keys::document(series_code(1), number)),
         ("key audit", keys::audit(0x0102)),
         ("holder", keys::holder_value(order_id(0x0102_0304), 2).to_vec()),
-        ("series", codec::encode_series(&series())),
-        ("totals", codec::encode_totals(&totals())),
+        ("series", series().encode()),
+        ("totals", totals().encode()),
         ("meta", codec::encode_meta(&meta())),
         ("meta of a cluster that changed", codec::encode_meta(&changed_meta())),
-        ("stamping", codec::encode_stamping(&stamping())),
-        ("policy", codec::encode_policy(&policy())),
+        ("stamping", stamping().encode()),
+        ("policy", policy().encode()),
     ];
-    all.extend(refunds().iter().map(|(name, refund)| (*name, codec::encode_refund(refund))));
-    all.extend(orders().iter().map(|(name, order)| (*name, codec::encode_order(order))));
-    all.extend(payments().iter().map(|(name, payment)| (*name, codec::encode_payment(payment))));
+    all.extend(refunds().iter().map(|(name, refund)| (*name, refund.encode())));
+    all.extend(orders().iter().map(|(name, order)| (*name, order.encode())));
+    all.extend(payments().iter().map(|(name, payment)| (*name, payment.encode())));
     all.extend(
         bodies().iter().map(|(name, body)| (*name, encode_entry(&position(12), body).to_vec())),
     );
@@ -405,7 +406,7 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
             .map(|(name, body)| (name, codec::encode_audit_record(&audit_record(body)))),
     );
     let mut digest = StateDigest::default();
-    digest.add(&keys::series(series_code(1)), &codec::encode_series(&series()));
+    digest.add(&keys::of::<Series>(&series_code(1)), &series().encode());
     all.push(("digest of the series alone", digest.to_bytes().to_vec()));
     digest.replace_audit_head(AuditHash::GENESIS, AuditHash([9; 32]));
     all.push(("digest of the series and an audit head", digest.to_bytes().to_vec()));
@@ -456,29 +457,25 @@ fn every_encoding_is_frozen() {
 #[test]
 fn encodings_round_trip() {
     for series in [series(), series_with_gap()] {
-        assert_eq!(codec::decode_series(&codec::encode_series(&series)).unwrap(), series);
+        assert_eq!(Series::decode(&series.encode()).unwrap(), series);
     }
     for totals in [totals(), restored_totals(), rotated_totals()] {
-        assert_eq!(codec::decode_totals(&codec::encode_totals(&totals)).unwrap(), totals);
+        assert_eq!(Totals::decode(&totals.encode()).unwrap(), totals);
     }
     for meta in [meta(), changed_meta(), raised_meta()] {
         assert_eq!(codec::decode_meta(&codec::encode_meta(&meta)).unwrap(), meta);
     }
     for (name, order) in orders() {
-        assert_eq!(codec::decode_order(&codec::encode_order(&order)).unwrap(), order, "{name}");
+        assert_eq!(Order::decode(&order.encode()).unwrap(), order, "{name}");
     }
     for (name, payment) in payments() {
-        assert_eq!(
-            codec::decode_payment(&codec::encode_payment(&payment)).unwrap(),
-            payment,
-            "{name}"
-        );
+        assert_eq!(Payment::decode(&payment.encode()).unwrap(), payment, "{name}");
     }
     for (name, refund) in refunds() {
-        assert_eq!(codec::decode_refund(&codec::encode_refund(&refund)).unwrap(), refund, "{name}");
+        assert_eq!(Refund::decode(&refund.encode()).unwrap(), refund, "{name}");
     }
-    assert_eq!(codec::decode_stamping(&codec::encode_stamping(&stamping())).unwrap(), stamping());
-    assert_eq!(codec::decode_policy(&codec::encode_policy(&policy())).unwrap(), policy());
+    assert_eq!(Stamping::decode(&stamping().encode()).unwrap(), stamping());
+    assert_eq!(Policy::decode(&policy().encode()).unwrap(), policy());
     for (name, body) in bodies() {
         let entry = codec::decode_entry(&encode_entry(&position(12), &body)).unwrap();
         assert_eq!(entry.position, position(12));
@@ -505,18 +502,16 @@ fn invalid_bytes_are_corruption() {
         Err(StorageError::Corrupt { what, cause }) => format!("{what}: {cause}"),
         other => panic!("must be damage: {other:?}"),
     };
-    let order =
-        |bytes: &[u8]| damaged(codec::decode_order(bytes).map(|order| format!("{order:?}")));
+    let order = |bytes: &[u8]| damaged(Order::decode(bytes).map(|order| format!("{order:?}")));
     assert_eq!(order(&[]), "order record: state is missing");
-    let mut short_id = codec::encode_order(&orders()[0].1);
+    let mut short_id = orders()[0].1.encode();
     // The id's length, and one byte of it.
     short_id[1] = 15;
     short_id.remove(2);
     assert_eq!(order(&short_id), "order record: order_id must have 16 bytes, has 15");
     assert!(order(&[0xff]).starts_with("order record: "));
     let oversold = Series { issued: 499, reserved: 2, ..series() };
-    let series =
-        codec::decode_series(&codec::encode_series(&oversold)).map(|series| format!("{series:?}"));
+    let series = Series::decode(&oversold.encode()).map(|series| format!("{series:?}"));
     assert_eq!(damaged(series), "series record: 499 issued, 3 voided and 2 reserved of 500 stamps");
     let entry = codec::decode_entry(&[]).map(|entry| format!("{entry:?}"));
     assert_eq!(damaged(entry), "log entry: position is missing");

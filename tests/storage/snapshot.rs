@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use prost::Message;
-use stampede_domain::{FeatureLevel, LedgerView};
+use stampede_domain::{FeatureLevel, LedgerView, Order};
 use stampede_storage::data_dir::format_of;
 use stampede_storage::proto::SnapshotManifest;
 use stampede_storage::{
@@ -93,8 +93,8 @@ async fn installed_snapshot_replaces_ledger_and_applies_continue() {
     assert_eq!(target.current_snapshot().unwrap().0, meta);
 
     // An existing reader keeps the old ledger, whose files are removed when it is dropped.
-    let order = Twin::of(&entries(5, 20)).ledger.order(order_id(1)).unwrap();
-    assert_eq!((before.index(), before.order(order_id(1)).unwrap()), (Some(19), order));
+    let order = Twin::of(&entries(5, 20)).ledger.get::<Order>(&order_id(1)).unwrap();
+    assert_eq!((before.index(), before.get::<Order>(&order_id(1)).unwrap()), (Some(19), order));
     assert_eq!(names(&target_dir.path().join("ledger")), ["1", "2", "CURRENT"]);
     drop(before);
     wait_until(|| names(&target_dir.path().join("ledger")) == ["2", "CURRENT"]).await;
@@ -293,8 +293,8 @@ async fn install_keeps_old_generation_for_readers() {
         target.install_snapshot(received).await.unwrap();
     }
     wait_until(|| names(&target_dir.path().join("ledger")) == ["1", "3", "CURRENT"]).await;
-    let order = Twin::of(&entries(5, 20)).ledger.order(order_id(1)).unwrap();
-    assert_eq!((before.index(), before.order(order_id(1)).unwrap()), (Some(19), order));
+    let order = Twin::of(&entries(5, 20)).ledger.get::<Order>(&order_id(1)).unwrap();
+    assert_eq!((before.index(), before.get::<Order>(&order_id(1)).unwrap()), (Some(19), order));
     drop(before);
     wait_until(|| names(&target_dir.path().join("ledger")) == ["3", "CURRENT"]).await;
 }

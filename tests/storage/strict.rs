@@ -2,6 +2,8 @@
 //! row that must be rejected. Every value in the ranges of format 3 must still be accepted.
 
 use prost::Message;
+use stampede_domain::{Order, Payment, Policy, Refund, Series, Stamping, Totals};
+use stampede_storage::codec::Encoding;
 use stampede_storage::proto::audit_record::Body;
 use stampede_storage::proto::command::Command as Kind;
 use stampede_storage::proto::order_record::State;
@@ -206,18 +208,18 @@ fn in_batch(commands: usize) -> Option<String> {
 }
 
 fn in_series(change: fn(&mut proto::SeriesRecord)) -> Option<String> {
-    refusal(series(), change, |message| codec::decode_series(&message.encode_to_vec()))
+    refusal(series(), change, |message| Series::decode(&message.encode_to_vec()))
 }
 
 fn in_order(change: fn(&mut proto::OrderRecord)) -> Option<String> {
-    refusal(order(), change, |message| codec::decode_order(&message.encode_to_vec()))
+    refusal(order(), change, |message| Order::decode(&message.encode_to_vec()))
 }
 
 fn in_payment(
     payment: proto::PaymentRecord,
     change: fn(&mut proto::PaymentRecord),
 ) -> Option<String> {
-    refusal(payment, change, |message| codec::decode_payment(&message.encode_to_vec()))
+    refusal(payment, change, |message| Payment::decode(&message.encode_to_vec()))
 }
 
 fn in_stamp_document(change: fn(&mut proto::StampDocument)) -> Option<String> {
@@ -247,11 +249,11 @@ fn in_set_policy(change: fn(&mut proto::SetPolicy)) -> Option<String> {
 }
 
 fn in_refund(change: fn(&mut proto::RefundRecord)) -> Option<String> {
-    refusal(refund(), change, |message| codec::decode_refund(&message.encode_to_vec()))
+    refusal(refund(), change, |message| Refund::decode(&message.encode_to_vec()))
 }
 
 fn in_stamping(change: fn(&mut proto::StampingRecord)) -> Option<String> {
-    refusal(stamping(), change, |message| codec::decode_stamping(&message.encode_to_vec()))
+    refusal(stamping(), change, |message| Stamping::decode(&message.encode_to_vec()))
 }
 
 fn in_policy(change: fn(&mut proto::PolicyRecord)) -> Option<String> {
@@ -263,12 +265,12 @@ fn in_policy(change: fn(&mut proto::PolicyRecord)) -> Option<String> {
         set: place(),
         set_at_ms: 0,
     };
-    refusal(record, change, |message| codec::decode_policy(&message.encode_to_vec()))
+    refusal(record, change, |message| Policy::decode(&message.encode_to_vec()))
 }
 
 fn in_totals(change: fn(&mut proto::TotalsRecord)) -> Option<String> {
     refusal(proto::TotalsRecord::default(), change, |message| {
-        codec::decode_totals(&message.encode_to_vec())
+        Totals::decode(&message.encode_to_vec())
     })
 }
 

@@ -10,7 +10,7 @@ use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
     AccountId, Change, Command, CorrectionReason, DocumentDigest, FeatureLevel, Gateway,
     LedgerTime, LedgerView, MemoryLedger, OrderId, Overlay, PaymentId, PaymentName, Place,
-    PolicyTerms, Quantity, RefundReason, Reply, Rupiah, SeriesCode, SettlementReference,
+    PolicyTerms, Quantity, Refund, RefundReason, Reply, Rupiah, SeriesCode, SettlementReference,
     StampNumber,
 };
 use stampede_storage::{
@@ -243,7 +243,7 @@ impl Twin {
                     batch.put(keys::document(it.series, it.number), it.document.as_bytes())
                 }
                 Change::Refund(it) if it.settled.is_none() => {
-                    batch.put(keys::refund_due(it.due), keys::refund(&it.payment))
+                    batch.put(keys::refund_due(it.due), keys::of::<Refund>(&it.payment))
                 }
                 Change::Refund(it) => batch.delete(keys::refund_due(it.due)),
                 _ => {}

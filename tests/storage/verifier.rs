@@ -7,7 +7,7 @@ use std::path::Path;
 use stampede_domain::invariants::{Violation, violations};
 use stampede_domain::{
     Change, DrillId, FeatureLevel, Gateway, LedgerTime, MemoryLedger, OrderState, Overlay, Rupiah,
-    StampNumber,
+    Series, StampNumber,
 };
 use stampede_storage::audit::ReplayError;
 use stampede_storage::codec::{decode_audit_record, encode_audit_record};
@@ -166,7 +166,7 @@ fn foreign_busy_or_damaged_folder_is_refused() {
     drop(busy);
     run(&state, &all).unwrap();
     in_the_database(&state.join("replay"), |database| {
-        database.delete(keys::series(series_code(0))).unwrap()
+        database.delete(keys::of::<Series>(&series_code(0))).unwrap()
     });
     assert!(matches!(run(&state, &all), Err(VerifyError::Local(StorageError::Corrupt { .. }))));
 }

@@ -5,11 +5,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use prost::Message;
-use stampede_domain::{Change, LedgerView, MemoryLedger, Overlay};
+use stampede_domain::{Change, LedgerView, MemoryLedger, Order, Overlay, Payment, Policy, Refund};
+use stampede_storage::codec::Encoding;
 use stampede_storage::proto::{AuditRecord, OrderRecord, PaymentRecord};
 use stampede_storage::{
     CommittedEntry, LedgerMeta, LedgerState, LedgerStore, MemoryBudget, RocksLedger, RocksView,
-    apply_entry, codec,
+    apply_entry,
 };
 
 use crate::ledger::{assert_same_answers, contents};
@@ -66,7 +67,7 @@ async fn first_success<T, E>(read: impl Fn() -> Result<T, E>) -> T {
 /// Waits until the block cache may be read. No file spans this key, so it needs no block.
 async fn wait_until_idle(ledger: &RocksLedger) {
     let memory = ledger.view().memory_only().unwrap();
-    first_success(|| memory.policy(u32::MAX)).await;
+    first_success(|| memory.get::<Policy>(&u32::MAX)).await;
 }
 
 #[tokio::test]
@@ -96,8 +97,8 @@ async fn memory_only_view_gives_the_right_record_or_fails() {
     let memory = view.memory_only().unwrap();
     wait_until_idle(&ledger).await;
     let mut misses = 0;
-    for payment in twin.ledger.all_payments() {
-        match memory.payment(&payment.name) {
+    for payment in twin.ledger.all::<Payment>() {
+        match memory.get::<Payment>(&payment.name) {
             Ok(found) => assert_eq!(found.as_ref(), Some(payment)),
             Err(_) => misses += 1,
         }
@@ -105,10 +106,13 @@ async fn memory_only_view_gives_the_right_record_or_fails() {
         let expected = view.payments_of_order(payment.order, usize::MAX).unwrap();
         assert!(cold.ok().is_none_or(|cold| cold == expected));
         for (payment, refund) in &expected.payments {
-            assert_eq!(refund.as_ref(), twin.ledger.peek_refund(&payment.name));
+            assert_eq!(refund.as_ref(), twin.ledger.peek::<Refund>(&payment.name));
         }
-        view.payment(&payment.name).unwrap();
-        assert_eq!(first_success(|| memory.payment(&payment.name)).await.as_ref(), Some(payment));
+        view.get::<Payment>(&payment.name).unwrap();
+        assert_eq!(
+            first_success(|| memory.get::<Payment>(&payment.name)).await.as_ref(),
+            Some(payment)
+        );
     }
     assert!(misses > 0, "the first look-up needs the disk");
 }
@@ -187,12 +191,11 @@ fn records_are_written_as_the_generated_messages_write_them() {
         for (edit, record) in applied.edits.into_iter().zip(applied.records) {
             let bytes = &record.value;
             let read = match edit.after {
-                Change::Order(_) => (
-                    Change::Order(codec::decode_order(bytes).unwrap()),
-                    rewritten::<OrderRecord>(bytes),
-                ),
+                Change::Order(_) => {
+                    (Change::Order(Order::decode(bytes).unwrap()), rewritten::<OrderRecord>(bytes))
+                }
                 Change::Payment(_) => (
-                    Change::Payment(codec::decode_payment(bytes).unwrap()),
+                    Change::Payment(Payment::decode(bytes).unwrap()),
                     rewritten::<PaymentRecord>(bytes),
                 ),
                 _ => continue,

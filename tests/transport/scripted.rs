@@ -9,13 +9,13 @@ use stampede_api::{Handler, LedgerNode};
 use stampede_consensus::{
     Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason,
 };
-use stampede_domain::ledger::DrillView;
+use stampede_domain::ledger::{DrillView, Fallible, LookUp, Record};
 use stampede_domain::serial_code::{self, SerialKey};
 use stampede_domain::serial_keys::{KeyRing, KeyRotation};
 use stampede_domain::{
     Change, Command, DrillId, FeatureLevel, KeyCheck, LedgerView, MemoryLedger, Outcome,
     PaymentOutcome, Place, Quantity, Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber,
-    Totals, forward_look_ups, limits,
+    Totals, forward_queries, limits,
 };
 use stampede_net::{CallMetrics, Signals};
 use stampede_proto::v1;
@@ -64,10 +64,18 @@ impl ScriptedView {
     }
 }
 
-impl LedgerView for ScriptedView {
+impl Fallible for ScriptedView {
     type Error = StorageError;
+}
 
-    forward_look_ups!(records, this => this.after_stall(), |never| match never {});
+impl<R: Record> LookUp<R> for ScriptedView {
+    fn look_up(&self, key: &R::Key) -> Result<Option<R>, StorageError> {
+        Ok(self.after_stall().peek::<R>(key).cloned())
+    }
+}
+
+impl LedgerView for ScriptedView {
+    forward_queries!(indexes, this => this.after_stall(), |never| match never {});
 
     fn totals(&self) -> Result<Totals, StorageError> {
         let Ok(totals) = self.ledger.totals();

@@ -18,7 +18,7 @@ use stampede_domain::refund::command::{RefundCommand, RefundOutcome, RefundStep}
 use stampede_domain::refund::obstacle::Remedy;
 use stampede_domain::stamping::DocumentRef;
 use stampede_domain::{
-    AccountId, Command, DrillId, LedgerTime, LedgerView as _, OrderId, Outcome, PaymentId,
+    AccountId, Command, DrillId, LedgerTime, LedgerView as _, Order, OrderId, Outcome, PaymentId,
     PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah, Undone,
 };
 use stampede_proto::v1;
@@ -314,7 +314,8 @@ fn settled(
 ) -> Result<Option<Fact>, StorageError> {
     let Some((name, amount, _)) = command.as_settlement() else { return Ok(None) };
     let takes_aliases = !matches!(command, Command::SettleRefund { .. });
-    let present = if takes_aliases { payment_ids::find(view, name)? } else { view.payment(name)? };
+    let present =
+        if takes_aliases { payment_ids::find(view, name)? } else { view.get::<Payment>(name)? };
     let paid = about_payment(view, REFUND_PAID, name, present, place)?;
     Ok(Some(Fact { amount, ..paid }))
 }
@@ -403,7 +404,7 @@ fn event(
     // positions may be equal, because a recovery places and pays an order in one command.
     let order = fact
         .order
-        .map(|id| view.order(id))
+        .map(|id| view.get::<Order>(&id))
         .transpose()?
         .flatten()
         .filter(|order| order.placed <= place);

@@ -179,7 +179,8 @@ impl<N: LedgerNode> Handler<N> {
         // is answered before this node has applied it. Only that case needs a linearizable read.
         for consistency in [Consistency::Stale, Consistency::Linearizable] {
             let within = deadline.saturating_duration_since(Instant::now());
-            let looked_up = self.read(consistency, within, move |view| view.series(series)).await;
+            let looked_up =
+                self.read(consistency, within, move |view| view.get::<Series>(&series)).await;
             // The command was executed, so any failure here is an unknown outcome for the client.
             if let (_, Some(found)) = looked_up
                 .map_err(|failure| Failure::new(Reason::OutcomeUnknown, failure.message))?
@@ -205,8 +206,9 @@ impl<N: LedgerNode> Handler<N> {
         if let Some(check) = self.cached_key_check(series) {
             return self.held_key(series, check).map(Some);
         }
-        let (_, found) =
-            self.read(Consistency::Linearizable, within, move |view| view.series(series)).await?;
+        let (_, found) = self
+            .read(Consistency::Linearizable, within, move |view| view.get::<Series>(&series))
+            .await?;
         found.map(|found| self.cache_key_check(&found)).transpose()
     }
 

@@ -201,10 +201,12 @@ impl<N: LedgerNode> Handler<N> {
         let deadline = tokio::time::Instant::now() + within;
         let read = self.inner.node.read(Consistency::Stale, within).await.ok()?;
         let view = self.own_ledger(read.view).ok()?;
-        if let Some(found) = Self::find_in_memory(&view, &|view: &N::View| view.order(order)) {
+        if let Some(found) =
+            Self::find_in_memory(&view, &|view: &N::View| view.get::<Order>(&order))
+        {
             return found;
         }
-        self.look_up_in(Lane::Labels, deadline, move || view.order(order)).await.ok()?
+        self.look_up_in(Lane::Labels, deadline, move || view.get::<Order>(&order)).await.ok()?
     }
 
     /// Runs `look_up` without touching the disk, and returns `None` on any failure. The caller then

@@ -9,8 +9,10 @@ use std::time::Instant;
 use stampede_domain::description::{Description, Effect};
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::refund::status::RefundContext;
+use stampede_domain::stamping::Seals;
 use stampede_domain::{
-    Command, LedgerView, OrderId, Outcome, Payment, PaymentName, SeriesCode, StampNumber,
+    Command, LedgerView, Order, OrderId, Outcome, Payment, PaymentName, Refund, SeriesCode,
+    StampNumber,
 };
 use stampede_net::Call;
 use stampede_net::errors::Failure;
@@ -90,14 +92,14 @@ impl Subject {
             .or(named.as_ref().map(|payment| payment.order))
             .map_or_else(holder, |id| Ok(Some(id)))?;
         let order = order
-            .map_or(Ok(None), |id| view.order(id))?
+            .map_or(Ok(None), |id| view.get::<Order>(&id))?
             .filter(|order| rights.sees_account(&order.account));
         let payment = match order.as_ref().and_then(|order| order.issue()) {
             // If the payment was corrected, its name may now belong to a later payment, so compare
             // the positions.
-            Some(issue) if named.is_none() => {
-                view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place)
-            }
+            Some(issue) if named.is_none() => view
+                .get::<Payment>(&issue.paid_by)?
+                .filter(|payment| payment.recorded == issue.place),
             _ => named,
         };
         Ok(PresentState {
@@ -116,7 +118,7 @@ fn read_payment<V: LedgerView>(
     context: &RefundContext,
 ) -> Result<v1::PresentPayment, V::Error> {
     let mut refund = None;
-    if let Some(record) = view.refund(&payment.name)? {
+    if let Some(record) = view.get::<Refund>(&payment.name)? {
         let state = wire::refund_state(context.status_in(view, &record, payment)?.state);
         refund =
             Some(v1::PresentRefund { state: state.into(), amount_idr: wire::idr(record.amount) });
@@ -133,7 +135,7 @@ fn read_stamp<V: LedgerView>(
     (series, number): (SeriesCode, StampNumber),
 ) -> Result<Option<v1::PresentStamp>, V::Error> {
     let seals = view
-        .seals(series, number)?
+        .get::<Seals>(&(series, number))?
         .map_or(0, |seals| u32::try_from(seals.files.len()).unwrap_or(u32::MAX));
     Ok(view.document(series, number)?.map(|_| on_document(seals)))
 }

@@ -3,7 +3,7 @@
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::recovery::LostSale;
 use stampede_domain::refund::status::RefundContext;
-use stampede_domain::{Caller, LedgerView, Payment, PaymentName, Refund, Role};
+use stampede_domain::{Caller, LedgerView, Order, Payment, PaymentName, Refund, Role, Series};
 use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
 use stampede_proto::v1;
@@ -26,7 +26,8 @@ impl<N: LedgerNode> Issuance<N> {
         let consistency = validate::consistency(request.consistency)?;
         // A caller that may see an order may see its payments, as in `visible_payment`.
         let look_up = move |view: &N::View| {
-            let Some(order) = view.order(id)?.filter(|order| rights.sees_account(&order.account))
+            let Some(order) =
+                view.get::<Order>(&id)?.filter(|order| rights.sees_account(&order.account))
             else {
                 return Ok(None);
             };
@@ -48,7 +49,8 @@ impl<N: LedgerNode> Issuance<N> {
             let totals = view.totals()?;
             let recovery = &totals.recovery;
             let context = wire::refund_context(&totals);
-            let series = if recovery.has_begun() { view.series(order.series)? } else { None };
+            let series =
+                if recovery.has_begun() { view.get::<Series>(&order.series)? } else { None };
             let unconfirmed = series.is_some_and(|series| recovery.is_unconfirmed(&order, &series));
             let shown: Vec<_> = payments
                 .payments
@@ -95,7 +97,7 @@ impl<N: LedgerNode> Issuance<N> {
             let Some(payment) = visible_payment(view, &asked, caller)? else {
                 return Ok(None);
             };
-            let refund = view.refund(&payment.name)?;
+            let refund = view.get::<Refund>(&payment.name)?;
             let context = wire::refund_context(&view.totals()?);
             with_refund(view, &(payment, refund), &context, caller).map(Some)
         };
@@ -137,9 +139,9 @@ fn visible_payment<V: LedgerView>(
     let Some(payment) = payment_ids::find(view, name)? else { return Ok(None) };
     let is_visible = match caller {
         Some(caller) if caller.role == Role::Gateway => caller.name() == name.gateway.as_str(),
-        Some(caller) if caller.role == Role::Portal => {
-            view.order(payment.order)?.is_some_and(|order| caller.sees_account(&order.account))
-        }
+        Some(caller) if caller.role == Role::Portal => view
+            .get::<Order>(&payment.order)?
+            .is_some_and(|order| caller.sees_account(&order.account)),
         _ => true,
     };
     Ok(is_visible.then_some(payment))

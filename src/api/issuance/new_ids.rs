@@ -10,7 +10,7 @@ use std::time::Instant;
 
 use stampede_consensus::Consistency;
 use stampede_domain::description::Effect;
-use stampede_domain::{AccountId, Command, LedgerView, OrderId};
+use stampede_domain::{AccountId, Command, LedgerView, Order, OrderId};
 use stampede_input::personal;
 use stampede_net::errors::Failure;
 use stampede_net::security::Rights;
@@ -116,7 +116,7 @@ impl<N: LedgerNode> Issuance<N> {
                 let mut rest = BTreeSet::new();
                 for id in unknown {
                     let is_unknown = match (&id, N::indexed(view)) {
-                        (Id::Order(order), _) => view.order(*order)?.is_none(),
+                        (Id::Order(order), _) => view.get::<Order>(order)?.is_none(),
                         (Id::Account(account), Some(indexed)) => {
                             indexed.newest_orders_page(account, None, 1, |_| true)?.0.is_empty()
                         }

@@ -8,7 +8,7 @@ use stampede_domain::recovery::{LostSale, LostStamping, RecoveryCommand};
 use stampede_domain::stamping::SealedFile;
 use stampede_domain::{
     Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment, Refusal,
-    Reply, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
+    Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping,
 };
 use stampede_net::Call;
 use stampede_net::errors::{Failure, Reason};
@@ -34,8 +34,9 @@ pub(super) fn sale_of<V: LedgerView>(
     let Some(issue) = order.issue() else { return Ok(None) };
     // If the payment was corrected, its name may now belong to a later payment, so compare the
     // positions.
-    let payment =
-        view.payment(&issue.paid_by)?.filter(|payment: &Payment| payment.recorded == issue.place);
+    let payment = view
+        .get::<Payment>(&issue.paid_by)?
+        .filter(|payment: &Payment| payment.recorded == issue.place);
     Ok(LostSale::from_order(order, payment.as_ref()))
 }
 
@@ -56,10 +57,11 @@ impl StampRecords {
         series: SeriesCode,
         number: StampNumber,
     ) -> Result<Option<Self>, V::Error> {
-        let stamping =
-            view.document(series, number)?.map_or(Ok(None), |key| view.stamping(order, key))?;
+        let stamping = view
+            .document(series, number)?
+            .map_or(Ok(None), |key| view.get::<Stamping>(&(order, key)))?;
         let Some((Stamping { document, at, reference, .. }, holder)) =
-            stamping.zip(view.order(order)?)
+            stamping.zip(view.get::<Order>(&order)?)
         else {
             return Ok(None);
         };
@@ -160,11 +162,11 @@ impl<N: LedgerNode> Issuance<N> {
         let order = sale.order;
         let look_up = move |view: &N::View| {
             let key_matches = |(code, key): &(SeriesCode, KeyCheck)| {
-                Ok(view.series(*code)?.map(|series| series.key_check == *key))
+                Ok(view.get::<Series>(code)?.map(|series| series.key_check == *key))
             };
             let keys_match =
                 keys.iter().map(key_matches).collect::<Result<Option<Vec<_>>, StorageError>>()?;
-            Ok((keys_match, view.order(order)?.map(|order| order.account)))
+            Ok((keys_match, view.get::<Order>(&order)?.map(|order| order.account)))
         };
         let (_, (keys_match, account)) =
             self.handler.read(Consistency::Linearizable, call.budget, look_up).await?;

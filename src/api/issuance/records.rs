@@ -10,7 +10,7 @@ use stampede_domain::portal::{PortalName, Quota};
 use stampede_domain::recovery::LostSale;
 use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, LedgerView, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode,
+    AccountId, Command, LedgerView, Order, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode,
     StampNumber,
 };
 use stampede_net::errors::Failure;
@@ -63,7 +63,7 @@ impl Query {
                     .map(Records::Stamp)
             }
             Self::Sale(order) => {
-                let Some(order) = view.order(*order)? else { return Ok(None) };
+                let Some(order) = view.get::<Order>(order)? else { return Ok(None) };
                 receipts::sale_of(view, &order)?.map(Box::new).map(Records::Sale)
             }
             Self::Limit(portal, account) => quota::limit_of(view, *portal, account.clone())?

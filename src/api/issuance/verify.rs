@@ -2,7 +2,7 @@
 
 use stampede_consensus::Consistency;
 use stampede_domain::serial_code::{self, SerialCode};
-use stampede_domain::stamping::SerialOrigin;
+use stampede_domain::stamping::{Seals, SerialOrigin};
 use stampede_domain::{
     DocumentDigest, LedgerView, Order, Series, SeriesCode, StampNumber, Stamping, drill, restore,
     serial_keys,
@@ -152,7 +152,7 @@ fn compare<V: LedgerView>(
     if digest == stamping.document {
         return Ok(Match::Document);
     }
-    if view.seals(series, number)?.is_some_and(|seals| seals.contains(digest)) {
+    if view.get::<Seals>(&(series, number))?.is_some_and(|seals| seals.contains(digest)) {
         return Ok(Match::Seal);
     }
     let is_put_back =
@@ -172,7 +172,7 @@ fn look_up<V: LedgerView<Error = StorageError>>(
     number: StampNumber,
 ) -> Result<(Option<Series>, Held), StorageError> {
     let Some(holder) = view.holder(series, number)? else {
-        let series = view.series(series)?;
+        let series = view.get::<Series>(&series)?;
         let is_in_gap = restore::is_in_gap(&view.totals()?, series.as_ref(), number);
         return Ok((
             series,
@@ -181,15 +181,15 @@ fn look_up<V: LedgerView<Error = StorageError>>(
     };
     let missing =
         |what| corrupt(what, format_args!("the record of {series} {} is missing", number.get()));
-    let order = view.order(holder)?.ok_or_else(|| missing("holder index"))?;
+    let order = view.get::<Order>(&holder)?.ok_or_else(|| missing("holder index"))?;
     let stamping = match view.document(series, number)? {
-        Some(document) => {
-            Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?)
-        }
+        Some(document) => Some(
+            view.get::<Stamping>(&(holder, document))?.ok_or_else(|| missing("documents index"))?,
+        ),
         None => None,
     };
     let recovery = view.totals()?.recovery;
-    let found = view.series(series)?;
+    let found = view.get::<Series>(&series)?;
     // If the order counts this stamp as used but it has no stamping, a replacement code went onto
     // the document instead. What happened to this serial number is then unknown.
     let is_replaced = order

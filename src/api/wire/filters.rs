@@ -85,7 +85,7 @@ impl PaymentFilter {
         {
             return Ok(None);
         }
-        let refund = view.refund(&payment.name)?;
+        let refund = view.get::<Refund>(&payment.name)?;
         Ok(matches_any(&self.states, wire::payment_state_of(&payment, refund.as_ref()))
             .then_some((payment, refund)))
     }
@@ -96,6 +96,6 @@ impl PaymentFilter {
         payment: &Payment,
     ) -> Result<bool, V::Error> {
         let Some(account) = &self.account else { return Ok(true) };
-        Ok(view.order(payment.order)?.is_some_and(|order| order.account == *account))
+        Ok(view.get::<Order>(&payment.order)?.is_some_and(|order| order.account == *account))
     }
 }

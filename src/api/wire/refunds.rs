@@ -76,7 +76,7 @@ pub fn refund_in<V: LedgerView>(
     record: &Refund,
     context: &RefundContext,
 ) -> Result<v1::Refund, V::Error> {
-    let Some(payment) = view.payment(&record.payment)? else { return Ok(refund(record)) };
+    let Some(payment) = view.get::<Payment>(&record.payment)? else { return Ok(refund(record)) };
     let status = context.status_in(view, record, &payment)?;
     Ok(refund_with_status(record, &payment, status))
 }

@@ -8,7 +8,7 @@ use stampede_admin::limits::LEASE_TICK;
 use stampede_base::exit::Failure;
 use stampede_domain::description::Effect;
 use stampede_domain::recovery::SerialLeases;
-use stampede_domain::{LedgerView as _, OrderId, Series, SeriesCode};
+use stampede_domain::{LedgerView as _, Order, OrderId, Series, SeriesCode};
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
 use tokio::time::{Instant, sleep};
 
@@ -88,7 +88,7 @@ impl<'a> Keeper<'a> {
             let (series, quantity) = match description.effect {
                 Effect::Order { series, quantity } => (series, quantity),
                 Effect::Payment { .. } => {
-                    let Some(placed) = view.order(order)? else { continue };
+                    let Some(placed) = view.get::<Order>(&order)? else { continue };
                     (placed.series, placed.quantity)
                 }
                 // Other commands need at most one serial, for a replacement code. Any renewal
@@ -102,7 +102,7 @@ impl<'a> Keeper<'a> {
         }
         for (series, demand) in std::mem::take(&mut self.demands) {
             let is_met = view
-                .order(demand.order)?
+                .get::<Order>(&demand.order)?
                 .is_some_and(|order| order.is_awaiting_payment() || order.issue().is_some());
             if !is_met && now - demand.at < LEASE_DEMAND_LIFETIME {
                 self.demands.insert(series, demand);

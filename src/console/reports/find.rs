@@ -14,8 +14,8 @@ use stampede_api::wire::{self, validate};
 use stampede_domain::description::Effect;
 use stampede_domain::stamping::StampSource;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerTime, LedgerView as _, OrderId, Outcome,
-    PaymentId, PaymentName, Place, SettlementReference,
+    AccountId, Command, DocumentDigest, Gateway, LedgerTime, LedgerView as _, Order, OrderId,
+    Outcome, PaymentId, PaymentName, Place, SettlementReference,
 };
 use stampede_net::errors::Failure;
 use stampede_net::security::Rights;
@@ -255,8 +255,9 @@ fn by_prefix(view: &RocksView, query: &Query) -> Result<FindResponse, StorageErr
         let mut lowest = [0; 16];
         hex::decode_to_slice(format!("{prefix:0<32}"), &mut lowest)
             .expect("the prefix has at most 32 digits");
-        orders =
-            view.orders_page(&keys::order(OrderId::from_bytes(lowest)), max + 1, |_| true)?.records;
+        orders = view
+            .orders_page(&keys::of::<Order>(&OrderId::from_bytes(lowest)), max + 1, |_| true)?
+            .records;
         orders.retain(|order| hex::encode(order.id.as_bytes()).starts_with(prefix));
     }
     let has_more_ids = accounts.len() > max || orders.len() > max;

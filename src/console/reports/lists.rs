@@ -117,7 +117,7 @@ impl Reader<'_> {
         let view = self.view;
         match (list, command.recorded()) {
             (List::Orders, _) => {
-                match command.placed().map(|id| view.order(id)).transpose()?.flatten() {
+                match command.placed().map(|id| view.get::<Order>(&id)).transpose()?.flatten() {
                     Some(order) if self.is_wanted(&order) => self.order_record(&order).map(Some),
                     _ => Ok(None),
                 }
@@ -126,13 +126,13 @@ impl Reader<'_> {
                 // If this payment was corrected, its name now belongs to no payment or to a later
                 // payment. Comparing the positions rules out the later payment.
                 let payment =
-                    view.payment(name)?.filter(|payment| payment.recorded == command.place);
+                    view.get::<Payment>(name)?.filter(|payment| payment.recorded == command.place);
                 payment.map_or(Ok(None), |payment| self.payment_record(payment))
             }
             (List::Payments, _) | (List::Refunds, Some((_, _, true))) => Ok(None),
             (List::Refunds, recorded) => {
                 let payment = match recorded {
-                    Some((name, ..)) => view.payment(name)?,
+                    Some((name, ..)) => view.get::<Payment>(name)?,
                     None => command.affected_payment(view)?,
                 };
                 let Some(payment) = payment else { return Ok(None) };
@@ -216,19 +216,20 @@ impl Reader<'_> {
 
     fn order_record(&self, order: &Order) -> Result<ListedRecord, StorageError> {
         let payment = match order.issue() {
-            Some(issue) => {
-                self.view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place)
-            }
+            Some(issue) => self
+                .view
+                .get::<Payment>(&issue.paid_by)?
+                .filter(|payment| payment.recorded == issue.place),
             None => None,
         };
         let paid = payment
-            .map(|payment| self.view.refund(&payment.name).map(|refund| (payment, refund)))
+            .map(|payment| self.view.get::<Refund>(&payment.name).map(|refund| (payment, refund)))
             .transpose()?;
         self.record(order.placed_at, Some(order), paid.as_ref())
     }
 
     fn payment_record(&self, payment: Payment) -> Result<Option<ListedRecord>, StorageError> {
-        let refund = self.view.refund(&payment.name)?;
+        let refund = self.view.get::<Refund>(&payment.name)?;
         let state = wire::payment_state_of(&payment, refund.as_ref());
         if !self.filter.has_time(payment.recorded_at)
             || !self.filter.has_amount(payment.amount)
@@ -237,7 +238,7 @@ impl Reader<'_> {
         {
             return Ok(None);
         }
-        let order = self.view.order(payment.order)?;
+        let order = self.view.get::<Order>(&payment.order)?;
         let is_wanted = self.filter.has_order(order.as_ref());
         let record = || self.record(payment.recorded_at, order.as_ref(), Some(&(payment, refund)));
         is_wanted.then(record).transpose()
@@ -248,7 +249,7 @@ impl Reader<'_> {
         &self,
         payment: Payment,
     ) -> Result<Option<(Place, ListedRecord)>, StorageError> {
-        let Some(refund) = self.view.refund(&payment.name)? else { return Ok(None) };
+        let Some(refund) = self.view.get::<Refund>(&payment.name)? else { return Ok(None) };
         if !self.filter.has_amount(refund.amount) && !self.filter.has_amount(refund.total()) {
             return Ok(None);
         }
@@ -256,7 +257,7 @@ impl Reader<'_> {
         if !self.filter.has_state(state) || !self.filter.has_gateway(Some(&payment.name.gateway)) {
             return Ok(None);
         }
-        let order = self.view.order(payment.order)?;
+        let order = self.view.get::<Order>(&payment.order)?;
         let (place, at) = first_due(&refund, &payment, order.as_ref());
         if !self.filter.has_time(at) || !self.filter.has_order(order.as_ref()) {
             return Ok(None);

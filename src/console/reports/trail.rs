@@ -7,8 +7,8 @@ use stampede_domain::description::Effect;
 use stampede_domain::ledger::payment_ids;
 use stampede_domain::recovery::RecoveryOutcome;
 use stampede_domain::{
-    Command, LedgerTime, LedgerView as _, OrderId, Outcome, Payment, PaymentName, PaymentOutcome,
-    Place,
+    Command, LedgerTime, LedgerView as _, Order, OrderId, Outcome, Payment, PaymentName,
+    PaymentOutcome, Place,
 };
 use stampede_storage::audit::AuditRecord;
 use stampede_storage::{PageBudget, RocksView, StorageError};
@@ -67,8 +67,8 @@ impl Executed<'_> {
         view: &RocksView,
     ) -> Result<Option<Payment>, StorageError> {
         if let Some(order) = self.command.as_void() {
-            let Some(order) = view.order(order)? else { return Ok(None) };
-            return order.issue().map_or(Ok(None), |issue| view.payment(&issue.paid_by));
+            let Some(order) = view.get::<Order>(&order)? else { return Ok(None) };
+            return order.issue().map_or(Ok(None), |issue| view.get::<Payment>(&issue.paid_by));
         }
 
         let description = self.command.describe();

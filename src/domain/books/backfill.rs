@@ -19,9 +19,12 @@ use crate::command::Command;
 use crate::decision::Outcome;
 use crate::ledger::{LedgerView, payment_ids};
 use crate::names::{OrderId, PaymentName, Place, Rupiah, SeriesCode};
-use crate::payment::{Correction, Undone};
+use crate::order::Order;
+use crate::payment::{Correction, Payment, Undone};
 use crate::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
 use crate::refund::command::RefundOutcome;
+use crate::series::Series;
+use crate::stamping::Stamping;
 use crate::stamping::reference::stamping_key;
 
 pub struct Backfill<'a, V> {
@@ -145,7 +148,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         order: OrderId,
         refund: Rupiah,
     ) -> Result<(), V::Error> {
-        let Some(order) = self.present.order(order)? else { return Ok(()) };
+        let Some(order) = self.present.get::<Order>(&order)? else { return Ok(()) };
         let Some(issue) = order.issue() else { return Ok(()) };
         self.update(movement, &issue.paid_by, |position| position.void(refund))
     }
@@ -209,7 +212,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         movement.amounts = movement.amounts.plus(position.amounts());
         if let Some(serials) = position.serials {
             let end = serials.first.get() + u64::from(serials.quantity.get());
-            let series = self.present.series(serials.series)?;
+            let series = self.present.get::<Series>(&serials.series)?;
             let are_put_back = series.is_some_and(|series| series.is_skipped(serials.first.get()));
             if are_put_back {
                 self.retire_if_reached(movement, serials.series, end - 1);
@@ -226,7 +229,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         lost: &LostStamping,
     ) -> Result<(), V::Error> {
         let key = stamping_key(lost.document, lost.reference);
-        let stamping = self.present.stamping(lost.order, key)?;
+        let stamping = self.present.get::<Stamping>(&(lost.order, key))?;
         // A receipt that only adds a serial to an existing stamping uses no stamp.
         let is_new = stamping.is_some_and(|stamping| stamping.place == movement.place);
         movement.order = Some(lost.order);
@@ -262,7 +265,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         if let Some(position) = self.positions.remove(name) {
             return Ok(Some(position));
         }
-        let Some(payment) = self.present.payment(name)? else { return Ok(None) };
+        let Some(payment) = self.present.get::<Payment>(name)? else { return Ok(None) };
         Ok(Some(Position::new(name, payment.order, payment.amount, payment.fee, &payment.outcome)))
     }
 
@@ -271,7 +274,7 @@ impl<'a, V: LedgerView> Backfill<'a, V> {
         position: Position,
         recorded: Place,
     ) -> Result<(), V::Error> {
-        if self.present.correction(recorded)?.is_some() {
+        if self.present.get::<Correction>(&recorded)?.is_some() {
             self.removed_later.insert(position.name.clone());
             self.positions.insert(position.name.clone(), position);
         }

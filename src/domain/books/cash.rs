@@ -8,6 +8,7 @@ use crate::command::Command;
 use crate::decision::Outcome;
 use crate::ledger::LedgerView;
 use crate::names::{Gateway, Place, SettlementReference};
+use crate::payment::Payment;
 use crate::refund::command::RefundOutcome;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,7 +74,7 @@ impl Movement {
         {
             let Some(reversal) = &failed.failure.reversal else {
                 // The failure of a settlement does not say where the settlement is in the log.
-                let links = view.payment(name)?.map(|it| it.paid_links).unwrap_or_default();
+                let links = view.get::<Payment>(name)?.map(|it| it.paid_links).unwrap_or_default();
                 let reference = &failed.failure.reference;
                 return Ok(Some(payout(reference, links.contains(reference))));
             };

@@ -4,13 +4,14 @@ use super::amounts::Amounts;
 use super::movement::{Movement, MovementKind};
 use super::position::Position;
 use crate::command::Command;
-use crate::decision::{Change, Outcome, Reply};
-use crate::ledger::LedgerView;
+use crate::decision::{Outcome, Reply};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{
     LedgerTime, OrderId, Place, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 use crate::payment::{ReversalKind, Undone};
 use crate::refund::command::RefundOutcome;
+use crate::series::Series;
 use crate::stamping::StampSource;
 
 /// A command of the real ledger that was not a replay.
@@ -83,7 +84,7 @@ impl<'a> Executed<'a> {
             movement.amounts = Amounts::from_totals(totals).minus(old);
         }
         if let Some(series) = new_series {
-            let old = before.series(series.code)?;
+            let old = before.get::<Series>(&series.code)?;
             let old = old.as_ref().map(Amounts::from_series).unwrap_or_default();
             let moved = Amounts::from_series(series).minus(old);
             movement.series = Some(series.code);

@@ -6,6 +6,7 @@ use crate::command::Command;
 use crate::decision::Refusal;
 use crate::description::Effect;
 use crate::ledger::{LedgerView, payment_ids};
+use crate::order::Order;
 
 pub(super) fn refusal<V: LedgerView>(
     view: &V,
@@ -27,7 +28,7 @@ pub(super) fn refusal<V: LedgerView>(
 
     if let Some(name) = description.payment {
         let order = match payment_ids::find(view, name)? {
-            Some(payment) => view.order(payment.order)?,
+            Some(payment) => view.get::<Order>(&payment.order)?,
             None => None,
         };
         let is_own = order.is_some_and(|order| caller.sees_account(&order.account));
@@ -43,6 +44,7 @@ pub(super) fn refusal<V: LedgerView>(
     let Some(order) = order else { return Ok(None) };
 
     // Another portal's order is reported as unknown, so that the caller learns nothing about it.
-    let is_foreign = view.order(order)?.is_some_and(|order| !caller.sees_account(&order.account));
+    let is_foreign =
+        view.get::<Order>(&order)?.is_some_and(|order| !caller.sees_account(&order.account));
     Ok(is_foreign.then_some(Refusal::OrderUnknown))
 }

@@ -3,17 +3,17 @@
 
 use super::portal::quota;
 use super::{Step, series_of_order};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::OrderId;
-use crate::order::OrderState;
+use crate::order::{Order, OrderState};
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
     step: Step,
     id: OrderId,
 ) -> Result<Decision, V::Error> {
-    let Some(mut order) = view.order(id)? else {
+    let Some(mut order) = view.get::<Order>(&id)? else {
         return Ok(Decision::refused(step.place, Refusal::OrderUnknown));
     };
     match order.state {

@@ -11,8 +11,8 @@
 
 use super::paid_records::PaidRecords;
 use super::{Step, corrected_entries, first_unequal};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{PaymentName, Place, Rupiah};
 use crate::order::Revoked;
 use crate::payment::clerk_record::{CorrectedEntry, EntryContent};
@@ -45,7 +45,7 @@ fn identify<V: LedgerView>(
     entry: Place,
 ) -> Result<Option<CorrectedEntry>, V::Error> {
     let payment_id = name.payment_id.clone();
-    if let Some(refund) = view.refund(name)?
+    if let Some(refund) = view.get::<Refund>(name)?
         && let Some(settled) = refund.settled.as_ref().filter(|settled| settled.place == entry)
     {
         let reference = settled.reference.clone();
@@ -53,7 +53,7 @@ fn identify<V: LedgerView>(
         return Ok(Some(CorrectedEntry { entry, payment_id, aliases: Vec::new(), content }));
     }
 
-    let payment = view.payment(name)?.filter(|payment| payment.recorded == entry);
+    let payment = view.get::<Payment>(name)?.filter(|payment| payment.recorded == entry);
     let Some(Payment { order, amount, fee, aliases, .. }) = payment else { return Ok(None) };
     let content = EntryContent::Payment { order, amount, fee };
     Ok(Some(CorrectedEntry { entry, payment_id, aliases, content }))
@@ -68,10 +68,10 @@ pub(super) fn undo<V: LedgerView>(
     reason: &CorrectionReason,
 ) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    if let Some(known) = view.correction(entry)? {
+    if let Some(known) = view.get::<Correction>(&entry)? {
         return Ok(repeated(step, known, name, reason));
     }
-    let Some(payment) = view.payment(name)? else { return refused(Refusal::PaymentUnknown) };
+    let Some(payment) = view.get::<Payment>(name)? else { return refused(Refusal::PaymentUnknown) };
     let mut records = PaidRecords::load(view, payment)?;
 
     let correction = if let Some(refund) = refund_settled_at(&records, entry) {

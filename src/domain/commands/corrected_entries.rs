@@ -9,14 +9,14 @@ use std::iter::once;
 
 use super::{Step, find_payment};
 use crate::command::Command;
-use crate::decision::{Change, Decision, Refusal};
+use crate::decision::{Decision, Refusal};
 use crate::description::Effect;
-use crate::ledger::LedgerView;
 use crate::ledger::payment_ids::without_prefix;
+use crate::ledger::{Change, LedgerView};
 use crate::limits;
 use crate::names::{OrderId, PaymentName, Place, Rupiah};
-use crate::payment::PaymentDetails;
 use crate::payment::clerk_record::{ClerkRecord, CorrectedEntry, EntryContent};
+use crate::payment::{Correction, PaymentDetails};
 use crate::refund::command::RefundOutcome;
 
 /// Returns the changes that keep `corrected` under each id of the payment `name`.
@@ -41,7 +41,7 @@ pub(super) fn allow<V: LedgerView>(
     entry: Place,
 ) -> Result<Decision, V::Error> {
     let done = RefundOutcome::Done.into();
-    if view.correction(entry)?.is_none_or(|correction| correction.payment != *name) {
+    if view.get::<Correction>(&entry)?.is_none_or(|correction| correction.payment != *name) {
         return Ok(Decision::refused(step.place, Refusal::EntryUnknown));
     }
     let Some(corrected) = corrected_under(view, name)?.into_iter().find(|it| it.entry == entry)
@@ -102,7 +102,7 @@ fn payment_refusal<V: LedgerView>(
 
     // Two payments may share one of the `other_ids`, so only a payment's own id counts here.
     for id in &details.other_ids {
-        let record = view.clerk_record(&without_prefix(&name.with_id(id.clone())))?;
+        let record = view.get::<ClerkRecord>(&without_prefix(&name.with_id(id.clone())))?;
         if record.iter().flat_map(ClerkRecord::own_entries).any(is_repeat_of) {
             return Ok(Some(Refusal::PaymentCorrected));
         }
@@ -121,7 +121,7 @@ fn corrected_under<V: LedgerView>(
     view: &V,
     name: &PaymentName,
 ) -> Result<Vec<CorrectedEntry>, V::Error> {
-    let record = view.clerk_record(&without_prefix(name))?;
+    let record = view.get::<ClerkRecord>(&without_prefix(name))?;
     Ok(record.map(|record| record.corrected).unwrap_or_default())
 }
 
@@ -137,9 +137,9 @@ fn change_records<V: LedgerView>(
 
     let mut changes = Vec::new();
     for key in keys {
-        let mut record = view.clerk_record(&key)?.unwrap_or_else(|| ClerkRecord::empty(key));
+        let mut record = view.get::<ClerkRecord>(&key)?.unwrap_or_else(|| ClerkRecord::empty(key));
         change(&mut record.corrected);
-        changes.push(Change::Approval(Box::new(record)));
+        changes.push(Change::ClerkRecord(Box::new(record)));
     }
     Ok(changes)
 }

@@ -2,9 +2,9 @@
 
 use super::{Step, apply};
 use crate::command::Command;
-use crate::decision::{Change, Decision};
+use crate::decision::Decision;
 use crate::drill::DrillId;
-use crate::ledger::LedgerView;
+use crate::ledger::{Change, LedgerView};
 use crate::totals::Totals;
 
 pub(super) fn decide<V: LedgerView>(

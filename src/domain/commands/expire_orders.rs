@@ -9,8 +9,8 @@ use stampede_base::planted::PortalBug;
 
 use super::portal::quota;
 use super::{Step, series_of_order};
-use crate::decision::{Change, Decision, Outcome};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome};
+use crate::ledger::{Change, LedgerView};
 use crate::names::SeriesCode;
 use crate::order::{Order, OrderState};
 use crate::series::Series;

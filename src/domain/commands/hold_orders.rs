@@ -5,8 +5,8 @@
 //! `ExpireOrders` applies it to each order that falls due.
 
 use super::Step;
-use crate::decision::{Change, Decision, Outcome};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{LedgerTime, OrderId};
 use crate::order::Order;
 use crate::totals::OutageHold;
@@ -21,7 +21,7 @@ pub(super) fn decide<V: LedgerView>(
     let change = match order {
         _ if for_ms == 0 => None,
         Some(id) => view
-            .order(id)?
+            .get::<Order>(&id)?
             .filter(|order| order.is_awaiting_payment() && order.reserved_until < until)
             .map(|order| Change::Order(Order { reserved_until: until, ..order })),
         None => {

@@ -35,13 +35,13 @@ use record_payment::Report;
 
 use super::caller::Caller;
 use super::command::Command;
-use super::decision::{Change, Decision, Refusal};
-use super::ledger::{LedgerView, payment_ids};
+use super::decision::{Decision, Refusal};
+use super::ledger::{Change, LedgerView, payment_ids};
 use super::legacy::Rules;
 use super::level::FeatureLevel;
 use super::names::{LedgerTime, PaymentName, Place, SeriesCode, SettlementReference};
 use super::payment::{Payment, PaymentDetails};
-use super::policy::PolicyTerms;
+use super::policy::{Policy, PolicyTerms};
 use super::refund::failure::FailedTransfer;
 use super::refund::{RefundReason, Settlement};
 use super::series::Series;
@@ -228,13 +228,13 @@ fn find_payment<V: LedgerView>(
     if step.rules.finds_payments_by_any_id() {
         payment_ids::find(view, name)
     } else {
-        view.payment(name)
+        view.get::<Payment>(name)
     }
 }
 
 fn series_of_order<V: LedgerView>(view: &V, code: SeriesCode) -> Result<Series, V::Error> {
     Ok(view
-        .series(code)?
+        .get::<Series>(&code)?
         .expect("an order is placed in a series that exists, and no series is ever removed"))
 }
 
@@ -244,7 +244,7 @@ fn policy_in_force<V: LedgerView>(view: &V, totals: &Totals) -> Result<PolicyTer
         return Ok(PolicyTerms::INITIAL);
     }
     Ok(view
-        .policy(totals.policy_version)?
+        .get::<Policy>(&totals.policy_version)?
         .expect("the version in force was set, and no policy is ever removed")
         .terms)
 }

@@ -4,8 +4,8 @@
 //! its number. A series must use the ledger's current serial key, and keeps it forever.
 
 use super::{Step, first_unequal};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::serial_keys;
 use crate::series::{Series, SeriesTerms};
 use crate::totals::Totals;
@@ -15,7 +15,7 @@ pub(super) fn decide<V: LedgerView>(
     step: Step,
     terms: &SeriesTerms,
 ) -> Result<Decision, V::Error> {
-    if let Some(opened) = view.series(terms.code())? {
+    if let Some(opened) = view.get::<Series>(&terms.code())? {
         return Ok(match first_difference(&opened, terms) {
             Some(field) => Decision::refused(step.place, Refusal::SeriesReused { field }),
             None => Decision::replayed(opened.opened, Outcome::SeriesOpened),

@@ -1,8 +1,7 @@
 //! The records that depend on one payment, for the commands that take its money back.
 
 use super::{Step, series_of_order};
-use crate::decision::Change;
-use crate::ledger::LedgerView;
+use crate::ledger::{Change, LedgerView};
 use crate::names::Rupiah;
 use crate::order::{Order, OrderState, Revoked};
 use crate::payment::{Balance, Payment};
@@ -30,12 +29,12 @@ pub(super) struct Revocation {
 
 impl PaidRecords {
     pub(super) fn load<V: LedgerView>(view: &V, payment: Payment) -> Result<Self, V::Error> {
-        let mut order = view.order(payment.order)?;
+        let mut order = view.get::<Order>(&payment.order)?;
         let issue = order.as_ref().and_then(Order::issue);
         if issue.is_none_or(|issue| issue.place != payment.recorded) {
             order = None;
         }
-        let refund = view.refund(&payment.name)?;
+        let refund = view.get::<Refund>(&payment.name)?;
         Ok(Self { payment, order, refund, totals: view.totals()?, changes: Vec::new() })
     }
 

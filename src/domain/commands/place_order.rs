@@ -4,8 +4,8 @@
 use super::portal::quota;
 use super::{Step, first_unequal};
 use crate::caller::Caller;
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::limits;
 use crate::names::{AccountId, LedgerTime, OrderId, Quantity, SeriesCode};
 use crate::order::{Order, OrderState};
@@ -21,14 +21,14 @@ pub(super) fn decide<V: LedgerView>(
     series: SeriesCode,
     quantity: Quantity,
 ) -> Result<Decision, V::Error> {
-    if let Some(placed) = view.order(id)? {
+    if let Some(placed) = view.get::<Order>(&id)? {
         return Ok(match first_difference(&placed, account, series, quantity) {
             Some(field) => Decision::refused(step.place, Refusal::OrderIdReused { field }),
             None => Decision::replayed(placed.placed, placed_outcome(&placed)),
         });
     }
 
-    let Some(mut series) = view.series(series)? else {
+    let Some(mut series) = view.get::<Series>(&series)? else {
         return Ok(Decision::refused(step.place, Refusal::SeriesUnknown));
     };
     match series.state() {

@@ -8,8 +8,8 @@ use std::iter::once;
 
 use super::portal::quota;
 use super::{Step, find_payment, first_unequal, series_of_order};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::{LedgerView, payment_ids};
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView, payment_ids};
 use crate::names::{OrderId, PaymentId, PaymentName, Quantity, Rupiah};
 use crate::order::{Issue, Order, OrderState};
 use crate::payment::{Payment, PaymentDetails, PaymentOutcome};
@@ -214,7 +214,7 @@ fn classify<V: LedgerView>(
     price: Rupiah,
     has_serials: bool,
 ) -> Result<PaymentDecision, V::Error> {
-    let Some(order) = view.order(order)? else {
+    let Some(order) = view.get::<Order>(&order)? else {
         return Ok(PaymentDecision::RefundDue(PaymentOutcome::OrderUnknown));
     };
     match order.state {

@@ -2,8 +2,8 @@
 //! series needs a floor, because the lost history may have opened it too.
 
 use super::Step;
-use crate::decision::{Change, Decision, Outcome};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome};
+use crate::ledger::{Change, LedgerView};
 use crate::names::LedgerTime;
 use crate::recovery::OpenRecovery;
 use crate::refund::policy::day_of;

@@ -6,12 +6,12 @@
 
 use super::paid_records::PaidRecords;
 use super::{Step, find_payment, first_unequal};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::limits;
 use crate::names::{PaymentName, Rupiah, SettlementReference};
 use crate::payment::{
-    Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment, Undone,
+    Balance, Correction, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment, Undone,
 };
 use crate::recovery::Recovery;
 use crate::refund::Settlement;
@@ -301,7 +301,7 @@ fn replay<V: LedgerView>(
     let mut reversal = known.clone();
     if step.rules.repeats_reversal_as_first_reported()
         && payment.failures.is_empty()
-        && let Some(correction) = view.correction(known.place)?
+        && let Some(correction) = view.get::<Correction>(&known.place)?
         && correction.undone == Undone::SecondTransfer
     {
         reversal.refund_part = reversal.refund_part.plus(correction.amount);

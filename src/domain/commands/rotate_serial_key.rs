@@ -5,8 +5,8 @@
 //! every member holds the new key, which the ledger cannot know.
 
 use super::Step;
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::serial_keys::{self, KeyRotation};
 use crate::series::KeyCheck;
 

@@ -3,8 +3,8 @@
 //! are already due do not change.
 
 use super::{Step, first_unequal};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::policy::{Policy, PolicyTerms};
 
 pub(super) fn decide<V: LedgerView>(
@@ -12,7 +12,7 @@ pub(super) fn decide<V: LedgerView>(
     step: Step,
     terms: PolicyTerms,
 ) -> Result<Decision, V::Error> {
-    if let Some(known) = view.policy(terms.version())? {
+    if let Some(known) = view.get::<Policy>(&terms.version())? {
         return Ok(match first_difference(&known.terms, &terms) {
             Some(field) => Decision::refused(step.place, Refusal::PolicyVersionReused { field }),
             None => Decision::replayed(known.set, Outcome::PolicySet),

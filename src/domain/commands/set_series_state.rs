@@ -4,8 +4,8 @@
 //! or the reverse. Closing needs no version, because nothing can follow it.
 
 use super::Step;
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::series::{Series, SeriesState, StateChange, StateSetting};
 
 pub(super) fn decide<V: LedgerView>(
@@ -13,7 +13,7 @@ pub(super) fn decide<V: LedgerView>(
     step: Step,
     change: StateChange,
 ) -> Result<Decision, V::Error> {
-    let Some(series) = view.series(change.series)? else {
+    let Some(series) = view.get::<Series>(&change.series)? else {
         return Ok(Decision::refused(step.place, Refusal::SeriesUnknown));
     };
     let has_version = |version| change.state == SeriesState::Closed || change.version == version;

@@ -4,9 +4,10 @@
 //! order is paid and the gap has left too few stamps for it, the payment becomes a refund due.
 
 use super::Step;
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::SeriesCode;
+use crate::series::Series;
 
 pub(super) fn decide<V: LedgerView>(
     view: &V,
@@ -14,7 +15,7 @@ pub(super) fn decide<V: LedgerView>(
     code: SeriesCode,
     floor: u64,
 ) -> Result<Decision, V::Error> {
-    let Some(mut series) = view.series(code)? else {
+    let Some(mut series) = view.get::<Series>(&code)? else {
         return Ok(Decision::refused(step.place, Refusal::SeriesUnknown));
     };
     let gap = series.skip_to(floor);

@@ -15,8 +15,8 @@
 use stampede_base::planted::RestoreBug;
 
 use super::{Step, policy_in_force, series_of_order};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{OrderId, PaymentName, Place, Rupiah};
 use crate::order::{Issue, Order, OrderState};
 use crate::payment::{Balance, Payment, PaymentOutcome};
@@ -35,7 +35,7 @@ pub(super) fn decide<V: LedgerView>(
         "an order is voided by its buyer or its seller"
     );
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
+    let Some(order) = view.get::<Order>(&id)? else { return refused(Refusal::OrderUnknown) };
     let issue = match &order.state {
         OrderState::Issued { issue, .. } => issue.clone(),
         OrderState::Voided { .. } if order.revoked_stamps() == order.quantity.get() => {
@@ -82,7 +82,7 @@ fn repeated<V: LedgerView>(
     original: Place,
     reason: RefundReason,
 ) -> Result<Decision, V::Error> {
-    let refund = view.refund(paid_by)?;
+    let refund = view.get::<Refund>(paid_by)?;
     let refund = refund.filter(|refund| refund.reason != RefundReason::ReversalUndone);
     // Without a refund, the void was the buyer's: a void for the seller's fault always owes money.
     let original_reason = refund.as_ref().map_or(RefundReason::Void, |refund| refund.reason);
@@ -90,7 +90,7 @@ fn repeated<V: LedgerView>(
         return Ok(Decision::refused(step.place, Refusal::OrderVoided));
     }
     let total = refund.as_ref().map_or(Rupiah::ZERO, Refund::total);
-    let payment = view.payment(paid_by)?;
+    let payment = view.get::<Payment>(paid_by)?;
     let failures = payment.iter().flat_map(|payment| &payment.failures);
     let owed_by_failures: Rupiah = failures.map(|failure| failure.newly_owed).sum();
     let owed_by_void = total.minus_or_zero(owed_by_failures);
@@ -110,7 +110,7 @@ pub(super) fn void<V: LedgerView>(
     let mut totals = view.totals()?;
     let payment = payment_of(view, &order, &issue)?;
     // The payment already has a refund if a reversal voided some stamps and was then undone.
-    let earlier = view.refund(&payment.name)?;
+    let earlier = view.get::<Refund>(&payment.name)?;
     let earlier_total = earlier.as_ref().map_or(Rupiah::ZERO, Refund::total);
     let valid_value = order.value_of(order.valid_stamps());
     let before = Balance::of(&payment, valid_value, earlier.as_ref());
@@ -170,7 +170,7 @@ fn raised(
 /// substitute from the order, because a panic would stop every node. The invariants report the
 /// missing record.
 fn payment_of<V: LedgerView>(view: &V, order: &Order, issue: &Issue) -> Result<Payment, V::Error> {
-    Ok(view.payment(&issue.paid_by)?.unwrap_or_else(|| Payment {
+    Ok(view.get::<Payment>(&issue.paid_by)?.unwrap_or_else(|| Payment {
         name: issue.paid_by.clone(),
         order: order.id,
         amount: order.amount,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::Violation;
 use crate::ledger::{LedgerView, MemoryLedger};
-use crate::{AccountId, DocumentDigest, OrderId, Place, Stamping};
+use crate::{AccountId, DocumentDigest, Order, OrderId, Place, Stamping};
 
 /// Compares the look-ups of `indexed` with `records`. Both must show the same state of the ledger.
 ///
@@ -18,7 +18,7 @@ pub fn account_indexes_match_records<V: LedgerView>(
     indexed: &V,
 ) -> Result<Vec<Violation>, V::Error> {
     let mut unused: BTreeMap<&AccountId, BTreeMap<Place, OrderId>> = BTreeMap::new();
-    for order in records.all_orders() {
+    for order in records.all::<Order>() {
         let issued = order.issue().filter(|_| order.unused_stamps() > 0);
         unused
             .entry(&order.account)
@@ -26,8 +26,8 @@ pub fn account_indexes_match_records<V: LedgerView>(
             .extend(issued.map(|issue| (issue.place, order.id)));
     }
     let mut earliest: BTreeMap<(&AccountId, DocumentDigest), &Stamping> = BTreeMap::new();
-    for stamping in records.all_stampings() {
-        let Some(order) = records.peek_order(stamping.order) else { continue };
+    for stamping in records.all::<Stamping>() {
+        let Some(order) = records.peek::<Order>(&stamping.order) else { continue };
         for key in stamping.account_keys() {
             let first = earliest.entry((&order.account, key)).or_insert(stamping);
             *first = std::cmp::min_by_key(*first, stamping, |stamping| stamping.place);

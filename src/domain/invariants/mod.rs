@@ -28,7 +28,7 @@ pub use accounts::account_indexes_match_records;
 pub use findings::Findings;
 pub use sums::{Contradiction, contradictions};
 pub use sweep::{check_across_orders, check_each_order};
-pub use tables::{Rows, Tables};
+pub use tables::Tables;
 
 use super::ledger::MemoryLedger;
 use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, SeriesCode};
@@ -214,13 +214,13 @@ mod fixture {
         }
 
         pub(super) fn damage_payment(&mut self, id: &str, damage: impl FnOnce(&mut Payment)) {
-            let mut record = self.peek_payment(&payment(id)).expect("in the fixture").clone();
+            let mut record = self.peek::<Payment>(&payment(id)).expect("in the fixture").clone();
             damage(&mut record);
             self.absorb(Change::Payment(record));
         }
 
         pub(super) fn damage_order(&mut self, id: OrderId, damage: impl FnOnce(&mut Order)) {
-            let mut order = self.peek_order(id).expect("in the fixture").clone();
+            let mut order = self.peek::<Order>(&id).expect("in the fixture").clone();
             damage(&mut order);
             self.absorb(Change::Order(order));
         }

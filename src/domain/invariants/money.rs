@@ -216,7 +216,8 @@ mod tests {
     #[test]
     fn two_payments_for_one_order_are_detected() {
         let mut ledger = clean();
-        let applied = ledger.peek_payment(&payment("p1")).expect("in the fixture").outcome.clone();
+        let applied =
+            ledger.peek::<Payment>(&payment("p1")).expect("in the fixture").outcome.clone();
         ledger.damage_payment("p3", |record| record.outcome = applied);
         let twice = Violation::PaymentCountedTwice {
             order: ISSUED,
@@ -229,7 +230,8 @@ mod tests {
     #[test]
     fn applied_payment_without_issue_is_detected() {
         let mut ledger = clean();
-        let applied = ledger.peek_payment(&payment("p1")).expect("in the fixture").outcome.clone();
+        let applied =
+            ledger.peek::<Payment>(&payment("p1")).expect("in the fixture").outcome.clone();
         ledger.damage_payment("p4", |record| record.outcome = applied);
         let without = Violation::AppliedWithoutIssue { payment: payment("p4"), order: AWAITING };
         assert_eq!(each_payment_counts_once(&ledger), [without]);

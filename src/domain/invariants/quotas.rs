@@ -2,7 +2,7 @@
 
 use super::findings::{Findings, Predicate};
 use super::{Tables, Violation};
-use crate::portal::QuotaHolder;
+use crate::portal::{Quota, QuotaHolder};
 
 fn wrong(holder: &QuotaHolder, kept: u64, counted: u64) -> Violation {
     Violation::QuotaWrong { holder: holder.to_string(), kept, counted }
@@ -29,7 +29,7 @@ pub(super) fn find_wrong_quotas<T: Tables>(
         }
         Ok::<_, T::Error>(Some((holder, stamps)))
     };
-    for quota in tables.quotas_by_holder() {
+    for quota in tables.rows::<Quota>() {
         let quota = quota?;
         let mut counted = 0;
         while let Some((holder, stamps)) = take(Some(&quota.holder))? {

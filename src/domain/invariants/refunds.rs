@@ -182,7 +182,7 @@ mod tests {
 
     fn damaged(id: &str, damage: impl FnOnce(&mut Refund)) -> Vec<Violation> {
         let mut ledger = clean();
-        let mut refund = ledger.peek_refund(&payment(id)).expect("in the fixture").clone();
+        let mut refund = ledger.peek::<Refund>(&payment(id)).expect("in the fixture").clone();
         damage(&mut refund);
         ledger.absorb(Change::Refund(Box::new(refund)));
         issued_or_refunded_never_both(&ledger)
@@ -200,8 +200,8 @@ mod tests {
     #[test]
     fn refund_for_issued_stamps_is_detected() {
         let mut ledger = clean();
-        let refund = ledger.peek_refund(&payment("p5")).expect("voided in the fixture").clone();
-        let order = ledger.peek_payment(&payment("p1")).expect("in the fixture").order;
+        let refund = ledger.peek::<Refund>(&payment("p5")).expect("voided in the fixture").clone();
+        let order = ledger.peek::<Payment>(&payment("p1")).expect("in the fixture").order;
         ledger.absorb(Change::Refund(Box::new(Refund { payment: payment("p1"), order, ..refund })));
         assert_eq!(
             issued_or_refunded_never_both(&ledger),

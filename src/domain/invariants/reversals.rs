@@ -146,7 +146,7 @@ mod tests {
             kind: ReversalKind::Chargeback,
             amount: ReversedAmount::Part(Rupiah::from_idr(15_000)),
         };
-        let entry = ledger.peek_payment(&payment("p2")).expect("in the fixture").recorded;
+        let entry = ledger.peek::<Payment>(&payment("p2")).expect("in the fixture").recorded;
         let correct = Command::CorrectEntry {
             payment: payment("p2"),
             entry,
@@ -180,7 +180,7 @@ mod tests {
     fn refund_that_ignores_a_reversal_is_detected() {
         let mut ledger = undone();
         ledger.absorb(Change::Refund(Box::new(
-            clean().peek_refund(&payment("p4")).expect("in the fixture").clone(),
+            clean().peek::<Refund>(&payment("p4")).expect("in the fixture").clone(),
         )));
         let changed = "has reversals that disagree with its refund";
         assert_eq!(
@@ -208,7 +208,7 @@ mod tests {
     #[test]
     fn unreported_loss_is_detected() {
         let mut ledger = undone();
-        let reversed = ledger.peek_payment(&payment("p1")).expect("in the fixture").clone();
+        let reversed = ledger.peek::<Payment>(&payment("p1")).expect("in the fixture").clone();
         assert_eq!(reversed.lost, Rupiah::from_idr(5_000));
         ledger.absorb(Change::Payment(Payment { lost: Rupiah::ZERO, ..reversed }));
         assert!(matches!(violations(&ledger)[0], Violation::MoneyUnaccounted { .. }));

@@ -16,7 +16,7 @@ pub(super) fn find_wrong_seals<T: Tables>(
     is_restored: bool,
     found: &mut Findings,
 ) -> Result<(), T::Error> {
-    let mut all_seals = tables.seals_by_stamp().peekable();
+    let mut all_seals = tables.rows::<Seals>().peekable();
     // A ledger without seals needs no sort of its stampings.
     if all_seals.peek().is_none() {
         return Ok(());

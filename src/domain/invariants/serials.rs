@@ -98,7 +98,7 @@ mod tests {
         // of the others.
         let mut ledger = with_first(103);
         ledger.damage_order(ISSUED, |order| order.quantity = Quantity::new(10).expect("valid"));
-        let issued = ledger.peek_order(ISSUED).expect("in the fixture").state.clone();
+        let issued = ledger.peek::<Order>(&ISSUED).expect("in the fixture").state.clone();
         ledger.damage_order(AWAITING, |order| order.state = issued);
         ledger.damage_order(AWAITING, |order| {
             let OrderState::Issued { issue, .. } = &mut order.state else { panic!("issued above") };
@@ -122,7 +122,7 @@ mod tests {
         let gaps = vec![SerialGap { first: 105, end: 106 }];
         ledger.absorb(Change::Series(Series {
             gaps,
-            ..ledger.peek_series(series()).expect("in the fixture").clone()
+            ..ledger.peek::<Series>(&series()).expect("in the fixture").clone()
         }));
         assert_eq!(
             serials_within_their_series(&ledger),

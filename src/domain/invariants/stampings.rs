@@ -146,7 +146,7 @@ mod tests {
     }
 
     fn stamping() -> Stamping {
-        let Ok(found) = clean().stamping(ALSO_ISSUED, DOCUMENT);
+        let Ok(found) = clean().get::<Stamping>(&(ALSO_ISSUED, DOCUMENT));
         found.expect("in the fixture")
     }
 

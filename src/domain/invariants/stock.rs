@@ -113,7 +113,7 @@ mod tests {
 
     fn damaged(damage: impl FnOnce(&mut Series)) -> Vec<Violation> {
         let mut ledger = clean();
-        let mut record = ledger.peek_series(series()).expect("in the fixture").clone();
+        let mut record = ledger.peek::<Series>(&series()).expect("in the fixture").clone();
         damage(&mut record);
         ledger.absorb(Change::Series(record));
         stock_adds_up(&ledger)

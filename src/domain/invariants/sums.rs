@@ -82,7 +82,7 @@ mod tests {
     fn kept() -> (Totals, Vec<Series>) {
         let ledger = clean();
         let Ok(totals) = ledger.totals();
-        (totals, ledger.all_series().cloned().collect())
+        (totals, ledger.all::<Series>().cloned().collect())
     }
 
     #[test]

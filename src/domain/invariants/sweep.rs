@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use super::findings::{Findings, Predicate};
 use super::money::MoneySums;
 use super::stock::StockCounts;
-use super::tables::{Rows, Tables};
+use super::tables::Tables;
 use super::totals::Counted;
 use super::{money, quotas, refunds, reversals, seals, serials, stampings};
+use crate::ledger::Rows;
 use crate::stamping::SerialOrigin;
 use crate::{
     Correction, LedgerView, Order, OrderId, Payment, Place, Policy, Refund, Series, SeriesCode,
@@ -47,12 +48,12 @@ pub fn check_each_order<T: Tables>(tables: &T, kept_max: usize) -> Result<Findin
     let mut sweep = Sweep {
         tables,
         series: tables
-            .series_by_code()
+            .rows::<Series>()
             .map(|row| row.map(|it| (it.code, it)))
             .collect::<Result<_, _>>()?,
-        policies: tables.policies_by_version().collect::<Result<_, _>>()?,
+        policies: tables.rows::<Policy>().collect::<Result<_, _>>()?,
         corrections: tables
-            .corrections()
+            .rows::<Correction>()
             .map(|row| row.map(|it| (it.entry, it)))
             .collect::<Result<_, _>>()?,
         is_restored: tables.view().totals()?.recovery.has_begun(),
@@ -81,11 +82,11 @@ struct Sweep<'a, T> {
 impl<T: Tables> Sweep<'_, T> {
     /// Visits every order id that appears in a record, even if the order itself does not exist.
     fn join_orders(&mut self) -> Result<(), T::Error> {
-        let mut orders = ByOrder::new(self.tables.orders_by_id(), |order| order.id)?;
+        let mut orders = ByOrder::new(self.tables.rows::<Order>(), |order| order.id)?;
         let mut payments =
             ByOrder::new(self.tables.payments_by_order(), |(payment, _)| payment.order)?;
         let mut stampings =
-            ByOrder::new(self.tables.stampings_by_order(), |stamping| stamping.order)?;
+            ByOrder::new(self.tables.rows::<Stamping>(), |stamping| stamping.order)?;
         while let Some(id) =
             [orders.next_id(), payments.next_id(), stampings.next_id()].into_iter().flatten().min()
         {
@@ -169,8 +170,8 @@ impl<T: Tables> Sweep<'_, T> {
             (Some(_), Some((payment, refund))) => (Some(payment), refund),
             // Only in a broken ledger: the payment is missing, or is for another order.
             (Some(issue), None) => (
-                self.tables.view().payment(&issue.paid_by)?,
-                self.tables.view().refund(&issue.paid_by)?,
+                self.tables.view().get::<Payment>(&issue.paid_by)?,
+                self.tables.view().get::<Refund>(&issue.paid_by)?,
             ),
         };
         let payment = payment.as_ref();
@@ -187,11 +188,11 @@ impl<T: Tables> Sweep<'_, T> {
     }
 
     fn check_refunds(&mut self) -> Result<(), T::Error> {
-        for refund in self.tables.refunds() {
+        for refund in self.tables.rows::<Refund>() {
             let refund = refund?;
             self.money.add_refund(&refund);
             self.counted.add_refund(&refund);
-            let payment = self.tables.view().payment(&refund.payment)?;
+            let payment = self.tables.view().get::<Payment>(&refund.payment)?;
             self.found.add(Predicate::Refunds, refunds::check_refund(&refund, payment.as_ref()));
         }
         Ok(())

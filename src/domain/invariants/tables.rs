@@ -5,31 +5,25 @@
 
 use std::convert::Infallible;
 
-use crate::ledger::{LedgerView, MemoryLedger};
-use crate::portal::{Quota, QuotaHolder};
-use crate::stamping::{DocumentRef, Seals};
-use crate::{
-    AccountId, Correction, Order, OrderId, Payment, PaymentName, Policy, Refund, SerialRange,
-    Series, Stamping,
-};
-
-/// A stream of rows. It is not read beyond its first error.
-pub type Rows<'a, T, E> = Box<dyn Iterator<Item = Result<T, E>> + 'a>;
+use crate::ledger::{LedgerView, MemoryLedger, Record, Rows, Scan, ScanAll};
+use crate::portal::QuotaHolder;
+use crate::stamping::DocumentRef;
+use crate::{AccountId, Order, OrderId, Payment, PaymentName, Refund, SerialRange, Stamping};
 
 /// One state of one ledger. It does not include the drill ledgers.
-pub trait Tables {
-    type Error;
+pub trait Tables: ScanAll {
+    /// All records of one kind, sorted by key.
+    fn rows<R: Record>(&self) -> Rows<'_, R, Self::Error>
+    where
+        Self: Scan<R>,
+    {
+        Scan::<R>::scan(self)
+    }
 
     /// The same state, for look-ups.
     fn view(&self) -> &impl LedgerView<Error = Self::Error>;
-    fn series_by_code(&self) -> Rows<'_, Series, Self::Error>;
-    fn policies_by_version(&self) -> Rows<'_, Policy, Self::Error>;
-    fn corrections(&self) -> Rows<'_, Correction, Self::Error>;
-    fn refunds(&self) -> Rows<'_, Refund, Self::Error>;
-    fn orders_by_id(&self) -> Rows<'_, Order, Self::Error>;
     /// Each payment comes with the refund of the same name.
     fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), Self::Error>;
-    fn stampings_by_order(&self) -> Rows<'_, Stamping, Self::Error>;
     /// A stamping with several serials appears once for each serial.
     fn stampings_by_stamp(&self) -> Rows<'_, Stamping, Self::Error>;
     /// The stamps of each order that has any, in ascending order.
@@ -40,8 +34,6 @@ pub trait Tables {
     /// The stampings that have a reference and an order, each with its account. Those of one
     /// account and reference are adjacent, oldest first.
     fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), Self::Error>;
-    fn seals_by_stamp(&self) -> Rows<'_, Seals, Self::Error>;
-    fn quotas_by_holder(&self) -> Rows<'_, Quota, Self::Error>;
     /// The stamps of each unpaid order, once with each quota that it counts against.
     fn unpaid_by_holder(&self) -> Rows<'_, (QuotaHolder, u64), Self::Error>;
 }
@@ -56,67 +48,42 @@ fn sorted<T, K: Ord>(
 }
 
 impl Tables for MemoryLedger {
-    type Error = Infallible;
-
     fn view(&self) -> &impl LedgerView<Error = Infallible> {
         self
     }
 
-    fn series_by_code(&self) -> Rows<'_, Series, Infallible> {
-        Box::new(self.all_series().cloned().map(Ok))
-    }
-
-    fn policies_by_version(&self) -> Rows<'_, Policy, Infallible> {
-        Box::new(self.all_policies().copied().map(Ok))
-    }
-
-    fn corrections(&self) -> Rows<'_, Correction, Infallible> {
-        Box::new(self.all_corrections().cloned().map(Ok))
-    }
-
-    fn refunds(&self) -> Rows<'_, Refund, Infallible> {
-        Box::new(self.all_refunds().cloned().map(Ok))
-    }
-
-    fn orders_by_id(&self) -> Rows<'_, Order, Infallible> {
-        Box::new(self.all_orders().cloned().map(Ok))
-    }
-
     fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), Infallible> {
-        let payments = sorted(self.all_payments(), |payment| payment.order);
+        let payments = sorted(self.all::<Payment>(), |payment| payment.order);
         Box::new(
-            payments.map(|payment| Ok((payment.clone(), self.peek_refund(&payment.name).cloned()))),
+            payments
+                .map(|payment| Ok((payment.clone(), self.peek::<Refund>(&payment.name).cloned()))),
         )
     }
 
-    fn stampings_by_order(&self) -> Rows<'_, Stamping, Infallible> {
-        Box::new(self.all_stampings().copied().map(Ok))
-    }
-
     fn stampings_by_stamp(&self) -> Rows<'_, Stamping, Infallible> {
-        let stampings = self.all_stampings().flat_map(|stamping| stamping.for_each_serial());
+        let stampings = self.all::<Stamping>().flat_map(|stamping| stamping.for_each_serial());
         Box::new(sorted(stampings, |stamping| (stamping.series, stamping.number)).map(Ok))
     }
 
     fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), Infallible> {
-        let ranges = self.all_orders().filter_map(|order| Some((order.serials()?, order.id)));
+        let ranges = self.all::<Order>().filter_map(|order| Some((order.serials()?, order.id)));
         Box::new(sorted(ranges, |(range, _)| *range).map(Ok))
     }
 
     fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName, bool), Infallible> {
         let aliases = self
-            .all_payments()
+            .all::<Payment>()
             .flat_map(|payment| payment.alias_names().map(|alias| (alias, payment.name.clone())));
         Box::new(sorted(aliases, |(alias, _)| alias.clone()).map(|(alias, payment)| {
-            let is_taken = self.peek_payment(&alias).is_some();
+            let is_taken = self.peek::<Payment>(&alias).is_some();
             Ok((alias, payment, is_taken))
         }))
     }
 
     fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), Infallible> {
-        let referenced = self.all_stampings().filter(|stamping| stamping.reference.is_some());
+        let referenced = self.all::<Stamping>().filter(|stamping| stamping.reference.is_some());
         let rows = referenced.filter_map(|stamping| {
-            Some((self.peek_order(stamping.order)?.account.clone(), *stamping))
+            Some((self.peek::<Order>(&stamping.order)?.account.clone(), *stamping))
         });
         Box::new(
             sorted(rows, |(account, it)| {
@@ -126,16 +93,8 @@ impl Tables for MemoryLedger {
         )
     }
 
-    fn seals_by_stamp(&self) -> Rows<'_, Seals, Infallible> {
-        Box::new(self.all_seals().cloned().map(Ok))
-    }
-
-    fn quotas_by_holder(&self) -> Rows<'_, Quota, Infallible> {
-        Box::new(self.all_quotas().cloned().map(Ok))
-    }
-
     fn unpaid_by_holder(&self) -> Rows<'_, (QuotaHolder, u64), Infallible> {
-        let unpaid = self.all_orders().filter(|order| order.is_awaiting_payment());
+        let unpaid = self.all::<Order>().filter(|order| order.is_awaiting_payment());
         let rows = unpaid.flat_map(|order| {
             order.quota_holders().map(|holder| (holder, order.quantity.get().into()))
         });

@@ -1,25 +1,18 @@
-//! Views that pass every look-up on to another view.
+//! Views that pass every read on to another view.
 
-use super::{DrillView, LedgerView};
+use super::{DrillView, Fallible, LedgerView, LookUp, Record};
 use crate::drill::DrillId;
 
-/// Implements the look-ups of [`LedgerView`] by calling the same method on `$target`. `$convert`
+/// Implements the queries of [`LedgerView`] by calling the same method on `$target`. `$convert`
 /// converts the errors.
 ///
-/// It leaves out `drill`. With `records`, it also leaves out the totals and the feature level.
+/// It leaves out `drill`. With `indexes`, it also leaves out the totals and the feature level.
 #[macro_export]
-macro_rules! forward_look_ups {
-    (records, $this:ident => $target:expr, $convert:expr) => {
-        $crate::forward_look_ups! { @each $this => $target, $convert;
-            series(code: $crate::SeriesCode) -> Option<$crate::Series>;
+macro_rules! forward_queries {
+    (indexes, $this:ident => $target:expr, $convert:expr) => {
+        $crate::forward_queries! { @each $this => $target, $convert;
             first_series() -> Option<$crate::Series>;
             series_list() -> Vec<$crate::Series>;
-            order(id: $crate::OrderId) -> Option<$crate::Order>;
-            payment(name: &$crate::PaymentName) -> Option<$crate::Payment>;
-            refund(payment: &$crate::PaymentName) -> Option<$crate::Refund>;
-            stamping(order: $crate::OrderId, document: $crate::DocumentDigest)
-                -> Option<$crate::Stamping>;
-            policy(version: u32) -> Option<$crate::Policy>;
             expiring(until: $crate::LedgerTime, limit: usize) -> Vec<$crate::Order>;
             holder(series: $crate::SeriesCode, number: $crate::StampNumber)
                 -> Option<$crate::OrderId>;
@@ -27,14 +20,7 @@ macro_rules! forward_look_ups {
                 -> Option<$crate::DocumentDigest>;
             refunds_due(after: Option<$crate::Place>, limit: usize) -> Vec<$crate::Refund>;
             alias(alias: &$crate::PaymentName) -> Option<$crate::PaymentId>;
-            correction(entry: $crate::Place) -> Option<$crate::Correction>;
-            clerk_record(payment: &$crate::PaymentName)
-                -> Option<$crate::payment::clerk_record::ClerkRecord>;
             unapplied_payments(order: $crate::OrderId, limit: usize) -> Vec<$crate::Payment>;
-            seals(series: $crate::SeriesCode, number: $crate::StampNumber)
-                -> Option<$crate::stamping::Seals>;
-            quota(holder: &$crate::portal::QuotaHolder) -> Option<$crate::portal::Quota>;
-            endpoint(portal: $crate::portal::PortalName) -> Option<$crate::portal::Endpoint>;
             next_unused(account: &$crate::AccountId, after: Option<$crate::Place>)
                 -> Option<$crate::Order>;
             account_stamping(account: &$crate::AccountId, document: $crate::DocumentDigest)
@@ -42,8 +28,8 @@ macro_rules! forward_look_ups {
         }
     };
     ($this:ident => $target:expr, $convert:expr) => {
-        $crate::forward_look_ups!(records, $this => $target, $convert);
-        $crate::forward_look_ups! { @each $this => $target, $convert;
+        $crate::forward_queries!(indexes, $this => $target, $convert);
+        $crate::forward_queries! { @each $this => $target, $convert;
             totals() -> $crate::Totals;
             recovery_terms() -> $crate::recovery::RecoveryTerms;
             feature_level() -> $crate::FeatureLevel;
@@ -57,22 +43,27 @@ macro_rules! forward_look_ups {
     };
 }
 
-impl<V: LedgerView + ?Sized> LedgerView for &V {
-    type Error = V::Error;
+macro_rules! pointer_to_view {
+    ($pointer:ty) => {
+        impl<V: Fallible + ?Sized> Fallible for $pointer {
+            type Error = V::Error;
+        }
 
-    forward_look_ups!(this => **this, std::convert::identity);
+        impl<R: Record, V: LookUp<R> + ?Sized> LookUp<R> for $pointer {
+            fn look_up(&self, key: &R::Key) -> Result<Option<R>, V::Error> {
+                V::look_up(self, key)
+            }
+        }
 
-    fn drill(&self, drill: DrillId) -> Result<DrillView<'_, V::Error>, V::Error> {
-        V::drill(self, drill)
-    }
+        impl<V: LedgerView + ?Sized> LedgerView for $pointer {
+            forward_queries!(this => **this, std::convert::identity);
+
+            fn drill(&self, drill: DrillId) -> Result<DrillView<'_, V::Error>, V::Error> {
+                V::drill(self, drill)
+            }
+        }
+    };
 }
 
-impl<V: LedgerView + ?Sized> LedgerView for Box<V> {
-    type Error = V::Error;
-
-    forward_look_ups!(this => **this, std::convert::identity);
-
-    fn drill(&self, drill: DrillId) -> Result<DrillView<'_, V::Error>, V::Error> {
-        V::drill(self, drill)
-    }
-}
+pointer_to_view!(&V);
+pointer_to_view!(Box<V>);

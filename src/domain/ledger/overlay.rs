@@ -9,9 +9,8 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use super::fingerprint_map::FingerprintMap;
-use super::overlay_table::Table;
-use super::{DrillView, LedgerView};
-use crate::decision::Change;
+use super::kinds::{Change, OverlayTables};
+use super::{DrillView, Edit, Fallible, LedgerView, LookUp, Record};
 use crate::drill::DrillId;
 use crate::level::FeatureLevel;
 use crate::names::{
@@ -19,15 +18,11 @@ use crate::names::{
     StampNumber,
 };
 use crate::order::Order;
-use crate::payment::clerk_record::ClerkRecord;
-use crate::payment::{Correction, Payment};
-use crate::policy::Policy;
-use crate::portal::{Endpoint, PortalName, Quota, QuotaHolder};
+use crate::payment::Payment;
 use crate::recovery::RecoveryTerms;
 use crate::refund::Refund;
 use crate::series::Series;
-use crate::stamping::{Seals, Stamping};
-use crate::totals::Totals;
+use crate::stamping::Stamping;
 
 #[derive(Debug)]
 pub struct Overlay<'a, V> {
@@ -36,21 +31,10 @@ pub struct Overlay<'a, V> {
     drills: BTreeMap<DrillId, Tables>,
 }
 
-/// The records of one ledger that were looked at or changed.
+/// One ledger's records, and the indexes of its changes.
 #[derive(Debug, Default)]
 struct Tables {
-    series: RefCell<Table<SeriesCode, Series>>,
-    orders: RefCell<Table<OrderId, Order>>,
-    payments: RefCell<Table<PaymentName, Payment>>,
-    refunds: RefCell<Table<PaymentName, Refund>>,
-    stampings: RefCell<Table<(OrderId, DocumentDigest), Stamping>>,
-    policies: RefCell<Table<u32, Policy>>,
-    totals: RefCell<Table<(), Totals>>,
-    corrections: RefCell<Table<Place, Correction>>,
-    clerk_records: RefCell<Table<PaymentName, ClerkRecord>>,
-    seals: RefCell<Table<(SeriesCode, StampNumber), Seals>>,
-    quotas: RefCell<Table<QuotaHolder, Quota>>,
-    endpoints: RefCell<Table<PortalName, Endpoint>>,
+    records: OverlayTables,
     /// The aliases that this overlay has assigned, or freed (`None`).
     aliases: FingerprintMap<PaymentName, Option<PaymentId>>,
     /// The earliest stamping in this overlay for each account's documents and references.
@@ -59,14 +43,6 @@ struct Tables {
     /// earlier orders have no stamps left. Without this cursor, every command of a batch would
     /// search the base from the start.
     search_from: RefCell<FingerprintMap<AccountId, OrderId>>,
-}
-
-/// The old and the new value of one record.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Edit {
-    /// None if the record is new.
-    pub before: Option<Change>,
-    pub after: Change,
 }
 
 impl<'a, V: LedgerView> Overlay<'a, V> {
@@ -100,7 +76,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     }
 
     fn visit_edits(&mut self, is_last_use: bool, mut visit: impl FnMut(Edit)) {
-        self.real.take_edits(is_last_use, &mut visit);
+        self.real.records.take_edits(is_last_use, &mut visit);
         for (id, tables) in &mut self.drills {
             let mut in_drill = |edit: Edit| {
                 visit(Edit {
@@ -108,7 +84,7 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
                     after: edit.after.in_drill(*id),
                 })
             };
-            tables.take_edits(is_last_use, &mut in_drill);
+            tables.records.take_edits(is_last_use, &mut in_drill);
         }
     }
 
@@ -121,21 +97,29 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
             .into_iter()
             .chain(self.drills.iter().map(|(id, tables)| (Some(*id), tables)));
         ledgers.try_for_each(|(drill, tables)| {
-            tables.orders.borrow().differing().try_for_each(|order| visit(drill, order))
+            tables.records.orders.borrow().differing().try_for_each(|order| visit(drill, order))
         })
     }
 
     /// Reserves capacity for the records of `commands` commands.
     pub fn reserve(&mut self, commands: usize) {
-        self.real.orders.get_mut().reserve(commands);
-        self.real.payments.get_mut().reserve(commands);
+        self.real.records.orders.get_mut().reserve(commands);
+        self.real.records.payments.get_mut().reserve(commands);
+    }
+}
+
+impl<V: Fallible> Fallible for Overlay<'_, V> {
+    type Error = V::Error;
+}
+
+impl<R: Record, V: LookUp<R>> LookUp<R> for Overlay<'_, V> {
+    fn look_up(&self, key: &R::Key) -> Result<Option<R>, V::Error> {
+        self.real.look_up(self.base, key)
     }
 }
 
 impl<V: LedgerView> LedgerView for Overlay<'_, V> {
-    type Error = V::Error;
-
-    forward_look_ups!(this => Layer { tables: &this.real, base: this.base }, std::convert::identity);
+    forward_queries!(this => Layer { tables: &this.real, base: this.base }, std::convert::identity);
 
     fn drill(&self, drill: DrillId) -> Result<DrillView<'_, V::Error>, V::Error> {
         let base = self.base.drill(drill)?;
@@ -148,133 +132,53 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
 
 impl Tables {
     fn absorb<V: LedgerView>(&mut self, base: &V, change: Change) -> Result<(), V::Error> {
-        match change {
-            Change::Series(series) => {
-                self.series.get_mut().put(series.code, series, |code| base.series(*code))
-            }
-            Change::Order(order) => {
-                self.orders.get_mut().put(order.id, order, |id| base.order(*id))
-            }
+        match &change {
             Change::Payment(payment) => {
                 for alias in payment.alias_names() {
                     self.aliases.insert(alias, Some(payment.name.payment_id.clone()));
                 }
-                self.payments
-                    .get_mut()
-                    .put(payment.name.clone(), payment, |name| base.payment(name))
             }
             Change::PaymentRemoved(name) => {
-                let removed = self.payments.get_mut().get(&name, |name| base.payment(name))?;
-                for alias in removed.iter().flat_map(Payment::alias_names) {
+                let removed = self.records.payments.get_mut().get(base, name)?;
+                for alias in removed.into_iter().flat_map(Payment::alias_names) {
                     self.aliases.insert(alias, None);
                 }
-                self.payments.get_mut().remove(&name, |name| base.payment(name))
-            }
-            Change::RefundRemoved(name) => {
-                self.refunds.get_mut().remove(&name, |name| base.refund(name))
-            }
-            Change::Correction(correction) => {
-                self.corrections
-                    .get_mut()
-                    .put(correction.entry, *correction, |entry| base.correction(*entry))
-            }
-            Change::Approval(record) => {
-                self.clerk_records
-                    .get_mut()
-                    .put(record.payment.clone(), *record, |name| base.clerk_record(name))
-            }
-            Change::Seals(seals) => {
-                self.seals.get_mut().put((seals.series, seals.number), seals, |(series, number)| {
-                    base.seals(*series, *number)
-                })
-            }
-            Change::Quota(quota) => {
-                self.quotas.get_mut().put(quota.holder.clone(), quota, |holder| base.quota(holder))
-            }
-            Change::Endpoint(it) => {
-                self.endpoints.get_mut().put(it.portal, *it, |portal| base.endpoint(*portal))
-            }
-            Change::QuotaRemoved(holder) => {
-                self.quotas.get_mut().remove(&holder, |holder| base.quota(holder))
-            }
-            Change::Refund(refund) => {
-                self.refunds
-                    .get_mut()
-                    .put(refund.payment.clone(), *refund, |name| base.refund(name))
             }
             Change::Stamping(stamping) => {
-                if let Some(order) =
-                    self.orders.get_mut().get_ref(&stamping.order, |id| base.order(*id))?
-                {
+                if let Some(order) = self.records.orders.get_mut().get(base, &stamping.order)? {
                     for key in stamping.account_keys() {
                         let key = (order.account.clone(), key);
                         if self.first_stampings.get(&key).is_none() {
-                            self.first_stampings.push(key, stamping);
+                            self.first_stampings.push(key, *stamping);
                         }
                     }
                 }
-                let key = (stamping.order, stamping.key());
-                self.stampings
-                    .get_mut()
-                    .put(key, stamping, |(order, document)| base.stamping(*order, *document))
             }
-            Change::Policy(policy) => {
-                self.policies
-                    .get_mut()
-                    .put(policy.terms.version(), policy, |version| base.policy(*version))
-            }
-            Change::Totals(totals) => {
-                self.totals.get_mut().put((), *totals, |()| base.totals().map(Some))
-            }
-            Change::Drill(_) => unreachable!("a drill ledger has no drills"),
+            _ => {}
         }
+        self.records.absorb(base, change)
+    }
+
+    fn look_up<R: Record, V: LookUp<R>>(
+        &self,
+        base: &V,
+        key: &R::Key,
+    ) -> Result<Option<R>, V::Error> {
+        let mut table = R::overlay_table(&self.records).borrow_mut();
+        if !R::IS_CACHED && !table.differs(key) {
+            return base.look_up(key);
+        }
+        Ok(table.get(base, key)?.cloned())
     }
 
     /// The changed stamping that has this serial.
     fn stamping_with(&self, series: SeriesCode, number: StampNumber) -> Option<Stamping> {
-        self.stampings
+        self.records
+            .stampings
             .borrow()
             .differing()
             .find(|stamping| stamping.serials().any(|serial| serial == (series, number)))
             .copied()
-    }
-
-    fn take_edits(&mut self, is_last_use: bool, visit: &mut dyn FnMut(Edit)) {
-        self.series.get_mut().take_edits(is_last_use, visit, Change::Series);
-        self.orders.get_mut().take_edits(is_last_use, visit, Change::Order);
-        self.payments.get_mut().take_edits_and_removals(
-            is_last_use,
-            visit,
-            Change::Payment,
-            Change::PaymentRemoved,
-        );
-        self.refunds.get_mut().take_edits_and_removals(
-            is_last_use,
-            visit,
-            |refund| Change::Refund(Box::new(refund)),
-            Change::RefundRemoved,
-        );
-        self.stampings.get_mut().take_edits(is_last_use, visit, Change::Stamping);
-        self.policies.get_mut().take_edits(is_last_use, visit, Change::Policy);
-        self.totals
-            .get_mut()
-            .take_edits(is_last_use, visit, |totals| Change::Totals(Box::new(totals)));
-        self.corrections
-            .get_mut()
-            .take_edits(is_last_use, visit, |correction| Change::Correction(Box::new(correction)));
-        self.clerk_records
-            .get_mut()
-            .take_edits(is_last_use, visit, |record| Change::Approval(Box::new(record)));
-        self.seals.get_mut().take_edits(is_last_use, visit, Change::Seals);
-        self.quotas.get_mut().take_edits_and_removals(
-            is_last_use,
-            visit,
-            Change::Quota,
-            Change::QuotaRemoved,
-        );
-        self.endpoints
-            .get_mut()
-            .take_edits(is_last_use, visit, |endpoint| Change::Endpoint(Box::new(endpoint)));
     }
 }
 
@@ -284,78 +188,46 @@ struct Layer<'a, V> {
     base: V,
 }
 
-impl<V: LedgerView> Layer<'_, V> {
-    fn read_totals<T>(&self, read: impl FnOnce(&Totals) -> T) -> Result<T, V::Error> {
-        let mut table = self.tables.totals.borrow_mut();
-        let totals = table.get_ref(&(), |()| self.base.totals().map(Some))?;
-        Ok(read(totals.expect("the totals are never removed")))
+impl<V: Fallible> Fallible for Layer<'_, V> {
+    type Error = V::Error;
+}
+
+impl<R: Record, V: LookUp<R>> LookUp<R> for Layer<'_, V> {
+    fn look_up(&self, key: &R::Key) -> Result<Option<R>, V::Error> {
+        self.tables.look_up(&self.base, key)
     }
 }
 
 impl<V: LedgerView> LedgerView for Layer<'_, V> {
-    type Error = V::Error;
-
-    fn series(&self, code: SeriesCode) -> Result<Option<Series>, V::Error> {
-        self.tables.series.borrow_mut().get(&code, |code| self.base.series(*code))
-    }
-
     fn first_series(&self) -> Result<Option<Series>, V::Error> {
         let first_in_base = self.base.first_series()?.map(|series| series.code);
         let first = self
             .tables
+            .records
             .series
             .borrow()
             .differing()
             .map(|series| series.code)
             .chain(first_in_base)
             .min();
-        first.map_or(Ok(None), |code| self.series(code))
+        first.map_or(Ok(None), |code| self.get::<Series>(&code))
     }
 
     fn series_list(&self) -> Result<Vec<Series>, V::Error> {
-        let changed: Vec<_> = self.tables.series.borrow().differing().cloned().collect();
+        let changed: Vec<_> = self.tables.records.series.borrow().differing().cloned().collect();
         let by_code: BTreeMap<_, _> =
             self.base.series_list()?.into_iter().chain(changed).map(|it| (it.code, it)).collect();
         Ok(by_code.into_values().collect())
     }
 
-    fn order(&self, id: OrderId) -> Result<Option<Order>, V::Error> {
-        self.tables.orders.borrow_mut().get(&id, |id| self.base.order(*id))
-    }
-
-    fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
-        self.tables.payments.borrow_mut().get(name, |name| self.base.payment(name))
-    }
-
-    fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, V::Error> {
-        self.tables.refunds.borrow_mut().get(payment, |name| self.base.refund(name))
-    }
-
-    fn stamping(
-        &self,
-        order: OrderId,
-        document: DocumentDigest,
-    ) -> Result<Option<Stamping>, V::Error> {
-        let read =
-            |(order, document): &(OrderId, DocumentDigest)| self.base.stamping(*order, *document);
-        self.tables.stampings.borrow_mut().get(&(order, document), read)
-    }
-
-    fn policy(&self, version: u32) -> Result<Option<Policy>, V::Error> {
-        self.tables.policies.borrow_mut().get(&version, |version| self.base.policy(*version))
-    }
-
-    fn totals(&self) -> Result<Totals, V::Error> {
-        self.read_totals(Totals::clone)
-    }
-
     fn recovery_terms(&self) -> Result<RecoveryTerms, V::Error> {
-        self.read_totals(|totals| totals.recovery.terms)
+        let mut table = self.tables.records.totals.borrow_mut();
+        Ok(table.get(&self.base, &())?.map(|totals| totals.recovery.terms).unwrap_or_default())
     }
 
     /// Scans every order in the batch. Only `ExpireOrders` calls this, twice a second.
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, V::Error> {
-        let orders = self.tables.orders.borrow();
+        let orders = self.tables.records.orders.borrow();
         // A reservation never ends before the deadline, so a changed order with a later deadline is
         // not in the base's list either, and can be ignored.
         let changed: Vec<_> =
@@ -374,7 +246,7 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     /// Scans every order and stamping in the batch. Only the commands of receipts and seals call
     /// this.
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, V::Error> {
-        let orders = self.tables.orders.borrow();
+        let orders = self.tables.records.orders.borrow();
         let range_owner =
             orders.differing().find(|order| order.holds(series, number)).map(|order| order.id);
         match range_owner
@@ -399,7 +271,7 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
 
     /// Scans every refund in the batch. No command calls this.
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, V::Error> {
-        let refunds = self.tables.refunds.borrow();
+        let refunds = self.tables.records.refunds.borrow();
         let changed: Vec<_> =
             refunds.differing().filter(|refund| Some(refund.due) > after).collect();
         // The base still lists refunds that this overlay has settled or removed. Ask for enough
@@ -416,22 +288,9 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         self.tables.aliases.get(alias).map_or_else(|| self.base.alias(alias), |id| Ok(id.clone()))
     }
 
-    fn correction(&self, entry: Place) -> Result<Option<Correction>, V::Error> {
-        self.tables.corrections.borrow_mut().get(&entry, |entry| self.base.correction(*entry))
-    }
-
-    /// Every sale looks for a record that does not exist, so this look-up is not cached.
-    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, V::Error> {
-        let mut records = self.tables.clerk_records.borrow_mut();
-        if !records.differs(payment) {
-            return self.base.clerk_record(payment);
-        }
-        records.get(payment, |name| self.base.clerk_record(name))
-    }
-
     /// Scans every payment in the batch. Only the steps of a refund call this.
     fn unapplied_payments(&self, order: OrderId, limit: usize) -> Result<Vec<Payment>, V::Error> {
-        let payments = self.tables.payments.borrow();
+        let payments = self.tables.records.payments.borrow();
         // The base still lists payments that this overlay has removed. Ask for enough extra
         // payments to make up for them.
         let mut found =
@@ -449,21 +308,6 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         self.base.feature_level()
     }
 
-    fn seals(&self, series: SeriesCode, number: StampNumber) -> Result<Option<Seals>, V::Error> {
-        self.tables
-            .seals
-            .borrow_mut()
-            .get(&(series, number), |(series, number)| self.base.seals(*series, *number))
-    }
-
-    fn endpoint(&self, portal: PortalName) -> Result<Option<Endpoint>, V::Error> {
-        self.tables.endpoints.borrow_mut().get(&portal, |portal| self.base.endpoint(*portal))
-    }
-
-    fn quota(&self, holder: &QuotaHolder) -> Result<Option<Quota>, V::Error> {
-        self.tables.quotas.borrow_mut().get(holder, |holder| self.base.quota(holder))
-    }
-
     /// Scans every order in the batch, but only if the base has no unused stamp for the account.
     fn next_unused(
         &self,
@@ -473,23 +317,22 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         let issued = |order: &Order| order.issue().map(|issue| issue.place);
         let known =
             self.tables.search_from.borrow().get(account).copied().filter(|_| after.is_none());
-        let mut next =
-            known.map_or_else(|| self.base.next_unused(account, after), |id| self.order(id))?;
+        let mut next = known
+            .map_or_else(|| self.base.next_unused(account, after), |id| self.get::<Order>(&id))?;
         while let Some(listed) = next {
             let id = listed.id;
             let place = issued(&listed);
             if after.is_none() {
                 self.tables.search_from.borrow_mut().insert(account.clone(), id);
             }
-            let current =
-                self.tables.orders.borrow_mut().get(&id, |_| Ok::<_, V::Error>(Some(listed)))?;
+            let current = self.tables.records.orders.borrow_mut().current(&id, listed).cloned();
             if let Some(order) = current.filter(|order| order.unused_stamps() > 0) {
                 return Ok(Some(order));
             }
             next = self.base.next_unused(account, place)?;
         }
         // Search this overlay last, because its orders were issued after all orders in the base.
-        let orders = self.tables.orders.borrow();
+        let orders = self.tables.records.orders.borrow();
         let is_next = |order: &&Order| {
             order.unused_stamps() > 0 && issued(order) > after && order.account == *account
         };

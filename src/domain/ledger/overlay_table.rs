@@ -1,15 +1,23 @@
 //! The records of one kind in an overlay, with their values before the latest edits.
 
-use std::hash::Hash;
+use std::borrow::Borrow;
 
-use super::Edit;
 use super::fingerprint_map::FingerprintMap;
-use crate::decision::Change;
+use super::kinds::Change;
+use super::record::{LookUp, Record};
+
+/// The old and the new value of one record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Edit {
+    /// None if the record is new.
+    pub before: Option<Change>,
+    pub after: Change,
+}
 
 /// The records of one kind that were looked at.
 #[derive(Debug)]
-pub(super) struct Table<K, R> {
-    slots: FingerprintMap<K, Slot<R>>,
+pub struct Table<R: Record> {
+    slots: FingerprintMap<R::Key, Slot<R>>,
     /// The positions of the slots that were edited since edits were last taken.
     edited: Vec<usize>,
 }
@@ -24,49 +32,47 @@ struct Slot<R> {
     differs: bool,
 }
 
-impl<K, R> Default for Table<K, R> {
+impl<R: Record> Default for Table<R> {
     fn default() -> Self {
         Self { slots: FingerprintMap::default(), edited: Vec::new() }
     }
 }
 
-impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
-    fn position<E>(
-        &mut self,
-        key: &K,
-        read: impl FnOnce(&K) -> Result<Option<R>, E>,
-    ) -> Result<usize, E> {
-        if let Some(position) = self.slots.position(key) {
-            return Ok(position);
+impl<R: Record> Table<R> {
+    /// Returns the position of the key's slot. A new slot gets its record from `base`.
+    fn position<V: LookUp<R>>(&mut self, base: &V, key: &R::Key) -> Result<usize, V::Error> {
+        match self.slots.position(key) {
+            Some(position) => Ok(position),
+            None => Ok(self.push(key, base.look_up(key)?)),
         }
-        let now = read(key)?.map(Box::new);
-        Ok(self.slots.push(key.clone(), Slot { now, before: None, differs: false }))
     }
 
-    pub(super) fn get_ref<E>(
-        &mut self,
-        key: &K,
-        read: impl FnOnce(&K) -> Result<Option<R>, E>,
-    ) -> Result<Option<&R>, E> {
-        let position = self.position(key, read)?;
-        Ok(self.slots.entries()[position].1.now.as_deref())
+    fn push(&mut self, key: &R::Key, in_base: Option<R>) -> usize {
+        let slot = Slot { now: in_base.map(Box::new), before: None, differs: false };
+        self.slots.push(key.clone(), slot)
     }
 
-    pub(super) fn get<E>(
-        &mut self,
-        key: &K,
-        read: impl FnOnce(&K) -> Result<Option<R>, E>,
-    ) -> Result<Option<R>, E> {
-        Ok(self.get_ref(key, read)?.cloned())
+    fn at(&self, position: usize) -> Option<&R> {
+        self.slots.entries()[position].1.now.as_deref()
     }
 
-    pub(super) fn put<E>(
+    pub(super) fn get<V: LookUp<R>>(
         &mut self,
-        key: K,
-        record: R,
-        read: impl FnOnce(&K) -> Result<Option<R>, E>,
-    ) -> Result<(), E> {
-        let position = self.position(&key, read)?;
+        base: &V,
+        key: &R::Key,
+    ) -> Result<Option<&R>, V::Error> {
+        let position = self.position(base, key)?;
+        Ok(self.at(position))
+    }
+
+    /// Like [`Self::get`], for a record that an index of the base has already returned.
+    pub(super) fn current(&mut self, key: &R::Key, in_base: R) -> Option<&R> {
+        let position = self.slots.position(key).unwrap_or_else(|| self.push(key, Some(in_base)));
+        self.at(position)
+    }
+
+    pub(super) fn put<V: LookUp<R>>(&mut self, base: &V, record: R) -> Result<(), V::Error> {
+        let position = self.position(base, record.primary_key().borrow())?;
         let slot = self.edited_slot(position);
         match slot.now.as_deref_mut() {
             Some(now) => *now = record,
@@ -75,12 +81,8 @@ impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
         Ok(())
     }
 
-    pub(super) fn remove<E>(
-        &mut self,
-        key: &K,
-        read: impl FnOnce(&K) -> Result<Option<R>, E>,
-    ) -> Result<(), E> {
-        let position = self.position(key, read)?;
+    pub(super) fn remove<V: LookUp<R>>(&mut self, base: &V, key: &R::Key) -> Result<(), V::Error> {
+        let position = self.position(base, key)?;
         self.edited_slot(position).now = None;
         Ok(())
     }
@@ -96,28 +98,10 @@ impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
         slot
     }
 
-    /// Like [`Self::take_edits_and_removals`], for a table whose records are never removed.
-    pub(super) fn take_edits(
-        &mut self,
-        is_last_use: bool,
-        visit: &mut dyn FnMut(Edit),
-        change: impl Fn(R) -> Change,
-    ) {
-        self.take_edits_and_removals(is_last_use, visit, change, |_| {
-            unreachable!("these records are never removed")
-        });
-    }
-
     /// Visits the edits since the last call, sorted by key. With `is_last_use`, it skips the sort
     /// and moves the records out instead of copying them. A record that was added and then removed
     /// is not visited.
-    pub(super) fn take_edits_and_removals(
-        &mut self,
-        is_last_use: bool,
-        visit: &mut dyn FnMut(Edit),
-        change: impl Fn(R) -> Change,
-        removal: impl Fn(K) -> Change,
-    ) {
+    pub(super) fn take_edits(&mut self, is_last_use: bool, visit: &mut dyn FnMut(Edit)) {
         if !is_last_use {
             let entries = self.slots.entries();
             self.edited.sort_unstable_by_key(|position| &entries[*position].0);
@@ -128,10 +112,13 @@ impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
             let now = if is_last_use { slot.now.take() } else { slot.now.clone() };
             if before.is_some() || now.is_some() {
                 visit(Edit {
-                    before: before.map(|record| change(*record)),
+                    before: before.map(|record| (*record).into_change()),
                     after: match now {
-                        Some(record) => change(*record),
-                        None => removal(self.slots.entries()[position].0.clone()),
+                        Some(record) => (*record).into_change(),
+                        None => {
+                            let removal = R::REMOVAL.expect("only a removal empties a slot");
+                            removal(self.slots.entries()[position].0.clone())
+                        }
                     },
                 });
             }
@@ -148,7 +135,7 @@ impl<K: Ord + Hash + Clone, R: Clone> Table<K, R> {
     }
 
     /// Whether this overlay has edited the record.
-    pub(super) fn differs(&self, key: &K) -> bool {
+    pub(super) fn differs(&self, key: &R::Key) -> bool {
         self.slots.get(key).is_some_and(|slot| slot.differs)
     }
 

@@ -109,7 +109,7 @@ pub(crate) fn recorded_as<V: LedgerView>(
     view: &V,
     name: &PaymentName,
 ) -> Result<Option<Payment>, V::Error> {
-    first_found(name, &other_spellings(name), |name| view.payment(name))
+    first_found(name, &other_spellings(name), |name| view.get::<Payment>(name))
 }
 
 /// Returns the payment that has `name` as its name or as an alias, in any spelling.
@@ -118,13 +118,13 @@ pub(crate) fn recorded_as<V: LedgerView>(
 /// The view could not be read.
 pub fn find<V: LedgerView>(view: &V, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
     let others = other_spellings(name);
-    if let Some(payment) = first_found(name, &others, |name| view.payment(name))? {
+    if let Some(payment) = first_found(name, &others, |name| view.get::<Payment>(name))? {
         return Ok(Some(payment));
     }
     let aliased = first_found(name, &others, |name| view.alias(name))?;
     aliased
         .filter(|_| !RepeatBug::IgnoreSecondId.is_active())
-        .map_or(Ok(None), |id| view.payment(&name.with_id(id)))
+        .map_or(Ok(None), |id| view.get::<Payment>(&name.with_id(id)))
 }
 
 fn first_found<T, E>(

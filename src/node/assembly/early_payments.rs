@@ -7,7 +7,7 @@
 use stampede_base::planted::RestoreBug;
 use stampede_domain as domain;
 use stampede_domain::recovery::RecoveryCommand;
-use stampede_domain::{Command, LedgerView as _, Outcome, Place, RefundReason};
+use stampede_domain::{Command, LedgerView as _, Order, Outcome, Place, RefundReason};
 use stampede_net::errors::OnStorageError;
 use stampede_peers::ClusterNode;
 use stampede_storage::{LedgerStore as _, RocksView, StorageError};
@@ -61,7 +61,9 @@ fn commands_for(view: &RocksView) -> Result<Vec<Command>, StorageError> {
             view.refunds_due(after, stampede_domain::limits::BATCH_COMMANDS_MAX - commands.len())?;
         after = page.last().map(|refund| refund.due);
         for refund in page {
-            if refund.reason == RefundReason::OrderUnknown && view.order(refund.order)?.is_some() {
+            if refund.reason == RefundReason::OrderUnknown
+                && view.get::<Order>(&refund.order)?.is_some()
+            {
                 let command = RecoveryCommand::ReapplyPayment { payment: refund.payment }.into();
                 let outcome =
                     domain::apply(view, level, next, totals.ledger_time, &command)?.reply.outcome;

@@ -10,7 +10,7 @@ use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::{Obstacle, Remedy};
 use stampede_domain::refund::payout::{Attempt, AttemptNote};
 use stampede_domain::refund::status::Payer;
-use stampede_domain::{LedgerView, PaymentName, Refusal, Role};
+use stampede_domain::{LedgerView, Order, PaymentName, Refusal, Role};
 use stampede_input::gateway::Source;
 use stampede_net::errors::{Failure, Reason};
 use stampede_net::security::Rights;
@@ -75,7 +75,7 @@ impl<N: LedgerNode> Refunder<N> {
         let settings = self.settings;
         let read = move |view: &N::View| {
             let Some(payment) = payment_ids::find(view, &name)? else { return Ok(None) };
-            let account = view.order(payment.order)?.map(|order| order.account);
+            let account = view.get::<Order>(&payment.order)?.map(|order| order.account);
             let is_rehearsal = view.totals()?.recovery.terms.is_rehearsal;
             Ok(Some((account, is_rehearsal, Records::read(view, payment, settings)?)))
         };

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use stampede_api::ledger_node::LedgerNode;
 use stampede_consensus::{Consistency, Read, ReadError, SubmitError, Submitted};
-use stampede_domain::ledger::DrillView;
+use stampede_domain::ledger::{DrillView, Fallible, LookUp, Record};
 use stampede_domain::{
     Command, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Place, Reply, Totals,
-    apply, forward_look_ups,
+    apply, forward_queries,
 };
 use stampede_storage::StorageError;
 
@@ -36,10 +36,18 @@ impl State {
     }
 }
 
-impl LedgerView for State {
+impl Fallible for State {
     type Error = StorageError;
+}
 
-    forward_look_ups!(records, this => this.ledger, |never| match never {});
+impl<R: Record> LookUp<R> for State {
+    fn look_up(&self, key: &R::Key) -> Result<Option<R>, StorageError> {
+        Ok(self.ledger.peek::<R>(key).cloned())
+    }
+}
+
+impl LedgerView for State {
+    forward_queries!(indexes, this => this.ledger, |never| match never {});
 
     fn totals(&self) -> Result<Totals, StorageError> {
         let Ok(totals) = self.ledger.totals();

@@ -1,6 +1,5 @@
 //! Encoding of clerk records: an approval, and corrected entries.
 
-use prost::Message;
 use stampede_domain::payment::clerk_record::{ClerkRecord, CorrectedEntry, EntryContent};
 use stampede_domain::refund::approval::Approval;
 use stampede_domain::{LedgerTime, PaymentId, Rupiah};
@@ -9,33 +8,40 @@ use super::access::{caller_from_proto, caller_to_proto};
 use super::command::paid_amount;
 use super::payout::{entry_from_proto, entry_to_proto, optional_reference};
 use super::{
-    checked, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required,
+    Encoding, append, checked, message, order_id, order_id_bytes, payment_name, place,
+    place_to_proto, required,
 };
 use crate::{StorageError, proto};
 
 const WHAT: &str = "clerk record";
 
-pub(crate) fn encode_clerk_record(record: &ClerkRecord) -> Vec<u8> {
-    let approval = record.approval.as_ref();
-    let record = proto::ApprovalRecord {
-        gateway: record.payment.gateway.to_string(),
-        payment_id: record.payment.payment_id.to_string(),
-        entry: approval.map(|approval| entry_to_proto(&approval.entry)),
-        by: approval.map(|approval| caller_to_proto(&approval.by)),
-        place: approval.map(|approval| place_to_proto(approval.place)),
-        at_ms: approval.map_or(0, |approval| approval.at.0),
-        corrected: record.corrected.iter().map(corrected_to_proto).collect(),
-    };
-    record.encode_to_vec()
-}
+impl Encoding for ClerkRecord {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        let approval = self.approval.as_ref();
+        let record = proto::ApprovalRecord {
+            gateway: self.payment.gateway.to_string(),
+            payment_id: self.payment.payment_id.to_string(),
+            entry: approval.map(|approval| entry_to_proto(&approval.entry)),
+            by: approval.map(|approval| caller_to_proto(&approval.by)),
+            place: approval.map(|approval| place_to_proto(approval.place)),
+            at_ms: approval.map_or(0, |approval| approval.at.0),
+            corrected: self.corrected.iter().map(corrected_to_proto).collect(),
+        };
+        append(bytes, &record);
+    }
 
-pub(crate) fn decode_clerk_record(bytes: &[u8]) -> Result<ClerkRecord, StorageError> {
-    let record: proto::ApprovalRecord = message(WHAT, bytes)?;
-    Ok(ClerkRecord {
-        payment: payment_name(WHAT, &record.gateway, &record.payment_id)?,
-        approval: approval_from_proto(&record)?,
-        corrected: record.corrected.iter().map(corrected_from_proto).collect::<Result<_, _>>()?,
-    })
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        let record: proto::ApprovalRecord = message(WHAT, bytes)?;
+        Ok(ClerkRecord {
+            payment: payment_name(WHAT, &record.gateway, &record.payment_id)?,
+            approval: approval_from_proto(&record)?,
+            corrected: record
+                .corrected
+                .iter()
+                .map(corrected_from_proto)
+                .collect::<Result<_, _>>()?,
+        })
+    }
 }
 
 fn approval_from_proto(record: &proto::ApprovalRecord) -> Result<Option<Approval>, StorageError> {

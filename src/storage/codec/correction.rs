@@ -3,7 +3,6 @@
 //! The record has no field for the kind of the wrong entry. A payment has its outcome. Of the other
 //! two kinds, only a second transfer has a loss.
 
-use prost::Message;
 use stampede_domain::{
     Correction, CorrectionReason, LedgerTime, PaymentName, Place, Rupiah, Undone,
 };
@@ -11,21 +10,21 @@ use stampede_domain::{
 use super::command::paid_amount;
 use super::reply::{recorded_from_proto, recorded_to_proto};
 use super::{
-    checked, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required,
+    Encoding, append, checked, message, order_id, order_id_bytes, payment_name, place,
+    place_to_proto, required,
 };
 use crate::{StorageError, proto};
 
 const WHAT: &str = "correction";
 
-#[must_use]
-pub(crate) fn encode_correction(correction: &Correction) -> Vec<u8> {
-    correction_to_proto(correction).encode_to_vec()
-}
+impl Encoding for Correction {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        append(bytes, &correction_to_proto(self));
+    }
 
-/// # Errors
-/// [`StorageError::Corrupt`] names the invalid field.
-pub fn decode_correction(bytes: &[u8]) -> Result<Correction, StorageError> {
-    correction_from_proto(&message(WHAT, bytes)?)
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        correction_from_proto(&message(WHAT, bytes)?)
+    }
 }
 
 pub(super) fn correction_to_proto(correction: &Correction) -> proto::CorrectionRecord {

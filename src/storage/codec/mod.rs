@@ -1,12 +1,12 @@
 //! Conversion between domain types and the messages of `proto/stampede/storage/v1`, the format of
 //! the disk and the Raft log.
 //!
-//! Decoding is strict, because only [`encode_series`] and its siblings write these bytes. A value
-//! that they never write yields [`StorageError::Corrupt`] with the field's name, and nothing is
-//! repaired. Protobuf does not distinguish a missing number from 0. Such a number is rejected where
-//! 0 is never written (amounts, quantities, capacities, limits, windows, expiry), and read as 0
-//! where 0 is valid (the first number of a series, counts, offsets, positions, timestamps). A
-//! missing string, id, message or `oneof` is always rejected.
+//! Decoding is strict, because only this module writes these bytes. A value that it never writes
+//! yields [`StorageError::Corrupt`] with the field's name, and nothing is repaired. Protobuf does
+//! not distinguish a missing number from 0. Such a number is rejected where 0 is never written
+//! (amounts, quantities, capacities, limits, windows, expiry), and read as 0 where 0 is valid (the
+//! first number of a series, counts, offsets, positions, timestamps). A missing string, id, message
+//! or `oneof` is always rejected.
 //!
 //! Encoding is deterministic, because prost writes fields in the order of their numbers. The state
 //! digest depends on this, and `tests/storage/golden.rs` freezes the bytes.
@@ -47,38 +47,46 @@ pub use audit_outline::AuditOutline;
 pub(crate) use books::{decode_movement, decode_running_sum, encode_movement, encode_running_sum};
 pub(crate) use checksum::decode_log_record;
 pub use checksum::{entry_checksum, matches_checksum, payload_checksum};
-pub(crate) use clerk_record::{decode_clerk_record, encode_clerk_record};
 pub use cluster::{
     command_from_proto as cluster_command_from_proto, command_to_proto as cluster_command_to_proto,
 };
 pub use command::{command_from_proto, command_to_proto};
-pub use correction::decode_correction;
-pub(crate) use correction::encode_correction;
 pub(crate) use entry::{decode_commands, encode_commands};
 pub use entry::{decode_entry, entry_to_proto};
-pub(crate) use payment::{decode_order_of_payment, write_payment};
-pub use payment::{decode_payment, encode_payment};
-pub(crate) use portal::{
-    decode_endpoint, decode_quota, encode_endpoint, encode_quota, write_quota,
-};
-pub use record::{
-    decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series,
-    meta_to_proto,
-};
-pub(crate) use record::{decode_unpaid_order, meta_from_proto, write_order};
-pub use refund::{decode_policy, decode_refund, encode_policy, encode_refund};
+pub(crate) use payment::decode_order_of_payment;
+pub use record::{decode_meta, encode_meta, meta_to_proto};
+pub(crate) use record::{decode_unpaid_order, meta_from_proto};
 pub use reply::{reply_from_proto, reply_to_proto};
 use stampede_domain::names::InvalidValue;
 use stampede_domain::{
     DocumentDigest, Gateway, OrderId, PaymentId, PaymentName, Quantity, SerialRange, SeriesCode,
     StampNumber,
 };
-pub(crate) use stamping::{decode_seals, encode_seals, write_stamping};
-pub use stamping::{decode_stamping, encode_stamping};
-pub use totals::{decode_totals, encode_totals};
 
 use super::StorageError;
-use crate::proto;
+use crate::{limits, proto};
+
+/// The stored form of a record of the ledger.
+pub trait Encoding: Sized {
+    /// Appends the stored form to `bytes`.
+    fn write(&self, bytes: &mut Vec<u8>);
+
+    /// # Errors
+    /// [`StorageError::Corrupt`] names the invalid field.
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError>;
+
+    #[must_use]
+    fn encode(&self) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
+        self.write(&mut bytes);
+        bytes
+    }
+}
+
+fn append(bytes: &mut Vec<u8>, message: &impl prost::Message) {
+    bytes.reserve(message.encoded_len());
+    message.encode_raw(bytes);
+}
 
 /// Builds a [`StorageError::Corrupt`] for the record or file `what`.
 pub fn corrupt(what: &str, cause: impl Display) -> StorageError {

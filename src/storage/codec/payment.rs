@@ -12,88 +12,81 @@ use super::command::paid_amount;
 use super::fields::Fields;
 use super::reply::{payment_outcome, write_payment_outcome};
 use super::{
-    checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto,
-    required,
+    Encoding, checked, corrupt, message, order_id, order_id_bytes, payment_name, place,
+    place_to_proto, required,
 };
-use crate::{StorageError, limits, proto};
+use crate::{StorageError, proto};
 
-#[must_use]
-pub fn encode_payment(payment: &Payment) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
-    write_payment(&mut bytes, payment);
-    bytes
-}
-
-/// Appends a `PaymentRecord`.
-pub(crate) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) {
-    let mut record = Fields(bytes);
-    record.bytes(1, payment.name.gateway.as_str());
-    record.bytes(2, payment.name.payment_id.as_str());
-    record.bytes(3, payment.order.as_bytes());
-    record.number(4, payment.amount.as_idr());
-    write_payment_outcome(&mut record, 5, &payment.outcome);
-    record.place(9, payment.recorded);
-    record.number(10, payment.recorded_at.0);
-    record.number(11, payment.fee.as_idr());
-    payment.aliases.iter().for_each(|alias| record.bytes(12, alias.as_str()));
-    payment.reversals.iter().for_each(|reversal| record.message(13, &reversal_to_proto(reversal)));
-    record.number(14, payment.lost.as_idr());
-    record.bytes(15, method_name(payment.method));
-    // These rare fields have the highest numbers, so prost can encode them as a second message.
-    // Protobuf reads concatenated messages as one.
-    if !(payment.disputes.is_empty()
-        && payment.failures.is_empty()
-        && payment.paid_links.is_empty())
-    {
-        let [disputes, paid_links] = [&payment.disputes, &payment.paid_links]
-            .map(|all| all.iter().map(ToString::to_string).collect());
-        let failures = payment.failures.iter().map(failure_to_proto).collect();
-        bytes.extend(
-            proto::PaymentRecord { disputes, failures, paid_links, ..Default::default() }
-                .encode_to_vec(),
-        );
+impl Encoding for Payment {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        let mut record = Fields(bytes);
+        record.bytes(1, self.name.gateway.as_str());
+        record.bytes(2, self.name.payment_id.as_str());
+        record.bytes(3, self.order.as_bytes());
+        record.number(4, self.amount.as_idr());
+        write_payment_outcome(&mut record, 5, &self.outcome);
+        record.place(9, self.recorded);
+        record.number(10, self.recorded_at.0);
+        record.number(11, self.fee.as_idr());
+        self.aliases.iter().for_each(|alias| record.bytes(12, alias.as_str()));
+        self.reversals.iter().for_each(|reversal| record.message(13, &reversal_to_proto(reversal)));
+        record.number(14, self.lost.as_idr());
+        record.bytes(15, method_name(self.method));
+        // These rare fields have the highest numbers, so prost can encode them as a second message.
+        // Protobuf reads concatenated messages as one.
+        if !(self.disputes.is_empty() && self.failures.is_empty() && self.paid_links.is_empty()) {
+            let [disputes, paid_links] = [&self.disputes, &self.paid_links]
+                .map(|all| all.iter().map(ToString::to_string).collect());
+            let failures = self.failures.iter().map(failure_to_proto).collect();
+            bytes.extend(
+                proto::PaymentRecord { disputes, failures, paid_links, ..Default::default() }
+                    .encode_to_vec(),
+            );
+        }
     }
-}
 
-/// # Errors
-/// [`StorageError::Corrupt`] names the invalid field.
-pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
-    let what = "payment record";
-    let record: proto::PaymentRecord = message(what, bytes)?;
-    let outcome = payment_outcome(
-        what,
-        record.outcome,
-        &record.series_code,
-        record.first_number,
-        record.quantity,
-    )?;
-    if record.fee_idr >= record.amount_idr.max(1) {
-        return Err(corrupt(
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        let what = "payment record";
+        let record: proto::PaymentRecord = message(what, bytes)?;
+        let outcome = payment_outcome(
             what,
-            format_args!("fee_idr is {} of {}", record.fee_idr, record.amount_idr),
-        ));
+            record.outcome,
+            &record.series_code,
+            record.first_number,
+            record.quantity,
+        )?;
+        if record.fee_idr >= record.amount_idr.max(1) {
+            return Err(corrupt(
+                what,
+                format_args!("fee_idr is {} of {}", record.fee_idr, record.amount_idr),
+            ));
+        }
+        let references = |all: &[String]| {
+            all.iter()
+                .map(|it| checked(what, "reference", SettlementReference::new(it)))
+                .collect::<Result<_, _>>()
+        };
+        Ok(Payment {
+            name: payment_name(what, &record.gateway, &record.payment_id)?,
+            order: order_id(what, &record.order_id)?,
+            amount: paid_amount(what, record.amount_idr)?,
+            outcome,
+            recorded: place(what, "recorded", record.recorded)?,
+            recorded_at: LedgerTime(record.recorded_at_ms),
+            fee: Rupiah::from_idr(record.fee_idr),
+            aliases: payment_ids(what, "aliases", &record.aliases)?,
+            reversals: record
+                .reversals
+                .iter()
+                .map(reversal_from_proto)
+                .collect::<Result<_, _>>()?,
+            lost: Rupiah::from_idr(record.lost_idr),
+            method: method(what, &record.method)?,
+            disputes: references(&record.disputes)?,
+            paid_links: references(&record.paid_links)?,
+            failures: record.failures.iter().map(failure_from_proto).collect::<Result<_, _>>()?,
+        })
     }
-    let references = |all: &[String]| {
-        all.iter()
-            .map(|it| checked(what, "reference", SettlementReference::new(it)))
-            .collect::<Result<_, _>>()
-    };
-    Ok(Payment {
-        name: payment_name(what, &record.gateway, &record.payment_id)?,
-        order: order_id(what, &record.order_id)?,
-        amount: paid_amount(what, record.amount_idr)?,
-        outcome,
-        recorded: place(what, "recorded", record.recorded)?,
-        recorded_at: LedgerTime(record.recorded_at_ms),
-        fee: Rupiah::from_idr(record.fee_idr),
-        aliases: payment_ids(what, "aliases", &record.aliases)?,
-        reversals: record.reversals.iter().map(reversal_from_proto).collect::<Result<_, _>>()?,
-        lost: Rupiah::from_idr(record.lost_idr),
-        method: method(what, &record.method)?,
-        disputes: references(&record.disputes)?,
-        paid_links: references(&record.paid_links)?,
-        failures: record.failures.iter().map(failure_from_proto).collect::<Result<_, _>>()?,
-    })
 }
 
 /// The field of a `PaymentRecord` that names its order.

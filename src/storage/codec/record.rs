@@ -11,219 +11,213 @@ use super::command::{paid_amount, series_terms};
 use super::fields::Fields;
 use super::reply::{gap_from_proto, gap_to_proto};
 use super::{
-    checked, corrupt, fixed_bytes, message, order_id, payment_name, place, place_to_proto,
-    required, serial_range, series_state,
+    Encoding, append, checked, corrupt, fixed_bytes, message, order_id, payment_name, place,
+    place_to_proto, required, serial_range, series_state,
 };
 use crate::audit_record::AuditHash;
 use crate::proto::order_record::State;
-use crate::{LedgerMeta, StateDigest, StorageError, limits, proto};
+use crate::{LedgerMeta, StateDigest, StorageError, proto};
 
-#[must_use]
-pub fn encode_series(series: &Series) -> Vec<u8> {
-    let record = proto::SeriesRecord {
-        series_code: series.code.as_str().to_owned(),
-        first_number: series.first_number.get(),
-        capacity: series.capacity,
-        face_value_idr: series.face_value.as_idr(),
-        payment_window_ms: series.payment_window_ms,
-        key_check: bytes::Bytes::copy_from_slice(&series.key_check),
-        origin: super::command::origin_to_proto(series.origin),
-        issued: series.issued,
-        reserved: series.reserved,
-        voided: series.voided,
-        opened: Some(place_to_proto(series.opened)),
-        gaps: series.gaps.iter().copied().map(gap_to_proto).collect(),
-        ceiling: series.recovery.ceiling,
-        replacements: series.recovery.replacements,
-        restored: series.recovery.restored,
-        setting: series.setting.map(series_state::setting_to_proto),
-    };
-    record.encode_to_vec()
-}
-
-/// # Errors
-/// [`StorageError::Corrupt`] names the invalid field.
-pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
-    let what = "series record";
-    let record: proto::SeriesRecord = message(what, bytes)?;
-    let terms = proto::OpenSeries {
-        series_code: record.series_code,
-        first_number: record.first_number,
-        capacity: record.capacity,
-        face_value_idr: record.face_value_idr,
-        payment_window_ms: record.payment_window_ms,
-        key_check: record.key_check,
-        floor: None,
-        origin: record.origin,
-    };
-    let terms = series_terms(what, &terms)?;
-    // `Series::free` subtracts the used stamps from the capacity, so reject a record that would
-    // make the subtraction underflow.
-    let proto::SeriesRecord {
-        issued,
-        voided,
-        reserved,
-        capacity,
-        ceiling,
-        replacements,
-        restored,
-        ..
-    } = record;
-    // Do not count the serials that receipts put back. They lie inside the gaps, so they use none
-    // of the remaining capacity.
-    let taken = (u128::from(issued) + u128::from(voided))
-        .checked_sub(restored.into())
-        .map(|it| it + u128::from(replacements));
-    let Some(taken) = taken.filter(|taken| taken + u128::from(reserved) <= capacity.into()) else {
-        let cause = format_args!(
-            "{issued} issued, {voided} voided and {reserved} reserved of {capacity} stamps"
-        );
-        return Err(corrupt(what, cause));
-    };
-    let opened = place(what, "opened", record.opened)?;
-    let gaps: Vec<SerialGap> =
-        record.gaps.iter().map(|gap| gap_from_proto(what, *gap)).collect::<Result<_, _>>()?;
-    let skipped: u128 = gaps.iter().map(|gap| u128::from(gap.end - gap.first)).sum();
-    let skipped_min = u128::from(restored);
-    let skipped_max = u128::from(capacity) - taken;
-    let gaps_fit = (skipped_min..=skipped_max).contains(&skipped);
-    if !gaps_fit || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first) {
-        return Err(corrupt(what, "its gaps overlap, or exceed its capacity"));
+impl Encoding for Series {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        let record = proto::SeriesRecord {
+            series_code: self.code.as_str().to_owned(),
+            first_number: self.first_number.get(),
+            capacity: self.capacity,
+            face_value_idr: self.face_value.as_idr(),
+            payment_window_ms: self.payment_window_ms,
+            key_check: bytes::Bytes::copy_from_slice(&self.key_check),
+            origin: super::command::origin_to_proto(self.origin),
+            issued: self.issued,
+            reserved: self.reserved,
+            voided: self.voided,
+            opened: Some(place_to_proto(self.opened)),
+            gaps: self.gaps.iter().copied().map(gap_to_proto).collect(),
+            ceiling: self.recovery.ceiling,
+            replacements: self.recovery.replacements,
+            restored: self.recovery.restored,
+            setting: self.setting.map(series_state::setting_to_proto),
+        };
+        append(bytes, &record);
     }
-    let recovery = SeriesRecovery { ceiling, replacements, restored };
-    let setting = record.setting.map(series_state::setting_from_proto).transpose()?;
-    Ok(Series {
-        issued,
-        voided,
-        reserved,
-        gaps,
-        recovery,
-        setting,
-        ..Series::opened(&terms, opened)
-    })
-}
 
-#[must_use]
-pub fn encode_order(order: &Order) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
-    write_order(&mut bytes, order);
-    bytes
-}
-
-/// Appends an `OrderRecord`.
-pub(crate) fn write_order(bytes: &mut Vec<u8>, order: &Order) {
-    let mut record = Fields(bytes);
-    record.bytes(1, order.id.as_bytes());
-    record.bytes(2, order.account.as_str());
-    record.bytes(3, order.series.as_bytes());
-    record.number(4, order.quantity.get());
-    record.number(5, order.amount.as_idr());
-    record.place(6, order.placed);
-    record.number(7, order.placed_at.0);
-    record.number(8, order.expires_at.0);
-    let ended =
-        |place, at: LedgerTime| proto::Ended { place: Some(place_to_proto(place)), at_ms: at.0 };
-    match &order.state {
-        OrderState::AwaitingPayment => record.message(9, &proto::Awaiting {}),
-        OrderState::Issued { issue, stamped } => {
-            record.nested(10, |issued| write_issue(issued, issue, *stamped))
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        let what = "series record";
+        let record: proto::SeriesRecord = message(what, bytes)?;
+        let terms = proto::OpenSeries {
+            series_code: record.series_code,
+            first_number: record.first_number,
+            capacity: record.capacity,
+            face_value_idr: record.face_value_idr,
+            payment_window_ms: record.payment_window_ms,
+            key_check: record.key_check,
+            floor: None,
+            origin: record.origin,
+        };
+        let terms = series_terms(what, &terms)?;
+        // `Series::free` subtracts the used stamps from the capacity, so reject a record that would
+        // make the subtraction underflow.
+        let proto::SeriesRecord {
+            issued,
+            voided,
+            reserved,
+            capacity,
+            ceiling,
+            replacements,
+            restored,
+            ..
+        } = record;
+        // Do not count the serials that receipts put back. They lie inside the gaps, so they use none
+        // of the remaining capacity.
+        let taken = (u128::from(issued) + u128::from(voided))
+            .checked_sub(restored.into())
+            .map(|it| it + u128::from(replacements));
+        let Some(taken) = taken.filter(|taken| taken + u128::from(reserved) <= capacity.into())
+        else {
+            let cause = format_args!(
+                "{issued} issued, {voided} voided and {reserved} reserved of {capacity} stamps"
+            );
+            return Err(corrupt(what, cause));
+        };
+        let opened = place(what, "opened", record.opened)?;
+        let gaps: Vec<SerialGap> =
+            record.gaps.iter().map(|gap| gap_from_proto(what, *gap)).collect::<Result<_, _>>()?;
+        let skipped: u128 = gaps.iter().map(|gap| u128::from(gap.end - gap.first)).sum();
+        let skipped_min = u128::from(restored);
+        let skipped_max = u128::from(capacity) - taken;
+        let gaps_fit = (skipped_min..=skipped_max).contains(&skipped);
+        if !gaps_fit || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first) {
+            return Err(corrupt(what, "its gaps overlap, or exceed its capacity"));
         }
-        OrderState::Cancelled { place, at } => record.message(11, &ended(*place, *at)),
-        OrderState::Expired { place, at } => record.message(12, &ended(*place, *at)),
-        OrderState::Voided { issue, place, at } => record.nested(13, |voided| {
-            voided.nested(1, |issued| write_issue(issued, issue, 0));
-            voided.place(2, *place);
-            voided.number(3, at.0);
-        }),
+        let recovery = SeriesRecovery { ceiling, replacements, restored };
+        let setting = record.setting.map(series_state::setting_from_proto).transpose()?;
+        Ok(Series {
+            issued,
+            voided,
+            reserved,
+            gaps,
+            recovery,
+            setting,
+            ..Series::opened(&terms, opened)
+        })
     }
-    if let Some(revoked) = order.revoked {
-        record.message(14, &proto::Revoked { stamps: revoked.stamps, at_ms: revoked.at.0 });
-    }
-    if let Some(portal) = &order.portal {
-        record.bytes(15, portal.as_str());
-    }
-    record.number(16, order.reserved_until.0 - order.expires_at.0);
-    record.number(17, order.is_void_refused);
 }
 
-/// # Errors
-/// [`StorageError::Corrupt`] names the invalid field.
-pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
-    let what = "order record";
-    let record: proto::OrderRecord = message(what, bytes)?;
-    let state = required(what, "state", record.state)?;
-    let series = checked(what, "series_code", SeriesCode::new(&record.series_code))?;
-    let quantity = checked(what, "quantity", Quantity::new(record.quantity))?;
-    let state = match state {
-        State::Awaiting(proto::Awaiting {}) => OrderState::AwaitingPayment,
-        State::Issued(issued) if issued.stamped > quantity.get() => {
-            let cause = format_args!("{} stamped of {} stamps", issued.stamped, quantity.get());
+impl Encoding for Order {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        let mut record = Fields(bytes);
+        record.bytes(1, self.id.as_bytes());
+        record.bytes(2, self.account.as_str());
+        record.bytes(3, self.series.as_bytes());
+        record.number(4, self.quantity.get());
+        record.number(5, self.amount.as_idr());
+        record.place(6, self.placed);
+        record.number(7, self.placed_at.0);
+        record.number(8, self.expires_at.0);
+        let ended = |place, at: LedgerTime| proto::Ended {
+            place: Some(place_to_proto(place)),
+            at_ms: at.0,
+        };
+        match &self.state {
+            OrderState::AwaitingPayment => record.message(9, &proto::Awaiting {}),
+            OrderState::Issued { issue, stamped } => {
+                record.nested(10, |issued| write_issue(issued, issue, *stamped))
+            }
+            OrderState::Cancelled { place, at } => record.message(11, &ended(*place, *at)),
+            OrderState::Expired { place, at } => record.message(12, &ended(*place, *at)),
+            OrderState::Voided { issue, place, at } => record.nested(13, |voided| {
+                voided.nested(1, |issued| write_issue(issued, issue, 0));
+                voided.place(2, *place);
+                voided.number(3, at.0);
+            }),
+        }
+        if let Some(revoked) = self.revoked {
+            record.message(14, &proto::Revoked { stamps: revoked.stamps, at_ms: revoked.at.0 });
+        }
+        if let Some(portal) = &self.portal {
+            record.bytes(15, portal.as_str());
+        }
+        record.number(16, self.reserved_until.0 - self.expires_at.0);
+        record.number(17, self.is_void_refused);
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        let what = "order record";
+        let record: proto::OrderRecord = message(what, bytes)?;
+        let state = required(what, "state", record.state)?;
+        let series = checked(what, "series_code", SeriesCode::new(&record.series_code))?;
+        let quantity = checked(what, "quantity", Quantity::new(record.quantity))?;
+        let state = match state {
+            State::Awaiting(proto::Awaiting {}) => OrderState::AwaitingPayment,
+            State::Issued(issued) if issued.stamped > quantity.get() => {
+                let cause = format_args!("{} stamped of {} stamps", issued.stamped, quantity.get());
+                return Err(corrupt(what, cause));
+            }
+            State::Issued(issued) => OrderState::Issued {
+                issue: issue(what, series, quantity, &issued)?,
+                stamped: issued.stamped,
+            },
+            State::Voided(voided) => {
+                let issued = required(what, "voided.issued", voided.issued)?;
+                if issued.stamped > 0 {
+                    return Err(corrupt(what, "is voided, but has stamps on documents"));
+                }
+                let issue = issue(what, series, quantity, &issued)?;
+                OrderState::Voided {
+                    issue,
+                    place: place(what, "voided.place", voided.place)?,
+                    at: LedgerTime(voided.at_ms),
+                }
+            }
+            State::Cancelled(ended) => OrderState::Cancelled {
+                place: place(what, "cancelled.place", ended.place)?,
+                at: LedgerTime(ended.at_ms),
+            },
+            State::Expired(ended) => OrderState::Expired {
+                place: place(what, "expired.place", ended.place)?,
+                at: LedgerTime(ended.at_ms),
+            },
+        };
+        // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`, so
+        // the sum saturates. The exception is an order that a receipt has put back: it never awaited
+        // payment, so its window is empty.
+        let expires_at_ms_min =
+            record.placed_at_ms.saturating_add(stampede_domain::limits::PAYMENT_WINDOW_MS_MIN);
+        let is_put_back = record.expires_at_ms == record.placed_at_ms
+            && !matches!(state, OrderState::AwaitingPayment);
+        if record.expires_at_ms < expires_at_ms_min && !is_put_back {
+            let cause = format_args!(
+                "expires_at_ms must be {expires_at_ms_min} or later, is {}",
+                record.expires_at_ms
+            );
             return Err(corrupt(what, cause));
         }
-        State::Issued(issued) => OrderState::Issued {
-            issue: issue(what, series, quantity, &issued)?,
-            stamped: issued.stamped,
-        },
-        State::Voided(voided) => {
-            let issued = required(what, "voided.issued", voided.issued)?;
-            if issued.stamped > 0 {
-                return Err(corrupt(what, "is voided, but has stamps on documents"));
+        let order = Order {
+            id: order_id(what, &record.order_id)?,
+            account: checked(what, "account_id", AccountId::new(&record.account_id))?,
+            series,
+            quantity,
+            amount: paid_amount(what, record.amount_idr)?,
+            placed: place(what, "placed", record.placed)?,
+            placed_at: LedgerTime(record.placed_at_ms),
+            expires_at: LedgerTime(record.expires_at_ms),
+            reserved_until: LedgerTime(record.expires_at_ms.saturating_add(record.reserved_for_ms)),
+            is_void_refused: record.is_void_refused,
+            state,
+            revoked: record
+                .revoked
+                .map(|revoked| Revoked { stamps: revoked.stamps, at: LedgerTime(revoked.at_ms) }),
+            portal: super::portal::optional_name(what, &record.portal)?,
+        };
+        // `Order::valid_stamps` subtracts the revoked stamps from the quantity, which must not
+        // underflow.
+        let unused = if order.issue().is_some() { quantity.get() - order.stamped() } else { 0 };
+        match order.revoked {
+            Some(Revoked { stamps, .. }) if !(1..=unused).contains(&stamps) => {
+                Err(corrupt(what, format_args!("{stamps} revoked of {unused} unused stamps")))
             }
-            let issue = issue(what, series, quantity, &issued)?;
-            OrderState::Voided {
-                issue,
-                place: place(what, "voided.place", voided.place)?,
-                at: LedgerTime(voided.at_ms),
-            }
+            _ => Ok(order),
         }
-        State::Cancelled(ended) => OrderState::Cancelled {
-            place: place(what, "cancelled.place", ended.place)?,
-            at: LedgerTime(ended.at_ms),
-        },
-        State::Expired(ended) => OrderState::Expired {
-            place: place(what, "expired.place", ended.place)?,
-            at: LedgerTime(ended.at_ms),
-        },
-    };
-    // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`, so
-    // the sum saturates. The exception is an order that a receipt has put back: it never awaited
-    // payment, so its window is empty.
-    let expires_at_ms_min =
-        record.placed_at_ms.saturating_add(stampede_domain::limits::PAYMENT_WINDOW_MS_MIN);
-    let is_put_back = record.expires_at_ms == record.placed_at_ms
-        && !matches!(state, OrderState::AwaitingPayment);
-    if record.expires_at_ms < expires_at_ms_min && !is_put_back {
-        let cause = format_args!(
-            "expires_at_ms must be {expires_at_ms_min} or later, is {}",
-            record.expires_at_ms
-        );
-        return Err(corrupt(what, cause));
-    }
-    let order = Order {
-        id: order_id(what, &record.order_id)?,
-        account: checked(what, "account_id", AccountId::new(&record.account_id))?,
-        series,
-        quantity,
-        amount: paid_amount(what, record.amount_idr)?,
-        placed: place(what, "placed", record.placed)?,
-        placed_at: LedgerTime(record.placed_at_ms),
-        expires_at: LedgerTime(record.expires_at_ms),
-        reserved_until: LedgerTime(record.expires_at_ms.saturating_add(record.reserved_for_ms)),
-        is_void_refused: record.is_void_refused,
-        state,
-        revoked: record
-            .revoked
-            .map(|revoked| Revoked { stamps: revoked.stamps, at: LedgerTime(revoked.at_ms) }),
-        portal: super::portal::optional_name(what, &record.portal)?,
-    };
-    // `Order::valid_stamps` subtracts the revoked stamps from the quantity, which must not
-    // underflow.
-    let unused = if order.issue().is_some() { quantity.get() - order.stamped() } else { 0 };
-    match order.revoked {
-        Some(Revoked { stamps, .. }) if !(1..=unused).contains(&stamps) => {
-            Err(corrupt(what, format_args!("{stamps} revoked of {unused} unused stamps")))
-        }
-        _ => Ok(order),
     }
 }
 
@@ -237,7 +231,7 @@ struct AwaitingField {
 /// Decodes an order only if it awaits payment.
 pub(crate) fn decode_unpaid_order(bytes: &[u8]) -> Result<Option<Order>, StorageError> {
     let AwaitingField { awaiting } = message("order record", bytes)?;
-    Ok(awaiting.map(|_| decode_order(bytes)).transpose()?.filter(Order::is_awaiting_payment))
+    Ok(awaiting.map(|_| Order::decode(bytes)).transpose()?.filter(Order::is_awaiting_payment))
 }
 
 fn write_issue(issued: &mut Fields<'_>, issue: &Issue, stamped: u32) {

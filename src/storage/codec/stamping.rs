@@ -1,7 +1,6 @@
 //! Encoding of stampings, which bind a stamp to a document, of their seals, and of the commands
 //! that have references or seals.
 
-use prost::Message;
 use stampede_domain::stamping::{
     DocumentCommand, DocumentRef, Seal, SealedFile, Seals, SerialOrigin, StampSource,
     StampingRecovery,
@@ -10,40 +9,66 @@ use stampede_domain::{AccountId, LedgerTime, SeriesCode, StampNumber, Stamping};
 
 use super::fields::Fields;
 use super::{
-    checked, corrupt, document, document_bytes, message, order_id, order_id_bytes, place,
-    place_to_proto, required,
+    Encoding, append, checked, corrupt, document, document_bytes, message, order_id,
+    order_id_bytes, place, place_to_proto, required,
 };
 use crate::proto::command::Command as Kind;
 use crate::proto::stamp_with_reference::Source;
-use crate::{StorageError, limits, proto};
+use crate::{StorageError, proto};
 
-#[must_use]
-pub fn encode_stamping(stamping: &Stamping) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
-    write_stamping(&mut bytes, stamping);
-    bytes
-}
-
-/// Appends a `StampingRecord`.
-pub(crate) fn write_stamping(bytes: &mut Vec<u8>, stamping: &Stamping) {
-    let origin = match stamping.recovery.origin {
-        SerialOrigin::Own => proto::StampingOrigin::Unspecified,
-        SerialOrigin::Replacement => proto::StampingOrigin::Replacement,
-        SerialOrigin::Restored => proto::StampingOrigin::Restored,
-        SerialOrigin::Surplus => proto::StampingOrigin::Surplus,
-    };
-    let mut record = Fields(bytes);
-    record.bytes(1, stamping.order.as_bytes());
-    record.bytes(2, stamping.document.as_bytes());
-    write_serial(&mut record, 3, stamping.series, stamping.number);
-    record.place(5, stamping.place);
-    record.number(6, stamping.at.0);
-    record.number(7, i32::from(origin).unsigned_abs());
-    for (series, number) in stamping.serials().skip(1) {
-        record.nested(8, |other| write_serial(other, 1, series, number));
+impl Encoding for Stamping {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        let origin = match self.recovery.origin {
+            SerialOrigin::Own => proto::StampingOrigin::Unspecified,
+            SerialOrigin::Replacement => proto::StampingOrigin::Replacement,
+            SerialOrigin::Restored => proto::StampingOrigin::Restored,
+            SerialOrigin::Surplus => proto::StampingOrigin::Surplus,
+        };
+        let mut record = Fields(bytes);
+        record.bytes(1, self.order.as_bytes());
+        record.bytes(2, self.document.as_bytes());
+        write_serial(&mut record, 3, self.series, self.number);
+        record.place(5, self.place);
+        record.number(6, self.at.0);
+        record.number(7, i32::from(origin).unsigned_abs());
+        for (series, number) in self.serials().skip(1) {
+            record.nested(8, |other| write_serial(other, 1, series, number));
+        }
+        if let Some(reference) = &self.reference {
+            record.bytes(9, reference.as_str());
+        }
     }
-    if let Some(reference) = &stamping.reference {
-        record.bytes(9, reference.as_str());
+
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        let what = "stamping record";
+        let record: proto::StampingRecord = message(what, bytes)?;
+        let origin = match proto::StampingOrigin::try_from(record.origin)
+            .map_err(|error| corrupt(what, error))?
+        {
+            proto::StampingOrigin::Unspecified => SerialOrigin::Own,
+            proto::StampingOrigin::Replacement => SerialOrigin::Replacement,
+            proto::StampingOrigin::Restored => SerialOrigin::Restored,
+            proto::StampingOrigin::Surplus => SerialOrigin::Surplus,
+        };
+        let mut recovery = StampingRecovery { origin, ..StampingRecovery::default() };
+        for (nth, other) in record.other_serials.iter().enumerate() {
+            let series = checked(what, "other_serials", SeriesCode::new(&other.series_code))?;
+            let number = checked(what, "other_serials", StampNumber::new(other.number))?;
+            let Some(slot) = recovery.others.get_mut(nth) else {
+                return Err(corrupt(what, "has too many other_serials"));
+            };
+            *slot = Some((series, number));
+        }
+        Ok(Stamping {
+            order: order_id(what, &record.order_id)?,
+            document: document(what, &record.document_sha256)?,
+            series: checked(what, "series_code", SeriesCode::new(&record.series_code))?,
+            number: checked(what, "number", StampNumber::new(record.number))?,
+            place: place(what, "place", record.place)?,
+            at: LedgerTime(record.at_ms),
+            recovery,
+            reference: checked(what, "document_ref", DocumentRef::optional(&record.document_ref))?,
+        })
     }
 }
 
@@ -58,67 +83,41 @@ pub(super) fn write_serial(
     fields.number(first + 1, number.get());
 }
 
-/// # Errors
-/// [`StorageError::Corrupt`] names the invalid field.
-pub fn decode_stamping(bytes: &[u8]) -> Result<Stamping, StorageError> {
-    let what = "stamping record";
-    let record: proto::StampingRecord = message(what, bytes)?;
-    let origin = match proto::StampingOrigin::try_from(record.origin)
-        .map_err(|error| corrupt(what, error))?
-    {
-        proto::StampingOrigin::Unspecified => SerialOrigin::Own,
-        proto::StampingOrigin::Replacement => SerialOrigin::Replacement,
-        proto::StampingOrigin::Restored => SerialOrigin::Restored,
-        proto::StampingOrigin::Surplus => SerialOrigin::Surplus,
-    };
-    let mut recovery = StampingRecovery { origin, ..StampingRecovery::default() };
-    for (nth, other) in record.other_serials.iter().enumerate() {
-        let series = checked(what, "other_serials", SeriesCode::new(&other.series_code))?;
-        let number = checked(what, "other_serials", StampNumber::new(other.number))?;
-        let Some(slot) = recovery.others.get_mut(nth) else {
-            return Err(corrupt(what, "has too many other_serials"));
+impl Encoding for Seals {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        let seal = |seal: &Seal| proto::seals_record::Seal {
+            sealed_sha256: document_bytes(seal.file),
+            place: Some(place_to_proto(seal.place)),
+            at_ms: seal.at.0,
         };
-        *slot = Some((series, number));
+        let files = self.files.iter().map(seal).collect();
+        append(
+            bytes,
+            &proto::SealsRecord {
+                series_code: self.series.to_string(),
+                number: self.number.get(),
+                files,
+            },
+        );
     }
-    Ok(Stamping {
-        order: order_id(what, &record.order_id)?,
-        document: document(what, &record.document_sha256)?,
-        series: checked(what, "series_code", SeriesCode::new(&record.series_code))?,
-        number: checked(what, "number", StampNumber::new(record.number))?,
-        place: place(what, "place", record.place)?,
-        at: LedgerTime(record.at_ms),
-        recovery,
-        reference: checked(what, "document_ref", DocumentRef::optional(&record.document_ref))?,
-    })
-}
 
-pub(crate) fn encode_seals(seals: &Seals) -> Vec<u8> {
-    let seal = |seal: &Seal| proto::seals_record::Seal {
-        sealed_sha256: document_bytes(seal.file),
-        place: Some(place_to_proto(seal.place)),
-        at_ms: seal.at.0,
-    };
-    let files = seals.files.iter().map(seal).collect();
-    proto::SealsRecord { series_code: seals.series.to_string(), number: seals.number.get(), files }
-        .encode_to_vec()
-}
-
-pub(crate) fn decode_seals(bytes: &[u8]) -> Result<Seals, StorageError> {
-    let what = "seals record";
-    let record: proto::SealsRecord = message(what, bytes)?;
-    required(what, "files", record.files.first())?;
-    let seal = |seal: &proto::seals_record::Seal| {
-        Ok(Seal {
-            file: document(what, &seal.sealed_sha256)?,
-            place: place(what, "place", seal.place)?,
-            at: LedgerTime(seal.at_ms),
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        let what = "seals record";
+        let record: proto::SealsRecord = message(what, bytes)?;
+        required(what, "files", record.files.first())?;
+        let seal = |seal: &proto::seals_record::Seal| {
+            Ok(Seal {
+                file: document(what, &seal.sealed_sha256)?,
+                place: place(what, "place", seal.place)?,
+                at: LedgerTime(seal.at_ms),
+            })
+        };
+        Ok(Seals {
+            series: checked(what, "series_code", SeriesCode::new(&record.series_code))?,
+            number: checked(what, "number", StampNumber::new(record.number))?,
+            files: record.files.iter().map(seal).collect::<Result<_, StorageError>>()?,
         })
-    };
-    Ok(Seals {
-        series: checked(what, "series_code", SeriesCode::new(&record.series_code))?,
-        number: checked(what, "number", StampNumber::new(record.number))?,
-        files: record.files.iter().map(seal).collect::<Result<_, StorageError>>()?,
-    })
+    }
 }
 
 pub(super) fn command_to_proto(command: &DocumentCommand) -> Kind {
@@ -175,6 +174,7 @@ pub(super) fn sealed_from_proto(sealed: &proto::SealedFile) -> Result<SealedFile
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
+    use prost::Message as _;
 
     use super::*;
 
@@ -195,7 +195,7 @@ mod tests {
                 document_ref: reference.to_owned(),
             };
             let bytes = record.encode_to_vec();
-            assert_eq!(encode_stamping(&decode_stamping(&bytes).unwrap()), bytes);
+            assert_eq!(Stamping::decode(&bytes).unwrap().encode(), bytes);
         }
     }
 }

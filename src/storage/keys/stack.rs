@@ -1,26 +1,25 @@
-//! Keys on the stack, for the tables that every sale or stamping uses.
+//! Keys on the stack, for the records and for the indexes that every sale or stamping uses.
 
 use std::borrow::Borrow;
 use std::ops::Deref;
 
 use smallvec::SmallVec;
-use stampede_domain::portal::QuotaHolder;
 use stampede_domain::{
     AccountId, DocumentDigest, DrillId, LedgerTime, OrderId, PaymentName, Place, SeriesCode,
     StampNumber,
 };
 
-use super::{Table, in_group, place, tagged};
+use super::{StoredRecord, Table, account_quota_parts, in_group, payment_parts, place, tagged};
 use crate::limits::STACK_KEY_BYTES;
 
 /// A key that needs no allocation unless it is unusually long. It compares and hashes like a byte
 /// slice.
 #[derive(PartialEq, Eq, Hash)]
-pub(crate) struct Key(SmallVec<[u8; STACK_KEY_BYTES]>);
+pub struct Key(SmallVec<[u8; STACK_KEY_BYTES]>);
 
 impl Key {
     #[inline]
-    fn new<const N: usize>(table: Table, parts: &[&[u8]; N]) -> Self {
+    pub(super) fn new<const N: usize>(table: Table, parts: &[&[u8]; N]) -> Self {
         let mut bytes = [0; STACK_KEY_BYTES];
         bytes[0] = table as u8;
         let mut length = 1;
@@ -52,32 +51,20 @@ impl Key {
         }
     }
 
-    pub(crate) fn order(id: OrderId) -> Self {
-        Self::new(Table::Orders, &[id.as_bytes()])
+    pub(crate) fn of<R: StoredRecord>(key: &R::Key) -> Self {
+        R::stored_key(key)
     }
 
-    pub(crate) fn payment(name: &PaymentName) -> Self {
-        Self::payment_in(Table::Payments, name)
+    pub(crate) fn account_quota(account: &AccountId) -> Self {
+        Self::new(Table::Quotas, &account_quota_parts(account))
     }
 
     pub(crate) fn alias(alias: &PaymentName) -> Self {
         Self::payment_in(Table::Aliases, alias)
     }
 
-    pub(crate) fn clerk_record(payment: &PaymentName) -> Self {
-        Self::payment_in(Table::Approvals, payment)
-    }
-
     pub(super) fn payment_in(table: Table, name: &PaymentName) -> Self {
-        // A gateway's name contains no slash, so distinct names have distinct keys.
-        Self::new(
-            table,
-            &[name.gateway.as_str().as_bytes(), b"/", name.payment_id.as_str().as_bytes()],
-        )
-    }
-
-    pub(crate) fn stamping(order: OrderId, document: DocumentDigest) -> Self {
-        Self::new(Table::Stampings, &[order.as_bytes(), document.as_bytes()])
+        Self::new(table, &payment_parts(name))
     }
 
     pub(crate) fn expiry(at: LedgerTime, id: OrderId) -> Self {
@@ -90,21 +77,6 @@ impl Key {
 
     pub(crate) fn document(series: SeriesCode, number: StampNumber) -> Self {
         Self::new(Table::Documents, &[series.as_bytes(), &number.get().to_be_bytes()])
-    }
-
-    /// Returns the key of a quota. These keys sort in the same order as `QuotaHolder` values.
-    pub(crate) fn quota(holder: &QuotaHolder) -> Self {
-        match holder {
-            QuotaHolder::Account(account) => Self::account_quota(account),
-            QuotaHolder::Default => Self::new(Table::Quotas, &[b"d"]),
-            QuotaHolder::Portal(portal) => {
-                Self::new(Table::Quotas, &[b"p", portal.as_str().as_bytes()])
-            }
-        }
-    }
-
-    pub(crate) fn account_quota(account: &AccountId) -> Self {
-        Self::new(Table::Quotas, &[b"a", account.as_str().as_bytes()])
     }
 
     pub(crate) fn account_row(account: &AccountId) -> Self {

@@ -146,7 +146,10 @@ impl RebuildRequests {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::Order;
+
     use super::*;
+    use crate::codec::Encoding;
     use crate::{codec, keys};
 
     #[test]
@@ -166,7 +169,7 @@ mod tests {
             assert!(requests.is_rebuild_requested());
         }
         let requests = RebuildRequests::default();
-        assert!(!requests.absorb(&codec::decode_order(&[]).unwrap_err()));
+        assert!(!requests.absorb(&Order::decode(&[]).unwrap_err()));
         assert!(requests.absorb(&codec::corrupt(LOST_COPY, "it was deleted")));
         assert!(!requests.is_rebuild_requested());
     }

@@ -2,7 +2,7 @@
 //! record.
 
 use stampede_domain::ledger::Edit;
-use stampede_domain::{Change, LedgerView, Order, Overlay};
+use stampede_domain::{Change, LedgerView, Order, Overlay, Refund};
 
 use super::buffer::WriteBuffer;
 use super::indexes::{IndexWriter, SalesKeeper};
@@ -142,7 +142,7 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, deferred: &mut Vec<EncodedR
         Change::Refund(refund) if refund.settled.is_none() => {
             deferred.push(EncodedRecord {
                 key: keys::in_ledger(drill, keys::refund_due(refund.due)),
-                value: keys::refund(&refund.payment),
+                value: keys::of::<Refund>(&refund.payment),
             });
         }
         Change::Payment(payment) => {

@@ -14,10 +14,7 @@ use stampede_domain::{
 
 use super::indexes::AccountIndex;
 use super::{PageBudget, RocksView, SortedKeys};
-use crate::codec::{
-    corrupt, decode_clerk_record, decode_correction, decode_endpoint, decode_order, decode_payment,
-    decode_quota, decode_refund,
-};
+use crate::codec::{Encoding, corrupt};
 use crate::files::rocks;
 use crate::keys::{self, Key, Table};
 use crate::{StorageError, limits};
@@ -49,7 +46,7 @@ impl RocksView {
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
         let all = (Table::Orders.start().to_vec(), Table::Orders.end().to_vec());
-        self.page(all, from, size, |_, value| Ok(Some(decode_order(value)?).filter(&is_wanted)))
+        self.page(all, from, size, |_, value| Ok(Some(Order::decode(value)?).filter(&is_wanted)))
     }
 
     /// Pages through the orders that await payment, by the end of their reservations.
@@ -78,10 +75,10 @@ impl RocksView {
     ) -> Result<Page<Order>, StorageError> {
         let walk = |position: &[u8]| {
             let page = self.unpaid_page(position, usize::MAX)?;
-            Ok(page.map(|order| keys::order(order.id)))
+            Ok(page.map(|order| keys::of::<Order>(&order.id)))
         };
         sorted.page(from, size, walk, |key| {
-            let order = self.records().read(key, decode_order)?;
+            let order = self.records().read(key, Order::decode)?;
             let order = order.ok_or_else(|| corrupt("orders", "a listed order is missing"))?;
             Ok(Some(order).filter(&is_wanted))
         })
@@ -96,7 +93,7 @@ impl RocksView {
         let all = (Table::Refunds.start().to_vec(), Table::Refunds.end().to_vec());
         let is_outlived = |it: &Refund| it.settled.is_some() && it.payout.open_attempt().is_some();
         self.page(all, from, limits::REFUNDS_COUNT_PAGE_SIZE, |_, value| {
-            Ok(Some(decode_refund(value)?).filter(is_outlived))
+            Ok(Some(Refund::decode(value)?).filter(is_outlived))
         })
     }
 
@@ -113,7 +110,9 @@ impl RocksView {
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<Page<Order>, StorageError> {
         let walk = |position: &[u8]| {
-            self.account_index_page(account, position, usize::MAX, |id| Ok([keys::order(id)]))
+            self.account_index_page(account, position, usize::MAX, |id| {
+                Ok([keys::of::<Order>(&id)])
+            })
         };
         sorted.page(from, size, walk, |key| {
             let order = self.indexed_order(account, keys::decode_order(key)?)?;
@@ -135,7 +134,7 @@ impl RocksView {
     ) -> Result<Page<R>, StorageError> {
         let all = || (Table::Payments.start().to_vec(), Table::Payments.end().to_vec());
         self.page(gateway.map_or_else(all, keys::payments_of), from, size, |_, value| {
-            pick(decode_payment(value)?)
+            pick(Payment::decode(value)?)
         })
     }
 
@@ -153,10 +152,10 @@ impl RocksView {
     ) -> Result<Page<R>, StorageError> {
         let walk = |position: &[u8]| {
             let page = self.payments_by_newest_order(account, position, usize::MAX)?;
-            Ok(page.map(|payment| keys::payment(&payment.name)))
+            Ok(page.map(|payment| keys::of::<Payment>(&payment.name)))
         };
         sorted.page(from, size, walk, |key| {
-            let payment = self.records().read(key, decode_payment)?;
+            let payment = self.records().read(key, Payment::decode)?;
             pick(payment.ok_or_else(|| corrupt("payments", "a listed payment is missing"))?)
         })
     }
@@ -184,7 +183,10 @@ impl RocksView {
     pub fn refunds_due_to(&self, account: &AccountId) -> Result<Option<Vec<Refund>>, StorageError> {
         let page = self.account_index_page(account, &[], usize::MAX, |id| {
             let payments = self.indexed_order_payments(account, id)?;
-            payments.iter().map(|payment| self.refund(&payment.name)).collect::<Result<Vec<_>, _>>()
+            payments
+                .iter()
+                .map(|payment| self.get::<Refund>(&payment.name))
+                .collect::<Result<Vec<_>, _>>()
         })?;
         if page.next.is_some() {
             return Ok(None);
@@ -232,7 +234,7 @@ impl RocksView {
     ) -> Result<Page<R>, StorageError> {
         let payments = self.oldest_payments(
             order,
-            self.order(order)?.as_ref(),
+            self.get::<Order>(&order)?.as_ref(),
             limits::LIST_RECORDS_EXAMINED_MAX,
         )?;
         if payments.len() == limits::LIST_RECORDS_EXAMINED_MAX {
@@ -240,8 +242,10 @@ impl RocksView {
                 if payment.order == order { pick(payment) } else { Ok(None) }
             });
         }
-        let mut by_key: BTreeMap<_, _> =
-            payments.into_iter().map(|payment| (keys::payment(&payment.name), payment)).collect();
+        let mut by_key: BTreeMap<_, _> = payments
+            .into_iter()
+            .map(|payment| (keys::of::<Payment>(&payment.name), payment))
+            .collect();
         let mut records = Vec::new();
         let mut budget = PageBudget::new();
         for (key, payment) in by_key.split_off(from) {
@@ -263,7 +267,7 @@ impl RocksView {
         is_wanted: impl Fn(&Correction) -> bool,
     ) -> Result<Page<Correction>, StorageError> {
         let all = (Table::Corrections.start().to_vec(), Table::Corrections.end().to_vec());
-        self.only_page(all, size, |value| Ok(Some(decode_correction(value)?).filter(&is_wanted)))
+        self.only_page(all, size, |value| Ok(Some(Correction::decode(value)?).filter(&is_wanted)))
     }
 
     /// Returns up to `size` clerk records that have corrected entries, starting at the key `from`.
@@ -278,7 +282,7 @@ impl RocksView {
         let all = (Table::Approvals.start().to_vec(), Table::Approvals.end().to_vec());
         let has_entries = |record: &ClerkRecord| record.own_entries().next().is_some();
         self.page(all, from, size, |_, value| {
-            Ok(Some(decode_clerk_record(value)?).filter(has_entries))
+            Ok(Some(ClerkRecord::decode(value)?).filter(has_entries))
         })
     }
 
@@ -293,7 +297,7 @@ impl RocksView {
             && let Some(first) = self
                 .records()
                 .range(from, Table::Payments.end())
-                .read_first(|_, value| decode_payment(value))?
+                .read_first(|_, value| Payment::decode(value))?
         {
             let gateway = first?.name.gateway;
             (_, from) = keys::payments_of(&gateway);
@@ -304,21 +308,23 @@ impl RocksView {
 
     /// Returns the first `limit` portals that have unpaid stamps or limits of their own, by name.
     pub fn portal_quotas(&self, limit: usize) -> Result<Vec<Quota>, StorageError> {
-        let portals =
-            (keys::successor(&Key::quota(&QuotaHolder::Default)), Table::Quotas.end().to_vec());
-        Ok(self.only_page(portals, limit, |value| decode_quota(value).map(Some))?.records)
+        let portals = (
+            keys::successor(&Key::of::<Quota>(&QuotaHolder::Default)),
+            Table::Quotas.end().to_vec(),
+        );
+        Ok(self.only_page(portals, limit, |value| Quota::decode(value).map(Some))?.records)
     }
 
     /// Returns the first `limit` refunds, due or paid, by the name of their payment.
     pub fn first_refunds(&self, limit: usize) -> Result<Vec<Refund>, StorageError> {
         let all = (Table::Refunds.start().to_vec(), Table::Refunds.end().to_vec());
-        Ok(self.only_page(all, limit, |value| decode_refund(value).map(Some))?.records)
+        Ok(self.only_page(all, limit, |value| Refund::decode(value).map(Some))?.records)
     }
 
     /// Returns the webhook endpoints that are not removed, by portal.
     pub fn endpoints(&self) -> Result<Vec<Endpoint>, StorageError> {
         let all = (Table::Endpoints.start().to_vec(), Table::Endpoints.end().to_vec());
-        self.every_page(&all, |value| Ok(Some(decode_endpoint(value)?).filter(Endpoint::exists)))
+        self.every_page(&all, |value| Ok(Some(Endpoint::decode(value)?).filter(Endpoint::exists)))
     }
 
     /// Returns the portals' access to accounts at `now`, to compare with a new grant to `asking`.
@@ -342,9 +348,9 @@ impl RocksView {
     pub fn payments_removed_since(&self, place: Place) -> Result<Vec<Correction>, StorageError> {
         let is_later_removal =
             |it: &Correction| it.place > place && matches!(it.undone, Undone::Payment(_));
-        let earlier = (Table::Corrections.start().to_vec(), keys::correction(place));
+        let earlier = (Table::Corrections.start().to_vec(), keys::of::<Correction>(&place));
         self.every_page(&earlier, |value| {
-            Ok(Some(decode_correction(value)?).filter(is_later_removal))
+            Ok(Some(Correction::decode(value)?).filter(is_later_removal))
         })
     }
 
@@ -369,7 +375,7 @@ impl RocksView {
         account: &AccountId,
         id: OrderId,
     ) -> Result<Order, StorageError> {
-        let order = self.order(id)?.filter(|order| order.account == *account);
+        let order = self.get::<Order>(&id)?.filter(|order| order.account == *account);
         order.ok_or_else(|| corrupt("account index", "refers to no order of its account"))
     }
 

@@ -15,7 +15,7 @@ use stampede_domain::{
 };
 
 use super::{Page, PageBudget, RocksView, SortedKeys};
-use crate::codec::{corrupt, decode_payment};
+use crate::codec::{Encoding, corrupt};
 use crate::files::rocks;
 use crate::keys::{self, Table};
 use crate::{StorageError, limits};
@@ -64,7 +64,7 @@ impl RocksView {
                 && gateway.is_none_or(|gateway| *gateway == name.gateway)
             {
                 // A correction may have removed the payment, and a later one may have its name.
-                let payment = self.payment(name)?.filter(|it| it.recorded == reply.place);
+                let payment = self.get::<Payment>(name)?.filter(|it| it.recorded == reply.place);
                 page.payments.extend(payment);
             }
             Ok(())
@@ -101,7 +101,7 @@ impl RocksView {
             let next =
                 reader.walk(period, keys::decode_place(position).ok(), |_, command, reply| {
                     if let Some((name, ..)) = reply.outcome.recorded_payment(command) {
-                        names.push(keys::payment(name));
+                        names.push(keys::of::<Payment>(name));
                     }
                     Ok(())
                 })?;
@@ -113,7 +113,7 @@ impl RocksView {
                 return Ok(None);
             }
             // A correction may have removed the payment.
-            self.records().read(key, decode_payment)?.map_or(Ok(None), &pick)
+            self.records().read(key, Payment::decode)?.map_or(Ok(None), &pick)
         })
     }
 
@@ -346,12 +346,12 @@ impl<'a> PageReader<'a> {
             // The head of an order's group names no payment.
             if !payment_key.is_empty() {
                 let unapplied = records
-                    .read(payment_key, decode_payment)?
+                    .read(payment_key, Payment::decode)?
                     .ok_or_else(|| corrupt("index of payments by order", "refers to no payment"))?;
-                let order = view.order(unapplied.order)?;
+                let order = view.get::<Order>(&unapplied.order)?;
                 let paid_by = order.as_ref().and_then(Order::issue).map(|issue| &issue.paid_by);
                 for name in std::iter::once(&unapplied.name).chain(paid_by) {
-                    if let Some(refund) = view.refund(name)? {
+                    if let Some(refund) = view.get::<Refund>(name)? {
                         self.add_if_in_doubt(&refund, context)?;
                     }
                 }
@@ -368,7 +368,7 @@ impl<'a> PageReader<'a> {
         refund: &Refund,
         context: &RefundContext,
     ) -> Result<(), StorageError> {
-        let Some(payment) = self.view.payment(&refund.payment)? else { return Ok(()) };
+        let Some(payment) = self.view.get::<Payment>(&refund.payment)? else { return Ok(()) };
         match context.status_in(self.view, refund, &payment)?.obstacle {
             Some(Obstacle::SameMoney | Obstacle::FirstPaymentReturned) => {
                 self.add_order(refund.order)
@@ -381,12 +381,12 @@ impl<'a> PageReader<'a> {
         if !self.orders.insert(id) {
             return Ok(());
         }
-        let order = self.view.order(id)?;
+        let order = self.view.get::<Order>(&id)?;
         let most = limits::STATEMENT_ORDER_PAYMENTS_MAX;
         let mut payments = self.view.oldest_payments(id, order.as_ref(), most + 1)?;
         self.has_crowded_order |= payments.len() > most;
 
-        payments.sort_by_key(|payment| keys::payment(&payment.name));
+        payments.sort_by_key(|payment| keys::of::<Payment>(&payment.name));
         self.payments.extend(payments);
         Ok(())
     }

@@ -2,13 +2,14 @@
 
 use rocksdb::{DB, WriteBatch};
 use stampede_base::planted::{Bug, RepeatBug};
-use stampede_domain::{DocumentDigest, DrillId, OrderId, PaymentName, Refund, Series};
+use stampede_domain::{DrillId, Refund, Series};
 
 use super::source::{ReadSource, Records};
 use super::write_behind::WriteBehind;
 use super::{indexes, scan, view};
-use crate::codec::encode_series;
+use crate::codec::Encoding;
 use crate::files::rocks;
+use crate::keys::{Key, StoredRecord, Table};
 use crate::{LedgerMeta, StorageError, keys};
 
 /// Bug 2: installing a snapshot resets the serial counters.
@@ -19,8 +20,8 @@ pub(super) fn on_install(db: &DB) -> Result<(), StorageError> {
     for drill in all_ledgers(db)? {
         for series in view::all_series(&Records { source: db, drill })? {
             let forgotten = Series { issued: 0, voided: 0, ..series };
-            let key = keys::in_ledger(drill, keys::series(forgotten.code));
-            db.put(key, encode_series(&forgotten)).map_err(rocks("write the ledger"))?;
+            let key = keys::in_ledger(drill, keys::of::<Series>(&forgotten.code));
+            db.put(key, forgotten.encode()).map_err(rocks("write the ledger"))?;
         }
     }
     Ok(())
@@ -33,7 +34,7 @@ pub(super) fn on_restart(db: &DB) -> Result<(), StorageError> {
     }
     let mut batch = WriteBatch::default();
     for drill in all_ledgers(db)? {
-        let [start, end] = [keys::Table::Payments.start(), keys::Table::Payments.end()]
+        let [start, end] = [Table::Payments.start(), Table::Payments.end()]
             .map(|key| keys::in_ledger(drill, key.to_vec()));
         batch.delete_range(start, end);
     }
@@ -63,29 +64,26 @@ pub(super) fn on_checkpoint(store: &WriteBehind, meta: &LedgerMeta) {
     }
 }
 
-/// Bug 18: a payment is forgotten once it is flushed.
-pub(super) fn forgets_payment(records: &Records<'_, WriteBehind>, name: &PaymentName) -> bool {
-    Bug::ForgetUncachedPayments.is_active() && is_flushed(records, keys::payment(name))
-}
+/// Whether the writer overlooks a record, because it is no longer in the active write buffer.
+pub(super) fn forgets<R: StoredRecord>(records: &Records<'_, WriteBehind>, key: &R::Key) -> bool {
+    let is_flushed = || {
+        let key = Key::of::<R>(key).in_ledger(records.drill);
+        records.source.buffers()[0].find(&key, |_| ()).is_none()
+    };
+    let is_settled = || {
+        let refund = records.read(Key::of::<R>(key), Refund::decode);
+        matches!(refund, Ok(Some(Refund { settled: Some(_), .. })))
+    };
 
-/// Bug 51: a stamping is forgotten once it is flushed.
-pub(super) fn forgets_stamping(
-    records: &Records<'_, WriteBehind>,
-    order: OrderId,
-    document: DocumentDigest,
-) -> bool {
-    RepeatBug::ForgetUncachedStampings.is_active()
-        && is_flushed(records, keys::stamping(order, document))
-}
-
-/// Bug 52: a settled refund is forgotten once it is flushed.
-pub(super) fn forgets_refund(records: &Records<'_, WriteBehind>, refund: &Refund) -> bool {
-    RepeatBug::ForgetUncachedSettlements.is_active()
-        && refund.settled.is_some()
-        && is_flushed(records, keys::refund(&refund.payment))
-}
-
-/// Whether `key` is absent from the active write buffer.
-fn is_flushed(records: &Records<'_, WriteBehind>, key: Vec<u8>) -> bool {
-    records.source.buffers()[0].find(&keys::in_ledger(records.drill, key), |_| ()).is_none()
+    match R::TABLE {
+        // Bug 18.
+        Table::Payments => Bug::ForgetUncachedPayments.is_active() && is_flushed(),
+        // Bug 51.
+        Table::Stampings => RepeatBug::ForgetUncachedStampings.is_active() && is_flushed(),
+        // Bug 52.
+        Table::Refunds => {
+            RepeatBug::ForgetUncachedSettlements.is_active() && is_flushed() && is_settled()
+        }
+        _ => false,
+    }
 }

@@ -7,11 +7,12 @@
 use stampede_domain::ledger::payment_ids::other_spellings;
 use stampede_domain::stamping::reference::{order_index_key, stamping_key};
 use stampede_domain::stamping::{DocumentRef, StampSource};
-use stampede_domain::{AccountId, Command, DocumentDigest, DrillId, OrderId, PaymentName};
+use stampede_domain::{
+    AccountId, Command, DocumentDigest, DrillId, Order, OrderId, Payment, PaymentName, Stamping,
+};
 
 use super::indexes::AccountIndex;
 use super::source::Records;
-use super::view;
 use super::write_behind::WriteBehind;
 use crate::keys::Key;
 use crate::{CommittedEntry, EntryBody, StorageError, limits};
@@ -33,7 +34,7 @@ impl Wanted<'_> {
 
 fn want_payment(name: &PaymentName, want: &mut impl FnMut(Key)) {
     for spelling in std::iter::once(name).chain(&other_spellings(name)) {
-        want(Key::payment(spelling));
+        want(Key::of::<Payment>(spelling));
         want(Key::alias(spelling));
     }
 }
@@ -71,7 +72,7 @@ impl Stamp {
                 }
             }
             StampSource::Order(id) => {
-                if let Some(order) = view::order(records, *id)? {
+                if let Some(order) = records.get::<Order>(id)? {
                     self.want_account(&order.account, &mut want);
                     // Prefetch this key even without a reference if the order has stampings,
                     // because the request may repeat a stamping that had a reference.
@@ -94,8 +95,8 @@ impl Stamp {
     }
 
     fn want_order(&self, order: OrderId, mut want: impl FnMut(Key)) {
-        want(Key::order(order));
-        want(Key::stamping(order, stamping_key(self.document, self.reference)));
+        want(Key::of::<Order>(&order));
+        want(Key::of::<Stamping>(&(order, stamping_key(self.document, self.reference))));
     }
 
     fn referenced_stampings_key(&self, account: &AccountId, order: OrderId) -> Key {
@@ -124,11 +125,11 @@ pub(super) fn prefetch(
         let mut want = |key| wanted.add(drill, key);
         let command = command.action();
         if let Command::PlaceOrder { order, account, .. } = command {
-            want(Key::order(*order));
+            want(Key::of::<Order>(order));
             want(Key::account_quota(account));
             want(Key::account_row(account));
         } else if let Some((payment, order, _, details)) = command.as_payment() {
-            want(Key::order(order));
+            want(Key::of::<Order>(&order));
             want_payment(payment, &mut want);
             if let Some(details) = details {
                 for id in details.exclusive_id.iter().chain(&details.other_ids) {
@@ -146,7 +147,8 @@ pub(super) fn prefetch(
     // A payment's account is known only once its order has been read, so the account's keys need a
     // second round.
     for (drill, order) in paid {
-        if let Some(order) = view::order(&Records { source: store, drill }, order)? {
+        let records = Records { source: store, drill };
+        if let Some(order) = records.get::<Order>(&order)? {
             wanted.add(drill, Key::account_row(&order.account));
             wanted.add(drill, Key::account_quota(&order.account));
             store.keep_decoded_order(drill, order);

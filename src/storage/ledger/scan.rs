@@ -10,12 +10,9 @@ use stampede_domain::{Change, DrillId, LedgerView, Totals};
 use super::RocksView;
 use super::source::{ReadSource, Records};
 use crate::audit::{AuditHash, Chain};
-use crate::codec::{
-    corrupt, decode_clerk_record, decode_correction, decode_endpoint, decode_order, decode_payment,
-    decode_policy, decode_quota, decode_refund, decode_seals, decode_series, decode_stamping,
-};
+use crate::codec::corrupt;
 use crate::files::rocks;
-use crate::keys::{self, Table};
+use crate::keys::{self, RECORD_TABLES, Table};
 use crate::{LedgerMeta, LogPosition, StateDigest, StorageError};
 
 /// A scan of one state. All its passes see the same records.
@@ -110,9 +107,7 @@ impl LedgerScan {
         }
     }
 
-    /// Calls `visit` on every record except the totals, until `visit` returns `Break`. The order is
-    /// key order: series, orders, payments, refunds, stampings, policies, corrections, approvals,
-    /// seals, quotas, endpoints.
+    /// Calls `visit` on every record except the totals, in key order, until it returns `Break`.
     ///
     /// # Errors
     /// A record could not be read.
@@ -120,35 +115,13 @@ impl LedgerScan {
         &self,
         mut visit: impl FnMut(Change) -> ControlFlow<()>,
     ) -> Result<(), StorageError> {
-        for_each_digested(&self.view.records(), Table::Series, |key, value| {
-            let record = match key.first() {
-                Some(&tag) if tag == Table::Series as u8 => Change::Series(decode_series(value)?),
-                Some(&tag) if tag == Table::Orders as u8 => Change::Order(decode_order(value)?),
-                Some(&tag) if tag == Table::Payments as u8 => {
-                    Change::Payment(decode_payment(value)?)
-                }
-                Some(&tag) if tag == Table::Refunds as u8 => {
-                    Change::Refund(Box::new(decode_refund(value)?))
-                }
-                Some(&tag) if tag == Table::Stampings as u8 => {
-                    Change::Stamping(decode_stamping(value)?)
-                }
-                Some(&tag) if tag == Table::Policies as u8 => Change::Policy(decode_policy(value)?),
-                Some(&tag) if tag == Table::Corrections as u8 => {
-                    Change::Correction(Box::new(decode_correction(value)?))
-                }
-                Some(&tag) if tag == Table::Approvals as u8 => {
-                    Change::Approval(Box::new(decode_clerk_record(value)?))
-                }
-                Some(&tag) if tag == Table::Seals as u8 => Change::Seals(decode_seals(value)?),
-                Some(&tag) if tag == Table::Quotas as u8 => Change::Quota(decode_quota(value)?),
-                Some(&tag) if tag == Table::Endpoints as u8 => {
-                    Change::Endpoint(Box::new(decode_endpoint(value)?))
-                }
-                _ => return Err(corrupt("ledger", "a key belongs to no table")),
-            };
-            Ok(visit(record))
-        })
+        let records = self.view.records();
+        for (table, decode) in RECORD_TABLES.iter().filter(|(table, _)| *table != Table::Totals) {
+            if for_each_record(&records, *table, |_, value| Ok(visit(decode(value)?)))?.is_break() {
+                break;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -177,10 +150,13 @@ fn add_ledger(
     digest: &mut StateDigest,
     records: &Records<'_, impl ReadSource>,
 ) -> Result<(), StorageError> {
-    for_each_digested(records, Table::Totals, |key, value| {
-        digest.add(&keys::in_ledger(records.drill, key.to_vec()), value);
-        Ok(ControlFlow::Continue(()))
-    })
+    for (table, _) in RECORD_TABLES {
+        let _ended = for_each_record(records, *table, |key, value| {
+            digest.add(&keys::in_ledger(records.drill, key.to_vec()), value);
+            Ok(ControlFlow::Continue(()))
+        })?;
+    }
+    Ok(())
 }
 
 /// Returns the drills that have a ledger, with one seek for each.
@@ -202,7 +178,7 @@ pub(super) fn all_drills(source: &impl ReadSource) -> Result<Vec<DrillId>, Stora
 /// Verifies the whole audit chain and returns its head.
 fn audit_head_of(source: &Records<'_, impl ReadSource>) -> Result<AuditHash, StorageError> {
     let mut chain = Chain::from_genesis();
-    let _ended = for_each_record(source, Table::Audit, Table::Audit, |key, value| {
+    let _ended = for_each_record(source, Table::Audit, |key, value| {
         let LogPosition { index, .. } = chain.follow_unread(value)?;
         if key != keys::audit(index) {
             return Err(corrupt(
@@ -215,31 +191,12 @@ fn audit_head_of(source: &Records<'_, impl ReadSource>) -> Result<AuditHash, Sto
     Ok(chain.head())
 }
 
-/// Visits the tables whose records the digest covers one by one, starting at `from`.
-fn for_each_digested(
-    source: &Records<'_, impl ReadSource>,
-    from: Table,
-    mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
-) -> Result<(), StorageError> {
-    for (from, through) in [
-        (from, Table::Policies),
-        (Table::Corrections, Table::Corrections),
-        (Table::Approvals, Table::Endpoints),
-    ] {
-        if for_each_record(source, from, through, &mut visit)?.is_break() {
-            break;
-        }
-    }
-    Ok(())
-}
-
 fn for_each_record(
     source: &Records<'_, impl ReadSource>,
-    from: Table,
-    through: Table,
+    table: Table,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<ControlFlow<()>, StorageError> {
-    let mut cursor = source.scan(from.start(), through.end());
+    let mut cursor = source.scan(table.start(), table.end());
     cursor.seek_to_first();
     while let Some((key, value)) = cursor.item() {
         if visit(key, value)?.is_break() {

@@ -10,7 +10,7 @@ use super::buffer::{BufferView, Item};
 use super::generation::Generation;
 use super::read_count::count_read;
 use crate::files::{io, rocks};
-use crate::keys::Key;
+use crate::keys::{Key, StoredRecord};
 use crate::{StorageError, keys};
 
 /// Returns the error for a read that needs the disk on a thread that must not block. The caller
@@ -190,6 +190,10 @@ pub(super) struct Records<'a, S> {
 impl<'a, S: ReadSource> Records<'a, S> {
     pub(super) const fn real(source: &'a S) -> Self {
         Self { source, drill: None }
+    }
+
+    pub(super) fn get<R: StoredRecord>(&self, key: &R::Key) -> Result<Option<R>, StorageError> {
+        self.read(Key::of::<R>(key), R::decode)
     }
 
     pub(super) fn read<R>(

@@ -10,7 +10,8 @@
 use std::sync::Arc;
 
 use stampede_domain::{
-    Command, DrillId, LedgerTime, OrderId, Outcome, PaymentName, Place, Reply, SettlementReference,
+    Command, DrillId, LedgerTime, OrderId, Outcome, Payment, PaymentName, Place, Reply,
+    SettlementReference,
 };
 
 use super::books::backfill::flushed_view;
@@ -58,7 +59,9 @@ impl<'a> TrailList<'a> {
     fn prefix(self, drill: Option<DrillId>) -> Vec<u8> {
         match self {
             Self::RefusalsOfOrder(order) => keys::trail_list(drill, b'o', order.as_bytes()),
-            Self::RefusalsOfPayment(name) => keys::trail_list(drill, b'p', &keys::payment(name)),
+            Self::RefusalsOfPayment(name) => {
+                keys::trail_list(drill, b'p', &keys::of::<Payment>(name))
+            }
             Self::CorrectionsOfOrder(order) => keys::trail_list(drill, b'c', order.as_bytes()),
         }
     }

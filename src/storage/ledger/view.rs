@@ -5,26 +5,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use rocksdb::{DB, DBRawIterator, ReadOptions};
-use stampede_domain::ledger::DrillView;
-use stampede_domain::payment::clerk_record::ClerkRecord;
-use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use stampede_domain::stamping::Seals;
+use stampede_domain::ledger::{DrillView, Fallible, LookUp};
 use stampede_domain::{
-    AccountId, Correction, DocumentDigest, DrillId, FeatureLevel, LedgerTime, LedgerView, Order,
-    OrderId, Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode,
-    StampNumber, Stamping, Totals,
+    AccountId, DocumentDigest, DrillId, FeatureLevel, LedgerTime, LedgerView, Order, OrderId,
+    Payment, PaymentId, PaymentName, Place, Refund, Series, SeriesCode, StampNumber, Stamping,
+    Totals,
 };
 
 use super::buffer::BufferView;
 use super::source::{Layers, ReadSource, Records, would_block};
 use super::{RefundsDue, indexes};
-use crate::codec::{
-    corrupt, decode_clerk_record, decode_correction, decode_endpoint, decode_meta, decode_order,
-    decode_payment, decode_policy, decode_quota, decode_refund, decode_seals, decode_series,
-    decode_stamping, decode_totals,
-};
+use crate::codec::{Encoding, corrupt, decode_meta};
 use crate::files::rocks;
-use crate::keys::{self, Key, Table};
+use crate::keys::{self, Key, StoredRecord, Table};
 use crate::{LedgerMeta, LedgerState, StorageError, planted};
 
 /// The state after an apply. New readers see it until the next apply is published.
@@ -209,43 +202,23 @@ impl LedgerState for RocksView {
     }
 }
 
-impl LedgerView for RocksView {
+impl Fallible for RocksView {
     type Error = StorageError;
+}
 
-    fn series(&self, code: SeriesCode) -> Result<Option<Series>, StorageError> {
-        series(&self.records(), code)
+impl<R: StoredRecord> LookUp<R> for RocksView {
+    fn look_up(&self, key: &R::Key) -> Result<Option<R>, StorageError> {
+        self.records().get(key)
     }
+}
 
+impl LedgerView for RocksView {
     fn first_series(&self) -> Result<Option<Series>, StorageError> {
         Ok(first_series(&self.records(), 1)?.pop())
     }
 
     fn series_list(&self) -> Result<Vec<Series>, StorageError> {
         self.all_series()
-    }
-
-    fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
-        order(&self.records(), id)
-    }
-
-    fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        payment(&self.records(), name)
-    }
-
-    fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        refund(&self.records(), payment)
-    }
-
-    fn stamping(
-        &self,
-        order: OrderId,
-        document: DocumentDigest,
-    ) -> Result<Option<Stamping>, StorageError> {
-        stamping(&self.records(), order, document)
-    }
-
-    fn policy(&self, version: u32) -> Result<Option<Policy>, StorageError> {
-        policy(&self.records(), version)
     }
 
     fn totals(&self) -> Result<Totals, StorageError> {
@@ -290,30 +263,6 @@ impl LedgerView for RocksView {
         self::alias(&self.records(), alias)
     }
 
-    fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
-        correction(&self.records(), entry)
-    }
-
-    fn seals(
-        &self,
-        series: SeriesCode,
-        number: StampNumber,
-    ) -> Result<Option<Seals>, StorageError> {
-        seals(&self.records(), series, number)
-    }
-
-    fn endpoint(&self, portal: PortalName) -> Result<Option<Endpoint>, StorageError> {
-        endpoint(&self.records(), portal)
-    }
-
-    fn quota(&self, holder: &QuotaHolder) -> Result<Option<Quota>, StorageError> {
-        quota(&self.records(), holder)
-    }
-
-    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, StorageError> {
-        clerk_record(&self.records(), payment)
-    }
-
     fn unapplied_payments(
         &self,
         order: OrderId,
@@ -356,90 +305,11 @@ pub(super) fn stored_meta(db: &DB) -> Result<LedgerMeta, StorageError> {
     Ok(Records::real(db).read(keys::META, decode_meta)?.unwrap_or_default())
 }
 
-pub(super) fn series(
-    source: &Records<'_, impl ReadSource>,
-    code: SeriesCode,
-) -> Result<Option<Series>, StorageError> {
-    source.read(keys::series(code), decode_series)
-}
-
-pub(super) fn order(
-    source: &Records<'_, impl ReadSource>,
-    id: OrderId,
-) -> Result<Option<Order>, StorageError> {
-    source.read(Key::order(id), decode_order)
-}
-
-pub(super) fn payment(
-    source: &Records<'_, impl ReadSource>,
-    name: &PaymentName,
-) -> Result<Option<Payment>, StorageError> {
-    source.read(Key::payment(name), decode_payment)
-}
-
-pub(super) fn refund(
-    source: &Records<'_, impl ReadSource>,
-    payment: &PaymentName,
-) -> Result<Option<Refund>, StorageError> {
-    source.read(keys::refund(payment), decode_refund)
-}
-
 pub(super) fn alias(
     source: &Records<'_, impl ReadSource>,
     alias: &PaymentName,
 ) -> Result<Option<PaymentId>, StorageError> {
     source.read(Key::alias(alias), keys::decode_alias_value)
-}
-
-pub(super) fn correction(
-    source: &Records<'_, impl ReadSource>,
-    entry: Place,
-) -> Result<Option<Correction>, StorageError> {
-    source.read(keys::correction(entry), decode_correction)
-}
-
-pub(super) fn clerk_record(
-    source: &Records<'_, impl ReadSource>,
-    payment: &PaymentName,
-) -> Result<Option<ClerkRecord>, StorageError> {
-    source.read(Key::clerk_record(payment), decode_clerk_record)
-}
-
-pub(super) fn endpoint(
-    source: &Records<'_, impl ReadSource>,
-    portal: PortalName,
-) -> Result<Option<Endpoint>, StorageError> {
-    source.read(keys::endpoint(portal), decode_endpoint)
-}
-
-pub(super) fn quota(
-    source: &Records<'_, impl ReadSource>,
-    holder: &QuotaHolder,
-) -> Result<Option<Quota>, StorageError> {
-    source.read(Key::quota(holder), decode_quota)
-}
-
-pub(super) fn seals(
-    source: &Records<'_, impl ReadSource>,
-    series: SeriesCode,
-    number: StampNumber,
-) -> Result<Option<Seals>, StorageError> {
-    source.read(keys::seals(series, number), decode_seals)
-}
-
-pub(super) fn stamping(
-    source: &Records<'_, impl ReadSource>,
-    order: OrderId,
-    document: DocumentDigest,
-) -> Result<Option<Stamping>, StorageError> {
-    source.read(Key::stamping(order, document), decode_stamping)
-}
-
-pub(super) fn policy(
-    source: &Records<'_, impl ReadSource>,
-    version: u32,
-) -> Result<Option<Policy>, StorageError> {
-    source.read(keys::policy(version), decode_policy)
 }
 
 pub(super) fn document(
@@ -466,7 +336,7 @@ pub(super) fn refunds_due(
     while found.len() < limit
         && let Some(key) = cursor.value()
     {
-        let record = source.read(key, decode_refund)?;
+        let record = source.read(key, Refund::decode)?;
         let due = record.filter(|it| it.settled.is_none() || planted::hides_lost_payments());
         found.push(due.ok_or_else(|| {
             corrupt("index of refunds due", "refers to a refund that is not due")
@@ -484,7 +354,7 @@ pub(super) fn refunds_due(
 }
 
 pub(super) fn totals(source: &Records<'_, impl ReadSource>) -> Result<Totals, StorageError> {
-    Ok(source.read(keys::TOTALS, decode_totals)?.unwrap_or_default())
+    Ok(source.get::<Totals>(&())?.unwrap_or_default())
 }
 
 pub(super) fn all_series(
@@ -503,7 +373,7 @@ pub(super) fn first_series(
     while found.len() < limit
         && let Some(bytes) = cursor.value()
     {
-        found.push(decode_series(bytes)?);
+        found.push(Series::decode(bytes)?);
         cursor.next();
     }
     cursor.status().map_err(rocks("read the ledger"))?;
@@ -550,7 +420,7 @@ pub(super) fn unpaid_order(
     key: &[u8],
 ) -> Result<Order, StorageError> {
     let (at, id) = keys::decode_expiry(key)?;
-    let indexed = order(source, id)?.filter(Order::is_awaiting_payment);
+    let indexed = source.get::<Order>(&id)?.filter(Order::is_awaiting_payment);
     indexed
         .filter(|order| order.reserved_until == at || !indexes::cross_check::is_enabled())
         .ok_or_else(|| {

@@ -1,14 +1,12 @@
 //! The writer thread's view of a ledger, which includes the entries that are not yet published.
 
+use std::any::Any;
+
 use stampede_base::return_if_planted;
-use stampede_domain::ledger::DrillView;
-use stampede_domain::payment::clerk_record::ClerkRecord;
-use stampede_domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
-use stampede_domain::stamping::Seals;
+use stampede_domain::ledger::{DrillView, Fallible, LookUp};
 use stampede_domain::{
-    AccountId, Correction, DocumentDigest, DrillId, FeatureLevel, LedgerTime, LedgerView, Order,
-    OrderId, Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode,
-    StampNumber, Stamping, Totals,
+    AccountId, DocumentDigest, DrillId, FeatureLevel, LedgerTime, LedgerView, Order, OrderId,
+    Payment, PaymentId, PaymentName, Place, Refund, Series, SeriesCode, StampNumber, Stamping,
 };
 
 use super::indexes::{self, cross_check};
@@ -17,6 +15,7 @@ use super::source::Records;
 use super::view::{self, Watermarks};
 use super::write_behind::WriteBehind;
 use crate::StorageError;
+use crate::keys::StoredRecord;
 
 pub(super) struct WriterView<'a> {
     pub(super) records: Records<'a, WriteBehind>,
@@ -27,53 +26,39 @@ pub(super) struct WriterView<'a> {
     pub(super) level: FeatureLevel,
 }
 
-impl LedgerView for WriterView<'_> {
-    type Error = StorageError;
-
-    fn series(&self, code: SeriesCode) -> Result<Option<Series>, StorageError> {
-        view::series(&self.records, code)
+impl WriterView<'_> {
+    /// Takes the copy of a record that the prefetch has decoded. Only orders have such copies, and
+    /// the compiler resolves the comparisons of types.
+    fn take_decoded<R: StoredRecord>(&self, key: &R::Key) -> Option<R> {
+        let mut record: Option<R> = None;
+        let order = (&mut record as &mut dyn Any).downcast_mut::<Option<Order>>()?;
+        let id = (key as &dyn Any).downcast_ref::<OrderId>()?;
+        *order = self.records.source.take_decoded_order(self.records.drill, *id);
+        record
     }
+}
 
+impl Fallible for WriterView<'_> {
+    type Error = StorageError;
+}
+
+impl<R: StoredRecord> LookUp<R> for WriterView<'_> {
+    fn look_up(&self, key: &R::Key) -> Result<Option<R>, StorageError> {
+        return_if_planted!(planted::forgets::<R>(&self.records, key), Ok(None));
+        match self.take_decoded(key) {
+            Some(record) => Ok(Some(record)),
+            None => self.records.get(key),
+        }
+    }
+}
+
+impl LedgerView for WriterView<'_> {
     fn first_series(&self) -> Result<Option<Series>, StorageError> {
         Ok(view::first_series(&self.records, 1)?.pop())
     }
 
     fn series_list(&self) -> Result<Vec<Series>, StorageError> {
         view::all_series(&self.records)
-    }
-
-    fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
-        match self.records.source.take_decoded_order(self.records.drill, id) {
-            Some(order) => Ok(Some(order)),
-            None => view::order(&self.records, id),
-        }
-    }
-
-    fn payment(&self, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
-        return_if_planted!(planted::forgets_payment(&self.records, name), Ok(None));
-        view::payment(&self.records, name)
-    }
-
-    fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        let refund = view::refund(&self.records, payment)?;
-        Ok(refund.filter(|refund| !planted::forgets_refund(&self.records, refund)))
-    }
-
-    fn stamping(
-        &self,
-        order: OrderId,
-        document: DocumentDigest,
-    ) -> Result<Option<Stamping>, StorageError> {
-        return_if_planted!(planted::forgets_stamping(&self.records, order, document), Ok(None));
-        view::stamping(&self.records, order, document)
-    }
-
-    fn policy(&self, version: u32) -> Result<Option<Policy>, StorageError> {
-        view::policy(&self.records, version)
-    }
-
-    fn totals(&self) -> Result<Totals, StorageError> {
-        view::totals(&self.records)
     }
 
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
@@ -126,30 +111,6 @@ impl LedgerView for WriterView<'_> {
             cross_check::found_alias(&self.records, alias, id)?;
         }
         Ok(found)
-    }
-
-    fn correction(&self, entry: Place) -> Result<Option<Correction>, StorageError> {
-        view::correction(&self.records, entry)
-    }
-
-    fn seals(
-        &self,
-        series: SeriesCode,
-        number: StampNumber,
-    ) -> Result<Option<Seals>, StorageError> {
-        view::seals(&self.records, series, number)
-    }
-
-    fn endpoint(&self, portal: PortalName) -> Result<Option<Endpoint>, StorageError> {
-        view::endpoint(&self.records, portal)
-    }
-
-    fn quota(&self, holder: &QuotaHolder) -> Result<Option<Quota>, StorageError> {
-        view::quota(&self.records, holder)
-    }
-
-    fn clerk_record(&self, payment: &PaymentName) -> Result<Option<ClerkRecord>, StorageError> {
-        view::clerk_record(&self.records, payment)
     }
 
     fn unapplied_payments(

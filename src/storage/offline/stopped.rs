@@ -207,7 +207,7 @@ impl StoppedNode {
     pub fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
         self.unapplied_orders
             .get(&id)
-            .map_or_else(|| self.ledger.view().order(id), |order| Ok(Some(order.clone())))
+            .map_or_else(|| self.ledger.view().get::<Order>(&id), |order| Ok(Some(order.clone())))
     }
 
     /// Returns the order that a payment names, as of [`Self::last_index`].

@@ -12,8 +12,8 @@ use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
-    Quantity, Rupiah, SeriesCode, StampNumber,
+    AccountId, Command, DocumentDigest, Gateway, LedgerTime, Order, OrderId, PaymentId,
+    PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
 };
 use stampede_storage::codec::entry_to_proto;
 use stampede_storage::proto::{Fork, Integrity, Repair};
@@ -338,7 +338,7 @@ fn same_entries_with_other_outcomes_are_divergence_until_an_entry_differs() {
     // No compression library is compiled in.
     options.set_compression_type(rocksdb::DBCompressionType::None);
     let generation = ledger.join(fs::read_to_string(ledger.join("CURRENT")).unwrap().trim());
-    rocksdb::DB::open(&options, generation).unwrap().delete(keys::order(order)).unwrap();
+    rocksdb::DB::open(&options, generation).unwrap().delete(keys::of::<Order>(&order)).unwrap();
     [&intact, &damaged].into_iter().for_each(|dir| append(dir, 0, vec![payment(order, 1)], true));
 
     let found = compare(&old, &[&intact, &damaged], 12, &["diverged", "no fork"]);

@@ -3,7 +3,7 @@
 
 use prost::Message;
 use serde_json::json;
-use stampede_domain::OrderId;
+use stampede_domain::{Order, OrderId};
 use stampede_storage::keys;
 use stampede_storage::proto::OrderRecord;
 use stampede_test_support::machine;
@@ -20,7 +20,8 @@ use crate::support::steps::Steps as _;
 /// show the change.
 pub(super) fn backdate_order(order: &str, cluster: &Cluster, node: u64) {
     let db = open_ledger(cluster, node);
-    let key = keys::order(OrderId::from_bytes(*order.parse::<uuid::Uuid>().unwrap().as_bytes()));
+    let key =
+        keys::of::<Order>(&OrderId::from_bytes(*order.parse::<uuid::Uuid>().unwrap().as_bytes()));
     let mut record = OrderRecord::decode(db.get(&key).unwrap().unwrap().as_slice()).unwrap();
     record.placed_at_ms -= 1;
     db.put(&key, record.encode_to_vec()).unwrap();

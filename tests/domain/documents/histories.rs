@@ -6,12 +6,13 @@ use rand::seq::{IndexedRandom, IteratorRandom};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede_domain::invariants::{Tables, account_indexes_match_records, violations};
+use stampede_domain::stamping::Seals;
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Place,
-    Refusal, Reply, Stamping, apply,
+    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, Outcome,
+    Place, Refusal, Reply, Stamping, apply,
 };
 
 use super::{of_account, of_order, seal};
@@ -31,7 +32,7 @@ fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
     let reference = REFERENCES.choose(rng).unwrap();
     let id = format!("p{order}");
     // Most seals are of the oldest stamping, so that its list fills up.
-    let stampings = || ledger.all_stampings();
+    let stampings = || ledger.all::<Stamping>();
     let stamping = if rng.random_ratio(1, 4) {
         stampings().choose(rng)
     } else {
@@ -39,7 +40,7 @@ fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
     };
     match (rng.random_range(0..40), stamping) {
         (0..5, _) => place(order, ACCOUNTS[usize::from(order == 0)], "A24", 3),
-        (5..10, _) if ledger.peek_order(order_id(order)).is_some() => {
+        (5..10, _) if ledger.peek::<Order>(&order_id(order)).is_some() => {
             pay(&id, order, 3 * FACE_VALUE_IDR)
         }
         (10, _) if on == 0 => void(order),
@@ -65,7 +66,7 @@ fn expected_stamp(
     place: Place,
     (source, digest, reference): (StampSource, DocumentDigest, Option<DocumentRef>),
 ) -> Reply {
-    let account_of = |order| ledger.peek_order(order).map(|order| order.account.clone());
+    let account_of = |order| ledger.peek::<Order>(&order).map(|order| order.account.clone());
     let (order, account, unstamped) = match source {
         StampSource::Order(order) => (
             Some(order),
@@ -76,7 +77,7 @@ fn expected_stamp(
             (None, Some(account.clone()), stamp_from(account.as_str(), 99))
         }
     };
-    let own = || ledger.all_stampings().filter(|it| account_of(it.order) == account);
+    let own = || ledger.all::<Stamping>().filter(|it| account_of(it.order) == account);
     let is_of_order = |it: &&Stamping| order.is_none_or(|order| it.order == order);
     let earlier = match reference {
         Some(_) => own().find(|it| it.reference == reference),
@@ -113,7 +114,7 @@ fn expected_seal(
     model: &mut SealModel,
 ) -> Reply {
     if !ledger
-        .all_stampings()
+        .all::<Stamping>()
         .any(|it| (it.number, it.document) == (sealed.number, sealed.document))
     {
         return refused(place, Refusal::StampNotOnDocument);
@@ -185,8 +186,8 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<String, u32>) -> Vec<(u64, Com
             answered.extend((!is_refused).then(|| (command.clone(), reply)));
         }
         assert_eq!(violations(&ledger), [], "seed {seed}: {command:?}");
-        for earlier in before.seals_by_stamp().map(Result::unwrap) {
-            let Ok(later) = ledger.seals(earlier.series, earlier.number);
+        for earlier in before.rows::<Seals>().map(Result::unwrap) {
+            let Ok(later) = ledger.get::<Seals>(&(earlier.series, earlier.number));
             assert_eq!(seals_only_grew(Some(&earlier), later.as_ref()), Ok(()), "seed {seed}");
         }
         entries.push((1, command));
@@ -218,10 +219,14 @@ fn replies_match_the_model_alone_in_batches_and_when_repeated() {
             Ok(Vec::new()),
             "seed {seed}"
         );
-        for stamping in whole.0.all_stampings() {
+        for stamping in whole.0.all::<Stamping>() {
             let Stamping { series, number, .. } = *stamping;
             assert_eq!(overlay.stamping_with(series, number), Ok(Some(*stamping)), "seed {seed}");
-            assert_eq!(overlay.seals(series, number), whole.0.seals(series, number), "seed {seed}");
+            assert_eq!(
+                overlay.get::<Seals>(&(series, number)),
+                whole.0.get::<Seals>(&(series, number)),
+                "seed {seed}"
+            );
         }
     }
     // A stamp is from an order or an account, with or without a reference, and new or repeated.

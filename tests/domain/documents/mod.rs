@@ -4,11 +4,12 @@ mod histories;
 mod restores;
 
 use stampede_domain::recovery::RecoveryCommand;
+use stampede_domain::stamping::Seals;
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    AccountId, Command, DrillId, FeatureLevel, LedgerView, Outcome, Refusal, Role,
+    AccountId, Command, DrillId, FeatureLevel, LedgerView, Outcome, Refusal, Role, Stamping,
 };
 
 use crate::properties::play_one_by_one;
@@ -105,7 +106,7 @@ fn new_reference_stamps_a_stamped_document_and_a_request_without_one_does_not() 
         (stamp_document(2, 7), stamped(102)),
     ]));
     assert_eq!(
-        ledger.all_stampings().filter(|stamping| stamping.document == document(7)).count(),
+        ledger.all::<Stamping>().filter(|stamping| stamping.document == document(7)).count(),
         5
     );
 }
@@ -195,7 +196,7 @@ fn stamp_on_its_document_takes_eight_files_once_each() {
         (seal(102, 7, 21), sealed(1)),
     ];
     let ledger = play(after_three_sales(first.into_iter().chain(more).chain(last)));
-    let Ok(seals) = ledger.seals(series_code("A24"), stamp(100));
+    let Ok(seals) = ledger.get::<Seals>(&(series_code("A24"), stamp(100)));
     assert!(seals.unwrap().files.iter().map(|seal| seal.file).eq((21..=28).map(document)));
     assert_eq!(ledger.totals().map(|totals| totals.stampings), Ok(2));
 }

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use stampede_domain::recovery::{LostStamping, RecoveryCommand, RecoveryTerms};
 use stampede_domain::restore::{Discarded, FloorError, gaps};
+use stampede_domain::stamping::Seals;
 use stampede_domain::stamping::reference::DocumentRef;
-use stampede_domain::{Command, LedgerView, Outcome, Refusal, Role};
+use stampede_domain::{Command, LedgerView, Order, Outcome, Refusal, Role};
 
 use super::{of_account, of_order, seal, sealed_file};
 use crate::recovery::{Story, lost_stamping, restored, stamped, with_traffic_held};
@@ -25,12 +26,12 @@ fn lost_seal(number: u64, on: u8, file: u8) -> Command {
 }
 
 fn files_of(story: &Story, number: u64) -> Vec<u8> {
-    let Ok(seals) = story.ledger.seals(series_code("A24"), stamp(number));
+    let Ok(seals) = story.ledger.get::<Seals>(&(series_code("A24"), stamp(number)));
     seals.into_iter().flat_map(|seals| seals.files).map(|seal| seal.file.as_bytes()[0]).collect()
 }
 
 fn used_stamps(story: &Story) -> u32 {
-    story.ledger.peek_order(order_id(1)).unwrap().stamped()
+    story.ledger.peek::<Order>(&order_id(1)).unwrap().stamped()
 }
 
 #[test]

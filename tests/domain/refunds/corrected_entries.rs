@@ -2,6 +2,7 @@
 
 use stampede_domain::CorrectionReason;
 use stampede_domain::limits::CORRECTED_ENTRIES_MAX;
+use stampede_domain::payment::clerk_record::ClerkRecord;
 
 use super::*;
 
@@ -117,7 +118,7 @@ fn one_id_keeps_a_bounded_number_of_corrected_entries() {
 fn level_four_keeps_no_corrected_entry() {
     let mut books = Books::of([pay("p", 1, 5_000)]);
     run_at(&mut books, FeatureLevel::FOUR, &correct("p", 10));
-    assert_eq!(books.ledger.clerk_record(&payment_name("p")), Ok(None));
+    assert_eq!(books.ledger.get::<ClerkRecord>(&payment_name("p")), Ok(None));
 
     assert_level_too_low(&books.ledger, FeatureLevel::FOUR, &allow(10));
     books.does([pay("p", 1, 5_000)]);

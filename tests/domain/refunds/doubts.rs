@@ -1,5 +1,6 @@
 //! Notes on open attempts, doubts, temporary failures, and refunds that may have been paid twice.
 
+use stampede_domain::Payment;
 use stampede_domain::refund::payout::{AttemptNote, AttemptNotes, Payout};
 
 use super::*;
@@ -18,7 +19,7 @@ fn payout(books: &Books) -> &Payout {
 
 fn is_offered_to_clerks(books: &Books) -> bool {
     let Ok(totals) = books.ledger.totals();
-    let payment = books.ledger.peek_payment(&payment_name("p")).unwrap();
+    let payment = books.ledger.peek::<Payment>(&payment_name("p")).unwrap();
     let context = totals.refund_context(LedgerTime(books.now_ms));
     let Ok(status) = context.status_in(&books.ledger, books.refund(), payment);
     status.is_payable_by_hand()
@@ -184,7 +185,7 @@ fn refund_that_waits_for_a_clerk_can_come_into_doubt_from_level_four() {
 
 /// Returns the log index and the amount of each assumed duplicate.
 fn assumed_duplicates(books: &Books) -> Vec<(u64, u64)> {
-    let payment = books.ledger.peek_payment(&payment_name("p")).unwrap();
+    let payment = books.ledger.peek::<Payment>(&payment_name("p")).unwrap();
     let duplicates = books.refund().assumed_duplicates(payment);
     duplicates.iter().map(|it| (it.settlement.place.log_index, it.amount.as_idr())).collect()
 }

@@ -18,8 +18,8 @@ use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::{Payer, RefundContext, RefundState};
 use stampede_domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Place, Refund, Refusal,
-    Role, Rupiah, SettlementReference, apply,
+    Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Payment, Place, Refund,
+    Refusal, Role, Rupiah, SettlementReference, apply,
 };
 
 use crate::books::Books;
@@ -40,7 +40,7 @@ impl Books {
 
     /// The refund of payment `p`.
     fn refund(&self) -> &Refund {
-        self.ledger.peek_refund(&payment_name("p")).unwrap()
+        self.ledger.peek::<Refund>(&payment_name("p")).unwrap()
     }
 
     fn status(&self, id: &str) -> (RefundState, Payer, Option<Obstacle>) {
@@ -53,8 +53,8 @@ impl Books {
         };
         let Ok(status) = context.status_in(
             &self.ledger,
-            self.ledger.peek_refund(&name).unwrap(),
-            self.ledger.peek_payment(&name).unwrap(),
+            self.ledger.peek::<Refund>(&name).unwrap(),
+            self.ledger.peek::<Payment>(&name).unwrap(),
         );
         (status.state, status.payer, status.obstacle)
     }

@@ -1,7 +1,7 @@
 //! Refunds of an order that has several payments. The refund in question is that of `midtrans/p`.
 
-use stampede_domain::PaymentDetails;
 use stampede_domain::payment::method::PaymentMethod;
+use stampede_domain::{Payment, PaymentDetails, Refund};
 
 use super::*;
 
@@ -91,8 +91,8 @@ fn two_manual_payments_may_be_the_same_money() {
     let second = pay_through("manual", "other-receipt", 1, PRICE);
     let books = Books::of([by_hand(PRICE), second.clone()]);
     let name = second.as_payment().unwrap().0;
-    let refund = books.ledger.peek_refund(name).unwrap();
-    let payment = books.ledger.peek_payment(name).unwrap();
+    let refund = books.ledger.peek::<Refund>(name).unwrap();
+    let payment = books.ledger.peek::<Payment>(name).unwrap();
 
     let Ok(totals) = books.ledger.totals();
     let Ok(status) = totals.refund_context(LedgerTime(1)).status_in(&books.ledger, refund, payment);

@@ -20,7 +20,7 @@ use rand::RngExt;
 use stampede_consensus::{Consistency, RetryReason, SubmitError};
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerView, OrderId, Outcome, PaymentId,
+    AccountId, Command, DocumentDigest, Gateway, LedgerView, Order, OrderId, Outcome, PaymentId,
     PaymentName, PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah, SeriesCode,
     SettlementReference, StampNumber,
 };
@@ -465,7 +465,7 @@ impl Workload {
         }
         self.world.count("reads");
         trace!(self.world, "client reads {order} at n{node_id}, good for {}", read.index);
-        match read.view.order(order) {
+        match read.view.get::<Order>(&order) {
             Ok(found) => self.oracle.read(floor, read.index, order, found.as_ref()),
             Err(error) => self.world.violate("ReadFailed", error.to_string()),
         }

@@ -1,10 +1,12 @@
 //! Samples of the notes on a refund's attempt, which only feature level 3 stores.
 
 use prost::Message;
+use stampede_domain::Refund;
 use stampede_domain::refund::command::RefundStep;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::{AttemptNote, AttemptNotes};
 use stampede_storage::codec;
+use stampede_storage::codec::Encoding;
 
 use super::refunds;
 use crate::support::payment_name;
@@ -33,8 +35,8 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let (_, mut refund) = refunds().remove(0);
     let obstacle = Some(Obstacle::OutcomeUnknown);
     refund.payout.notes = AttemptNotes { obstacle, recipient: Some(RECIPIENT) };
-    let stored = codec::encode_refund(&refund);
-    assert_eq!(codec::decode_refund(&stored).unwrap(), refund);
+    let stored = refund.encode();
+    assert_eq!(Refund::decode(&stored).unwrap(), refund);
     all.push(("refund with notes", stored));
     all
 }

@@ -3,8 +3,9 @@
 use prost::Message;
 use stampede_domain::payment::clerk_record::{ClerkRecord, CorrectedEntry, EntryContent};
 use stampede_domain::refund::command::{RefundCommand, RefundStep};
-use stampede_domain::{Change, Command, OrderId, Place, Rupiah, SettlementReference};
+use stampede_domain::{Change, Command, OrderId, Place, Refund, Rupiah, SettlementReference};
 use stampede_storage::codec;
+use stampede_storage::codec::Encoding;
 use stampede_storage::digest::EncodedRecord;
 
 use super::refunds;
@@ -24,8 +25,8 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let (_, mut refund) = refunds().remove(0);
     refund.payout.checked = Some(entry);
     refund.payout.step_index = 301;
-    let stored = codec::encode_refund(&refund);
-    assert_eq!(codec::decode_refund(&stored).unwrap(), refund);
+    let stored = refund.encode();
+    assert_eq!(Refund::decode(&stored).unwrap(), refund);
     all.push(("refund that a clerk has checked", stored));
 
     let amount = Rupiah::from_idr(24_000);
@@ -42,6 +43,9 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
         corrected(EntryContent::Settlement { amount, reference }),
     ];
     let record = ClerkRecord { payment: payment_name(5), approval: None, corrected };
-    all.push(("corrected entries", EncodedRecord::of(&Change::Approval(Box::new(record))).value));
+    all.push((
+        "corrected entries",
+        EncodedRecord::of(&Change::ClerkRecord(Box::new(record))).value,
+    ));
     all
 }

@@ -5,13 +5,15 @@ use stampede_domain::caller::{Caller, Credential, Role, ShortText};
 use stampede_domain::serial_keys::KeyRotation;
 use stampede_domain::series::{SerialGap, SeriesTerms};
 use stampede_domain::{
-    AccountId, Change, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, LedgerView,
-    MemoryLedger, Outcome, PaymentDetails, Place, Refusal, Reply, ReversalKind, ReversedAmount,
-    Rupiah, Series, SettlementReference, StampNumber, Totals, apply,
+    AccountId, Change, Command, Correction, CorrectionReason, DrillId, FeatureLevel, LedgerTime,
+    LedgerView, MemoryLedger, Order, Outcome, Payment, PaymentDetails, Place, Refund, Refusal,
+    Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber, Totals,
+    apply,
 };
 use stampede_storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede_storage::cluster::ClusterOutcome;
+use stampede_storage::codec::Encoding;
 use stampede_storage::digest::EncodedRecord;
 use stampede_storage::{ClusterCommand, ClusterState, CommandBatch, LedgerMeta, codec};
 
@@ -25,10 +27,10 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let mut all = vec![
         ("meta at level 1", codec::encode_meta(&raised_meta())),
         ("audit raise level", codec::encode_audit_record(&audit_record(raise_level()))),
-        ("series with a gap", codec::encode_series(&series_with_gap())),
-        ("totals after a restore", codec::encode_totals(&restored_totals())),
+        ("series with a gap", series_with_gap().encode()),
+        ("totals after a restore", restored_totals().encode()),
         ("audit restore", codec::encode_audit_record(&audit_record(restore()))),
-        ("totals after a key rotation", codec::encode_totals(&rotated_totals())),
+        ("totals after a key rotation", rotated_totals().encode()),
         ("audit key rotation", codec::encode_audit_record(&audit_record(rotation()))),
     ];
     all.extend(
@@ -166,12 +168,12 @@ fn reversals_and_corrections_round_trip() {
     for change in ledger.into_changes() {
         let bytes = EncodedRecord::of(&change).value;
         let decoded = match &change {
-            Change::Order(_) => codec::decode_order(&bytes).map(Change::Order),
-            Change::Payment(_) => codec::decode_payment(&bytes).map(Change::Payment),
-            Change::Refund(_) => codec::decode_refund(&bytes).map(Box::new).map(Change::Refund),
-            Change::Totals(_) => codec::decode_totals(&bytes).map(Box::new).map(Change::Totals),
+            Change::Order(_) => Order::decode(&bytes).map(Change::Order),
+            Change::Payment(_) => Payment::decode(&bytes).map(Change::Payment),
+            Change::Refund(_) => Refund::decode(&bytes).map(Box::new).map(Change::Refund),
+            Change::Totals(_) => Totals::decode(&bytes).map(Box::new).map(Change::Totals),
             Change::Correction(_) => {
-                codec::decode_correction(&bytes).map(Box::new).map(Change::Correction)
+                Correction::decode(&bytes).map(Box::new).map(Change::Correction)
             }
             _ => continue,
         };

@@ -4,6 +4,7 @@ use prost::Message;
 use stampede_domain::series::{StateChange, StateSetting};
 use stampede_domain::{Command, Outcome, Reply, Series, SeriesState};
 use stampede_storage::codec;
+use stampede_storage::codec::Encoding;
 
 use super::{place, series};
 use crate::support::series_code;
@@ -23,8 +24,8 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
 
     let setting = StateSetting { state: SeriesState::Paused, version: 5, place: place(9) };
     let paused = Series { setting: Some(setting), ..series() };
-    let stored = codec::encode_series(&paused);
-    assert_eq!(codec::decode_series(&stored).unwrap(), paused);
+    let stored = paused.encode();
+    assert_eq!(Series::decode(&stored).unwrap(), paused);
     all.push(("paused series", stored));
     all
 }

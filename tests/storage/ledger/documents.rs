@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use stampede_domain::invariants::{
     Tables as _, Violation, account_indexes_match_records, violations,
 };
+use stampede_domain::stamping::Seals;
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
@@ -45,8 +46,8 @@ pub(super) fn random_stamp(dice: &mut Dice, order: u64) -> Command {
 pub(super) fn random_seal(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
     let known = match dice.below(40) {
         // The oldest gets many, so that its list fills up.
-        30.. => ledger.all_stampings().min_by_key(|stamping| stamping.place),
-        nth => ledger.all_stampings().nth(usize::try_from(nth).unwrap()),
+        30.. => ledger.all::<Stamping>().min_by_key(|stamping| stamping.place),
+        nth => ledger.all::<Stamping>().nth(usize::try_from(nth).unwrap()),
     };
     let guessed =
         (series_code(0), StampNumber::new(dice.below(40)).unwrap(), document(dice.below(2)));
@@ -110,21 +111,21 @@ async fn references_and_seals_leave_records_indexes_and_digest_in_step() {
         assert_sound(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
         let view = ledger.view();
-        for stamping @ &Stamping { series, number, .. } in twin.ledger.all_stampings() {
-            let Ok(seals) = twin.ledger.seals(series, number);
+        for stamping @ &Stamping { series, number, .. } in twin.ledger.all::<Stamping>() {
+            let Ok(seals) = twin.ledger.get::<Seals>(&(series, number));
             assert_eq!(
-                (view.stamping_with(series, number), view.seals(series, number)),
+                (view.stamping_with(series, number), view.get::<Seals>(&(series, number))),
                 (Ok(Some(*stamping)), Ok(seals))
             );
         }
         let documents: BTreeSet<_> =
-            twin.ledger.all_stampings().map(|it| (it.order, it.document)).collect();
+            twin.ledger.all::<Stamping>().map(|it| (it.order, it.document)).collect();
         assert!(
-            documents.len() < twin.ledger.all_stampings().count(),
+            documents.len() < twin.ledger.all::<Stamping>().count(),
             "no order has two stamps on one document"
         );
         assert!(
-            twin.ledger.seals_by_stamp().flatten().any(|seals| seals.files.len() == 8),
+            twin.ledger.rows::<Seals>().flatten().any(|seals| seals.files.len() == 8),
             "no list of seals is full"
         );
     }

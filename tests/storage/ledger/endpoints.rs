@@ -1,5 +1,6 @@
 //! Webhook endpoints on disk: records and digest against the in-memory ledger.
 
+use stampede_domain::portal::Endpoint;
 use stampede_domain::portal::name::PortalName;
 use stampede_domain::{FeatureLevel, LedgerView as _};
 use stampede_storage::LedgerStore as _;
@@ -21,8 +22,11 @@ async fn endpoint_is_stored_whole() {
         let ledger = open_ledger(dir.path()).unwrap();
         assert_eq!(ledger.apply(vec![entry.clone()]).await.unwrap(), twin.apply(&[entry]));
         assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()));
-        assert_eq!(ledger.view().endpoint(shop).ok(), twin.ledger.endpoint(shop).ok());
+        assert_eq!(
+            ledger.view().get::<Endpoint>(&shop).ok(),
+            twin.ledger.get::<Endpoint>(&shop).ok()
+        );
         assert_sound(&ledger);
     }
-    assert_eq!(twin.ledger.endpoint(shop).unwrap().unwrap().revision, 14);
+    assert_eq!(twin.ledger.get::<Endpoint>(&shop).unwrap().unwrap().revision, 14);
 }

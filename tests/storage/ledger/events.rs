@@ -20,8 +20,8 @@ use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::refund::status::RefundState;
 use stampede_domain::{
-    AccountId, Command, DrillId, FeatureLevel, LedgerTime, LedgerView as _, Outcome,
-    PaymentDetails, Rupiah, SerialRange,
+    AccountId, Command, DrillId, FeatureLevel, LedgerTime, LedgerView as _, Outcome, Payment,
+    PaymentDetails, Refund, Rupiah, SerialRange,
 };
 use stampede_proto::v1::Event;
 use stampede_storage::{LedgerStore as _, RocksLedger, RocksView};
@@ -91,8 +91,8 @@ impl Story {
 
     fn needs_destination(&self, payment: &str) -> bool {
         let view = self.ledger.view();
-        let payment = view.payment(&payment_name(payment)).unwrap().unwrap();
-        let refund = view.refund(&payment.name).unwrap().unwrap();
+        let payment = view.get::<Payment>(&payment_name(payment)).unwrap().unwrap();
+        let refund = view.get::<Refund>(&payment.name).unwrap().unwrap();
         let context = view.totals().unwrap().refund_context(LedgerTime(self.now));
         context.status_in(&view, &refund, &payment).unwrap().state == RefundState::NeedsDestination
     }

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use stampede_domain::invariants::account_indexes_match_records;
 use stampede_domain::{
-    AccountId, Command, DrillId, FeatureLevel, MemoryLedger, Order, OrderId, Outcome, Payment,
-    Place, Quantity, ReversalKind, ReversedAmount, Rupiah, Stamping,
+    AccountId, Command, Correction, DrillId, FeatureLevel, MemoryLedger, Order, OrderId, Outcome,
+    Payment, Place, Quantity, Refund, ReversalKind, ReversedAmount, Rupiah, Stamping,
 };
 use stampede_storage::keys::Table;
 use stampede_storage::{
@@ -105,7 +105,7 @@ impl Ledgers {
             },
             _ => {
                 let payment = payment_name(payment);
-                let Some(entry) = self.records().peek_payment(&payment).map(|it| it.recorded)
+                let Some(entry) = self.records().peek::<Payment>(&payment).map(|it| it.recorded)
                 else {
                     return place(order, stamps);
                 };
@@ -159,7 +159,7 @@ impl Ledgers {
 
 fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
     let mut orders: Vec<Order> =
-        records.all_orders().filter(|order| order.account == *account).cloned().collect();
+        records.all::<Order>().filter(|order| order.account == *account).cloned().collect();
     let mut sorted = SortedKeys::default();
     let listed =
         all_pages(|from| view.account_orders_page(account, &mut sorted, from, 7, |_| true));
@@ -170,7 +170,7 @@ fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) 
     let listed = all_pages(|from| {
         view.account_payments_page(account, &mut sorted, from, 7, |it| Ok(Some(it)))
     });
-    assert!(listed.iter().eq(records.all_payments().filter(is_own)));
+    assert!(listed.iter().eq(records.all::<Payment>().filter(is_own)));
 
     orders.sort_by_key(|order| Reverse(order.placed));
     let (mut listed, mut next) = view.newest_orders_page(account, None, 7, |_| true).unwrap();
@@ -195,8 +195,8 @@ fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) 
 /// Every page but the last is full, and costs three reads for each stamp.
 fn check_stamps(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
     const SIZE: usize = 7;
-    let order_of = |stamping: &Stamping| records.peek_order(stamping.order).unwrap();
-    let mut expected: Vec<Stamping> = records.all_stampings().copied().collect();
+    let order_of = |stamping: &Stamping| records.peek::<Order>(&stamping.order).unwrap();
+    let mut expected: Vec<Stamping> = records.all::<Stamping>().copied().collect();
     expected.retain(|stamping| order_of(stamping).account == *account);
     expected.sort_by_key(|stamping| Reverse((order_of(stamping).placed, stamping.place)));
 
@@ -218,7 +218,7 @@ fn check_stamps(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
 
 /// A page costs two reads for each of its payments.
 fn check_disputes(view: &RocksView, records: &MemoryLedger) {
-    let mut expected: Vec<_> = records.all_payments().cloned().collect();
+    let mut expected: Vec<_> = records.all::<Payment>().cloned().collect();
     expected.retain(|payment| {
         let mut kinds = payment.reversals.iter().map(|reversal| reversal.kind);
         payment.is_disputed() || kinds.any(|kind| kind == ReversalKind::Chargeback)
@@ -234,7 +234,7 @@ fn check_disputes(view: &RocksView, records: &MemoryLedger) {
 
 fn check_order(view: &RocksView, records: &MemoryLedger, id: OrderId) {
     let mut payments: Vec<_> =
-        records.all_payments().filter(|payment| payment.order == id).cloned().collect();
+        records.all::<Payment>().filter(|payment| payment.order == id).cloned().collect();
     let first = view.order_payments_page(id, &[], 1, |payment| Ok(Some(payment))).unwrap();
     let rest = first.next.map(|from| {
         view.order_payments_page(id, &from, 9, |payment| Ok(Some(payment))).unwrap().records
@@ -246,15 +246,15 @@ fn check_order(view: &RocksView, records: &MemoryLedger, id: OrderId) {
         let expected = payments
             .iter()
             .take(limit)
-            .map(|payment| (payment.clone(), records.peek_refund(&payment.name).cloned()));
+            .map(|payment| (payment.clone(), records.peek::<Refund>(&payment.name).cloned()));
         let found = view.payments_of_order(id, limit).unwrap();
         assert_eq!((found.payments, found.has_more), (expected.collect(), payments.len() > limit));
     }
 
     let mut stampings: Vec<_> =
-        records.all_stampings().filter(|stamping| stamping.order == id).copied().collect();
+        records.all::<Stamping>().filter(|stamping| stamping.order == id).copied().collect();
     stampings.sort_by_key(|stamping| stamping.place);
-    if let Some(order) = records.peek_order(id) {
+    if let Some(order) = records.peek::<Order>(&id) {
         assert_eq!(view.stampings_of_order(order, 9).unwrap(), stampings);
         assert_eq!(view.stampings_of_order(order, 1).unwrap(), stampings[..stampings.len().min(1)]);
     }
@@ -279,9 +279,9 @@ async fn indexes_follow_the_records_through_upgrades_rollbacks_and_restarts() {
         }
         let records = both.records();
         let counts = [
-            records.all_stampings().count(),
-            records.all_corrections().count(),
-            records.all_refunds().count(),
+            records.all::<Stamping>().count(),
+            records.all::<Correction>().count(),
+            records.all::<Refund>().count(),
         ];
         assert!(counts.iter().all(|count| *count >= 10), "{counts:?}");
     }
@@ -357,7 +357,7 @@ fn reads_of_a_large_account_cost_their_answer_in_a_ledger_of_an_earlier_release(
     both.twin.apply_as_released(&open_database(dir.path()), &old);
 
     let ledger = open_small(dir.path());
-    assert_eq!(both.records().all_stampings().count(), 90);
+    assert_eq!(both.records().all::<Stamping>().count(), 90);
     check_account(&ledger.view(), both.records(), &account(0));
     assert_sound(&ledger);
 }

@@ -18,8 +18,9 @@ mod refunds;
 use std::ops::ControlFlow;
 
 use stampede_domain::{
-    Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, PaymentDetails, Place,
-    Reply, ReversalKind, ReversedAmount, Rupiah, StampNumber,
+    Change, Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, Payment,
+    PaymentDetails, Place, Policy, Refund, Reply, ReversalKind, ReversedAmount, Rupiah, Series,
+    StampNumber, Stamping,
 };
 use stampede_storage::offline::violations_on_disk;
 use stampede_storage::{
@@ -75,8 +76,8 @@ pub(crate) fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, 
     let Ok(first) = twin.ledger.first_series();
     assert_eq!(disk.first_series().unwrap(), first);
     for number in 0..2 {
-        let Ok(series) = twin.ledger.series(series_code(number));
-        assert_eq!(disk.series(series_code(number)).unwrap(), series);
+        let Ok(series) = twin.ledger.get::<Series>(&series_code(number));
+        assert_eq!(disk.get::<Series>(&series_code(number)).unwrap(), series);
         for stamp in 0..1_300 {
             let stamp = StampNumber::new(stamp).unwrap();
             let Ok(holder) = twin.ledger.holder(series_code(number), stamp);
@@ -86,20 +87,20 @@ pub(crate) fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, 
         }
     }
     for number in 0..160 {
-        let Ok(order) = twin.ledger.order(order_id(number));
-        assert_eq!(disk.order(order_id(number)).unwrap(), order);
-        let Ok(payment) = twin.ledger.payment(&payment_name(number));
-        assert_eq!(disk.payment(&payment_name(number)).unwrap(), payment);
-        let Ok(refund) = twin.ledger.refund(&payment_name(number));
-        assert_eq!(disk.refund(&payment_name(number)).unwrap(), refund);
+        let Ok(order) = twin.ledger.get::<Order>(&order_id(number));
+        assert_eq!(disk.get::<Order>(&order_id(number)).unwrap(), order);
+        let Ok(payment) = twin.ledger.get::<Payment>(&payment_name(number));
+        assert_eq!(disk.get::<Payment>(&payment_name(number)).unwrap(), payment);
+        let Ok(refund) = twin.ledger.get::<Refund>(&payment_name(number));
+        assert_eq!(disk.get::<Refund>(&payment_name(number)).unwrap(), refund);
         for document in (0..9).map(document) {
-            let Ok(stamping) = twin.ledger.stamping(order_id(number), document);
-            assert_eq!(disk.stamping(order_id(number), document).unwrap(), stamping);
+            let Ok(stamping) = twin.ledger.get::<Stamping>(&(order_id(number), document));
+            assert_eq!(disk.get::<Stamping>(&(order_id(number), document)).unwrap(), stamping);
         }
     }
     for version in 0..5 {
-        let Ok(policy) = twin.ledger.policy(version);
-        assert_eq!(disk.policy(version).unwrap(), policy);
+        let Ok(policy) = twin.ledger.get::<Policy>(&version);
+        assert_eq!(disk.get::<Policy>(&version).unwrap(), policy);
     }
     let Ok(all) = twin.ledger.refunds_due(None, usize::MAX);
     assert!(all.len() > 3, "the entries leave refunds due");
@@ -128,7 +129,7 @@ fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Co
     let number = dice.below(6);
     let amount = Rupiah::from_idr(1 + dice.below(2) * 9_999);
     let payment = payment_name(number);
-    let refund = ledger.peek_refund(&payment);
+    let refund = ledger.peek::<Refund>(&payment);
     match dice.below(8) {
         0 => place_order(number),
         1..4 => {
@@ -156,7 +157,7 @@ fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Co
                 .and_then(|refund| refund.settled.as_ref())
                 .map(|settlement| settlement.place);
             let entry = settled
-                .or(ledger.peek_payment(&payment).map(|payment| payment.recorded))
+                .or(ledger.peek::<Payment>(&payment).map(|payment| payment.recorded))
                 .unwrap_or(earlier);
             correct_entry(payment, entry)
         }
@@ -197,7 +198,7 @@ async fn corrections_leave_records_indexes_and_digest_in_step() {
         for alias in (6..9).map(payment_name) {
             assert_eq!(ledger.view().alias(&alias).ok(), twin.ledger.alias(&alias).ok());
         }
-        for order in twin.ledger.all_payments().map(|payment| payment.order) {
+        for order in twin.ledger.all::<Payment>().map(|payment| payment.order) {
             let Ok(in_memory) = twin.ledger.unapplied_payments(order, 2);
             assert_eq!(ledger.view().unapplied_payments(order, 2).unwrap(), in_memory);
         }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use stampede_api::wire::{self, validate};
 use stampede_domain::{
     Command, DrillId, FeatureLevel, Gateway, LedgerTime, LedgerView as _, Payment, PaymentName,
-    ReversalKind, ReversedAmount, Rupiah, SettlementReference,
+    Refund, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
 };
 use stampede_input::gateway::Source;
 use stampede_input::typed::time::Zone;
@@ -55,7 +55,7 @@ fn random_command(dice: &mut Dice, view: &RocksView, day: u64) -> Command {
     let payment = PaymentName { gateway: Gateway::new(gateway).unwrap(), ..payment_name(number) };
     let reference = SettlementReference::new(&format!("rfd-{number}")).unwrap();
     let amount = Rupiah::from_idr(price_of(order));
-    match (dice.below(14), view.payment(&payment).unwrap()) {
+    match (dice.below(14), view.get::<Payment>(&payment).unwrap()) {
         (0..4, _) => place_order(order),
         (4, _) => Command::VoidOrder { order: order_id(order) },
         (5, _) => record_payment(number, order, 1).in_drill(DrillId::new(1)),
@@ -110,7 +110,7 @@ fn intake(source: Source, rows: &[String], day: u64) -> Intake {
 fn to_wire(view: &RocksView, payments: Vec<Payment>) -> Vec<v1::Payment> {
     let context = wire::refund_context(&view.totals().unwrap());
     let convert = |payment: Payment| {
-        let refund = view.refund(&payment.name).unwrap();
+        let refund = view.get::<Refund>(&payment.name).unwrap();
         wire::payment_with_refund(view, &(payment, refund), &context).unwrap()
     };
     payments.into_iter().map(convert).collect()
@@ -157,12 +157,12 @@ fn listed_in(view: &RocksView, period: &Range<LedgerTime>, only: Option<&Gateway
 
 /// Checks that the audit trail leads to exactly the payments that a scan finds in `period`.
 pub(super) fn assert_period_agrees(ledger: &RocksLedger, period: &Range<LedgerTime>) {
-    let mut scanned: Vec<Payment> = contents(ledger).all_payments().cloned().collect();
+    let mut scanned: Vec<Payment> = contents(ledger).all::<Payment>().cloned().collect();
     scanned.retain(|payment| period.contains(&payment.recorded_at));
     scanned.sort_by_key(|payment| payment.recorded);
     assert_eq!(recorded_in(&ledger.view(), period), scanned);
 
-    scanned.sort_by_key(|payment| keys::payment(&payment.name));
+    scanned.sort_by_key(|payment| keys::of::<Payment>(&payment.name));
     assert_eq!(listed_in(&ledger.view(), period, None), scanned);
 
     let gateway = Gateway::new("midtrans").unwrap();
@@ -188,7 +188,7 @@ async fn period_and_statement_have_the_results_of_a_scan() {
         }
 
         let view = ledger.view();
-        let all = to_wire(&view, contents(&ledger).all_payments().cloned().collect());
+        let all = to_wire(&view, contents(&ledger).all::<Payment>().cloned().collect());
         for day in 1..=DAYS + 1 {
             let period = LedgerTime(morning(day - 1) + 3)..LedgerTime(morning(day) + 3);
             assert_period_agrees(&ledger, &period);
@@ -277,6 +277,6 @@ async fn refunds_in_doubt_are_found_without_reading_a_backlog_of_voids() {
 
     let found = findings(selected, &[]);
     assert!(found.concat().contains("PossibleDuplicate"), "{found:?}");
-    let all = to_wire(&view, contents(&ledger).all_payments().cloned().collect());
+    let all = to_wire(&view, contents(&ledger).all::<Payment>().cloned().collect());
     assert_eq!(found, findings(intake(Source::Midtrans, &rows, 2), &all));
 }

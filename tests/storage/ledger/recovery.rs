@@ -10,12 +10,13 @@ use stampede_domain::invariants::{account_indexes_match_records, violations};
 use stampede_domain::recovery::{
     LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryTerms,
 };
+use stampede_domain::stamping::Seals;
 use stampede_domain::stamping::command::{DocumentCommand, StampSource};
 use stampede_domain::stamping::recovery::SerialOrigin;
 use stampede_domain::stamping::reference::DocumentRef;
 use stampede_domain::stamping::seal::SealedFile;
 use stampede_domain::{
-    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, OrderId, Outcome,
+    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, Order, OrderId, Outcome,
     PaymentDetails, PaymentOutcome, Refusal, Rupiah, SeriesCode, StampNumber, Stamping,
 };
 use stampede_storage::{CommittedEntry, LedgerStore};
@@ -157,7 +158,7 @@ impl World {
     }
 
     fn sale(&self, id: OrderId) -> Option<LostSale> {
-        let order = self.twin.ledger.peek_order(id)?;
+        let order = self.twin.ledger.peek::<Order>(&id)?;
         let account = Some(order.account.clone());
         let payment = order.issue()?.paid_by.clone();
         Some(LostSale {
@@ -290,7 +291,7 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
             );
             assert!(
                 seal.is_none_or(|seal| view
-                    .seals(series, number)
+                    .get::<Seals>(&(series, number))
                     .unwrap()
                     .unwrap()
                     .contains(seal.file)),
@@ -307,7 +308,7 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
             counts.surplus_stamps,
             counts.payments_reapplied,
             counts.lost_payouts,
-            world.twin.ledger.all_stampings().filter(is_put_back).count() as u64,
+            world.twin.ledger.all::<Stamping>().filter(is_put_back).count() as u64,
             world.receipts.iter().filter(|(.., seal)| seal.is_some()).count() as u64,
         ];
         seen.iter_mut().zip(of_seed).for_each(|(sum, count)| *sum += count);

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use stampede_domain::invariants::violations;
+use stampede_domain::payment::clerk_record::ClerkRecord;
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms};
 use stampede_domain::refund::approval::ManualEntry;
@@ -13,10 +14,12 @@ use stampede_domain::refund::obstacle::Obstacle;
 use stampede_domain::refund::payout::Channel;
 use stampede_domain::refund::policy::RefundPolicy;
 use stampede_domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerView, MemoryLedger, Outcome, PaymentDetails,
-    RefundReason, ReversalKind, ReversedAmount, Role, Rupiah, SettlementReference,
+    Caller, Command, Credential, FeatureLevel, LedgerView, MemoryLedger, Order, Outcome, Payment,
+    PaymentDetails, Refund, RefundReason, ReversalKind, ReversedAmount, Role, Rupiah,
+    SettlementReference,
 };
-use stampede_storage::{CommittedEntry, LedgerStore, codec};
+use stampede_storage::codec::Encoding;
+use stampede_storage::{CommittedEntry, LedgerStore};
 
 use super::books::assert_backfill_agrees;
 use super::{assert_round_trip, store_and_check};
@@ -52,8 +55,8 @@ fn any_reference(
 
 /// The references of the money that the buyer has got back.
 fn transfers(ledger: &MemoryLedger, number: u64) -> Vec<SettlementReference> {
-    let payment = ledger.peek_payment(&payment_name(number));
-    let refund = ledger.peek_refund(&payment_name(number));
+    let payment = ledger.peek::<Payment>(&payment_name(number));
+    let refund = ledger.peek::<Refund>(&payment_name(number));
     let reversals =
         payment.iter().flat_map(|payment| &payment.reversals).map(|reversal| &reversal.reference);
     let settlements = refund
@@ -64,7 +67,7 @@ fn transfers(ledger: &MemoryLedger, number: u64) -> Vec<SettlementReference> {
 
 /// Looks at the ledger, so that most steps name the attempt that is there.
 fn any_step(dice: &mut Dice, ledger: &MemoryLedger, number: u64) -> RefundStep {
-    let refund = ledger.peek_refund(&payment_name(number));
+    let refund = ledger.peek::<Refund>(&payment_name(number));
     let (payout, due) = refund
         .map_or((Default::default(), Rupiah::from_idr(1)), |it| (it.payout.clone(), it.amount));
     let reference = any_reference(dice, ledger, number, false);
@@ -112,7 +115,7 @@ fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
     let number = pick(dice, &[2, 2, 2, 3]);
     let payment = payment_name(number);
     let order = order_id(ORDER);
-    let refund = ledger.peek_refund(&payment_name(number));
+    let refund = ledger.peek::<Refund>(&payment_name(number));
     let reference = any_reference(dice, ledger, number, false);
     let some = Rupiah::from_idr(pick(dice, &[141, 4_000, 10_000, 15_000]));
     let due = refund.map_or(some, |refund| refund.amount);
@@ -137,11 +140,11 @@ fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
             let settled = refund
                 .and_then(|refund| refund.settled.as_ref())
                 .map(|settlement| settlement.place);
-            let records = refund.zip(ledger.peek_payment(&payment));
+            let records = refund.zip(ledger.peek::<Payment>(&payment));
             let duplicate =
                 records.and_then(|(refund, payment)| refund.assumed_duplicates(payment).pop());
             let wrong = duplicate.map(|it| it.settlement.place).or(settled).or(ledger
-                .peek_payment(&payment)
+                .peek::<Payment>(&payment)
                 .map(|payment| payment.recorded)
                 .filter(|_| number != ORDER));
             wrong.map_or(paid(number, 0), |entry| correct_entry(payment, entry))
@@ -225,31 +228,23 @@ impl World {
         let ledger = &self.twin.ledger;
         assert_round_trip(command, &reply);
         assert_eq!(violations(ledger), [], "seed {seed}: after {command:?}");
-        for refund in ledger.all_refunds() {
-            assert_eq!(
-                codec::decode_refund(&codec::encode_refund(refund)).as_ref(),
-                Ok(refund),
-                "seed {seed}"
-            );
+        for refund in ledger.all::<Refund>() {
+            assert_eq!(Refund::decode(&refund.encode()).as_ref(), Ok(refund), "seed {seed}");
         }
-        for payment in ledger.all_payments() {
-            assert_eq!(
-                codec::decode_payment(&codec::encode_payment(payment)).as_ref(),
-                Ok(payment),
-                "seed {seed}"
-            );
+        for payment in ledger.all::<Payment>() {
+            assert_eq!(Payment::decode(&payment.encode()).as_ref(), Ok(payment), "seed {seed}");
         }
         for payment in
-            before.all_payments().filter(|_| !matches!(reply.outcome, Outcome::EntryCorrected(_)))
+            before.all::<Payment>().filter(|_| !matches!(reply.outcome, Outcome::EntryCorrected(_)))
         {
             let name = &payment.name;
             assert_eq!(
-                payment_never_changed(Some(payment), ledger.peek_payment(name)),
+                payment_never_changed(Some(payment), ledger.peek::<Payment>(name)),
                 Ok(()),
                 "seed {seed}: {command:?}"
             );
             assert_eq!(
-                refund_only_settled(before.peek_refund(name), ledger.peek_refund(name)),
+                refund_only_settled(before.peek::<Refund>(name), ledger.peek::<Refund>(name)),
                 Ok(()),
                 "seed {seed}: {command:?}"
             );
@@ -288,8 +283,8 @@ impl World {
             "seed {}",
             self.seed
         );
-        let order = ledger.peek_order(order_id(ORDER)).unwrap();
-        let refund = ledger.peek_refund(&payment_name(ORDER));
+        let order = ledger.peek::<Order>(&order_id(ORDER)).unwrap();
+        let refund = ledger.peek::<Refund>(&payment_name(ORDER));
         let is_buyers_void = !order.is_issued() && order.revoked_stamps() < order.quantity.get();
         let is_buyers_void = is_buyers_void
             && refund.is_some_and(|refund| refund.reason != RefundReason::SellerFault);
@@ -314,8 +309,8 @@ async fn every_rupiah_is_accounted_for_and_every_record_is_stored_whole() {
             continue;
         }
         let (_dir, ledger) = store_and_check(&world.log, seed).await;
-        let Ok(record) = world.twin.ledger.clerk_record(&payment_name(ORDER));
-        assert_eq!(ledger.view().clerk_record(&payment_name(ORDER)).unwrap(), record);
+        let Ok(record) = world.twin.ledger.get::<ClerkRecord>(&payment_name(ORDER));
+        assert_eq!(ledger.view().get::<ClerkRecord>(&payment_name(ORDER)).unwrap(), record);
     }
     assert_eq!(seen.len(), 13, "a kind of step never took effect: {seen:?}");
 }

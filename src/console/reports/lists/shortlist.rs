@@ -82,7 +82,7 @@ fn with_refunds(
     let mut payments = Vec::new();
     for refund in &refunds {
         // Skip a refund whose payment is missing. `check invariants` reports that fault.
-        payments.extend(view.payment(&refund.payment)?);
+        payments.extend(view.get::<Payment>(&refund.payment)?);
     }
     Ok(Some(payments))
 }

@@ -1,8 +1,8 @@
 //! `ChangeEndpoint` and `RecordDeliveries`: compare-and-set updates of a portal's webhook endpoint.
 
 use crate::commands::Step;
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::LedgerTime;
 use crate::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState,
@@ -16,7 +16,7 @@ pub(super) fn change<V: LedgerView>(
     (version, request): (u32, [u8; 16]),
     change: &EndpointChange,
 ) -> Result<Decision, V::Error> {
-    let known = view.endpoint(portal)?;
+    let known = view.get::<Endpoint>(&portal)?;
     if let Some(known) =
         known.as_ref().filter(|known| (known.version, known.request) == (version, request))
     {
@@ -122,7 +122,7 @@ pub(super) fn record<V: LedgerView>(
     let is_current = |endpoint: &Endpoint| {
         endpoint.revision == revision && endpoint.state == EndpointState::Active
     };
-    let Some(mut endpoint) = view.endpoint(portal)?.filter(is_current) else {
+    let Some(mut endpoint) = view.get::<Endpoint>(&portal)?.filter(is_current) else {
         return Ok(Decision::refused(step.place, Refusal::EndpointStale));
     };
     let failures = report.failures.clone().unwrap_or(endpoint.progress.failures);

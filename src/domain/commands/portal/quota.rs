@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use stampede_base::planted::PortalBug;
 
 use crate::commands::Step;
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::LedgerTime;
 use crate::order::Order;
 use crate::portal::{PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms};

@@ -8,10 +8,10 @@ use super::{Draft, Step};
 use crate::caller::Caller;
 use crate::commands::refund::settle::{other_payer, settle};
 use crate::commands::{find_payment, policy_in_force, reverse_payment, void_order};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{PaymentName, Rupiah, SettlementReference};
-use crate::order::OrderState;
+use crate::order::{Order, OrderState};
 use crate::payment::{Payment, ReversalKind, ReversedAmount};
 use crate::recovery::RecoveryOutcome;
 use crate::refund::{Refund, RefundReason};
@@ -42,7 +42,7 @@ pub(super) fn decide<V: LedgerView>(
     // After the recovery has finished, an attempt or another clerk may be paying this refund. So
     // check for another payer, as `SettleRefund` does.
     if recovery.open.is_none()
-        && let Some(refund) = view.refund(&payment.name)?
+        && let Some(refund) = view.get::<Refund>(&payment.name)?
         && refund.settled.is_none()
         && let Some(refusal) = other_payer(&refund, caller)
     {
@@ -63,7 +63,7 @@ fn record<V: LedgerView>(
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
     if !payment.has_reversal(reference) {
-        let refund = view.refund(&payment.name)?;
+        let refund = view.get::<Refund>(&payment.name)?;
         if refund.is_some_and(|refund| is_settlement(&refund, amount, reference)) {
             return settle(view, step, &payment.name, amount, reference);
         }
@@ -91,7 +91,7 @@ fn void_and_settle<V: LedgerView>(
     amount: Rupiah,
     reference: &SettlementReference,
 ) -> Result<Option<Decision>, V::Error> {
-    let Some(order) = view.order(payment.order)? else { return Ok(None) };
+    let Some(order) = view.get::<Order>(&payment.order)? else { return Ok(None) };
     let OrderState::Issued { issue, stamped: 0 } = &order.state else { return Ok(None) };
     if issue.place != payment.recorded {
         return Ok(None);

@@ -9,9 +9,9 @@ mod set_leases;
 use super::Step;
 use crate::caller::Caller;
 use crate::command::Command;
-use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::decision::{Decision, Outcome, Refusal};
 use crate::description::Hold;
-use crate::ledger::{LedgerView, Overlay};
+use crate::ledger::{Change, LedgerView, Overlay};
 use crate::recovery::{RecoveryCommand, RecoveryOutcome};
 
 pub(super) fn decide<V: LedgerView>(

@@ -2,8 +2,8 @@
 
 use super::{Step, done, set_leases};
 use crate::commands::open_series::awaits_new_key;
-use crate::decision::{Change, Decision, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::Rupiah;
 use crate::recovery::{OpenRecovery, RecoveryTerms, SerialLeases};
 

@@ -8,8 +8,8 @@
 use super::{Draft, Step, done};
 use crate::commands::record_payment::{self, Report};
 use crate::commands::{correct_entry, find_payment};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{AccountId, OrderId, PaymentName, Rupiah, StampNumber};
 use crate::order::{Issue, Order, OrderState};
 use crate::payment::{CorrectionReason, Payment, PaymentDetails, PaymentOutcome};
@@ -27,10 +27,10 @@ pub(super) fn decide<V: LedgerView>(
     sale: &LostSale,
 ) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(series) = view.series(sale.serials.series)? else {
+    let Some(series) = view.get::<Series>(&sale.serials.series)? else {
         return refused(Refusal::SeriesUnknown);
     };
-    let known = view.order(sale.order)?;
+    let known = view.get::<Order>(&sale.order)?;
     let is_known = known.is_some();
     let Some(order) =
         known.or_else(|| Some(expired_order(step, sale, sale.account.clone()?, &series)))
@@ -140,7 +140,8 @@ pub(super) fn reapply<V: LedgerView>(
         SaleEffects { order: payment.order, placed: None, corrected: None, recorded: None };
     // A notification may list a fee that the seller pays. If the whole amount equals the order's
     // price, the buyer paid no fee.
-    let is_price = view.order(payment.order)?.is_some_and(|order| order.amount == payment.amount);
+    let is_price =
+        view.get::<Order>(&payment.order)?.is_some_and(|order| order.amount == payment.amount);
     let fee = if is_price { Rupiah::ZERO } else { payment.fee };
     if let Err(refusal) = record_again(&mut draft, step, &payment, fee, None, &mut effects)? {
         return refused(refusal);
@@ -217,7 +218,7 @@ fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Err
             && refund.payout.open_attempt().is_none()
             && refund.payout.claim.is_none()
     };
-    Ok(is_unapplied && is_untouched && view.refund(&payment.name)?.is_some_and(is_unpaid))
+    Ok(is_unapplied && is_untouched && view.get::<Refund>(&payment.name)?.is_some_and(is_unpaid))
 }
 
 /// Whether the recorded payment has the amount of the sale. A gateway's statement may have left the

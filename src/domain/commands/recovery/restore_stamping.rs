@@ -12,13 +12,13 @@ use super::restore_sale::{SerialUse, serial_use};
 use super::{Step, done};
 use crate::commands::series_of_order;
 use crate::commands::stamping::record_seal;
-use crate::decision::{Change, Decision, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::limits;
 use crate::order::{Order, OrderState};
 use crate::planted;
 use crate::recovery::{LostStamping, RecoveryCounts};
-use crate::series::SerialRange;
+use crate::series::{SerialRange, Series};
 use crate::stamping::reference::stamping_key;
 use crate::stamping::{SealedFile, SerialOrigin, Stamping, StampingRecovery};
 
@@ -28,11 +28,14 @@ pub(super) fn decide<V: LedgerView>(
     lost: LostStamping,
 ) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(mut series) = view.series(lost.series)? else {
+    let Some(mut series) = view.get::<Series>(&lost.series)? else {
         return refused(Refusal::SeriesUnknown);
     };
-    let Some(mut order) = view.order(lost.order)? else { return refused(Refusal::OrderUnknown) };
-    let earlier = view.stamping(lost.order, stamping_key(lost.document, lost.reference))?;
+    let Some(mut order) = view.get::<Order>(&lost.order)? else {
+        return refused(Refusal::OrderUnknown);
+    };
+    let earlier =
+        view.get::<Stamping>(&(lost.order, stamping_key(lost.document, lost.reference)))?;
     if let Some(earlier) = earlier
         .filter(|earlier| earlier.serials().any(|serial| serial == (lost.series, lost.number)))
     {

@@ -2,8 +2,8 @@
 //! target.
 
 use super::{Step, done};
-use crate::decision::{Change, Decision, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::recovery::{LeaseChange, SerialLeases};
 use crate::series::Series;
 
@@ -22,7 +22,7 @@ pub(super) fn decide<V: LedgerView>(
     }
     if change.target.is_some() {
         for (code, ceiling) in &change.ceilings {
-            let Some(mut series) = view.series(*code)? else { continue };
+            let Some(mut series) = view.get::<Series>(code)? else { continue };
             series.recovery.ceiling = series.end_number().min(*ceiling);
             changes.push(Change::Series(series));
         }

@@ -7,11 +7,12 @@ use super::done;
 use crate::caller::{Caller, Role};
 use crate::command::Command;
 use crate::commands::{Step, find_payment};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{PaymentName, Rupiah};
 use crate::payment::Payment;
 use crate::payment::clerk_record::ClerkRecord;
+use crate::refund::Refund;
 use crate::refund::approval::{Approval, ManualEntry};
 use crate::refund::command::RefundOutcome;
 
@@ -32,7 +33,7 @@ pub(super) fn decide<V: LedgerView>(
         return Ok(Decision::replayed(known.place, done()));
     }
 
-    let record = view.clerk_record(payment)?;
+    let record = view.get::<ClerkRecord>(payment)?;
     let mut record = record.unwrap_or_else(|| ClerkRecord::empty(payment.clone()));
     if let Some(latest) = &record.approval
         && read_index.is_some_and(|index| index < latest.place.log_index)
@@ -41,7 +42,7 @@ pub(super) fn decide<V: LedgerView>(
     }
 
     record.approval = Some(Approval { entry: entry.clone(), by, place: step.place, at: step.now });
-    Ok(Decision::done(step.place, done(), vec![Change::Approval(Box::new(record))]))
+    Ok(Decision::done(step.place, done(), vec![Change::ClerkRecord(Box::new(record))]))
 }
 
 /// Returns the `decision` for `command` unchanged, or a refusal if the command needs a second
@@ -113,7 +114,7 @@ fn amount_at_stake<V: LedgerView>(
         ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. } => Ok(*amount),
         ManualEntry::AbandonedAttempt { .. } => {
             let Some(payment) = payment else { return Ok(Rupiah::ZERO) };
-            let refund = view.refund(&payment.name)?;
+            let refund = view.get::<Refund>(&payment.name)?;
             // An attempt may outlive the settlement, so the amount counts even if it is paid.
             Ok(refund.map_or(Rupiah::ZERO, |refund| refund.amount))
         }

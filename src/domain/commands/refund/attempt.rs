@@ -5,7 +5,8 @@
 //! successor's attempt.
 
 use super::Owed;
-use crate::decision::{Change, Decision, Refusal};
+use crate::decision::{Decision, Refusal};
+use crate::ledger::Change;
 use crate::legacy::Rules;
 use crate::limits;
 use crate::names::{Rupiah, SettlementReference};

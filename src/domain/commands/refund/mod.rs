@@ -10,9 +10,9 @@ mod undo_transfer;
 
 use super::{Step, find_payment};
 use crate::caller::Caller;
-use crate::decision::{Change, Decision, Outcome, Refusal};
+use crate::decision::{Decision, Outcome, Refusal};
 use crate::doubt;
-use crate::ledger::LedgerView;
+use crate::ledger::{Change, LedgerView};
 use crate::names::Place;
 use crate::payment::Payment;
 use crate::refund::Refund;
@@ -66,7 +66,7 @@ pub(super) fn decide<V: LedgerView>(
         | RefundStep::Note { .. }
         | RefundStep::Fail { .. } => {}
     }
-    let Some(refund) = view.refund(&payment.name)? else {
+    let Some(refund) = view.get::<Refund>(&payment.name)? else {
         return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
     };
 

@@ -3,8 +3,8 @@
 
 use super::{done, settle};
 use crate::commands::{Step, reverse_payment};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{Rupiah, SettlementReference};
 use crate::payment::{Payment, ReversedAmount};
 use crate::refund::Refund;
@@ -19,7 +19,7 @@ pub(super) fn decide<V: LedgerView>(
     paid: PaidOut,
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
-    let Some(before) = view.refund(&payment.name)? else {
+    let Some(before) = view.get::<Refund>(&payment.name)? else {
         return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
     };
 

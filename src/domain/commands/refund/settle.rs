@@ -5,8 +5,8 @@ use stampede_base::planted::RestoreBug;
 
 use crate::caller::Caller;
 use crate::commands::{Step, first_unequal};
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::names::{PaymentName, Rupiah, SettlementReference};
 use crate::payment::Payment;
 use crate::refund::Refund;
@@ -22,7 +22,9 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(mut refund) = view.refund(payment)? else { return refused(Refusal::RefundUnknown) };
+    let Some(mut refund) = view.get::<Refund>(payment)? else {
+        return refused(Refusal::RefundUnknown);
+    };
     if let Some(decision) = repeated_or_settled(view, step, &refund, amount, reference)? {
         return Ok(decision);
     }
@@ -58,7 +60,7 @@ pub(in crate::commands) fn settle<V: LedgerView>(
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(refund) = view.refund(payment)? else { return refused(Refusal::RefundUnknown) };
+    let Some(refund) = view.get::<Refund>(payment)? else { return refused(Refusal::RefundUnknown) };
     if let Some(decision) = repeated_or_settled(view, step, &refund, amount, reference)? {
         return Ok(decision);
     }
@@ -116,7 +118,7 @@ fn repeated_or_settled<V: LedgerView>(
     amount: Rupiah,
     reference: &SettlementReference,
 ) -> Result<Option<Decision>, V::Error> {
-    if let Some(payment) = view.payment(&refund.payment)?
+    if let Some(payment) = view.get::<Payment>(&refund.payment)?
         && let Some(decision) = repeated(step, &payment, refund, amount, reference)
     {
         return Ok(Some(decision));

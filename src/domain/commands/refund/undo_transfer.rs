@@ -17,7 +17,7 @@ use crate::ledger::LedgerView;
 use crate::names::{Place, Rupiah, SettlementReference};
 use crate::order::OrderState;
 use crate::payment::{Payment, Reversal};
-use crate::policy::PolicyTerms;
+use crate::policy::{Policy, PolicyTerms};
 use crate::refund::failure::FailedTransfer;
 use crate::refund::payout::PaidPart;
 use crate::refund::{Refund, RefundReason, Settlement};
@@ -235,7 +235,7 @@ fn policy_at<V: LedgerView>(
     place: Place,
 ) -> Result<PolicyTerms, V::Error> {
     for version in (1..=totals.policy_version).rev() {
-        if let Some(policy) = view.policy(version)?
+        if let Some(policy) = view.get::<Policy>(&version)?
             && policy.set < place
         {
             return Ok(policy.terms);

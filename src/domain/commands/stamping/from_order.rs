@@ -24,7 +24,7 @@ pub(in crate::commands) fn decide<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
     let outcome = |Stamping { series, number, .. }| Outcome::DocumentStamped { series, number };
-    let Some(order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
+    let Some(order) = view.get::<Order>(&id)? else { return refused(Refusal::OrderUnknown) };
     if let Some(earlier) = earlier_stamping(view, step, &order, document, reference)? {
         return match first_unequal([
             ("document_sha256", earlier.document == document),
@@ -56,7 +56,7 @@ fn earlier_stamping<V: LedgerView>(
     document: DocumentDigest,
     reference: Option<DocumentRef>,
 ) -> Result<Option<Stamping>, V::Error> {
-    match (view.stamping(order.id, stamping_key(document, reference))?, reference) {
+    match (view.get::<Stamping>(&(order.id, stamping_key(document, reference)))?, reference) {
         (Some(same), _) => Ok(Some(same)),
         (None, Some(reference)) => {
             let earlier = view.account_stamping(&order.account, reference.index_key())?;

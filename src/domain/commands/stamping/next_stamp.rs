@@ -6,8 +6,8 @@
 use stampede_base::planted::RestoreBug;
 
 use crate::commands::{Step, series_of_order};
-use crate::decision::{Change, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::Refusal;
+use crate::ledger::{Change, LedgerView};
 use crate::names::DocumentDigest;
 use crate::order::{Order, OrderState};
 use crate::series::Series;
@@ -39,7 +39,7 @@ pub(super) fn use_next_stamp<V: LedgerView>(
     };
     // Earlier releases accepted any digest, so an old stamping may be stored under the key that
     // this reference derives. That stamping must not be overwritten.
-    if reference.is_some() && view.stamping(order.id, stamping.key())?.is_some() {
+    if reference.is_some() && view.get::<Stamping>(&(order.id, stamping.key()))?.is_some() {
         return Ok(Err(Refusal::DocumentRefReused { field: "document_sha256" }));
     }
     let mut totals = view.totals()?;

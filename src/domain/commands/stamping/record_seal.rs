@@ -4,8 +4,8 @@
 //! seal. Otherwise a portal could make one stamp verify on several documents.
 
 use crate::commands::Step;
-use crate::decision::{Change, Decision, Outcome, Refusal};
-use crate::ledger::LedgerView;
+use crate::decision::{Decision, Outcome, Refusal};
+use crate::ledger::{Change, LedgerView};
 use crate::stamping::{Seal, SealedFile, Seals};
 
 /// Records the seal, unless the stamp already has `seals_max` of them. A recovery receipt gets a
@@ -19,8 +19,11 @@ pub(in crate::commands) fn decide<V: LedgerView>(
     if view.stamping_with(series, number)?.is_none_or(|stamping| stamping.document != document) {
         return Ok(Decision::refused(step.place, Refusal::StampNotOnDocument));
     }
-    let mut seals =
-        view.seals(series, number)?.unwrap_or(Seals { series, number, files: Vec::new() });
+    let mut seals = view.get::<Seals>(&(series, number))?.unwrap_or(Seals {
+        series,
+        number,
+        files: Vec::new(),
+    });
     let mut count = 0;
     for earlier in &seals.files {
         count += 1;

@@ -1,7 +1,6 @@
 //! Encoding of webhook endpoints, and of the commands that change them.
 
 use bytes::Bytes;
-use prost::Message;
 use stampede_domain::LedgerTime;
 use stampede_domain::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState,
@@ -9,7 +8,9 @@ use stampede_domain::portal::{
     SecretSeed,
 };
 
-use crate::codec::{checked, corrupt, fixed_bytes, message, place, place_to_proto, required};
+use crate::codec::{
+    Encoding, append, checked, corrupt, fixed_bytes, message, place, place_to_proto, required,
+};
 use crate::proto::change_endpoint::Change as Kind;
 use crate::{StorageError, proto};
 
@@ -87,48 +88,51 @@ pub(super) fn report_from_proto(
     Ok(PortalCommand::RecordDeliveries { portal, revision: command.revision, report })
 }
 
-pub(crate) fn encode_endpoint(endpoint: &Endpoint) -> Vec<u8> {
-    let record = proto::EndpointRecord {
-        portal: endpoint.portal.to_string(),
-        version: endpoint.version,
-        request: Bytes::copy_from_slice(&endpoint.request),
-        changed: Some(place_to_proto(endpoint.changed)),
-        revision: endpoint.revision,
-        state: state_to_proto(endpoint.state),
-        target: Some(target_to_proto(&endpoint.target)),
-        secret: Some(seed_to_proto(endpoint.secret)),
-        previous_secret: endpoint.previous_secret.map(|(seed, _)| seed_to_proto(seed)),
-        previous_secret_until_ms: endpoint.previous_secret.map_or(0, |(_, until)| until.0),
-        cursor: Some(position_to_proto(endpoint.progress.cursor)),
-        failures: Some(failures_to_proto(&endpoint.progress.failures)),
-        overflow: endpoint.progress.overflow.iter().map(range_to_proto).collect(),
-        problem: endpoint.progress.problem.map(problem_to_proto),
-    };
-    record.encode_to_vec()
-}
+impl Encoding for Endpoint {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        let record = proto::EndpointRecord {
+            portal: self.portal.to_string(),
+            version: self.version,
+            request: Bytes::copy_from_slice(&self.request),
+            changed: Some(place_to_proto(self.changed)),
+            revision: self.revision,
+            state: state_to_proto(self.state),
+            target: Some(target_to_proto(&self.target)),
+            secret: Some(seed_to_proto(self.secret)),
+            previous_secret: self.previous_secret.map(|(seed, _)| seed_to_proto(seed)),
+            previous_secret_until_ms: self.previous_secret.map_or(0, |(_, until)| until.0),
+            cursor: Some(position_to_proto(self.progress.cursor)),
+            failures: Some(failures_to_proto(&self.progress.failures)),
+            overflow: self.progress.overflow.iter().map(range_to_proto).collect(),
+            problem: self.progress.problem.map(problem_to_proto),
+        };
+        append(bytes, &record);
+    }
 
-pub(crate) fn decode_endpoint(bytes: &[u8]) -> Result<Endpoint, StorageError> {
-    let what = "endpoint record";
-    let record: proto::EndpointRecord = message(what, bytes)?;
-    let previous =
-        record.previous_secret.as_ref().map(|previous| seed(what, previous)).transpose()?;
-    Ok(Endpoint {
-        portal: checked(what, "portal", PortalName::new(&record.portal))?,
-        version: record.version,
-        request: fixed_bytes(what, "request", &record.request)?,
-        changed: place(what, "changed", record.changed)?,
-        revision: record.revision,
-        state: state(what, record.state)?,
-        target: target(required(what, "target", record.target)?),
-        secret: seed(what, &required(what, "secret", record.secret)?)?,
-        previous_secret: previous.map(|seed| (seed, LedgerTime(record.previous_secret_until_ms))),
-        progress: DeliveryProgress {
-            cursor: position(what, record.cursor)?,
-            failures: failures(what, &required(what, "failures", record.failures)?)?,
-            overflow: overflow(what, &record.overflow)?,
-            problem: record.problem.map(|code| problem(what, code)).transpose()?,
-        },
-    })
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        let what = "endpoint record";
+        let record: proto::EndpointRecord = message(what, bytes)?;
+        let previous =
+            record.previous_secret.as_ref().map(|previous| seed(what, previous)).transpose()?;
+        Ok(Endpoint {
+            portal: checked(what, "portal", PortalName::new(&record.portal))?,
+            version: record.version,
+            request: fixed_bytes(what, "request", &record.request)?,
+            changed: place(what, "changed", record.changed)?,
+            revision: record.revision,
+            state: state(what, record.state)?,
+            target: target(required(what, "target", record.target)?),
+            secret: seed(what, &required(what, "secret", record.secret)?)?,
+            previous_secret: previous
+                .map(|seed| (seed, LedgerTime(record.previous_secret_until_ms))),
+            progress: DeliveryProgress {
+                cursor: position(what, record.cursor)?,
+                failures: failures(what, &required(what, "failures", record.failures)?)?,
+                overflow: overflow(what, &record.overflow)?,
+                problem: record.problem.map(|code| problem(what, code)).transpose()?,
+            },
+        })
+    }
 }
 
 fn state_to_proto(state: EndpointState) -> u32 {

@@ -7,13 +7,12 @@ use stampede_domain::portal::{
 };
 use stampede_domain::{AccountId, LedgerTime};
 
-pub(crate) use self::endpoint::{decode_endpoint, encode_endpoint};
 use super::fields::Fields;
-use super::{checked, corrupt, message, place, required};
+use super::{Encoding, checked, corrupt, message, place, required};
 use crate::proto::portal_command::Command as Kind;
 use crate::proto::quota_limit::Limit as LimitKind;
 use crate::proto::quota_record::Holder;
-use crate::{StorageError, limits, proto};
+use crate::{StorageError, proto};
 
 pub(super) fn command_to_proto(command: &PortalCommand) -> proto::PortalCommand {
     let (portal, kind) = match command {
@@ -56,53 +55,48 @@ pub(super) fn optional_name(what: &str, portal: &str) -> Result<Option<PortalNam
     checked(what, "portal", (!portal.is_empty()).then(|| PortalName::new(portal)).transpose())
 }
 
-pub(crate) fn encode_quota(quota: &Quota) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(limits::RECORD_BYTES_TYPICAL);
-    write_quota(&mut bytes, quota);
-    bytes
-}
-
-/// Appends a `QuotaRecord`.
-pub(crate) fn write_quota(bytes: &mut Vec<u8>, quota: &Quota) {
-    let mut record = Fields(bytes);
-    match &quota.holder {
-        QuotaHolder::Account(account) => record.bytes(1, account.as_str()),
-        QuotaHolder::Default => record.message(2, &proto::Done {}),
-        QuotaHolder::Portal(portal) => record.bytes(3, portal.as_str()),
-    }
-    record.number(4, quota.unpaid);
-    record.number(5, quota.expires_by.0);
-    if let Some(setting) = quota.setting {
-        record.message(6, &terms_to_proto(setting.terms));
-        record.place(7, setting.place);
-    }
-}
-
-pub(crate) fn decode_quota(bytes: &[u8]) -> Result<Quota, StorageError> {
-    let what = "quota record";
-    let record: proto::QuotaRecord = message(what, bytes)?;
-    let holder = match required(what, "holder", record.holder)? {
-        Holder::AccountId(account) => {
-            QuotaHolder::Account(checked(what, "account_id", AccountId::new(&account))?)
+impl Encoding for Quota {
+    fn write(&self, bytes: &mut Vec<u8>) {
+        let mut record = Fields(bytes);
+        match &self.holder {
+            QuotaHolder::Account(account) => record.bytes(1, account.as_str()),
+            QuotaHolder::Default => record.message(2, &proto::Done {}),
+            QuotaHolder::Portal(portal) => record.bytes(3, portal.as_str()),
         }
-        Holder::Default(_) => QuotaHolder::Default,
-        Holder::Portal(portal) => {
-            QuotaHolder::Portal(checked(what, "portal", PortalName::new(&portal))?)
+        record.number(4, self.unpaid);
+        record.number(5, self.expires_by.0);
+        if let Some(setting) = self.setting {
+            record.message(6, &terms_to_proto(setting.terms));
+            record.place(7, setting.place);
         }
-    };
-    let setting = |terms| {
-        Ok(QuotaSetting {
-            terms: terms_from_proto(what, terms)?,
-            place: place(what, "set", record.set)?,
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, StorageError> {
+        let what = "quota record";
+        let record: proto::QuotaRecord = message(what, bytes)?;
+        let holder = match required(what, "holder", record.holder)? {
+            Holder::AccountId(account) => {
+                QuotaHolder::Account(checked(what, "account_id", AccountId::new(&account))?)
+            }
+            Holder::Default(_) => QuotaHolder::Default,
+            Holder::Portal(portal) => {
+                QuotaHolder::Portal(checked(what, "portal", PortalName::new(&portal))?)
+            }
+        };
+        let setting = |terms| {
+            Ok(QuotaSetting {
+                terms: terms_from_proto(what, terms)?,
+                place: place(what, "set", record.set)?,
+            })
+        };
+        let setting = record.terms.as_ref().map(setting).transpose()?;
+        Ok(Quota {
+            holder,
+            unpaid: record.unpaid,
+            expires_by: LedgerTime(record.expires_by_ms),
+            setting,
         })
-    };
-    let setting = record.terms.as_ref().map(setting).transpose()?;
-    Ok(Quota {
-        holder,
-        unpaid: record.unpaid,
-        expires_by: LedgerTime(record.expires_by_ms),
-        setting,
-    })
+    }
 }
 
 fn terms_to_proto(terms: QuotaTerms) -> proto::QuotaTerms {
@@ -161,7 +155,7 @@ mod tests {
                 set: terms.map(|_| proto::Place { log_index: 9, offset: 0 }),
             };
             let bytes = record.encode_to_vec();
-            assert_eq!(encode_quota(&decode_quota(&bytes).unwrap()), bytes);
+            assert_eq!(Quota::decode(&bytes).unwrap().encode(), bytes);
         }
     }
 }

@@ -165,12 +165,7 @@ mod tests {
     fn every_table_outside_the_digest_is_checked() {
         let others = [
             Table::Audit,
-            Table::Corrections,
             Table::Drills,
-            Table::Approvals,
-            Table::Seals,
-            Table::Quotas,
-            Table::Endpoints,
             // The books have a check of their own.
             Table::RunningSums,
             Table::Movements,
@@ -182,9 +177,11 @@ mod tests {
         ]
         .map(|table| table as u8);
         let is_other = |tag: &u8| {
-            others.contains(tag) || rebuild::RETIRED.iter().any(|table| *table as u8 == *tag)
+            others.contains(tag)
+                || keys::RECORD_TABLES.iter().any(|(table, _)| *table as u8 == *tag)
+                || rebuild::RETIRED.iter().any(|table| *table as u8 == *tag)
         };
-        let derived = (Table::Policies as u8 + 1..=Table::LAST as u8).filter(|tag| !is_other(tag));
+        let derived = (Table::Meta as u8 + 1..=Table::LAST as u8).filter(|tag| !is_other(tag));
         assert!(derived.eq(INDEXES.map(|(table, _)| table as u8)));
     }
 }

@@ -6,7 +6,7 @@
 
 use stampede_base::planted::{self, DiskBug};
 use stampede_domain::{
-    AccountId, DocumentDigest, Order, OrderId, PaymentId, PaymentName, Stamping,
+    AccountId, DocumentDigest, Order, OrderId, Payment, PaymentId, PaymentName, Stamping,
 };
 
 use super::accounts::{self, AccountIndex};
@@ -32,7 +32,7 @@ pub(in crate::ledger) fn found_alias(
     alias: &PaymentName,
     id: &PaymentId,
 ) -> Result<(), StorageError> {
-    let payment = view::payment(records, &alias.with_id(id.clone()))?;
+    let payment = records.get::<Payment>(&alias.with_id(id.clone()))?;
     require(payment.is_some_and(|it| it.aliases.contains(&alias.payment_id)), "alias index")
 }
 
@@ -42,9 +42,9 @@ pub(super) fn unapplied_payment(
     records: &Records<'_, impl ReadSource>,
     order: OrderId,
 ) -> Result<(), StorageError> {
-    let order = view::order(records, order)?;
+    let order = records.get::<Order>(&order)?;
     let Some(issue) = order.as_ref().and_then(Order::issue) else { return Ok(()) };
-    let Some(payment) = view::payment(records, &issue.paid_by)? else { return Ok(()) };
+    let Some(payment) = records.get::<Payment>(&issue.paid_by)? else { return Ok(()) };
     for alias in payment.alias_names() {
         require(view::alias(records, &alias)?.is_some(), "alias index")?;
     }
@@ -57,7 +57,7 @@ pub(in crate::ledger) fn found_stamping(
     key: DocumentDigest,
     stamping: &Stamping,
 ) -> Result<(), StorageError> {
-    let is_own = view::order(records, stamping.order)?.is_some_and(|it| it.account == *account);
+    let is_own = records.get::<Order>(&stamping.order)?.is_some_and(|it| it.account == *account);
     let has_key = stamping.account_keys().any(|known| known == key);
     require(is_own && has_key, "index of stampings by account")
 }
@@ -68,7 +68,7 @@ pub(super) fn replaced_stamping(
     records: &Records<'_, impl ReadSource>,
     before: &Stamping,
 ) -> Result<(), StorageError> {
-    let order = view::order(records, before.order)?.ok_or_else(super::stamping_without_order)?;
+    let order = records.get::<Order>(&before.order)?.ok_or_else(super::stamping_without_order)?;
     let head = Key::account_stamping(&order.account, before.document, None);
     let row = records.read(head, |_| Ok(()))?;
     require(row.is_some(), "index of stampings by account")
@@ -84,7 +84,7 @@ pub(in crate::ledger) fn empty_balance(
     let mut orders = AccountIndex::new(records, account).newest_orders(None)?;
     for _ in 0..limits::EMPTY_BALANCE_ORDERS_CHECKED {
         let Some(placed) = orders.next_order()? else { break };
-        let order = view::order(records, placed.order)?;
+        let order = records.get::<Order>(&placed.order)?;
         require(order.is_none_or(|it| it.unused_stamps() == 0), accounts::NAME)?;
     }
     Ok(())

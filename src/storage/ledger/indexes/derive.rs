@@ -1,7 +1,7 @@
 //! Derivation of every index from the records, for a check or a rebuild. The result must equal the
 //! indexes that `entry_writer` and `IndexWriter` maintain incrementally.
 
-use stampede_domain::{DrillId, Order};
+use stampede_domain::{Correction, DrillId, Order, Payment, Refund, Stamping};
 
 use super::accounts::plain;
 use super::disputes::disputed_key;
@@ -11,9 +11,7 @@ use super::references::reference_key;
 use super::sales::SalesCount;
 use super::{holder_keys, stamping_without_order, unapplied_key};
 use crate::StorageError;
-use crate::codec::{
-    AuditOutline, decode_correction, decode_order, decode_payment, decode_refund, decode_stamping,
-};
+use crate::codec::{AuditOutline, Encoding};
 use crate::files::rocks;
 use crate::keys::{self, Key, Table};
 use crate::ledger::source::{ReadSource, Records};
@@ -67,13 +65,13 @@ pub(super) fn for_each_entry(
     let mut sales = SalesCount::default();
     let mut events = EventRows::default();
     for_each_row(records, Table::Orders, |_, value| {
-        let order = decode_order(value)?;
+        let order = Order::decode(value)?;
         sales.count(&order);
         events.add_order(&order);
         add_order_entries(&order, &mut add)
     })?;
     for_each_row(records, Table::Payments, |key, value| {
-        let payment = decode_payment(value)?;
+        let payment = Payment::decode(value)?;
         events.add_payment(&payment);
         events.look_up_orders(records)?;
         payment.alias_names().try_for_each(|alias| {
@@ -83,15 +81,15 @@ pub(super) fn for_each_entry(
         unapplied_key(None, &payment).map_or(Ok(()), |unapplied| add(unapplied, key))
     })?;
     for_each_row(records, Table::Refunds, |key, value| {
-        let refund = decode_refund(value)?;
+        let refund = Refund::decode(value)?;
         if refund.settled.is_none() { add(keys::refund_due(refund.due), key) } else { Ok(()) }
     })?;
     let mut order = None::<Order>;
     for_each_row(records, Table::Stampings, |_, value| {
-        let stamping = decode_stamping(value)?;
+        let stamping = Stamping::decode(value)?;
         // The stampings of one order are adjacent.
         if order.as_ref().is_none_or(|order| order.id != stamping.order) {
-            order = view::order(records, stamping.order)?;
+            order = records.get::<Order>(&stamping.order)?;
         }
         let order = order.as_ref().ok_or_else(stamping_without_order)?;
         events.add_event(&order.account, stamping.place);
@@ -126,7 +124,7 @@ fn add_trail_entries(
     add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {
     for_each_row(records, Table::Corrections, |_, value| {
-        events.add_correction(&decode_correction(value)?);
+        events.add_correction(&Correction::decode(value)?);
         events.look_up_orders(records)
     })?;
     for_each_row(records, Table::Audit, |_, value| {

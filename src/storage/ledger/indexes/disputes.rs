@@ -3,7 +3,7 @@
 use stampede_domain::{Payment, ReversalKind};
 
 use crate::StorageError;
-use crate::codec::{corrupt, decode_payment};
+use crate::codec::{Encoding, corrupt};
 use crate::keys::{self, Table};
 use crate::ledger::PageBudget;
 use crate::ledger::list::Page;
@@ -30,7 +30,7 @@ impl RocksView {
         let all = (table.start().to_vec(), table.end().to_vec());
         self.page_within(PageBudget::untimed(), all, from, size, |key, _| {
             let payment_key = [&Table::Payments.start()[..], &key[1..]].concat();
-            let payment = self.records().read(payment_key, decode_payment)?;
+            let payment = self.records().read(payment_key, Payment::decode)?;
             payment.ok_or_else(|| corrupt("index", "a dispute has no payment")).map(Some)
         })
     }

@@ -42,7 +42,7 @@ impl RocksView {
     ) -> Result<Page<Order>, StorageError> {
         let bound = |state: u8| vec![Table::EndedOrders as u8, state];
         self.page((bound(state as u8), bound(state as u8 + 1)), from, size, |key, _| {
-            let order = self.order(keys::decode_order_value(&key[2..])?)?;
+            let order = self.get::<Order>(&keys::decode_order_value(&key[2..])?)?;
             let order = order
                 .filter(|order| ended_key(order).as_deref() == Some(key))
                 .ok_or_else(|| corrupt("index", "lists an order under another state"))?;

@@ -25,7 +25,7 @@ use stampede_domain::{
 use crate::codec::Expired;
 use crate::files::rocks;
 use crate::ledger::source::{Cursor, ReadSource, Records};
-use crate::ledger::view::{self, RocksView};
+use crate::ledger::view::RocksView;
 use crate::{StorageError, keys};
 
 /// The group that every reader reads. It has the events for all portals, and those whose account
@@ -184,7 +184,7 @@ impl EventRows {
         name: &PaymentName,
         place: Place,
     ) -> Result<(), StorageError> {
-        let present = view::payment(records, name)?.filter(|payment| payment.recorded < place);
+        let present = records.get::<Payment>(name)?.filter(|payment| payment.recorded < place);
         let mut removals = self.removals.get(name).into_iter().flatten();
         let removed = removals.find(|removal| removal.entry < place && place < removal.place);
         let order = present.map(|payment| payment.order).or(removed.map(|removal| removal.order));
@@ -204,7 +204,7 @@ impl EventRows {
     ) -> Result<(), StorageError> {
         while let Some((id, place)) = self.pending.pop() {
             records.source.throttle()?;
-            if let Some(order) = view::order(records, id)?.filter(|order| order.placed <= place) {
+            if let Some(order) = records.get::<Order>(&id)?.filter(|order| order.placed <= place) {
                 self.add_event(&order.account, place);
             }
         }

@@ -45,7 +45,6 @@ use self::references::reference_key;
 use self::sales::Sale;
 use super::buffer::WriteBuffer;
 use super::source::Records;
-use super::view;
 use super::write_behind::WriteBehind;
 use crate::codec::{Expired, corrupt};
 use crate::keys::Key;
@@ -160,7 +159,7 @@ impl IndexWriter {
             let order = match self.stamped.get(&(drill, stamping.order)) {
                 Some(order) => order,
                 None => {
-                    &view::order(&records, stamping.order)?.ok_or_else(stamping_without_order)?
+                    &records.get::<Order>(&stamping.order)?.ok_or_else(stamping_without_order)?
                 }
             };
             if is_new {
@@ -204,7 +203,7 @@ fn stamping_without_order() -> StorageError {
 fn add_payment(buffer: &WriteBuffer, drill: Option<DrillId>, payment: &Payment) {
     if let Some(key) = unapplied_key(drill, payment) {
         buffer.put(&keys::in_ledger(drill, keys::unapplied_payment(payment.order, None)), &[]);
-        buffer.put(&key, &keys::payment(&payment.name));
+        buffer.put(&key, &keys::of::<Payment>(&payment.name));
     }
     if let Some(key) = disputed_key(payment) {
         buffer.put(&keys::in_ledger(drill, key), &[]);

@@ -10,12 +10,12 @@ use stampede_domain::{
 
 use super::accounts::{self, AccountIndex};
 use super::stamps::no_stamping;
-use crate::codec::{corrupt, decode_payment, decode_stamping};
+use crate::codec::{Encoding, corrupt};
 use crate::files::rocks;
 use crate::keys::Key;
 use crate::ledger::PageBudget;
 use crate::ledger::source::{ReadSource, Records};
-use crate::ledger::view::{self, RocksView};
+use crate::ledger::view::RocksView;
 use crate::{StorageError, keys, planted};
 
 /// The payments that name one order.
@@ -45,7 +45,7 @@ impl RocksView {
         id: OrderId,
         limit: usize,
     ) -> Result<OrderPayments, StorageError> {
-        self.payments_naming(id, self.order(id)?.as_ref(), limit)
+        self.payments_naming(id, self.get::<Order>(&id)?.as_ref(), limit)
     }
 
     /// Like [`Self::payments_of_order`], for a caller that has read the order.
@@ -65,7 +65,7 @@ impl RocksView {
             if is_whole && payment.outcome.serials().is_some() && payment.failures.is_empty() {
                 return Ok((payment, None));
             }
-            self.refund(&payment.name).map(|refund| (payment, refund))
+            self.get::<Refund>(&payment.name).map(|refund| (payment, refund))
         };
         Ok(OrderPayments {
             payments: payments.into_iter().map(with_refund).collect::<Result<_, _>>()?,
@@ -98,12 +98,12 @@ impl RocksView {
         limit: usize,
     ) -> Result<Vec<Stamping>, StorageError> {
         let [first, last] = [0, u8::MAX]
-            .map(|byte| keys::stamping(order.id, DocumentDigest::from_bytes([byte; 32])));
+            .map(|byte| keys::of::<Stamping>(&(order.id, DocumentDigest::from_bytes([byte; 32]))));
         let mut cursor = self.records().range(first, keys::successor(&last));
         let mut found = Vec::new();
         cursor.seek_to_first();
         while let Some(bytes) = cursor.value() {
-            found.push(decode_stamping(bytes)?);
+            found.push(Stamping::decode(bytes)?);
             cursor.next();
         }
         cursor.status().map_err(rocks("read the ledger"))?;
@@ -201,7 +201,7 @@ pub(in crate::ledger) fn unapplied_payments(
     while found.len() < limit
         && let Some(key) = cursor.value()
     {
-        match records.read(key, decode_payment)?.filter(|payment| payment.order == id) {
+        match records.read(key, Payment::decode)?.filter(|payment| payment.order == id) {
             Some(payment) => found.push(payment),
             None if planted::hides_lost_payments() => {}
             None => {
@@ -224,7 +224,7 @@ pub(in crate::ledger) fn next_unused(
 ) -> Result<Option<Order>, StorageError> {
     let index = AccountIndex::new(records, account);
     let Some(entry) = index.unused_after(after)?.next().transpose()? else { return Ok(None) };
-    let order = view::order(records, entry.order)?;
+    let order = records.get::<Order>(&entry.order)?;
     let order = order.filter(|order| {
         order.account == *account && order.unused_stamps() == entry.stamps && entry.stamps > 0
     });
@@ -241,6 +241,6 @@ pub(in crate::ledger) fn account_stamping(
         keys::decode_account_stamping_value,
     )?;
     let Some((order, key)) = first else { return Ok(None) };
-    let stamping = view::stamping(records, order, key.unwrap_or(document))?;
+    let stamping = records.get::<Stamping>(&(order, key.unwrap_or(document)))?;
     stamping.map(Some).ok_or_else(no_stamping)
 }

@@ -12,7 +12,7 @@ use stampede_domain::refund::policy::day_of;
 use stampede_domain::{Order, Place};
 
 use super::derive::for_each_row;
-use crate::codec::{corrupt, decode_order};
+use crate::codec::{Encoding, corrupt};
 use crate::keys::{self, Table};
 use crate::ledger::buffer::WriteBuffer;
 use crate::ledger::source::{ReadSource, Records};
@@ -169,7 +169,7 @@ impl SalesCount {
         if self.has_overflowed {
             self.rows.clear();
             for_each_row(records, Table::Orders, |_, value| {
-                let Some(sale) = Sale::since(None, &decode_order(value)?) else { return Ok(()) };
+                let Some(sale) = Sale::since(None, &Order::decode(value)?) else { return Ok(()) };
                 let portal = self.first_sales.contains_key(&sale.portal).then_some(sale.portal);
                 self.rows.entry((sale.day, portal)).or_default().include(&sale.sum);
                 Ok(())

@@ -3,7 +3,7 @@
 //! An unfiltered list reads the account's list of stampings, which is stored in the order of the
 //! pages. A filtered list reads the index of stampings by document and reference.
 
-use stampede_domain::stamping::DocumentRef;
+use stampede_domain::stamping::{DocumentRef, Seals};
 use stampede_domain::{
     AccountId, DocumentDigest, LedgerView, Place, SeriesCode, StampNumber, Stamping,
 };
@@ -78,7 +78,8 @@ impl RocksView {
         {
             let (placed, stamped) = keys::decode_listed_stamping(key)?;
             let (order, own_key) = keys::decode_listed_stamping_value(value)?;
-            let stamping = self.stamping(order, own_key)?.filter(|it| it.place == stamped);
+            let stamping =
+                self.get::<Stamping>(&(order, own_key))?.filter(|it| it.place == stamped);
             self.add_serials(&mut page, query, placed, stamping.ok_or_else(no_stamping)?)?;
             cursor.next();
         }
@@ -110,7 +111,8 @@ impl RocksView {
             && let Some(value) = cursor.value()
         {
             let (order, own_key) = keys::decode_account_stamping_value(value)?;
-            let stamping = self.stamping(order, own_key.unwrap_or(key))?.ok_or_else(no_stamping)?;
+            let stamping =
+                self.get::<Stamping>(&(order, own_key.unwrap_or(key)))?.ok_or_else(no_stamping)?;
             if query.document.is_none_or(|document| document == stamping.document)
                 && query.reference.is_none_or(|reference| stamping.reference == Some(reference))
             {
@@ -139,7 +141,7 @@ impl RocksView {
                 break;
             }
             let sealed = self
-                .seals(series, number)?
+                .get::<Seals>(&(series, number))?
                 .into_iter()
                 .flat_map(|seals| seals.files)
                 .map(|seal| seal.file)

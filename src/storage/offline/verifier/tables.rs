@@ -3,20 +3,16 @@
 
 use std::path::Path;
 
-use stampede_domain::invariants::{Rows, Tables, Violation, check_across_orders, check_each_order};
+use stampede_domain::invariants::{Tables, Violation, check_across_orders, check_each_order};
+use stampede_domain::ledger::{Fallible, Rows, Scan};
 use stampede_domain::portal::{Quota, QuotaHolder};
-use stampede_domain::stamping::Seals;
 use stampede_domain::{
-    AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
-    Policy, Quantity, Refund, SerialRange, Series, SeriesCode, StampNumber, Stamping,
+    AccountId, Gateway, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Quantity,
+    Refund, SerialRange, SeriesCode, StampNumber, Stamping,
 };
 
-use crate::codec::{
-    corrupt, decode_correction, decode_order, decode_order_of_payment, decode_payment,
-    decode_policy, decode_quota, decode_refund, decode_seals, decode_series, decode_stamping,
-    decode_unpaid_order, encode_quota, encode_stamping,
-};
-use crate::keys::{self, Key, Table};
+use crate::codec::{Encoding, corrupt, decode_order_of_payment, decode_unpaid_order};
+use crate::keys::{self, Key, StoredRecord, Table};
 use crate::limits::VERIFY_VIOLATIONS_MAX;
 use crate::sort::{Insert, sorted};
 use crate::{LedgerScan, StorageError, parallel};
@@ -47,14 +43,6 @@ struct DiskTables<'a> {
 }
 
 impl DiskTables<'_> {
-    fn decoded<T: 'static>(
-        &self,
-        table: Table,
-        decode: fn(&[u8]) -> Result<T, StorageError>,
-    ) -> Rows<'_, T, StorageError> {
-        Box::new(self.scan.rows(table, move |_, value| decode(value)))
-    }
-
     fn for_each(
         &self,
         table: Table,
@@ -64,31 +52,19 @@ impl DiskTables<'_> {
     }
 }
 
-impl Tables for DiskTables<'_> {
+impl Fallible for DiskTables<'_> {
     type Error = StorageError;
+}
 
+impl<R: StoredRecord> Scan<R> for DiskTables<'_> {
+    fn scan(&self) -> Rows<'_, R, StorageError> {
+        Box::new(self.scan.rows(R::TABLE, |_, value| R::decode(value)))
+    }
+}
+
+impl Tables for DiskTables<'_> {
     fn view(&self) -> &impl LedgerView<Error = StorageError> {
         self.scan.view()
-    }
-
-    fn series_by_code(&self) -> Rows<'_, Series, StorageError> {
-        self.decoded(Table::Series, decode_series)
-    }
-
-    fn policies_by_version(&self) -> Rows<'_, Policy, StorageError> {
-        self.decoded(Table::Policies, decode_policy)
-    }
-
-    fn corrections(&self) -> Rows<'_, Correction, StorageError> {
-        self.decoded(Table::Corrections, decode_correction)
-    }
-
-    fn refunds(&self) -> Rows<'_, Refund, StorageError> {
-        self.decoded(Table::Refunds, decode_refund)
-    }
-
-    fn orders_by_id(&self) -> Rows<'_, Order, StorageError> {
-        self.decoded(Table::Orders, decode_order)
     }
 
     fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), StorageError> {
@@ -106,34 +82,32 @@ impl Tables for DiskTables<'_> {
         sorted(self.dir, fill, |_, value| {
             let (payment, refund) = split_pair(value)?;
             Ok((
-                decode_payment(payment)?,
-                (!refund.is_empty()).then(|| decode_refund(refund)).transpose()?,
+                Payment::decode(payment)?,
+                (!refund.is_empty()).then(|| Refund::decode(refund)).transpose()?,
             ))
         })
-    }
-
-    fn stampings_by_order(&self) -> Rows<'_, Stamping, StorageError> {
-        self.decoded(Table::Stampings, decode_stamping)
     }
 
     fn stampings_by_stamp(&self) -> Rows<'_, Stamping, StorageError> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Stampings, |_, value| {
-                decode_stamping(value)?.for_each_serial().try_for_each(|it| {
+                Stamping::decode(value)?.for_each_serial().try_for_each(|it| {
                     insert(
                         [it.series.as_str().as_bytes(), &it.number.get().to_be_bytes()].concat(),
-                        &encode_stamping(&it),
+                        &it.encode(),
                     )
                 })
             })
         };
-        sorted(self.dir, fill, |_, value| decode_stamping(value))
+        sorted(self.dir, fill, |_, value| Stamping::decode(value))
     }
 
     fn serial_ranges(&self) -> Rows<'_, (SerialRange, OrderId), StorageError> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Orders, |key, value| {
-                decode_order(value)?.serials().map_or(Ok(()), |range| insert(range_key(range), key))
+                Order::decode(value)?
+                    .serials()
+                    .map_or(Ok(()), |range| insert(range_key(range), key))
             })
         };
         sorted(self.dir, fill, |range, order| {
@@ -144,13 +118,13 @@ impl Tables for DiskTables<'_> {
     fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName, bool), StorageError> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Payments, |_, value| {
-                let payment = decode_payment(value)?;
+                let payment = Payment::decode(value)?;
                 let id = payment.name.payment_id.as_str().as_bytes();
                 // End the key with a space, so that no sort key is a prefix of another. It sorts
                 // before every character of a name, so the aliases are in the payments' key order.
-                payment
-                    .alias_names()
-                    .try_for_each(|alias| insert([&Key::payment(&alias)[1..], b" "].concat(), id))
+                payment.alias_names().try_for_each(|alias| {
+                    insert([&Key::of::<Payment>(&alias)[1..], b" "].concat(), id)
+                })
             })
         };
         let mut find_payment = self.scan.ascending_finder(Table::Payments);
@@ -165,10 +139,11 @@ impl Tables for DiskTables<'_> {
     fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), StorageError> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Stampings, |_, value| {
-                let stamping = decode_stamping(value)?;
+                let stamping = Stamping::decode(value)?;
                 let Some(reference) = stamping.reference else { return Ok(()) };
                 // Stampings are stored by order, so these look-ups are in key order too.
-                let Some(Order { account, .. }) = self.scan.view().order(stamping.order)? else {
+                let Some(Order { account, .. }) = self.scan.view().get::<Order>(&stamping.order)?
+                else {
                     return Ok(());
                 };
                 let index = stamping.place.log_index.to_be_bytes();
@@ -181,16 +156,8 @@ impl Tables for DiskTables<'_> {
             let (account, stamping) = split_pair(value)?;
             let account =
                 str::from_utf8(account).ok().and_then(|account| AccountId::new(account).ok());
-            Ok((account.ok_or_else(malformed)?, decode_stamping(stamping)?))
+            Ok((account.ok_or_else(malformed)?, Stamping::decode(stamping)?))
         })
-    }
-
-    fn seals_by_stamp(&self) -> Rows<'_, Seals, StorageError> {
-        self.decoded(Table::Seals, decode_seals)
-    }
-
-    fn quotas_by_holder(&self) -> Rows<'_, Quota, StorageError> {
-        self.decoded(Table::Quotas, decode_quota)
     }
 
     fn unpaid_by_holder(&self) -> Rows<'_, (QuotaHolder, u64), StorageError> {
@@ -201,12 +168,12 @@ impl Tables for DiskTables<'_> {
                 order.quota_holders().try_for_each(|holder| {
                     // End the key with a space, which no name contains, so that no sort key is a
                     // prefix of another.
-                    let key = [&Key::quota(&holder)[..], b" "].concat();
-                    insert(key, &encode_quota(&Quota { unpaid, ..Quota::unused(holder) }))
+                    let key = [&Key::of::<Quota>(&holder)[..], b" "].concat();
+                    insert(key, &Quota { unpaid, ..Quota::unused(holder) }.encode())
                 })
             })
         };
-        sorted(self.dir, fill, |_, value| decode_quota(value).map(|row| (row.holder, row.unpaid)))
+        sorted(self.dir, fill, |_, value| Quota::decode(value).map(|row| (row.holder, row.unpaid)))
     }
 }
 
