@@ -47,7 +47,7 @@ pub mod measurement;
 pub mod portals;
 mod provoked;
 mod replay;
-mod replication;
+pub mod replication;
 mod rule;
 mod sharded;
 pub mod slices;

@@ -33,7 +33,7 @@ pub use log::{LogFile, LogTail};
 pub use metric::{payments_shed, probe_readiness};
 pub use read_back::read_back;
 pub use watch::{record_logged_repair, recorded_status};
-pub use watch::{sample_status, watch_footprints, watch_node};
+pub use watch::{sample_status, to_sample, watch_footprints, watch_node};
 
 /// Waits for the stop signal, or for its sender to be dropped.
 async fn stopped(stop: &mut tokio::sync::watch::Receiver<bool>) {

@@ -89,7 +89,7 @@ pub async fn recorded_status(
 /// between two samples.
 pub async fn record_logged_repair(node: &Node, recorder: &Recorder) -> Result<(), HistoryClosed> {
     let record = |status: &GetStatusResponse| {
-        let mut sample = sample(node.id(), status, recorder.now_ns());
+        let mut sample = to_sample(node.id(), status, recorder.now_ns());
         sample.repair.is_logged = true;
         recorder.record(Record::Status(Box::new(sample)))
     };
@@ -126,10 +126,11 @@ pub(crate) fn record_status(
             totals,
         })))?;
     }
-    recorder.record(Record::Status(Box::new(sample(node, status, at_ns))))
+    recorder.record(Record::Status(Box::new(to_sample(node, status, at_ns))))
 }
 
-fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
+#[must_use]
+pub fn to_sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
     StatusSample {
         at_ns,
         node,

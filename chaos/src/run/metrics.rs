@@ -3,6 +3,9 @@
 //! The metrics are served rather than written to a node exporter's text file. Serving needs nothing
 //! else on the machine, and the series vanish when the tool exits. A file would keep showing a
 //! fault after the tool was killed.
+//!
+//! The server is not axum's, which has neither a header timeout nor a connection limit, and whose
+//! connections would outlive the run.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

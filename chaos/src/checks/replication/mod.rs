@@ -4,6 +4,6 @@ pub(crate) mod corruption;
 pub(crate) mod lost_disks;
 pub(crate) mod operator_mistakes;
 mod periods;
-pub(crate) mod raft;
+pub mod raft;
 pub(crate) mod repairs;
-pub(crate) mod replicas;
+pub mod replicas;

@@ -124,16 +124,17 @@ fn starts_and_exits(events: &[ProcessEvent]) -> Map<u16, Vec<u64>> {
     by_node
 }
 
+/// The member that leads the sample's term, according to its node.
+#[must_use]
+pub fn named_leader(sample: &StatusSample) -> Option<u64> {
+    let leader = if sample.role == NodeRole::Leader { sample.member() } else { sample.leader };
+    (leader != 0 && sample.role != NodeRole::Candidate).then_some(leader)
+}
+
 fn one_leader_per_term(evidence: &Evidence, finding: &mut Finding) {
     let mut leaders: Map<u64, u64> = Map::default();
     for sample in &evidence.statuses {
-        let leader = match sample.role {
-            NodeRole::Leader => sample.member(),
-            _ => sample.leader,
-        };
-        if leader == 0 || sample.role == NodeRole::Candidate {
-            continue;
-        }
+        let Some(leader) = named_leader(sample) else { continue };
         let first = *leaders.entry(sample.term).or_insert(leader);
         if first != leader {
             let node = sample.node;
@@ -145,7 +146,9 @@ fn one_leader_per_term(evidence: &Evidence, finding: &mut Finding) {
     }
 }
 
-fn indexes_are_in_order(sample: &StatusSample, finding: &mut Finding) {
+/// The purged, snapshot, applied, committed and last indexes, unless they are in that order.
+#[must_use]
+pub fn misordered_indexes(sample: &StatusSample) -> Option<[u64; 5]> {
     let StatusSample {
         purged_index,
         snapshot_index,
@@ -155,8 +158,12 @@ fn indexes_are_in_order(sample: &StatusSample, finding: &mut Finding) {
         ..
     } = *sample;
     let order = [purged_index, snapshot_index, applied_index, committed_index, last_log_index];
-    if !order.is_sorted() {
-        finding.violated(&[], Some(applied_index), || {
+    (!order.is_sorted()).then_some(order)
+}
+
+fn indexes_are_in_order(sample: &StatusSample, finding: &mut Finding) {
+    if let Some(order) = misordered_indexes(sample) {
+        finding.violated(&[], Some(sample.applied_index), || {
             format!(
                 "node {}: the purged, snapshot, applied, committed and last indexes are out of \
                  order: {}",

@@ -20,8 +20,7 @@ pub(crate) fn replicas_agree(evidence: &Evidence) -> Finding {
     let mut first: Map<u64, (u16, &str)> = Map::default();
     let mut compared: Set<u16> = Set::default();
     for (node, index, digest) in reported.chain(sampled).chain(scanned) {
-        // A node that has applied nothing yet has no digest to show.
-        if digest.is_empty() || index == 0 {
+        if !is_comparable(index, digest) {
             continue;
         }
         finding.checked += 1;
@@ -77,6 +76,12 @@ pub(crate) fn replicas_agree(evidence: &Evidence) -> Finding {
     }
     no_digest_is_skipped(evidence, &mut finding);
     finding
+}
+
+/// A node that has applied nothing yet has no digest to compare.
+#[must_use]
+pub const fn is_comparable(index: u64, digest: &str) -> bool {
+    index > 0 && !digest.is_empty()
 }
 
 /// A node must have a digest for each index that it applied. A missing one could hide a divergence.

@@ -1,21 +1,19 @@
 //! Live indicators for the invariants that can be estimated from the nodes' status.
 //!
 //! A red indicator stays red. It is only a hint: indicators see a few polls a second, whereas the
-//! checker has every sample and the log.
+//! checker has every sample and the log. The rules for a single sample are the checker's.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use stampede_chaos_checks::invariant::Invariant;
-use stampede_chaos_history::wire;
-use stampede_chaos_proto::admin::{GetStatusResponse, NodeRole};
+use stampede_chaos_checks::replication::{raft, replicas};
+use stampede_chaos_history::{NodeRole, StatusSample, Text};
 
 use super::model::{Indicator, IndicatorState};
 
 /// Log indexes whose digests are remembered: about twenty minutes' worth.
 const DIGESTS_MAX: usize = 16_384;
-
-type Statuses = [(u16, GetStatusResponse)];
 
 /// Input of the V14 indicator.
 #[derive(Debug, Clone, Copy)]
@@ -47,18 +45,24 @@ impl Indicators {
         }
     }
 
-    pub(super) fn observe(&mut self, at: Duration, statuses: &Statuses, writes: Writes) {
-        let seen = [
-            (Invariant::RaftSafety, self.leaders.observe(statuses)),
-            (Invariant::ReplicasAgree, self.digests.observe(statuses)),
-            (Invariant::MoneyBalances, self.money.observe(statuses)),
-            (Invariant::Recovery, self.writes.observe(at, writes)),
-        ];
-        for (invariant, seen) in seen {
+    pub(super) fn observe(
+        &mut self,
+        at: Duration,
+        samples: impl IntoIterator<Item = StatusSample>,
+        writes: Writes,
+    ) {
+        let mut note = |invariant, seen: Option<String>| {
             if let Some(seen) = seen {
                 self.broken.entry(invariant).or_insert((at, seen));
             }
+        };
+
+        for sample in samples {
+            note(Invariant::RaftSafety, self.leaders.observe(&sample));
+            note(Invariant::ReplicasAgree, self.digests.observe(&sample));
+            note(Invariant::MoneyBalances, self.money.observe(&sample));
         }
+        note(Invariant::Recovery, self.writes.observe(at, writes));
     }
 
     pub(super) fn current(&self) -> Vec<Indicator> {
@@ -87,45 +91,24 @@ struct Leaders {
 }
 
 impl Leaders {
-    fn observe(&mut self, statuses: &Statuses) -> Option<String> {
-        let looks = statuses.iter().map(|(node, status)| self.observe_node(*node, status));
-        looks.fold(None, Option::or)
-    }
-
-    fn observe_node(&mut self, node: u16, status: &GetStatusResponse) -> Option<String> {
-        let term = status.term;
-        let member = status.node_id;
+    fn observe(&mut self, sample: &StatusSample) -> Option<String> {
+        let StatusSample { node, term, .. } = *sample;
         // Skip an uninitialised node. It has no term, possibly because its disk was wiped.
-        if status.role() == NodeRole::Uninitialized {
+        if sample.role == NodeRole::Uninitialized {
             return None;
         }
-        let before = self.terms.insert(member, term).unwrap_or_default();
+        let before = self.terms.insert(sample.member(), term).unwrap_or_default();
         if term < before {
             return Some(format!("node {node} went back from term {before} to {term}"));
         }
-        let GetStatusResponse {
-            purged_index,
-            snapshot_index,
-            applied_index,
-            committed_index,
-            last_log_index,
-            ..
-        } = *status;
-        let order = [purged_index, snapshot_index, applied_index, committed_index, last_log_index];
-        if !order.is_sorted() {
+        if let Some(order) = raft::misordered_indexes(sample) {
             return Some(format!(
                 "node {node}: purged, snapshot, applied, committed, last are out of order: \
                  {order:?}"
             ));
         }
-        let leader = match status.role() {
-            NodeRole::Leader => member,
-            NodeRole::Candidate => 0,
-            _ => status.leader_id,
-        };
-        if leader == 0 {
-            return None;
-        }
+
+        let leader = raft::named_leader(sample)?;
         let first = *self.leader_by_term.entry(term).or_insert(leader);
         (first != leader).then(|| format!("term {term} has leaders {first} and {leader}"))
     }
@@ -141,32 +124,23 @@ impl Leaders {
 /// The indicator of V13, which compares the nodes' state digests.
 #[derive(Default)]
 struct Digests {
-    first: BTreeMap<u64, (u16, String)>,
+    first: BTreeMap<u64, (u16, Text)>,
     compared: u64,
 }
 
 impl Digests {
-    fn observe(&mut self, statuses: &Statuses) -> Option<String> {
-        let mut differ = None;
-        for (node, status) in statuses {
-            let index = status.applied_index;
-            let digest = &status.digest;
-            // A node that has applied nothing yet has no digest to show.
-            if digest.is_empty() || index == 0 {
-                continue;
-            }
-            let (other, expected) =
-                self.first.entry(index).or_insert_with(|| (*node, digest.clone()));
-            self.compared += u64::from(other != node);
-            if expected != digest {
-                differ =
-                    differ.or(Some(format!("nodes {other} and {node} differ at index {index}")));
-            }
+    fn observe(&mut self, sample: &StatusSample) -> Option<String> {
+        let StatusSample { node, applied_index: index, digest, .. } = sample;
+        if !replicas::is_comparable(*index, digest) {
+            return None;
         }
-        while self.first.len() > DIGESTS_MAX {
+        if self.first.len() > DIGESTS_MAX {
             self.first.pop_first();
         }
-        differ
+
+        let (other, expected) = self.first.entry(*index).or_insert_with(|| (*node, digest.clone()));
+        self.compared += u64::from(other != node);
+        (expected != digest).then(|| format!("nodes {other} and {node} differ at index {index}"))
     }
 
     fn state(&self) -> IndicatorState {
@@ -184,20 +158,12 @@ struct Money {
 }
 
 impl Money {
-    fn observe(&mut self, statuses: &Statuses) -> Option<String> {
-        let mut wrong = None;
-        for (node, status) in statuses {
-            let Some(totals) = &status.totals else { continue };
-            self.sums += 1;
-            let missing_idr = wire::totals(totals).unaccounted_idr();
-            if missing_idr != 0 {
-                let index = status.applied_index;
-                wrong = wrong.or(Some(format!(
-                    "node {node} at index {index}: {missing_idr} IDR unaccounted for"
-                )));
-            }
-        }
-        wrong
+    fn observe(&mut self, sample: &StatusSample) -> Option<String> {
+        let StatusSample { node, applied_index: index, totals, .. } = *sample;
+        let missing_idr = totals?.unaccounted_idr();
+        self.sums += 1;
+        (missing_idr != 0)
+            .then(|| format!("node {node} at index {index}: {missing_idr} IDR unaccounted for"))
     }
 
     fn state(&self) -> IndicatorState {
@@ -249,7 +215,8 @@ impl WriteRecovery {
 
 #[cfg(test)]
 mod tests {
-    use stampede_chaos_proto::admin::Totals;
+    use stampede_chaos_collect::to_sample;
+    use stampede_chaos_proto::admin::{GetStatusResponse, NodeRole, Totals};
 
     use super::*;
 
@@ -267,7 +234,8 @@ mod tests {
     fn after(invariant: &str, looks: &[Vec<(u16, GetStatusResponse)>]) -> IndicatorState {
         let mut lights = Indicators::new(at(5));
         for (second, statuses) in (0..).zip(looks) {
-            lights.observe(at(second), statuses, NO_WRITES);
+            let samples = statuses.iter().map(|(node, status)| to_sample(*node, status, 0));
+            lights.observe(at(second), samples, NO_WRITES);
         }
         indicator_state(&lights.current(), invariant).clone()
     }
@@ -381,7 +349,7 @@ mod tests {
     fn writes(looks: &[(u64, bool, u64)]) -> IndicatorState {
         let mut lights = Indicators::new(at(5));
         for &(second, are_due, acknowledged) in looks {
-            lights.observe(at(second), &[], Writes { are_due, acknowledged });
+            lights.observe(at(second), [], Writes { are_due, acknowledged });
         }
         indicator_state(&lights.current(), "V14").clone()
     }

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use stampede_chaos_cluster::Cluster;
+use stampede_chaos_collect::to_sample;
 use stampede_chaos_faults::plan::plan;
 use stampede_chaos_history::{FaultEvent, FaultStage, Recorder, wire};
 use stampede_chaos_network::{Direction, LinkState, Network};
@@ -66,7 +67,8 @@ impl<'a> Watcher<'a> {
 
     pub(super) async fn poll(&mut self) -> Model {
         let statuses = self.run.cluster.statuses().await;
-        let at = Duration::from_nanos(self.run.recorder.now_ns());
+        let at_ns = self.run.recorder.now_ns();
+        let at = Duration::from_nanos(at_ns);
         let links = self.run.cluster.network().map(Network::link_states);
         let on = self.run.recorder.faults().now();
         let nodes = self.rows(&statuses, links.as_ref(), &on);
@@ -76,7 +78,7 @@ impl<'a> Watcher<'a> {
             && has_healthy_majority(&nodes, links.as_ref(), &on);
         self.lights.observe(
             at,
-            &statuses,
+            statuses.iter().map(|(node, status)| to_sample(*node, status, at_ns)),
             Writes { are_due, acknowledged: traffic.placed + traffic.issued },
         );
         Model {
