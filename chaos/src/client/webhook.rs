@@ -18,6 +18,7 @@ use stampede_chaos_history::{
 };
 use stampede_chaos_network::{Connector, Dialer};
 use stampede_chaos_proto::v1;
+use strum::{IntoStaticStr, VariantArray};
 
 use super::classify::{outcome_of_info, was_never_sent};
 use super::pool::pool_builder;
@@ -44,9 +45,12 @@ impl Default for GatewaySecrets {
 /// The wrong secret that forged notifications use.
 const FORGED_SECRET: &str = "guessed";
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantArray)]
+#[strum(const_into_str)]
 pub enum Gateway {
+    #[strum(serialize = "midtrans")]
     Midtrans,
+    #[strum(serialize = "xendit")]
     Xendit,
 }
 
@@ -54,10 +58,7 @@ impl Gateway {
     /// The name in the URL path and in the ledger's payments.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Midtrans => "midtrans",
-            Self::Xendit => "xendit",
-        }
+        self.into_str()
     }
 }
 

@@ -5,6 +5,7 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_history::restore::Complication;
+use strum::IntoStaticStr;
 
 use super::Span;
 
@@ -50,12 +51,15 @@ impl Default for Disaster {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize, IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(const_into_str)]
 pub enum DisasterKind {
     /// Every disk is lost, and the cluster is restored from a backup and its archive.
+    #[strum(serialize = "lose-all")]
     LoseAll,
     /// The disks of a majority are lost, and the cluster is recovered from the others.
+    #[strum(serialize = "lose-majority")]
     LoseMajority,
 }
 
@@ -63,9 +67,6 @@ impl DisasterKind {
     /// Its name in scenarios, and as a fault in the history.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::LoseAll => "lose-all",
-            Self::LoseMajority => "lose-majority",
-        }
+        self.into_str()
     }
 }

@@ -2,10 +2,21 @@
 //! run must reproduce.
 
 use serde::{Deserialize, Serialize};
-use strum::IntoStaticStr;
+use strum::{IntoStaticStr, VariantArray};
 
+/// In the order of the published reports.
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, IntoStaticStr,
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Deserialize,
+    Serialize,
+    IntoStaticStr,
+    VariantArray,
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case", const_into_str)]
@@ -18,15 +29,6 @@ pub enum FailureOf2024 {
 }
 
 impl FailureOf2024 {
-    /// In the order of the published reports.
-    pub const ALL: [Self; 5] = [
-        Self::PaidButNoQuota,
-        Self::PaidTwice,
-        Self::BurnedStamp,
-        Self::Unreachable,
-        Self::Unknown,
-    ];
-
     /// The name used in scenarios and verdicts.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -40,7 +42,7 @@ mod tests {
 
     #[test]
     fn name_matches_serialised_form() {
-        for failure in FailureOf2024::ALL {
+        for failure in FailureOf2024::VARIANTS {
             assert_eq!(serde_json::to_value(failure).unwrap(), failure.name());
         }
     }

@@ -1,6 +1,7 @@
 //! The network back end, and the packet impairments of a fault.
 
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use super::{ActionKind, Mechanism, Scenario, Share, Size};
 
@@ -14,8 +15,9 @@ pub struct Network {
 
 /// The mechanism that carries the traffic between nodes. The header of the `network` crate compares
 /// the three.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize, IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case", const_into_str)]
 pub enum BackEnd {
     #[default]
     Proxies,
@@ -26,11 +28,7 @@ pub enum BackEnd {
 impl BackEnd {
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Proxies => "proxies",
-            Self::Switch => "switch",
-            Self::Nftables => "nftables",
-        }
+        self.into_str()
     }
 
     pub(crate) fn supports(self, action: ActionKind) -> bool {

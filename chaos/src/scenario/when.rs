@@ -8,6 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use stampede_chaos_proto::admin::{GetStatusResponse, Member};
+use strum::Display;
 
 use super::{CrashPoint, FaultKind, Lasts, Limit, Packets, Parameters, Span};
 
@@ -129,8 +130,9 @@ pub struct Threshold {
 }
 
 /// A value from the leader's status.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Measure {
     /// Orders that await payment.
     OrdersAwaitingPayment,
@@ -165,21 +167,13 @@ impl Measure {
                 .sum(),
         }
     }
-
-    const fn name(self) -> &'static str {
-        match self {
-            Self::OrdersAwaitingPayment => "orders_awaiting_payment",
-            Self::EntriesBehind => "entries_behind",
-            Self::MembersNeedSnapshot => "members_need_snapshot",
-        }
-    }
 }
 
 impl fmt::Display for State {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (at, (measure, threshold)) in self.0.iter().enumerate() {
             let and = if at > 0 { " and " } else { "" };
-            write!(f, "{and}{} >= {}", measure.name(), threshold.at_least)?;
+            write!(f, "{and}{measure} >= {}", threshold.at_least)?;
         }
         Ok(())
     }
@@ -219,10 +213,10 @@ mod tests {
             (Measure::EntriesBehind, 160),
             (Measure::MembersNeedSnapshot, 2),
         ] {
-            assert_eq!(measure.of(&leader), expected, "{}", measure.name());
+            assert_eq!(measure.of(&leader), expected, "{measure}");
             assert_eq!(
                 toml::Value::try_from(measure).unwrap().as_str(),
-                Some(measure.name()),
+                Some(measure.to_string().as_str()),
                 "as scenarios write it"
             );
         }

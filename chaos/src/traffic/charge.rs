@@ -12,14 +12,13 @@ use stampede_chaos_history::{
 use stampede_chaos_model::order_text;
 use stampede_chaos_scenario::Scenario;
 use stampede_chaos_scenario::arrivals::draw;
+use strum::VariantArray;
 
 use super::incidents::Reversal;
 use super::method::{Method, QRIS};
 
 /// How much a buyer overpays when paying the wrong amount.
 pub(crate) const WRONG_BY_IDR: i64 = 500;
-/// Gateways that charges go through.
-pub(crate) const GATEWAYS: [Gateway; 2] = [Gateway::Midtrans, Gateway::Xendit];
 /// A forged charge's number is the real charge's number plus this offset. The sum must fit in two
 /// digits.
 const FORGED_FROM: u32 = 90;
@@ -80,7 +79,7 @@ impl Charge {
         let traffic = &scenario.traffic;
         let shares = &scenario.traffic.shares;
         let ChargeDetails { buyer, nth, order, amount_idr } = details;
-        let gateway = GATEWAYS[rng.random_range(0..GATEWAYS.len())];
+        let gateway = Gateway::VARIANTS[rng.random_range(0..Gateway::VARIANTS.len())];
         let notice_delay_ms = rng.random_range(0..=traffic.notice_delay_max.ms());
         let concurrent = draw(rng, shares.concurrent_notice);
         let repeat_after_ms = draw(rng, shares.repeated_notice)
@@ -202,7 +201,7 @@ impl Charge {
     /// A second charge with the same details.
     pub(crate) fn repeated(&self, buyer: u32, nth: u32) -> Self {
         let gateway =
-            if let Transport::Webhook(gateway) = self.way { gateway } else { GATEWAYS[0] };
+            if let Transport::Webhook(gateway) = self.way { gateway } else { Gateway::Midtrans };
         Self {
             payment: payment_name(gateway, buyer, nth, self.order),
             forgery: None,

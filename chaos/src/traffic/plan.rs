@@ -254,9 +254,9 @@ impl Buyer {
 mod tests {
     use std::collections::BTreeSet;
 
-    use stampede_chaos_client::Transport;
+    use stampede_chaos_client::{Gateway, Transport};
+    use strum::VariantArray;
 
-    use super::super::charge::GATEWAYS;
     use super::*;
     use crate::tests::planned_buyers;
 
@@ -317,7 +317,7 @@ mod tests {
         assert!(any(&|buyer| buyer.believes_not_done));
         assert!(any(&|buyer| buyer.through_stream) && any(&|buyer| !buyer.through_stream));
         let buyers = planned_buyers("payments-storm", 2_000);
-        for gateway in GATEWAYS {
+        for &gateway in Gateway::VARIANTS {
             let charges = buyers.iter().flat_map(|buyer| &buyer.payments);
             let mut by_webhook = charges.filter(|it| it.way == Transport::Webhook(gateway));
             assert!(by_webhook.clone().any(|charge| charge.forgery.is_some()));

@@ -1,6 +1,7 @@
 //! The `[balancer]` table: a load balancer in front of the nodes, and the buyers who use it.
 
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use crate::{Rate, Share, Span};
 
@@ -20,8 +21,9 @@ pub struct Balancer {
     pub purchases: Option<Purchases>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize, IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase", const_into_str)]
 pub enum BalancerProgram {
     Haproxy,
     Nginx,
@@ -30,10 +32,7 @@ pub enum BalancerProgram {
 impl BalancerProgram {
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Haproxy => "haproxy",
-            Self::Nginx => "nginx",
-        }
+        self.into_str()
     }
 
     /// Whether it probes the nodes. If not, it finds a failed node only by delaying a call.

@@ -4,6 +4,7 @@
 use stampede_chaos_checks::Finding;
 use stampede_chaos_proto::v1;
 use stampede_chaos_scenario::FailureOf2024;
+use strum::VariantArray;
 
 use super::after_issue::{
     is_repeated_stamp, lose_a_refund, omit_the_oldest_refund, scanned_refund,
@@ -15,7 +16,8 @@ use super::*;
 /// A run whose scenario provokes all five.
 fn provoking(alter: impl FnOnce(&mut Run)) -> Run {
     let mut run = mutated(alter);
-    run.facts.provoked = FailureOf2024::ALL.map(|failure| failure.name().to_owned()).to_vec();
+    run.facts.provoked =
+        FailureOf2024::VARIANTS.iter().map(|failure| failure.name().to_owned()).collect();
     run
 }
 
@@ -49,7 +51,7 @@ fn happens(wanted: FailureOf2024, alter: impl FnOnce(&mut Run)) {
 fn clean_run_provokes_every_failure_and_holds() {
     let verdict = verdict_of(&provoking(|_| {}));
     assert_exit(&verdict, Exit::Held);
-    for one in FailureOf2024::ALL {
+    for &one in FailureOf2024::VARIANTS {
         let found = failure(&verdict, one);
         assert!(
             found.checked > 0 && found.violations == 0 && found.inconclusive.is_empty(),
