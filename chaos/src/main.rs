@@ -23,7 +23,7 @@
 //! | `history` | The record of a run, and the folder that holds it |
 //! | `model` | The reference model of the ledger |
 //! | `checks` | The checker: invariants, evidence and the verdict |
-//! | `report` | The HTML and JUnit reports of a verdict |
+//! | `report` | A verdict in words, and its HTML and JUnit reports |
 //! | `export` | A run's history as JSON lines, for other checkers |
 //! | `proto` | The client that is generated from the proto files |
 //! | `util` | Statistics, hash maps, task groups and printing |

@@ -17,7 +17,6 @@ use stampede_chaos_model::{Answer, order_text};
 use stampede_chaos_scenario::FailureOf2024;
 use stampede_chaos_util::hash::Map;
 use stampede_chaos_util::stats::MS;
-use stampede_chaos_util::words::how_often;
 
 use self::order_tally::OrderTally;
 use super::case::NaturalId;
@@ -79,18 +78,6 @@ fn conclude(mut finding: Finding, provoked: &[String]) -> Finding {
         }
     }
     finding.conclude()
-}
-
-/// A failure's short status for the summary and the report.
-#[must_use]
-pub fn state(failure: &Finding) -> String {
-    match (failure.violations, failure.inconclusive.is_empty(), failure.checked) {
-        (0, false, _) => "inconclusive".to_owned(),
-        (0, true, 0) => "not provoked".to_owned(),
-        (0, true, _) => "held".to_owned(),
-        (count, ..) if count == failure.misses => format!("too slow {}", how_often(count)),
-        (count, ..) => format!("violated {}", how_often(count)).to_uppercase(),
-    }
 }
 
 /// The findings for the three failures that concern a single order, which are checked per shard.

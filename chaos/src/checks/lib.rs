@@ -55,7 +55,7 @@ pub mod verdict;
 
 pub use case::Case;
 pub use evidence::Evidence;
-pub use finding::{Doubt, Finding, Violation};
+pub use finding::{Doubt, Finding, OrderCount, State, Violation};
 pub use invariant::Invariant;
 pub use replay::Replay;
 pub use rule::{Class, Rule};

@@ -70,5 +70,3 @@ pub(crate) const SAME_INCIDENT_MS: f64 = 1_500.0;
 pub(crate) const NODE_ERROR_WITHIN_MS: f64 = 10_000.0;
 /// Characters of a violation or a node's error that a summary quotes: three lines of a terminal.
 pub(crate) const QUOTE_CHARS_MAX: usize = 300;
-/// Rows of one list in the summary of a failed run, which must fit on a screen.
-pub const SUMMARY_ROWS_MAX: usize = 4;

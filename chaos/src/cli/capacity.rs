@@ -131,10 +131,12 @@ fn search(
 
     if arguments.output.output == Format::Json {
         let verdict = result.verdict.as_ref();
+        let doubts = verdict.map(|verdict| verdict.doubts()).unwrap_or_default();
+        let reasons = [doubts, result.notes.clone()].concat();
         let object = json!({
             "run": folder.root(),
             "exit": result.exit as u8,
-            "reasons": result.reasons,
+            "reasons": reasons,
             "safety": verdict.and_then(|verdict| verdict.safety),
             "capacity": verdict.and_then(|verdict| verdict.capacity.as_ref()),
         });

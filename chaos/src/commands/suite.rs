@@ -12,6 +12,7 @@ use std::time::Instant;
 use parking_lot::Mutex;
 use stampede_chaos_checks::verdict::{Exit, FailOn, Objectives};
 use stampede_chaos_cluster::{Binaries, remove_data};
+use stampede_chaos_report::summary::Summary;
 use stampede_chaos_run::drill::drill;
 use stampede_chaos_run::interrupt::Interrupt;
 use stampede_chaos_run::outcome::RunResult;
@@ -163,7 +164,8 @@ fn print_objectives(done: &[Done]) {
 fn passed(checked: &RunResult) -> String {
     match (&checked.verdict, &checked.folder) {
         (Some(verdict), Some(folder)) if verdict.only_objectives_failed().is_some() => {
-            format!("safety held, objectives {} ({})", verdict.objectives_text(), folder.display())
+            let objectives = Summary::of(verdict).objectives;
+            format!("safety held, objectives {objectives} ({})", folder.display())
         }
         _ => "held".to_owned(),
     }

@@ -4,8 +4,8 @@
 use std::io;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_checks::{Finding, State};
 
 /// # Errors
 /// The XML cannot be serialised.
@@ -25,31 +25,36 @@ fn failure_message(finding: &Finding, verdict: &Verdict) -> String {
     {
         return explanation.sentence.clone();
     }
-    finding.state()
+    finding.state().to_string()
 }
 
 fn case(finding: &Finding, verdict: &Verdict) -> TestCase {
-    let status = if finding.violations > 0 {
-        let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
-        let proofs: Vec<String> = finding
-            .shown
-            .iter()
-            .map(|shown| format!("{}{}", shown.text, shown.citations()))
-            .collect();
-        status.set_message(failure_message(finding, verdict)).set_description(proofs.join("\n"));
-        status
-    } else if !finding.inconclusive.is_empty() {
+    let status = match (finding.state(), &finding.not_provoked) {
+        (State::Missed(_) | State::Violated(_), _) => {
+            let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+            let proofs: Vec<String> = finding
+                .shown
+                .iter()
+                .map(|shown| format!("{}{}", shown.text, shown.citations()))
+                .collect();
+            status
+                .set_message(failure_message(finding, verdict))
+                .set_description(proofs.join("\n"));
+            status
+        }
         // An inconclusive check has neither passed nor failed, so it is reported as an error.
-        let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
-        let reasons: Vec<_> = finding.inconclusive.iter().map(|it| it.text.as_str()).collect();
-        status.set_message("inconclusive").set_description(reasons.join("\n"));
-        status
-    } else if let Some(why) = &finding.not_provoked {
-        let mut status = TestCaseStatus::skipped();
-        status.set_message(format!("not provoked: {why}"));
-        status
-    } else {
-        TestCaseStatus::success()
+        (state @ State::Inconclusive, _) => {
+            let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+            let reasons: Vec<_> = finding.inconclusive.iter().map(|it| it.text.as_str()).collect();
+            status.set_message(state.to_string()).set_description(reasons.join("\n"));
+            status
+        }
+        (state @ State::NotProvoked, Some(why)) => {
+            let mut status = TestCaseStatus::skipped();
+            status.set_message(format!("{state}: {why}"));
+            status
+        }
+        (State::Held, _) | (State::NotProvoked, None) => TestCaseStatus::success(),
     };
     let mut case = TestCase::new(format!("{} {}", finding.id, finding.name), status);
     case.set_classname("stampede.drill");

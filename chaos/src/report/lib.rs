@@ -1,4 +1,4 @@
-//! Reports of a verdict: an HTML page and a JUnit file.
+//! Reports of a verdict: its [`summary`] in words, an HTML page and a JUnit file.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -13,4 +13,5 @@ mod over_time;
 pub mod page;
 mod plot;
 mod proof;
-mod summary;
+mod sections;
+pub mod summary;

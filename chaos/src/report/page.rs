@@ -10,7 +10,8 @@ use stampede_chaos_checks::liveness::timeline::Acknowledged;
 use stampede_chaos_checks::verdict::{Ruling, Verdict};
 
 use super::proof::Proof;
-use super::{alerts, banner, capacity, faults, findings, over_time, summary};
+use super::summary::Summary;
+use super::{alerts, banner, capacity, faults, findings, over_time, sections};
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
@@ -22,7 +23,8 @@ pub fn render(
     citations: &Citations,
     verdict: &Verdict,
 ) -> String {
-    let title = format!("{}: {} (seed {})", verdict.headline(), verdict.scenario, verdict.seed);
+    let summary = Summary::of(verdict);
+    let title = format!("{}: {} (seed {})", summary.headline, verdict.scenario, verdict.seed);
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -34,7 +36,7 @@ pub fn render(
                 style { (PreEscaped(STYLE)) }
             }
             body {
-                (body(evidence, writes, citations, verdict))
+                (body(evidence, writes, citations, &summary))
                 script { (PreEscaped(SCRIPT)) }
             }
         }
@@ -46,34 +48,33 @@ fn body(
     evidence: &Evidence,
     writes: &[Acknowledged],
     citations: &Citations,
-    verdict: &Verdict,
+    summary: &Summary,
 ) -> Markup {
+    let verdict = summary.verdict;
     let all = verdict.findings();
     let proof = Proof::from_citations(citations, &all);
     let is_violated = verdict.verdict == Ruling::Violated;
     let faults = &verdict.fault_times;
     let cause = verdict.explanation.as_ref().and_then(|explanation| explanation.checks.first());
     html! {
-        (banner::banner(verdict))
+        (banner::banner(summary))
         main {
-            (summary::hypothesis(evidence))
+            (sections::hypothesis(evidence))
             @if let Some(found) = &verdict.capacity { (capacity::section(found)) }
             h2 id="over-time" { "Over time" }
             (over_time::over_time(evidence, writes, faults, cause.and_then(|cause| cause.at_ms)))
             @if is_violated {
-                @if let Some(explanation) = &verdict.explanation {
-                    (banner::chronology(explanation))
-                }
+                (banner::chronology(summary))
                 h2 { "Violations" }
                 (findings::violations(&all, &proof))
             }
             // Figures over all steps of a search would describe none of its rates.
             @if verdict.capacity.is_none() {
                 h2 { "Figures" }
-                (summary::tiles(verdict))
+                (sections::tiles(&summary.figures))
             }
-            (summary::surge(verdict))
-            (summary::bounds(verdict))
+            (sections::surge(verdict))
+            (sections::bounds(verdict))
             h2 { "Faults" }
             (faults::faults(evidence, writes, faults))
             @if let Some(spans) = &verdict.alerts {
@@ -81,16 +82,16 @@ fn body(
                 (alerts::timeline(spans, faults))
             }
             h2 { "Invariants" }
-            p { "Held: " (verdict.held_text()) }
-            (findings::invariants(&verdict.invariants))
+            p { "Held: " (summary.held) }
+            (findings::table("invariant", &verdict.invariants))
             @if !verdict.narrowed.is_empty() {
                 h2 id="narrowed" { "Narrowed checks" }
                 ul { @for narrowed in &verdict.narrowed { li { (narrowed) } } }
             }
             h2 { "The failures of September 2024" }
-            (findings::failures_2024(&verdict.failures_2024))
+            (findings::table("what must hold", &verdict.failures_2024))
             h2 { "Run details" }
-            (summary::facts(evidence, verdict))
+            (sections::facts(evidence, summary))
             @if is_violated {
                 h2 { "Evidence" }
                 (proof.render())

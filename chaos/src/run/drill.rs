@@ -118,7 +118,7 @@ fn check_failed_run(folder: &RunFolder, error: anyhow::Error) -> anyhow::Result<
     if result.verdict.is_some() {
         say_aside!("note: the calls in {} show no violation", folder.root().display());
     } else {
-        result.reasons.iter().for_each(|reason| say_aside!("warning: {reason}"));
+        result.notes.iter().for_each(|note| say_aside!("warning: {note}"));
     }
     Err(error)
 }

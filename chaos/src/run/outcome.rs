@@ -16,8 +16,8 @@ pub struct RunResult {
     pub exit: Exit,
     /// Ids of the violated invariants, and names of the failures of 2024 that recurred.
     pub violated: Vec<String>,
-    /// Other reasons why the run did not pass, and notes.
-    pub reasons: Vec<String>,
+    /// What the verdict does not say, such as leftovers. The summary always prints all of them.
+    pub notes: Vec<String>,
     /// `None` if the tool failed before there was anything to check.
     pub folder: Option<PathBuf>,
     /// Absent if there was nothing to check.
@@ -66,7 +66,7 @@ fn has_no_calls(folder: &RunFolder) -> bool {
 pub(crate) fn unchecked(folder: &RunFolder, exit: Exit, why: &str) -> RunResult {
     let root = folder.root().display();
     let reason = format!("the calls were not checked: {why}; run `stampede-chaos recheck {root}`");
-    RunResult { reasons: vec![reason], ..without_verdict(folder, exit) }
+    RunResult { notes: vec![reason], ..without_verdict(folder, exit) }
 }
 
 fn without_verdict(folder: &RunFolder, exit: Exit) -> RunResult {
@@ -86,7 +86,7 @@ fn from_verdict(folder: &RunFolder, verdict: Verdict) -> RunResult {
         .map(|finding| finding.id.clone())
         .collect();
     let result = without_verdict(folder, verdict.exit());
-    RunResult { violated, reasons: verdict.doubts(), verdict: Some(verdict), ..result }
+    RunResult { violated, verdict: Some(verdict), ..result }
 }
 
 /// Checks an earlier run, prints its summary, and returns the exit code that `fail_on` selects.
@@ -104,27 +104,27 @@ impl RunResult {
     /// A result that has only its exit code.
     #[must_use]
     pub const fn new(exit: Exit) -> Self {
-        Self { exit, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None }
+        Self { exit, violated: Vec::new(), notes: Vec::new(), folder: None, verdict: None }
     }
 
     /// The result when the tool failed before there was anything to check.
     #[must_use]
     pub fn of_failure(error: &anyhow::Error) -> Self {
-        Self { reasons: vec![format!("{error:#}")], ..Self::new(Exit::ToolFailed) }
+        Self { notes: vec![format!("{error:#}")], ..Self::new(Exit::ToolFailed) }
     }
 
     /// Adds the reason for a stop, and the leftovers. After a violation, only the verdict gives the
     /// reason for the stop.
     fn with_ending(mut self, ended: &RunEnd) -> Self {
         if self.exit != Exit::Violated {
-            self.reasons.extend(ended.stop_reason());
+            self.notes.extend(ended.stop_reason());
         }
         self.with_leftovers(ended.left_behind())
     }
 
     pub(crate) fn with_leftovers(mut self, left_behind: &[String]) -> Self {
         self.exit = with_residue(self.exit, left_behind);
-        self.reasons.extend_from_slice(left_behind);
+        self.notes.extend_from_slice(left_behind);
         self
     }
 
@@ -134,7 +134,7 @@ impl RunResult {
             self.exit = with_residue(verdict.exit_on(fail_on), left_behind);
             if verdict.exit_on(fail_on) != verdict.exit() {
                 let flag = fail_on.flag().trim_start();
-                self.reasons.push(format!("objectives do not affect the exit code ({flag})"));
+                self.notes.push(format!("objectives do not affect the exit code ({flag})"));
             }
         }
         self
@@ -148,7 +148,7 @@ impl RunResult {
             Some(explanation) => Some(explanation.sentence.trim_end_matches('.').to_owned()),
             None => (!self.violated.is_empty()).then(|| self.violated.join(" ")),
         };
-        let why: Vec<String> = opening.into_iter().chain(self.notes()).collect();
+        let why: Vec<String> = opening.into_iter().chain(self.notes.clone()).collect();
         let why = if why.is_empty() { String::new() } else { format!(": {}", why.join("; ")) };
         let folder = self
             .folder
@@ -163,14 +163,7 @@ impl RunResult {
     #[must_use]
     pub fn has_leftovers(&self) -> bool {
         // Leftovers are the only notes that a run with a violation can have.
-        self.exit == Exit::Residue || (self.exit == Exit::Violated && !self.notes().is_empty())
-    }
-
-    /// The reasons that the verdict does not give, such as leftovers. The summary always prints all
-    /// of them.
-    fn notes(&self) -> Vec<String> {
-        let doubts = self.verdict.as_ref().map(Verdict::doubts).unwrap_or_default();
-        self.reasons.iter().filter(|reason| !doubts.contains(reason)).cloned().collect()
+        self.exit == Exit::Residue || (self.exit == Exit::Violated && !self.notes.is_empty())
     }
 
     /// Prints the summary on standard output.
@@ -181,12 +174,12 @@ impl RunResult {
 
         // The verdict's notes already give the reason for a stop.
         let verdict_notes = self.verdict.as_ref().map_or(&[][..], |verdict| &verdict.notes);
-        let mut notes = self.notes();
-        notes.retain(|note| !verdict_notes.iter().any(|other| other.ends_with(note)));
+        let is_new = |note: &&String| !verdict_notes.iter().any(|other| other.ends_with(*note));
+        let notes = self.notes.iter().filter(is_new);
 
         // The summary has opened with the note on a busy machine.
         let opening = self.verdict.as_ref().and_then(Verdict::busy_machine_note);
-        for note in notes.iter().chain(verdict_notes).filter(|note| Some(*note) != opening) {
+        for note in notes.chain(verdict_notes).filter(|note| Some(*note) != opening) {
             say!("note    {note}");
         }
         if let Some(folder) = &self.folder {
@@ -217,7 +210,7 @@ mod tests {
         )
         .unwrap();
         assert_eq!(result.exit, Exit::Residue);
-        assert!(result.reasons.contains(&"node 2 still runs".to_owned()), "{:?}", result.reasons);
+        assert!(result.notes.contains(&"node 2 still runs".to_owned()), "{:?}", result.notes);
     }
 
     #[test]
@@ -233,7 +226,7 @@ mod tests {
         let all = RunResult {
             exit: Exit::Violated,
             violated: vec!["V2".to_owned(), "paid-twice".to_owned()],
-            reasons: vec!["V14: a gap".to_owned(), "node 2 still runs".to_owned()],
+            notes: vec!["V14: a gap".to_owned(), "node 2 still runs".to_owned()],
             folder: Some("target/drills/one".into()),
             verdict: None,
         };

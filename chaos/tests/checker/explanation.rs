@@ -8,6 +8,7 @@ use stampede_chaos_checks::verdict::Ruling;
 use stampede_chaos_history::{Outcome, Record, RunFolder};
 use stampede_chaos_proto::admin::ScanHeader;
 use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_report::summary::Summary;
 use stampede_chaos_run::recheck::recheck;
 use stampede_chaos_util::stats::{MS, ms, wall_time};
 
@@ -147,7 +148,7 @@ fn inconclusive_run_opens_with_its_problem_even_if_it_missed_an_objective() {
     run.facts.problems.push("node 2 ended by itself".into());
     run.facts.bounds.first_success_ms = 1;
     let verdict = verdict_of(&run);
-    assert_eq!(verdict.headline(), "safety inconclusive, objectives missed");
+    assert_eq!(Summary::of(&verdict).headline, "safety inconclusive, objectives missed");
     assert_eq!(
         verdict.explanation.unwrap().sentence,
         "A check was inconclusive: V20: node 2 ended by itself."

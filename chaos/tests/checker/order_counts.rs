@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use stampede_chaos_history::{Outcome, Record, Request, SerialsSeen};
+use stampede_chaos_report::summary::Summary;
 
 use crate::fixtures::{Rehearsal, Run, Shape, clean, restored};
 use crate::mutations::{answer, delete_order, is_issue, serials, verdict_of};
 
 fn counts(run: &Run) -> String {
-    verdict_of(run).orders_text()
+    Summary::of(&verdict_of(run)).orders
 }
 
 #[track_caller]

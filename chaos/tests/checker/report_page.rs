@@ -3,6 +3,7 @@
 use serde_json::json;
 use stampede_chaos_checks::verdict::Ruling;
 use stampede_chaos_history::*;
+use stampede_chaos_report::summary::Summary;
 use stampede_chaos_run::recheck::recheck;
 use stampede_chaos_util::stats::MS;
 
@@ -181,8 +182,9 @@ fn only_a_deliberate_overload_is_kept_out_of_the_figures_for_buyers() {
     let mut is_kept_out = |capacity_per_s, orders_shed| {
         verdict.sizing = Some(Sizing { capacity_per_s, orders_per_s: 1, orders_per_s_max: 1 });
         verdict.stats.as_mut().unwrap().surge.as_mut().unwrap().orders_shed = orders_shed;
-        let is_kept_out = verdict.buyer_impact().concat().contains("outside the surge, ");
-        assert_eq!(verdict.surge_text().unwrap().starts_with("a deliberate overload"), is_kept_out);
+        let summary = Summary::of(&verdict);
+        let is_kept_out = summary.buyers.concat().contains("outside the surge, ");
+        assert_eq!(summary.surge.unwrap().starts_with("a deliberate overload"), is_kept_out);
         is_kept_out
     };
     assert!(is_kept_out(1, 1) && !is_kept_out(1, 0) && !is_kept_out(1_000_000, 1));

@@ -3,6 +3,7 @@
 use std::fs;
 
 use stampede_chaos_checks::verdict::{Objectives, Ruling, Verdict};
+use stampede_chaos_report::summary::Summary;
 use stampede_chaos_scenario::{Scenario, Span};
 
 use crate::support::output::text;
@@ -72,7 +73,7 @@ fn load_that_outlasts_the_fault_phase_is_inconclusive() {
         scenario.faults.at.truncate(1);
         scenario.cluster.tls = true;
     });
-    assert_eq!(verdict.safety_text(), "inconclusive: V28", "{printed}");
+    assert_eq!(Summary::of(&verdict).safety, "inconclusive: V28.bulk_load", "{printed}");
     assert!(
         verdict.bulk.unwrap().issued > 0 && printed.contains("raise phases.faults"),
         "{printed}"

@@ -7,6 +7,7 @@ use stampede_chaos_history::{
 use stampede_chaos_util::stats::MS;
 
 use super::*;
+use crate::State;
 use crate::evidence::Op;
 use crate::fixtures::{
     AMOUNT_IDR, ORDER, at, call, fault, logged, name, order, paid_at, pay, payment, records,
@@ -318,17 +319,17 @@ fn replayed_response_counts_as_accepted() {
 #[test]
 fn untried_failure_is_inconclusive_only_if_provoked() {
     let of = |provoked: &[String]| conclude(new(FailureOf2024::BurnedStamp), provoked);
-    assert_eq!(state(&of(&[])), "not provoked");
-    assert_eq!(state(&of(&["unknown".to_owned()])), "not provoked");
+    assert_eq!(of(&[]).state(), State::NotProvoked);
+    assert_eq!(of(&["unknown".to_owned()]).state(), State::NotProvoked);
     let provoked = of(&["burned-stamp".to_owned()]);
     assert!(
-        state(&provoked) == "inconclusive"
+        provoked.state() == State::Inconclusive
             && provoked.inconclusive[0].text.contains("never reached that situation"),
         "{provoked:?}"
     );
     let mut finding = new(FailureOf2024::BurnedStamp);
     finding.checked = 3;
-    assert_eq!(state(&conclude(finding, &["burned-stamp".to_owned()])), "held");
+    assert_eq!(conclude(finding, &["burned-stamp".to_owned()]).state(), State::Held);
 }
 
 #[test]
@@ -336,7 +337,7 @@ fn verdict_of_an_older_tool_is_readable() {
     let old =
         r#"{"name":"paid-twice","what":"whole","shown_by":["V5"],"checked":7,"violations":0}"#;
     let old: Finding = serde_json::from_str(old).unwrap();
-    assert_eq!((state(&old).as_str(), old.checked), ("held", 7));
+    assert_eq!((old.state(), old.checked), (State::Held, 7));
 }
 
 #[test]

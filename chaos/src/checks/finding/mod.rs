@@ -1,13 +1,14 @@
 //! The result of one check: how much it examined, its violations, and any reasons why it is
 //! inconclusive.
 
+mod state;
 mod stored;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use stampede_chaos_util::words::how_often;
 
+pub use self::state::State;
 use self::stored::Stored;
 use crate::measurement::Measurements;
 use crate::{Class, Invariant, Rule};
@@ -76,13 +77,13 @@ pub struct Doubt {
 
 /// The result of an invariant as a number of distinct orders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct OrderCount {
+pub struct OrderCount {
     /// The orders whose placement or issue was acknowledged.
-    pub(crate) acknowledged: u64,
+    pub acknowledged: u64,
     /// The orders that were lost (V1), issued twice (V2), or lost as a restore announced (V24).
-    pub(crate) affected: u64,
+    pub affected: u64,
     /// If the evidence is incomplete, both counts are only lower bounds.
-    pub(crate) is_exact: bool,
+    pub is_exact: bool,
 }
 
 /// The result of an invariant, or of a failure of 2024. It groups the results of the check's rules.
@@ -108,7 +109,7 @@ pub struct Finding {
     /// if the finding is neither violated nor inconclusive.
     pub not_provoked: Option<String>,
     /// Only V1, V2 and V24 count orders.
-    pub(crate) orders: Option<OrderCount>,
+    pub orders: Option<OrderCount>,
     /// The earliest violation that names a defect.
     cause: Option<Violation>,
     /// Counts of items that could not be checked, keyed by their description.
@@ -222,19 +223,6 @@ impl Finding {
     pub fn gravest(&self) -> impl Iterator<Item = &Violation> {
         let shown = self.shown.iter();
         shown.filter(|shown| self.only_missed_objectives() || !shown.rule.is_objective())
-    }
-
-    /// The result in a few words.
-    #[must_use]
-    pub fn state(&self) -> String {
-        let times = match self.violations {
-            0 if !self.inconclusive.is_empty() => return "inconclusive".to_owned(),
-            0 if self.not_provoked.is_some() => return "not provoked".to_owned(),
-            0 => return "held".to_owned(),
-            count => how_often(count),
-        };
-        let failed = if self.only_missed_objectives() { "objective missed" } else { "violated" };
-        format!("{failed} {times}")
     }
 
     /// Records why a rule can be called neither kept nor broken.

@@ -222,6 +222,7 @@ mod tests {
     use stampede_chaos_scenario::Scenario;
 
     use super::*;
+    use crate::State;
     use crate::fixtures::fault;
 
     const SECOND: u64 = 1_000 * MS;
@@ -253,7 +254,7 @@ mod tests {
     #[test]
     fn one_lost_notification_misses_the_objective_even_after_the_heal() {
         let check = |lost| notifications_are_acknowledged(&three_faults(), &attempts(600, lost));
-        assert_eq!(check(&[]).state(), "held");
+        assert_eq!(check(&[]).state(), State::Held);
 
         let finding = check(&[350]);
         assert_eq!(worst(&finding), [Some(100.0), Some(99.5), Some(100.0)]);
@@ -291,9 +292,9 @@ mod tests {
 
     #[test]
     fn one_failed_probe_misses_the_objective() {
-        assert_eq!(nodes_stay_ready(&attempts(9, &[])).state(), "held");
+        assert_eq!(nodes_stay_ready(&attempts(9, &[])).state(), State::Held);
         assert!(nodes_stay_ready(&attempts(9, &[3])).only_missed_objectives());
-        assert_eq!(nodes_stay_ready(&[]).state(), "inconclusive");
+        assert_eq!(nodes_stay_ready(&[]).state(), State::Inconclusive);
     }
 
     #[test]
@@ -307,7 +308,7 @@ mod tests {
                 ..Evidence::default()
             })
         };
-        assert_eq!(check([1, 2, 2, 2]).state(), "held");
+        assert_eq!(check([1, 2, 2, 2]).state(), State::Held);
         assert!(check([1, 2, 2, 3]).only_missed_objectives());
     }
 }

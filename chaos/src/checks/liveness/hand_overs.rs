@@ -155,6 +155,7 @@ mod tests {
     use stampede_chaos_util::stats::MS;
 
     use super::*;
+    use crate::State;
     use crate::fixtures::{fault, three_nodes};
 
     const SECOND: u64 = 1_000 * MS;
@@ -182,7 +183,7 @@ mod tests {
     #[test]
     fn every_time_that_an_unfit_node_leads_is_judged() {
         let stalled = |leads| check("stall-disk-leader", &[0..3, leads], 0..0);
-        assert_eq!(stalled(50..68).state(), "held");
+        assert_eq!(stalled(50..68).state(), State::Held);
         assert!(stalled(50..69).only_missed_objectives());
         assert_eq!(
             stalled(50..90).gravest().next().unwrap().text,
@@ -194,7 +195,7 @@ mod tests {
     #[test]
     fn slow_leader_may_stay_while_it_is_ready() {
         let slow = |unready| check("slow-leader", &[0..3, 50..90], unready);
-        assert_eq!(slow(0..60).state(), "held");
+        assert_eq!(slow(0..60).state(), State::Held);
         assert_eq!(slow(62..90).safety_violations(), 1);
     }
 }

@@ -7,7 +7,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Ruling, Verdict};
-use crate::limits::SUMMARY_ROWS_MAX;
 use crate::{Finding, Invariant, Rule};
 
 /// The verdicts that decide the exit code.
@@ -116,42 +115,6 @@ impl Verdict {
         })
     }
 
-    /// The result in a few words. If safety differs from the overall verdict, the text states
-    /// safety and objectives separately, so that a slow run is not mistaken for an unsafe one.
-    #[must_use]
-    pub fn headline(&self) -> String {
-        match (self.safety, self.objectives) {
-            (Some(safety), Some(objectives)) if safety != self.verdict => {
-                format!("safety {}, objectives {}", safety.word(), objectives.word())
-            }
-            _ => self.verdict.word().to_owned(),
-        }
-    }
-
-    /// The safety verdict with the checks behind it, such as `violated: V2, paid-twice`.
-    #[must_use]
-    pub fn safety_text(&self) -> String {
-        match self.safety {
-            None => NOT_RECORDED.to_owned(),
-            Some(Ruling::Held) if self.has_service_come_back() => {
-                format!("{NOTHING_LOST}, and service came back")
-            }
-            Some(Ruling::Held) => format!("{NOTHING_LOST}, but service may not have come back"),
-            Some(Ruling::Violated) => {
-                self.with_ids("violated", |finding| finding.safety_violations() > 0)
-            }
-            Some(Ruling::Inconclusive) => {
-                self.with_ids("inconclusive", Finding::is_safety_inconclusive)
-            }
-        }
-    }
-
-    /// Safety also holds after an outage that was short, or that the machine may have caused.
-    fn has_service_come_back(&self) -> bool {
-        let pause = self.stats.as_ref().and_then(|stats| stats.longest_pause.as_ref());
-        pause.is_none_or(|pause| pause.resumed) && self.possible_outage().is_none()
-    }
-
     /// The first outage that the machine may have caused, after its check's id.
     #[must_use]
     pub fn possible_outage(&self) -> Option<String> {
@@ -160,41 +123,7 @@ impl Verdict {
             finding.inconclusive.iter().find(|doubt| doubt.rule == Rule::POSSIBLE_OUTAGE)?;
         Some(format!("{}: {}", finding.id, outage.text))
     }
-
-    /// The objectives' verdict with the checks behind it, such as `missed: V14`.
-    #[must_use]
-    pub fn objectives_text(&self) -> String {
-        match self.objectives {
-            None => NOT_RECORDED.to_owned(),
-            Some(Objectives::Met) if self.capacity.is_some() => "met: a rate was found".to_owned(),
-            Some(Objectives::Met) => "met: recovery time, latency and goodput are within the \
-                                      scenario's bounds"
-                .to_owned(),
-            Some(Objectives::Missed) => self.with_ids("missed", |finding| finding.misses > 0),
-            Some(Objectives::Inconclusive) => {
-                self.with_ids("inconclusive", Finding::has_unmeasured_objective)
-            }
-        }
-    }
-
-    fn with_ids(&self, word: &str, wanted: impl Fn(&Finding) -> bool) -> String {
-        let mut ids: Vec<String> =
-            self.findings().into_iter().filter(wanted).map(|finding| finding.id).collect();
-        let cause = self.explanation.as_ref().and_then(|explanation| explanation.checks.first());
-        ids.sort_by_key(|id| cause.is_none_or(|cause| cause.id != *id));
-        match ids.as_slice() {
-            [] => word.to_owned(),
-            [first, others @ ..] if others.len() > SUMMARY_ROWS_MAX => {
-                format!("{word}: {first} and {} other checks", others.len())
-            }
-            all => format!("{word}: {}", all.join(", ")),
-        }
-    }
 }
-
-const NOTHING_LOST: &str = "held: nothing was lost, duplicated or wrong";
-const NOT_RECORDED: &str =
-    "not recorded by the version that checked this run; `stampede-chaos recheck` adds it";
 
 #[cfg(test)]
 mod tests {

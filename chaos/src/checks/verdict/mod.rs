@@ -1,13 +1,11 @@
 //! The verdict of a run: the contents of `verdict.json`, and the tool's exit codes.
 
-mod answer;
 mod busy_machine;
 mod calls;
 mod capacity;
 mod chronology;
 mod explanation;
 mod gate;
-mod headlines;
 mod node_logs;
 
 use std::collections::BTreeMap;
@@ -32,9 +30,10 @@ use crate::liveness::resource_growth::{Growth, growths};
 use crate::liveness::run_stats::RunStats;
 use crate::liveness::service::{answered_percent, first_attempts, latency, traffic};
 use crate::liveness::timeline::{self, Acknowledged};
+use crate::measurement::Measurement;
 use crate::portals::PortalResults;
 use crate::provoked::mark_unprovoked;
-use crate::{Evidence, Finding, Replay, ShardResults, coverage};
+use crate::{Evidence, Finding, Invariant, Replay, ShardResults, coverage};
 
 pub use crate::liveness::service::Latency;
 pub(crate) use crate::liveness::service::is_answered;
@@ -364,6 +363,17 @@ impl Verdict {
     #[must_use]
     pub fn findings(&self) -> Vec<Finding> {
         [&self.invariants[..], &self.failures_2024].concat()
+    }
+
+    /// Returns `None` if the invariant does not apply to the run.
+    #[must_use]
+    pub fn finding(&self, invariant: Invariant) -> Option<&Finding> {
+        self.invariants.iter().find(|finding| finding.id == invariant.id())
+    }
+
+    /// Each objective that was measured, with its key in a scenario.
+    pub fn measurements(&self) -> impl Iterator<Item = (&str, &Measurement)> {
+        self.invariants.iter().flat_map(|finding| finding.measurements.iter())
     }
 
     /// Applies `change` to all findings. The caller must update the rulings.

@@ -102,7 +102,7 @@ fn leftovers_stop_the_exploration_even_after_a_violation() {
     for exit in [Exit::Residue, Exit::Violated] {
         with_explorer(true, |explorer, folder| {
             let mut result = write_run(folder, exit);
-            result.reasons.push("node 2 still runs".to_owned());
+            result.notes.push("node 2 still runs".to_owned());
             assert!(!tries_to_shrink(explorer, folder, &result));
             assert_eq!(explorer.summary.exit(), Exit::Residue);
         });

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::liveness::fault_times::by_kind;
 use stampede_chaos_checks::liveness::run_stats::RunStats;
 use stampede_chaos_checks::measurement::Unit;
-use stampede_chaos_checks::verdict::{Ruling, Verdict};
+use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_checks::{Finding, State};
+use stampede_chaos_report::summary::Summary;
 
 use super::PastRun;
 use super::sample::Better;
@@ -63,7 +64,7 @@ pub(super) fn of(run: &PastRun, titles: &BTreeMap<String, String>) -> Vec<Fact> 
             .map(|(program, version)| Fact::label(format!("build of {program}"), version)),
     );
     facts.extend([Fact::label("exit", run.facts.exit), Fact::label("verdict", run.headline())]);
-    if let Some(verdict) = &run.verdict {
+    if let Some(Summary { verdict, unprovoked, .. }) = run.summary() {
         facts.extend([
             Fact::label("safety", verdict.safety),
             Fact::label("objectives", verdict.objectives),
@@ -74,7 +75,7 @@ pub(super) fn of(run: &PastRun, titles: &BTreeMap<String, String>) -> Vec<Fact> 
         }));
         // A verdict from an older tool has no `stats`, and does not say which failures the run
         // provoked.
-        let unprovoked = verdict.stats.is_some().then(|| verdict.unprovoked().join(", "));
+        let unprovoked = verdict.stats.is_some().then(|| unprovoked.join(", "));
         facts.push(Fact::label("not provoked", unprovoked));
         facts.extend(measurements(verdict));
     }
@@ -87,12 +88,14 @@ pub(super) fn fingerprint(run: &PastRun) -> Option<String> {
     Some(blake3::hash(&text).to_hex()[..FINGERPRINT_DIGITS].to_owned())
 }
 
+/// Scripts read these texts in the JSON output, so they do not follow the summary's wording. The
+/// checks that were not provoked have a fact of their own.
 fn state(finding: &Finding) -> String {
-    match (finding.violations, finding.inconclusive.is_empty()) {
-        (0, true) => Ruling::Held.word().into(),
-        (0, false) => Ruling::Inconclusive.word().into(),
-        (count, _) if finding.only_missed_objectives() => format!("missed {count} times"),
-        (count, _) => format!("{} {count} times", Ruling::Violated.word()),
+    match finding.state() {
+        State::Held | State::NotProvoked => "held".to_owned(),
+        State::Inconclusive => "inconclusive".to_owned(),
+        State::Missed(count) => format!("missed {count} times"),
+        State::Violated(count) => format!("violated {count} times"),
     }
 }
 

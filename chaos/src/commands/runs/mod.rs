@@ -16,6 +16,7 @@ use anyhow::{Context, bail, ensure};
 use stampede_chaos_checks::verdict::{Exit, VERDICT_SCHEMA, Verdict};
 use stampede_chaos_history::folder::DRILLS;
 use stampede_chaos_history::{RunFacts, RunFolder};
+use stampede_chaos_report::summary::Summary;
 
 /// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -84,9 +85,13 @@ impl PastRun {
             .map_or_else(|| root.display().to_string(), |name| name.to_string_lossy().into_owned())
     }
 
+    fn summary(&self) -> Option<Summary<'_>> {
+        self.verdict.as_ref().map(Summary::of)
+    }
+
     /// The ruling, which distinguishes a run in which only objectives failed.
     fn headline(&self) -> String {
-        self.verdict.as_ref().map_or_else(|| "not judged".to_owned(), Verdict::headline)
+        self.summary().map_or_else(|| "not judged".to_owned(), |summary| summary.headline)
     }
 
     /// The exit code with its meaning, or `-` if none was recorded.

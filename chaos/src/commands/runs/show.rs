@@ -3,12 +3,10 @@
 use std::fmt::{self, Write};
 
 use serde_json::json;
-use stampede_chaos_checks::limits::MACHINE_SYNC_BYTES;
+use stampede_chaos_checks::Finding;
 use stampede_chaos_checks::liveness::fault_times::{FaultTimes, by_kind};
-use stampede_chaos_checks::liveness::overload::Goodput;
-use stampede_chaos_checks::portals::PortalResults;
-use stampede_chaos_checks::verdict::{Pause, Verdict, excerpt};
-use stampede_chaos_checks::{Finding, failures_2024};
+use stampede_chaos_checks::verdict::excerpt;
+use stampede_chaos_report::summary::{Failed, Figure, Summary};
 use stampede_chaos_util::stats::{Spread, duration, timestamp, wall_time};
 
 use super::table::table;
@@ -56,24 +54,18 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
         writeln!(text, "problem   {problem}")?;
     }
     writeln!(text, "verdict   {}", run.headline())?;
-    if let Some(verdict) = &run.verdict {
-        writeln!(
-            text,
-            "          safety {}\n          objectives {}",
-            verdict.safety_text(),
-            verdict.objectives_text()
-        )?;
+    let summary = run.summary();
+    if let Some(Summary { verdict, safety, objectives, .. }) = &summary {
+        writeln!(text, "          safety {safety}\n          objectives {objectives}")?;
         verdict.narrowed.iter().try_for_each(|narrowed| writeln!(text, "narrowed  {narrowed}"))?;
         verdict.notes.iter().try_for_each(|note| writeln!(text, "note      {note}"))?;
     }
     writeln!(text, "exit      {}", run.exit())?;
-    match &run.verdict {
-        Some(verdict) => {
-            write_statistics(text, verdict)?;
-            write_features(text, verdict)?;
-            write_faults(text, &verdict.fault_times)?;
-            write_held(text, verdict)?;
-            write_findings(text, verdict)?;
+    match &summary {
+        Some(summary) => {
+            write_statistics(text, summary)?;
+            write_faults(text, &summary.verdict.fault_times)?;
+            write_findings(text, summary)?;
             writeln!(text, "\nreport    {}", run.folder.report().display())?;
         }
         None => {
@@ -83,93 +75,30 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
     writeln!(text, "again     {}", facts.command)
 }
 
-fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
-    writeln!(text, "orders    {}", verdict.orders_text())?;
-    if let Some(run_s) = verdict.run_s {
-        writeln!(
-            text,
-            "duration  {}, including {} s of traffic",
-            duration(run_s * 1_000.0),
-            verdict.traffic_s
-        )?;
+fn write_statistics(text: &mut String, summary: &Summary) -> fmt::Result {
+    let verdict = summary.verdict;
+    let mut lines = vec![("orders", summary.orders.clone())];
+    lines.extend_from_slice(&summary.details);
+    if let Some(capacity) = &verdict.capacity {
+        lines.push(("capacity", capacity.headline()));
+        lines.extend(capacity.lines());
     }
-    if let Some(bulk) = verdict.bulk {
-        writeln!(text, "bulk      {bulk}")?;
+    if let Some(surge) = verdict.stats.as_ref().and_then(|stats| stats.surge.as_ref()) {
+        lines.extend(surge.lines());
     }
-    if let Some(sizing) = verdict.sizing {
-        writeln!(text, "load      {sizing}")?;
-    }
-    for (label, line) in verdict.headlines() {
-        writeln!(text, "{label:<9} {line}")?;
-    }
-    if let Some(recovered) = verdict.payments_recovered {
-        writeln!(text, "payments  {recovered} recovered by reconciliation")?;
-    }
-    if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
-        writeln!(
-            text,
-            "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge; peak \
-             {peak_per_s}"
-        )?;
-    }
-    verdict.footprints.iter().try_for_each(|growth| writeln!(text, "taken     {growth}"))?;
-    if let Some(latency) = verdict.latency_ms {
-        let [p50, p99, max] = [latency.p50, latency.p99, latency.max].map(duration);
-        writeln!(text, "latency   p50 {p50}, p99 {p99}, max {max} (writes)")?;
-    }
-    if let Some(sync) = verdict.machine_sync_ms {
-        let [p50, p95, max] = [sync.p50, sync.p95, sync.max].map(duration);
-        writeln!(
-            text,
-            "machine   p50 {p50}, p95 {p95}, max {max} (fsync of {} bytes on the nodes' disk)",
-            MACHINE_SYNC_BYTES
-        )?;
-    }
-    let calls = verdict.calls;
-    write!(
-        text,
-        "calls     {}: {} refused, {} not done, {} unknown",
-        calls.total, calls.refused, calls.not_done, calls.unknown
-    )?;
-    if let Some(availability) = verdict.availability {
-        let without = availability.seconds_without_write;
-        let seconds = availability.seconds;
-        write!(
-            text,
-            "; {} % answered on the first attempt, {without} of {seconds} s without a write",
-            availability.answered_percent
-        )?;
-    }
-    writeln!(text)?;
-    if let Some(calls) = verdict.rest_calls {
-        writeln!(text, "REST      {calls}")?;
-    }
-    if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
-        let [median, max] = [median, max].map(duration);
-        writeln!(
-            text,
-            "pauses    in writes around {count} leader kills: median {median}, longest {max}"
-        )?;
-    }
-    Ok(())
-}
+    lines.extend(verdict.measurements().map(|(key, worst)| ("bound", format!("{key}: {worst}"))));
+    lines.iter().try_for_each(|(label, line)| writeln!(text, "{label:<9} {line}"))?;
 
-fn write_features(text: &mut String, verdict: &Verdict) -> fmt::Result {
-    if let Some(refunds) = &verdict.refunds {
-        writeln!(text, "refunds   {refunds}")?;
-    }
-    if let Some(documents) = &verdict.documents {
-        writeln!(text, "sealed    {documents}")?;
-    }
-    for (label, line) in verdict.portals.iter().flat_map(PortalResults::lines) {
-        writeln!(text, "{label:<9} {line}")?;
-    }
-    Ok(())
+    let row = |Figure { name, value, details }: &Figure| {
+        vec![(*name).to_owned(), value.clone(), details.clone()]
+    };
+    let rows: Vec<_> = summary.figures.iter().map(row).collect();
+    write!(text, "\n{}", table(&["figure", "value", "details"], &rows))
 }
 
 fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
     if faults.is_empty() {
-        return writeln!(text, "faults    none");
+        return writeln!(text, "\nfaults    none");
     }
     let after = |time: Option<f64>| time.map_or("-".into(), duration);
     let row = |fault: &FaultTimes| {
@@ -212,34 +141,19 @@ fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
     write!(text, "\n{}", table(&header, &kinds.collect::<Vec<_>>()))
 }
 
-fn write_held(text: &mut String, verdict: &Verdict) -> fmt::Result {
-    let row = |finding: &Finding| {
-        vec![finding.id.clone(), finding.state(), finding.checked.to_string(), finding.name.clone()]
+fn write_findings(text: &mut String, summary: &Summary) -> fmt::Result {
+    let verdict = summary.verdict;
+    let row = |finding @ Finding { id, checked, name, .. }: &Finding| {
+        vec![id.clone(), finding.state().to_string(), checked.to_string(), name.clone()]
     };
     let rows: Vec<_> = verdict.invariants.iter().map(row).collect();
     write!(text, "\n{}", table(&["id", "result", "items checked", "invariant"], &rows))?;
 
-    writeln!(text, "\nheld      {}", verdict.held_text())?;
-    for failure in &verdict.failures_2024 {
-        writeln!(
-            text,
-            "2024      {}: {}, {} checked",
-            failure.id,
-            failures_2024::state(failure),
-            failure.checked
-        )?;
+    writeln!(text, "\nheld      {}", summary.held)?;
+    for failure @ Finding { id, checked, .. } in &verdict.failures_2024 {
+        writeln!(text, "2024      {id}: {}, {checked} checked", failure.state())?;
     }
-    Ok(())
-}
-
-/// The likely cause comes first, and then its consequences.
-fn write_findings(text: &mut String, verdict: &Verdict) -> fmt::Result {
-    let place = |finding: &Finding| {
-        verdict.explanation.as_ref()?.checks.iter().position(|check| check.id == finding.id)
-    };
-    let mut findings = verdict.findings();
-    findings.sort_by_key(|finding| place(finding).unwrap_or(usize::MAX));
-    for finding in findings.iter().filter(|finding| finding.violations > 0) {
+    for Failed { finding, .. } in &summary.failed {
         writeln!(text, "{:<9} {}: {}", finding.id, finding.name, finding.state())?;
         for shown in finding.gravest().take(VIOLATIONS_SHOWN) {
             writeln!(text, "          {}{}", excerpt(&shown.text), shown.citations())?;

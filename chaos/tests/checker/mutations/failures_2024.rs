@@ -2,6 +2,7 @@
 //! is a failure whose situation the run never reached.
 
 use stampede_chaos_checks::Finding;
+use stampede_chaos_checks::State;
 use stampede_chaos_proto::v1;
 use stampede_chaos_scenario::FailureOf2024;
 use strum::VariantArray;
@@ -169,11 +170,11 @@ fn provoked_but_unreached_failure_is_inconclusive() {
     };
     assert_eq!(
         burned(),
-        ("not provoked".to_owned(), false),
+        (State::NotProvoked, false),
         "the run has no stamps, and the scenario expects none"
     );
     let mut facts = RunFacts::read(&run).unwrap();
     facts.provoked.push(FailureOf2024::BurnedStamp.name().to_owned());
     facts.write(&run).unwrap();
-    assert_eq!(burned(), ("inconclusive".to_owned(), true));
+    assert_eq!(burned(), (State::Inconclusive, true));
 }

@@ -1,6 +1,7 @@
 //! Mutations of a live drill: its own ledger, the real totals (V26), and earlier drills (V27).
 
 use stampede_chaos_proto::admin;
+use stampede_chaos_report::summary::Summary;
 
 use super::*;
 use crate::fixtures::live::{FIRST_INDEX, live};
@@ -185,8 +186,10 @@ fn missing_real_totals_or_retries_are_inconclusive() {
     let without_totals = check(Some(&[]), |run| {
         run.records.retain(|record| !matches!(record, Record::RealTotals(_)))
     });
-    for ((verdict, _), id) in [(without_totals, "V26"), (check(None, |_| ()), "V27")] {
-        assert_eq!(verdict.safety_text(), format!("inconclusive: {id}"));
+    for ((verdict, _), rule) in
+        [(without_totals, "V26.real_ledger"), (check(None, |_| ()), "V27.earlier_runs")]
+    {
+        assert_eq!(Summary::of(&verdict).safety, format!("inconclusive: {rule}"));
     }
 }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use stampede_chaos_report::summary::Summary;
 
 use super::recovery::{answer_late_after_the_last_kill, last_kill_ns};
 use super::*;
@@ -40,7 +41,7 @@ fn slow_recovery_fails_by_default_and_passes_with_fail_on_safety() {
     assert_eq!(code, 0, "{printed}");
     for line in [
         "\nsafety      held",
-        "\nobjectives  missed: V14",
+        "\nobjectives  missed: V14.",
         "\nverdict safety held, objectives missed",
     ] {
         assert!(printed.contains(line), "{printed}");
@@ -53,7 +54,7 @@ fn slow_recovery_fails_by_default_and_passes_with_fail_on_safety() {
             && !page.contains("<header class=\"violated\"")
     );
     let (_, shown) = tool("show", &run, &[]);
-    assert!(shown.contains("objectives missed: V14") && !shown.contains("VIOLATED"), "{shown}");
+    assert!(shown.contains("objectives missed: V14.") && !shown.contains(": violated"), "{shown}");
 }
 
 fn be_slow_and_wrong(run: &mut Run) {
@@ -68,7 +69,7 @@ fn safety_violation_in_a_slow_run_fails_with_fail_on_safety() {
     assert_eq!(code, 1, "{printed}");
     assert!(
         printed.contains("\nsafety      violated: V")
-            && printed.contains("\nobjectives  missed: V14"),
+            && printed.contains("\nobjectives  missed: V14."),
         "{printed}"
     );
     assert_eq!(verdicts(&run), json!(["violated", "violated", "missed"]));
@@ -152,10 +153,10 @@ fn older_verdict_without_the_two_parts_counts_as_a_whole() {
         .retain(|key, _| !matches!(key.as_str(), "safety" | "objectives"));
     let older: Verdict = serde_json::from_value(older).unwrap();
     assert_eq!(
-        (older.exit_on(FailOn::Safety), older.headline().as_str()),
+        (older.exit_on(FailOn::Safety), Summary::of(&older).headline.as_str()),
         (Exit::Violated, "violated")
     );
-    assert!(older.safety_text().contains("recheck"));
+    assert!(Summary::of(&older).safety.contains("recheck"));
 }
 
 /// After the last kill, all but a few calls wait for 15 s.

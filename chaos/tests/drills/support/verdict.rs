@@ -6,6 +6,7 @@ use std::path::Path;
 use serde::de::DeserializeOwned;
 use stampede_chaos_checks::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
 use stampede_chaos_host::undo::scan;
+use stampede_chaos_report::summary::Summary;
 
 use super::run_folder::run_facts;
 
@@ -31,9 +32,10 @@ fn broken(run: &Path) -> Vec<String> {
     assert_eq!(verdict.schema, VERDICT_SCHEMA);
     let mut broken = scan(run).unwrap();
     let name = format!("{} seed {}", verdict.scenario, verdict.seed);
-    eprintln!("{name}: objectives {}", verdict.objectives_text());
+    let summary = Summary::of(&verdict);
+    eprintln!("{name}: objectives {}", summary.objectives);
     if verdict.safety != Some(Ruling::Held) {
-        broken.push(format!("{name}: safety {}", verdict.safety_text()));
+        broken.push(format!("{name}: safety {}", summary.safety));
         for finding in verdict.findings() {
             let doubts = finding.inconclusive.iter().map(|doubt| &doubt.text);
             let texts = finding.shown.iter().map(|violation| &violation.text).chain(doubts);

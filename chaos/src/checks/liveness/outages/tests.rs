@@ -4,6 +4,7 @@ use stampede_chaos_history::{MachineSync, Phase, Purpose, StatusSample};
 use stampede_chaos_scenario::{BalancerProgram, Scenario};
 
 use super::*;
+use crate::State;
 use crate::evidence::CallSummary;
 use crate::fixtures::{fault, orders, three_nodes};
 use crate::liveness::run_stats::RunStats;
@@ -70,7 +71,7 @@ impl Run {
 
     fn is_excused(&self) -> bool {
         let finding = self.check();
-        finding.state() == "inconclusive" && !finding.is_safety_inconclusive()
+        finding.state() == State::Inconclusive && !finding.is_safety_inconclusive()
     }
 }
 
@@ -84,8 +85,8 @@ fn one_bad_node_of_five_in_rotation_for_ten_seconds_violates_safety() {
          80 % of those that were due"
     );
 
-    assert_eq!(Run::new(5..14, 10).check().state(), "held");
-    assert_eq!(Run::new(5..35, 1).check().state(), "held");
+    assert_eq!(Run::new(5..14, 10).check().state(), State::Held);
+    assert_eq!(Run::new(5..35, 1).check().state(), State::Held);
 }
 
 #[test]
@@ -155,7 +156,7 @@ fn only_nginx_may_keep_delaying_purchases() {
 
 #[test]
 fn serving_under_a_quarter_is_an_outage_and_the_longest_pause() {
-    assert_eq!(Run::serving(25, 5..35).check().state(), "held");
+    assert_eq!(Run::serving(25, 5..35).check().state(), State::Held);
     assert_eq!(Run::serving(24, 5..35).check().safety_violations(), 1);
 
     let pause = |down| {
