@@ -7,7 +7,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use stampede_consensus::admission::PriorityClass;
-use stampede_consensus::fitness::GATEWAY_ROUTE;
+use stampede_consensus::health::fitness::GATEWAY_ROUTE;
 use stampede_consensus::{
     AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError,
     Submitted,

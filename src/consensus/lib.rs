@@ -8,14 +8,15 @@
 
 pub mod admission;
 pub mod api;
+mod clock;
 mod compaction;
 pub mod fair_share;
-pub mod fitness;
-mod health;
-mod levels;
+pub mod health;
+mod leadership;
 pub mod limits;
-pub mod members;
+pub mod membership;
 pub mod metrics;
+mod network;
 pub mod node;
 mod peer_link;
 mod planted;
@@ -24,12 +25,13 @@ pub mod proto;
 mod raft;
 mod read_index;
 pub mod repair;
+mod replica;
 pub mod status_metrics;
 mod types;
 
 pub use api::*;
-pub use levels::{LevelSurvey, MemberLevels, NodeLevels};
-pub use members::{MemberChange, MemberError, MemberPlan, Quorum};
+pub use membership::level_survey::{LevelSurvey, MemberLevels, NodeLevels};
+pub use membership::plan::{MemberChange, MemberError, MemberPlan, Quorum};
 pub use metrics::Metrics;
 pub use node::{Node, StatusChanges};
 pub use openraft::AsyncRuntime;

@@ -179,7 +179,7 @@ pub const DISK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// attempt pauses writes, and leadership must not bounce between nodes.
 pub const DISK_LOW_TRANSFER_INTERVAL: Duration = Duration::from_secs(5);
 
-// Fitness (`consensus::fitness`)
+// Fitness (`consensus::health::fitness`)
 
 /// Pause between two verdicts, and between two calls to a peer. It must be shorter than the stalls
 /// that the calls should notice.
@@ -234,7 +234,7 @@ pub(crate) const ROUTE_HAND_OVER_INTERVAL: Duration = Duration::from_secs(10 * 6
 /// Routes to gateways and portals that a node probes at a time. It names them in every report.
 pub(crate) const ROUTES_PROBED_MAX: usize = 16;
 
-// Flow control (`consensus::fitness::flow_control`)
+// Flow control (`consensus::health::fitness::flow_control`)
 
 /// A voter is behind if its backlog is this much larger than the smallest one. That is about 8,000
 /// commands, which a new leader applies in a fraction of a second.

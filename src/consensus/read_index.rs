@@ -19,13 +19,13 @@ use stampede_storage::LedgerStore;
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::api::{ReadError, RetryReason};
-use super::health::leadership::Leadership;
 use super::metrics::Metrics;
 use super::peer_link::{LinkError, PeerLink, Peers};
-use super::raft::network::Links;
 use super::raft::state_machine::StateMachine;
 use super::types::TypeConfig;
+use crate::network::Links;
 use crate::proto::{ReadIndexRequest, read_index_response};
+use crate::raft::leader_view::Leadership;
 use crate::{limits, planted};
 
 /// The result of a round: the index to wait for.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use stampede_base::exit::Failure;
-use stampede_consensus::fitness::FitnessStatus;
+use stampede_consensus::health::fitness::FitnessStatus;
 use stampede_proto::admin::Problem;
 
 use super::{Check, backups, repairs};

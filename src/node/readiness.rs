@@ -12,7 +12,7 @@ use stampede_api::wire;
 use stampede_backup::leases::LeaseStats;
 use stampede_backup::schedule::TargetProblems;
 use stampede_base::exit::{Code, Failure};
-use stampede_consensus::fitness::FitnessStatus;
+use stampede_consensus::health::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_consensus::{NodeStatus, Role};
 use stampede_health::limits::READY_APPLY_LAG_ENTRIES_MAX;

@@ -8,7 +8,7 @@ use stampede_api::ledger_node::LedgerNode as _;
 use stampede_base::clock;
 use stampede_base::planted::PortalBug;
 use stampede_consensus::Consistency;
-use stampede_consensus::fitness::PORTAL_ROUTE;
+use stampede_consensus::health::fitness::PORTAL_ROUTE;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointState, EndpointTarget,

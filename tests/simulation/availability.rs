@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_consensus::repair::testing::Repairs as _;
 
 use crate::cluster::Cluster;
 use crate::workload::Workload;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use openraft::AsyncRuntime;
 use stampede_admin::limits;
 use stampede_config::Profile;
-use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_consensus::repair::testing::Repairs as _;
 use stampede_consensus::{Node, NodeSettings, NodeStatus, StartError};
 use stampede_storage::StorageError;
 use stampede_storage::proto::MemberNode;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures_util::future::{AbortHandle, Abortable};
 use openraft::AsyncRuntime;
-use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_consensus::repair::testing::Repairs as _;
 use stampede_consensus::{MemberChange, MemberError, MemberPlan, limits};
 use stampede_domain::FeatureLevel;
 use stampede_storage::LedgerStore as _;

@@ -13,13 +13,13 @@ use futures_util::future::{Either, select};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use openraft::{AsyncRuntime, Instant as _};
 use prost::Message;
-use stampede_consensus::node::repair::testing::Repairs as _;
 use stampede_consensus::proto::{
     AppendRequest, AppendResponse, DigestRequest, DigestResponse, FitnessReport, InspectRequest,
     InspectResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
     ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
+use stampede_consensus::repair::testing::Repairs as _;
 use stampede_consensus::{LinkError, PeerError, PeerLink, Peers, SnapshotSendError};
 use stampede_storage::Vote;
 use stampede_testkit::runtime::{SimInstant, SimRuntime};

@@ -8,7 +8,7 @@ use std::sync::Once;
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
-use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_consensus::repair::testing::Repairs as _;
 use stampede_testkit::runtime::{SimRuntime, run_seeded};
 
 use crate::cluster::Cluster;

@@ -6,7 +6,7 @@
 //! response. The leader decides for the cluster and sends its decision with each append. A node
 //! that has not reported yet counts as not low.
 //!
-//! See also `node::free_space` (computes the minimum), `node::tasks::hand_over` (the
+//! See also `node::free_space` (computes the minimum), `leadership::hand_over` (the
 //! periodic check) and [`FirstFailure`](crate::raft::first_failure::FirstFailure) (a disk that
 //! fills up anyway stops its node).
 

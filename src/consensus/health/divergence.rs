@@ -1,5 +1,5 @@
 //! Results of the digest comparisons: the members that differ from the majority, or the lack of a
-//! majority. `node::tasks::divergence` runs the comparisons.
+//! majority. `repair::digests` runs the comparisons.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -23,8 +23,8 @@ use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
 use openraft::{AsyncRuntime, Instant};
 use parking_lot::{Mutex, MutexGuard};
 
-use super::leadership::{LeaderContact, has_quorum_contact};
 use crate::limits;
+use crate::raft::leader_view::{LeaderContact, has_quorum_contact};
 use crate::types::TypeConfig;
 
 pub(crate) struct IsolationDetector<RT: AsyncRuntime> {

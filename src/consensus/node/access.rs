@@ -17,7 +17,7 @@ use stampede_storage::{ClusterCommand, LedgerStore, LogStore};
 
 use super::Node;
 use crate::api::PeerError;
-use crate::members::MemberError;
+use crate::membership::plan::MemberError;
 use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{
     NotLeader, Overloaded, ProposeRequest, ProposeResponse, Proposed, propose_response,

@@ -12,9 +12,9 @@ use stampede_storage::{CommittedEntry, LedgerStore, LogStore};
 
 use super::Node;
 use crate::api::{ExportError, InitError, SnapshotError};
-use crate::health::leadership::Leadership;
 use crate::limits;
 use crate::peer_link::{PeerLink, Peers};
+use crate::raft::leader_view::Leadership;
 use crate::raft::state_machine::committed_entry;
 use crate::types::{Member, TypeConfig};
 

@@ -8,16 +8,16 @@ use openraft::type_config::TypeConfigExt;
 use stampede_base::planted;
 use stampede_storage::{LedgerStore, LogStore};
 
-use super::tasks::{compaction, divergence};
-use super::{Inner, Node, repair};
+use super::{Inner, Node, compaction};
 use crate::health::isolation::IsolationDetector;
-use crate::health::leadership::Leadership;
 use crate::limits;
 use crate::peer_link::{PeerLink, Peers};
 use crate::proposer::Proposer;
 use crate::proposer::raft_target::RaftTarget;
+use crate::raft::leader_view::Leadership;
 use crate::raft::log_store::RaftLog;
 use crate::read_index::ReadIndexer;
+use crate::repair::{digests, inspect, progress};
 use crate::types::TypeConfig;
 
 impl<RT, L, S, P> Node<RT, L, S, P>
@@ -49,13 +49,13 @@ where
             stopped(),
         )));
         drop(TypeConfig::<RT>::spawn(self.clone().expire_drill_drains()));
-        drop(TypeConfig::<RT>::spawn(repair::watch_peers(self.clone())));
-        drop(TypeConfig::<RT>::spawn(repair::record_progress(self.clone())));
+        drop(TypeConfig::<RT>::spawn(inspect::watch_peers(self.clone())));
+        drop(TypeConfig::<RT>::spawn(progress::record_progress(self.clone())));
         drop(TypeConfig::<RT>::spawn(self.clone().finish_giving_up()));
         drop(TypeConfig::<RT>::spawn(self.clone().follow_target_state()));
         drop(TypeConfig::<RT>::spawn(self.clone().keep_trusted_time()));
         if !planted::disables_repair() {
-            drop(TypeConfig::<RT>::spawn(divergence::run(self.clone())));
+            drop(TypeConfig::<RT>::spawn(digests::run(self.clone())));
         }
     }
 }

@@ -1,23 +1,14 @@
 //! A cluster member: the entry point to consensus for transport, operations and the simulation.
 
 mod access;
-mod addresses;
 pub(super) mod admin;
 mod background;
-mod clocks;
-pub(super) mod drain;
-mod first_catch_up;
+mod compaction;
+mod expiry;
 mod leases;
-mod levels;
-pub(super) mod membership;
 pub(super) mod peer_rpc;
-pub mod repair;
 mod replay;
-mod restored;
 mod startup;
-pub(super) mod status;
-mod tasks;
-mod transfer;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,20 +24,16 @@ use stampede_domain::Command;
 use stampede_storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
 use tokio::sync::Semaphore;
 
-use self::first_catch_up::FirstCatchUp;
 use super::admission;
 use super::api::{
     Clock, Consistency, LogBudget, NodeSettings, PeerError, Read, ReadError, RetryReason,
     StartError, SubmitError, Submitted,
 };
 use super::compaction::catch_up::CatchUps;
-use super::fitness::Fitness;
-use super::health::cluster_clock::ClusterClock;
 use super::health::disk_space::LowDiskState;
 use super::health::divergence::DivergenceState;
 use super::health::draining::DrainState;
 use super::health::isolation::IsolationDetector;
-use super::health::leadership::{LeaderContact, Leadership};
 use super::metrics::Metrics;
 use super::peer_link::{PeerLink, Peers};
 use super::planted;
@@ -56,14 +43,19 @@ use super::proposer::raft_target::RaftTarget;
 use super::proposer::request::RequestSource;
 use super::raft::config::raft_config;
 use super::raft::log_store::RaftLog;
-use super::raft::network::{Links, NetworkFactory, PeerHealth};
 use super::raft::replay::Replay;
 use super::raft::state_machine::StateMachine;
 use super::read_index::ReadIndexer;
-use super::repair::gate::Gate;
 use super::repair::in_step::{HeartbeatRead, Tracker};
 use super::types::TypeConfig;
-use crate::limits;
+use crate::clock::ClusterClock;
+use crate::health::first_catch_up::FirstCatchUp;
+use crate::health::fitness::Fitness;
+use crate::membership::levels;
+use crate::network::{Links, NetworkFactory, PeerHealth};
+use crate::raft::leader_view::{LeaderContact, Leadership};
+use crate::replica::gate::Gate;
+use crate::{limits, repair};
 
 /// Handle to a cluster member. Cheap to clone; all clones share the node.
 pub struct Node<RT, L, S, P>
@@ -89,7 +81,7 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
     pub(super) reads: Arc<ReadIndexer<RT, S, P>>,
     pub(super) leader_contact: Arc<LeaderContact<RT>>,
-    first_catch_up: FirstCatchUp,
+    pub(super) first_catch_up: FirstCatchUp,
     pub(super) time: Arc<ClusterClock<RT>>,
     pub(super) low_disks: Arc<LowDiskState>,
     pub(super) links: Arc<Links<P>>,
@@ -97,17 +89,17 @@ pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
     pub(super) isolation: Arc<IsolationDetector<RT>>,
     /// Set while a membership change is in progress.
     pub(super) changing_members: Arc<AtomicBool>,
-    pub(super) leader_probe: tasks::dead_leader::LeaderProbe<RT>,
+    pub(super) leader_probe: crate::leadership::dead_leader::LeaderProbe<RT>,
     pub(super) replay: Arc<Replay>,
     pub(super) draining: Arc<DrainState>,
     pub(super) gate: Arc<Gate>,
     pub(super) rebuild_permit: repair::rebuild::RebuildPermit<RT>,
-    in_step: Mutex<Tracker>,
-    heartbeat_read: Mutex<HeartbeatRead>,
-    has_had_leader: AtomicBool,
-    is_cut_off: AtomicBool,
-    fitness: Mutex<Fitness>,
-    started: InstantOf<TypeConfig<RT>>,
+    pub(super) in_step: Mutex<Tracker>,
+    pub(super) heartbeat_read: Mutex<HeartbeatRead>,
+    pub(super) has_had_leader: AtomicBool,
+    pub(super) is_cut_off: AtomicBool,
+    pub(super) fitness: Mutex<Fitness>,
+    pub(super) started: InstantOf<TypeConfig<RT>>,
     pub(super) stopped: Arc<AtomicBool>,
 }
 
@@ -431,7 +423,7 @@ where
     }
 
     /// Stops Raft because of `error`, and returns the error for the peer whose call found it.
-    fn stop_for(&self, error: StorageError) -> PeerError {
+    pub(super) fn stop_for(&self, error: StorageError) -> PeerError {
         let why = self.inner.log.failure().record(error);
         let raft = self.inner.raft.clone();
         drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
@@ -459,7 +451,7 @@ where
         self.inner.divergence.doubts(self.inner.settings.node_id)
     }
 
-    fn is_running(&self) -> bool {
+    pub(super) fn is_running(&self) -> bool {
         !self.inner.stopped.load(Ordering::Acquire)
     }
 
@@ -471,14 +463,14 @@ where
     }
 
     /// If a call is better sent to another node at once, returns the leader to suggest, and why.
-    fn refusal(&self) -> Option<(Option<u64>, RetryReason)> {
+    pub(super) fn refusal(&self) -> Option<(Option<u64>, RetryReason)> {
         if self.inner.isolation.is_isolated() || self.inner.gate.is_closed() {
             return Some((None, RetryReason::NoLeader));
         }
         self.is_far_behind().then(|| (self.other_leader(), RetryReason::CatchingUp))
     }
 
-    fn other_leader(&self) -> Option<u64> {
+    pub(super) fn other_leader(&self) -> Option<u64> {
         self.leadership().leader().filter(|leader| *leader != self.inner.settings.node_id)
     }
 

@@ -20,7 +20,6 @@ use stampede_storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, Vote};
 
 use super::Node;
 use crate::api::{PeerError, RetryReason, SubmitError};
-use crate::health::log_reversion::reversion_error;
 use crate::peer_link::{PeerLink, Peers};
 use crate::proposer::request::RequestSource;
 use crate::proto::{
@@ -31,7 +30,8 @@ use crate::proto::{
 };
 use crate::raft::advance_vote;
 use crate::read_index::RoundError;
-use crate::repair::gate::Phase;
+use crate::repair::log_reversion::reversion_error;
+use crate::replica::gate::Phase;
 use crate::types::codec::{self, WireError};
 use crate::types::{Snapshot, TypeConfig, append_checksum, wire};
 

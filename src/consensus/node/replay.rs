@@ -7,9 +7,10 @@ use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
 use stampede_storage::{LedgerStore, LogStore};
 
-use super::{Node, repair};
+use super::Node;
 use crate::api::{ReadError, RetryReason};
 use crate::peer_link::{PeerLink, Peers};
+use crate::repair::inspect::inspect_all;
 use crate::types::TypeConfig;
 
 impl<RT, L, S, P> Node<RT, L, S, P>
@@ -38,7 +39,7 @@ where
             // entries that were replayed since.
             let _in_time = TypeConfig::<RT>::timeout(
                 node.inner.settings.election_timeout_max,
-                repair::inspect_all(&node),
+                inspect_all(&node),
             )
             .await;
             node.allow_elections();

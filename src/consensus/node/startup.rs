@@ -6,10 +6,10 @@ use openraft::AsyncRuntime;
 use stampede_storage::proto::RepairCause;
 use stampede_storage::{LedgerMeta, LedgerStore, LogStore, StorageError};
 
-use super::repair;
 use crate::raft::log_store::RaftLog;
 use crate::raft::replay::Replay;
-use crate::repair::gate::Gate;
+use crate::repair::start::begin_run;
+use crate::replica::gate::Gate;
 
 /// Opens the log, checks it against `ledger`, and records this start of the node.
 pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
@@ -20,7 +20,7 @@ pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
 ) -> Result<(RaftLog<L>, Arc<Gate>), StorageError> {
     let (log, _) = RaftLog::open(log).await?;
     check_no_gap(&log, ledger)?;
-    let gate = repair::begin_run::<RT, L, S>(node_id, &log, ledger, now_ms).await?;
+    let gate = begin_run::<RT, L, S>(node_id, &log, ledger, now_ms).await?;
     ensure_snapshot_covers_purged_log(&log, ledger).await?;
     Ok((log, gate))
 }

@@ -17,7 +17,7 @@ use super::request::{Request, RequestBatch};
 use super::target::Target;
 use crate::admission::PriorityClass;
 use crate::api::RetryReason;
-use crate::fitness::Throttle;
+use crate::health::fitness::Throttle;
 use crate::types::TypeConfig;
 
 pub(crate) struct Batcher<RT: AsyncRuntime> {

@@ -8,7 +8,7 @@ use super::in_flight::LeaderTerm;
 use super::pacer::Pacer;
 use crate::admission::PriorityClass;
 use crate::api::RetryReason;
-use crate::fitness::Throttle;
+use crate::health::fitness::Throttle;
 use crate::limits;
 
 /// Bug 61: once new orders have been held back, their lane gets one command in each interval.

@@ -20,13 +20,13 @@ use tokio::sync::oneshot;
 
 use super::target::{Attempt, ReturnedCommands, Target};
 use crate::api::RetryReason;
-use crate::health::cluster_clock::ClusterClock;
-use crate::health::leadership::{Leadership, has_quorum_contact};
+use crate::clock::ClusterClock;
 use crate::limits;
+use crate::network::Links;
 use crate::peer_link::{LinkError, PeerLink, Peers};
 use crate::planted::ProposalBugs;
 use crate::proto::{ProposeRequest, ProposeResponse, propose_response};
-use crate::raft::network::Links;
+use crate::raft::leader_view::{Leadership, has_quorum_contact};
 use crate::raft::state_machine::StateMachine;
 use crate::types::{Batch, TypeConfig, codec};
 

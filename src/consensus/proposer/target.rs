@@ -11,7 +11,7 @@ use stampede_domain::{Command, Reply};
 use tokio::sync::oneshot;
 
 use crate::api::RetryReason;
-use crate::health::leadership::Leadership;
+use crate::raft::leader_view::Leadership;
 
 /// The outcome of one attempt to commit a batch.
 #[derive(Debug)]

@@ -40,7 +40,7 @@ pub(crate) fn raft_config(settings: &NodeSettings) -> Result<Config, StartError>
         // timeout.
         quorum_loss_probe_interval: Some(2 * election_timeout_max),
         // Allowing reversion is safe, because only a follower in repair reports that it lost
-        // acknowledged entries. Any other follower stops instead (`health::log_reversion`).
+        // acknowledged entries. Any other follower stops instead (`repair::log_reversion`).
         allow_log_reversion: Some(true),
         // The node turns elections on once it has inspected its peers.
         enable_elect: false,

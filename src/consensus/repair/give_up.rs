@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::survey::{RepairDecision, Survey};
-use crate::members::format_ids;
+use crate::membership::plan::format_ids;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GiveUpPlan {

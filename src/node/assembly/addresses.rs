@@ -13,7 +13,7 @@ use stampede_base::exit::{Code, Failure};
 use stampede_config::Config;
 use stampede_consensus::MemberError;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
-use stampede_consensus::members::with_addresses;
+use stampede_consensus::membership::plan::with_addresses;
 use stampede_peers::contact::ConfiguredMembers;
 use stampede_peers::limits::PEERS_POLL_INTERVAL;
 use stampede_peers::{ClusterIdentity, ClusterNode};

@@ -6,7 +6,7 @@ use stampede_base::clock;
 use stampede_base::metrics::Histogram;
 use stampede_config::{Config, MemberAddresses, serial_key};
 use stampede_consensus::NodeStatus;
-use stampede_consensus::fitness::FitnessStatus;
+use stampede_consensus::health::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_domain::LedgerView as _;
 use stampede_domain::portal::{PortalName, Quota, QuotaHolder};

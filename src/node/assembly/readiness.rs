@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use stampede_api::Handler;
 use stampede_base::clock;
-use stampede_consensus::fitness::Step;
+use stampede_consensus::health::fitness::Step;
 use stampede_consensus::limits::{CALL_DEADLINE_MAX, FITNESS_READ_INTERVAL};
 use stampede_health::fitness;
 use stampede_peers::ClusterNode;

@@ -13,7 +13,7 @@ use stampede_base::exit::{Code, Failure};
 use stampede_base::{clock, planted};
 use stampede_config::Config;
 use stampede_consensus::limits::scaled_timeout;
-use stampede_consensus::node::repair::rebuild::may_discard;
+use stampede_consensus::repair::rebuild::may_discard;
 use stampede_consensus::{Peers as _, StartError};
 use stampede_peers::{ClusterIdentity, GrpcPeers, contact};
 use stampede_storage::offline::{Listing, SelfRepair, Stores};

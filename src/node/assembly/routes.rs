@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use stampede_api::Handler;
-use stampede_consensus::fitness::{GATEWAY_ROUTE, PORTAL_ROUTE};
+use stampede_consensus::health::fitness::{GATEWAY_ROUTE, PORTAL_ROUTE};
 use stampede_gateways::endpoint::Endpoint;
 use stampede_input::gateway::Source;
 use stampede_peers::ClusterNode;

@@ -24,7 +24,7 @@ use stampede_base::clock;
 use stampede_base::metrics::publish::{Page, US_PER_SECOND};
 use stampede_base::metrics::{Counter, Histogram};
 use stampede_consensus::NodeStatus;
-use stampede_consensus::fitness::FitnessStatus;
+use stampede_consensus::health::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
 use stampede_domain::portal::{PortalName, Quota};
 use stampede_domain::{LedgerTime, Series, Totals};

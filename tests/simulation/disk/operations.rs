@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use stampede_consensus::Peers as _;
-use stampede_consensus::node::repair::rebuild::may_discard;
+use stampede_consensus::repair::rebuild::may_discard;
 use stampede_testkit::runtime::SimRuntime;
 
 use super::SimLog;

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use stampede_consensus::node::repair::testing::Repairs as _;
 use stampede_consensus::proto::VoteRequest;
 use stampede_consensus::repair::report::{CurrentRepair, RepairReport};
+use stampede_consensus::repair::testing::Repairs as _;
 use stampede_consensus::{RetryReason, SubmitError};
 use stampede_domain::FeatureLevel;
 use stampede_storage::proto::RepairCause;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use stampede_consensus::Consistency;
-use stampede_consensus::node::repair::testing::Repairs as _;
+use stampede_consensus::repair::testing::Repairs as _;
 use stampede_testkit::runtime::SimRuntime;
 
 use super::slow_ledger;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use stampede_config::Profile;
 use stampede_consensus::Consistency;
-use stampede_consensus::fitness::{Step, Throttle};
+use stampede_consensus::health::fitness::{Step, Throttle};
 use stampede_consensus::proto::VoteRequest;
 use stampede_storage::Vote;
 

@@ -24,8 +24,8 @@ use super::priority_queue::StreamOrder;
 use super::request::{RequestSource, SubmitResult};
 use super::target::{Attempt, ReturnedCommands, Target};
 use crate::api::{RetryReason, SubmitError};
-use crate::health::leadership::Leadership;
 use crate::metrics::Metrics;
+use crate::raft::leader_view::Leadership;
 use crate::types::{TypeConfig, vote};
 
 pub(crate) type Config = TypeConfig<SimRuntime>;

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::admission::PriorityClass;
 use crate::api::{RetryReason, SubmitError};
-use crate::fitness::Throttle;
+use crate::health::fitness::Throttle;
 use crate::limits;
 use crate::proposer::priority_queue::StreamOrder;
 

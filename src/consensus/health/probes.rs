@@ -1,0 +1,294 @@
+//! The work that a node keeps timing for its [`Fitness`], and the exchange of the results.
+//!
+//! Every member calls every other. Only the calls between followers can tell a slow leader from a
+//! slow cluster. Reports travel in requests and in responses, so they still reach a node that can
+//! only open connections. The layer that serves clients times [`Step::Ledger`].
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use openraft::type_config::TypeConfigExt;
+use openraft::{AsyncRuntime, Instant as _};
+use parking_lot::MutexGuard;
+use stampede_domain::FeatureLevel;
+use stampede_storage::{LedgerStore, LogStore};
+
+use crate::admission::PriorityClass;
+use crate::health::cut_off::CutOffTimer;
+use crate::health::fitness::{Fitness, FitnessStatus, Step, Throttle};
+use crate::limits;
+use crate::node::Node;
+use crate::peer_link::{PeerLink, Peers};
+use crate::proto::{DigestRequest, FitnessReport};
+use crate::types::TypeConfig;
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// Locks this node's fitness measure. Call no other method of the node while the lock is held.
+    pub fn fitness(&self) -> MutexGuard<'_, Fitness> {
+        let mut fitness = self.inner.fitness.lock();
+        fitness.set_time(self.inner.started.elapsed());
+        fitness
+    }
+
+    /// Times the disk and the writes, assesses this node, and paces its proposals.
+    pub(crate) async fn assess_fitness(self) {
+        let mut awaited = [None; 2];
+        let mut synced = 0;
+        let mut completed = 0;
+        let mut logged = Logged::default();
+        let mut cut_off = CutOffTimer::started_at(Duration::ZERO, self.inner.time.local_ms());
+        while self.is_running() {
+            self.time_disk(&mut awaited);
+            self.time_log(&mut synced);
+            let leads = self.leadership().my_term().is_some();
+            self.time_writes(leads, &mut completed);
+            self.measure_traffic();
+            self.time_leader_contact(&mut cut_off);
+
+            let voters = self.leadership().membership().voter_ids().collect();
+            self.measure_backlog();
+            self.fitness().assess(voters, leads);
+
+            let status = self.fitness().status();
+            self.inner.proposer.pace(status.throttle);
+            logged.follow(&status);
+
+            TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
+        }
+    }
+
+    fn time_leader_contact(&self, cut_off: &mut CutOffTimer) {
+        let uptime = self.inner.started.elapsed();
+        let unix_ms = self.inner.time.local_ms();
+        if self.hears_leader() {
+            *cut_off = CutOffTimer::started_at(uptime, unix_ms);
+        } else {
+            self.fitness().record_no_leader();
+        }
+        self.inner.is_cut_off.store(cut_off.has_run_out(uptime, unix_ms), Ordering::Release);
+    }
+
+    fn measure_traffic(&self) {
+        let classes = [PriorityClass::NewOrder, PriorityClass::Batch];
+        let shed = classes.iter().map(|class| self.inner.metrics.shed.of(*class).get()).sum();
+        self.fitness().record_traffic(self.inner.proposer.own_commands_answered.get(), shed);
+    }
+
+    fn measure_backlog(&self) {
+        let applied_end = self.inner.ledger.meta().applied.map_or(0, |applied| applied.index + 1);
+        let committed_end = self.inner.log.committed_and_last().0.map_or(0, |id| id.index + 1);
+        let bytes = self.inner.log.with_sizes(|sizes| sizes.bytes(applied_end..committed_end));
+        self.fitness().backlog_bytes = bytes;
+    }
+
+    /// Times how long it takes until each store with pending writes has completed one. `awaited`
+    /// has the progress of the log and of the ledger at the start of that wait.
+    fn time_disk(&self, awaited: &mut [Option<u64>; 2]) {
+        let applied = self.inner.ledger.meta().applied.map_or(0, |applied| applied.index);
+        let committed = self.inner.log.committed_and_last().0.map_or(0, |id| id.index);
+        let progress = [self.inner.log.appends_synced(), (applied, committed)];
+        let pending = progress.map(|(done, due)| (done < due).then_some(done));
+
+        if pending.iter().zip(&*awaited).any(|(now, before)| now.is_some() && now == before) {
+            return;
+        }
+
+        self.fitness().finish(Step::Disk);
+        if pending.iter().any(Option::is_some) {
+            self.fitness().begin(Step::Disk);
+        }
+        *awaited = pending;
+    }
+
+    /// Like [`Self::time_disk`], for the log alone. A vote does not wait for the ledger.
+    fn time_log(&self, synced_before: &mut u64) {
+        let (synced, queued) = self.inner.log.appends_synced();
+        let has_completed = std::mem::replace(synced_before, synced) != synced;
+        let sync = self.inner.log.store().sync_time();
+        self.fitness().record_log(sync, has_completed, synced < queued);
+    }
+
+    /// Keeps timing a slow log while it is idle. Not without a leader, because a vote would have to
+    /// wait for this sync.
+    pub(crate) async fn time_slow_syncs(self) {
+        while self.is_running() {
+            let before = self.inner.log.appends_synced();
+            TypeConfig::<RT>::sleep(limits::SLOW_SYNC_PROBE_INTERVAL).await;
+
+            let is_idle = self.inner.log.appends_synced() == before;
+            let is_slow = self.fitness().syncs_too_slowly(self.inner.settings.node_id);
+            if is_idle && is_slow && self.hears_leader() && self.inner.log.flush().await.is_err() {
+                return;
+            }
+        }
+    }
+
+    /// Times how long writes wait while none completes. Unlike their latency, this stays short in a
+    /// surge. `completed` is the progress at the last call.
+    fn time_writes(&self, leads: bool, completed: &mut u64) {
+        let progress = if leads {
+            self.inner.ledger.meta().applied.map_or(0, |applied| applied.index)
+        } else {
+            self.inner.metrics.commands_answered.get()
+        };
+
+        let has_advanced = std::mem::replace(completed, progress) != progress;
+        if has_advanced || !self.inner.proposer.has_waiters() {
+            self.fitness().finish(Step::Write);
+        } else {
+            self.fitness().begin(Step::Write);
+        }
+    }
+
+    /// Times the steps of a linearizable read. These reads are never shed.
+    pub(crate) async fn time_reads(self) {
+        while self.is_running() {
+            self.fitness().begin(Step::Leader);
+            let deadline = TypeConfig::<RT>::now() + limits::FITNESS_CALL_TIMEOUT;
+            if let Ok(index) = self.inner.reads.probe(deadline).await {
+                self.fitness().finish(Step::Leader);
+
+                self.fitness().begin(Step::Apply);
+                if !self.applied(index).await {
+                    return;
+                }
+                self.fitness().finish(Step::Apply);
+            }
+
+            TypeConfig::<RT>::sleep(limits::FITNESS_READ_INTERVAL).await;
+        }
+    }
+
+    /// Runs one task for each other member, so that a silent member delays no other's reports.
+    pub(crate) async fn exchange_reports(self) {
+        let mut leadership = self.leadership();
+        let mut called = BTreeSet::from([self.inner.settings.node_id]);
+        loop {
+            for (peer, _) in leadership.membership().nodes() {
+                if called.insert(*peer) {
+                    drop(TypeConfig::<RT>::spawn(self.clone().exchange_reports_with(*peer)));
+                }
+            }
+
+            if !leadership.changed().await {
+                return;
+            }
+        }
+    }
+
+    async fn exchange_reports_with(self, peer: u64) {
+        while self.is_running() {
+            TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
+
+            let Some(member) = self.leadership().member(peer) else {
+                self.fitness().forget(peer);
+                if self.was_removed(peer) {
+                    return;
+                }
+                continue;
+            };
+            // A restored node lists members that belong to no cluster before `init`.
+            if self.restored_members().is_some() {
+                continue;
+            }
+
+            let link = self.inner.links.get(peer, &member);
+            let ours = self.report_for(peer);
+            self.fitness().begin_call(peer);
+            let Some(theirs) = self.send_report(&link, ours).await else { continue };
+            self.fitness().finish_call(peer);
+            self.record_report(theirs);
+        }
+    }
+
+    /// Returns the peer's report, or `None` if the call failed.
+    async fn send_report(&self, link: &P::Link, report: FitnessReport) -> Option<FitnessReport> {
+        let level = self.inner.ledger.meta().cluster.level;
+        if level >= FeatureLevel::SIX {
+            return link.fitness(report, limits::FITNESS_CALL_TIMEOUT).await.ok();
+        }
+
+        // The peer may run release 0.6.0, which takes reports only in the digest call. Trying both
+        // calls would double the delay that this exchange measures.
+        let request = DigestRequest { log_index: 0, fitness: Some(report) };
+        link.digest(request, limits::FITNESS_CALL_TIMEOUT).await.ok()?.fitness
+    }
+
+    pub(crate) fn report_for(&self, peer: u64) -> FitnessReport {
+        self.measure_backlog();
+        let hears_leader = self.hears_leader();
+        let report = self.fitness().report(hears_leader);
+        FitnessReport {
+            recipient_diverged_at: self.inner.divergence.diverged_at(peer),
+            sound_at: self.inner.divergence.sound_at(),
+            trusted_time_ms: self.inner.time.trusted_ms(),
+            undecided_at: self.inner.divergence.undecided_at(),
+            ..report
+        }
+    }
+
+    fn record_report(&self, report: FitnessReport) {
+        self.learn_trusted_time(&report);
+        self.learn_of_divergence(&report);
+        self.fitness().record_report(report);
+    }
+}
+
+/// What the log last said about this node.
+#[derive(Default)]
+struct Logged {
+    is_catching_up: bool,
+    is_slow: bool,
+    /// The rounds until flow control may be logged again.
+    quiet_rounds: u32,
+}
+
+impl Logged {
+    /// Logs what has changed.
+    fn follow(&mut self, status: &FitnessStatus) {
+        self.quiet_rounds = self.quiet_rounds.saturating_sub(1);
+        if status.throttle != Throttle::Off && self.quiet_rounds == 0 {
+            tracing::info!(
+                event = "requests_slowed",
+                new_orders = status.throttle == Throttle::BatchesAndOrders,
+                "this node slows requests, so that voters can catch up"
+            );
+            self.quiet_rounds = limits::FLOW_CONTROL_LOG_ROUNDS;
+        }
+
+        if status.is_catching_up && !self.is_catching_up {
+            tracing::info!(
+                event = "node_catching_up",
+                backlog_bytes = status.backlog_bytes,
+                "this node is catching up with the log"
+            );
+        }
+        self.is_catching_up = status.is_catching_up;
+        if status.is_catching_up {
+            return;
+        }
+
+        match status.slow {
+            Some(step) if !self.is_slow => tracing::warn!(
+                event = "node_unfit",
+                cause = step.name(),
+                next = step.next_step(),
+                "this node {}",
+                step.symptom()
+            ),
+            None if self.is_slow => {
+                tracing::info!(event = "node_fit", "this node is no longer slow")
+            }
+            Some(_) | None => {}
+        }
+        self.is_slow = status.slow.is_some();
+    }
+}

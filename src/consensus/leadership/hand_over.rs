@@ -1,0 +1,211 @@
+//! The one rule for who leads: a leader hands over to a voter with a lesser [`Handicap`].
+//!
+//! So a handicap that all nodes share moves nothing. Some slowness follows the leader's load from
+//! node to node, and so a node's hand-overs also back off.
+
+use std::sync::atomic::Ordering;
+
+use openraft::type_config::TypeConfigExt;
+use openraft::{AsyncRuntime, Instant as _};
+use stampede_base::planted::{Bug, SilentBug};
+use stampede_storage::{LedgerStore, LogStore};
+
+use crate::api::{MemberStatus, NodeStatus};
+use crate::health::disk_space;
+use crate::health::fitness::Step;
+use crate::health::fitness::timers::Backoff;
+use crate::limits;
+use crate::node::Node;
+use crate::peer_link::{PeerLink, Peers};
+use crate::types::TypeConfig;
+
+/// A reason why a node should not lead, from the least to the most serious.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Handicap {
+    /// The node cannot connect to a gateway or a portal.
+    Route,
+    BackupTarget,
+    Drained,
+    DiskLow,
+    Slow,
+    /// The ledger has diverged, or is in repair. Such a node cannot be elected.
+    Ledger,
+}
+
+impl<RT, L, S, P> Node<RT, L, S, P>
+where
+    RT: AsyncRuntime,
+    L: LogStore,
+    S: LedgerStore,
+    P: Peers,
+    P::Link: PeerLink<Snapshot = S::Snapshot>,
+{
+    /// Returns a member's worst handicap. Only the leader knows all handicaps of other members.
+    pub(crate) fn handicap(&self, node_id: u64) -> Option<Handicap> {
+        let inner = &self.inner;
+        if inner.divergence.diverged_at(node_id).is_some() {
+            return Some(Handicap::Ledger);
+        }
+
+        if node_id == inner.settings.node_id {
+            let fitness = self.fitness().status();
+            return worst([
+                (Handicap::Route, fitness.lacks_route),
+                (Handicap::BackupTarget, fitness.lacks_target),
+                (Handicap::Drained, inner.draining.is_local_draining()),
+                (Handicap::DiskLow, inner.low_disks.is_local_low()),
+                (Handicap::Slow, fitness.slow.is_some() && !Bug::LeadWithStalledDisk.is_active()),
+            ]);
+        }
+
+        let report = self.fitness().report_of(node_id).cloned().unwrap_or_default();
+        worst([
+            (Handicap::BackupTarget, report.is_target_failing),
+            (Handicap::Drained, inner.draining.is_peer_draining(node_id)),
+            (Handicap::DiskLow, inner.low_disks.is_peer_low(node_id)),
+            (Handicap::Slow, report.is_slow),
+            (Handicap::Ledger, inner.gate.is_follower_in_repair(node_id)),
+        ])
+    }
+
+    /// Applies the rule whenever this node leads. The transfer at shutdown is not made here.
+    pub(crate) async fn hand_over_when_unfit(self) {
+        let mut backoff = Backoff::default();
+        while self.is_running() {
+            if let Some(term) = self.leadership().my_term() {
+                self.lead(term, &mut backoff).await;
+                self.leadership().wait_until_lost(self.inner.settings.node_id, term).await;
+            }
+            TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
+        }
+    }
+
+    /// Returns when this node has begun a hand-over, or no longer leads in `term`.
+    async fn lead(&self, term: u64, backoff: &mut Backoff) {
+        let since = TypeConfig::<RT>::now();
+        while self.is_running() && self.leadership().my_term() == Some(term) {
+            let status = self.status();
+            if let Some(handicap) = self.handicap(status.node_id)
+                && self.may_hand_over(handicap, backoff)
+                && let Some(to) = self.successor(&status, handicap)
+            {
+                if handicap != Handicap::Drained {
+                    backoff.record(self.inner.started.elapsed(), limits::HAND_OVER_RECURS_WITHIN);
+                }
+                return self.hand_over(term, to, handicap).await;
+            }
+
+            // A new leader has not had a response from every voter yet.
+            let is_new = since.elapsed() <= self.inner.settings.member_heard_within();
+            self.inner.low_disks.decide(term, &status, is_new);
+
+            TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
+        }
+    }
+
+    fn may_hand_over(&self, handicap: Handicap, backoff: &Backoff) -> bool {
+        if self.inner.draining.is_stopping.load(Ordering::Relaxed) {
+            return false;
+        }
+
+        let now = self.inner.started.elapsed();
+        let hangs = self.fitness().hangs();
+        match handicap {
+            _ if SilentBug::HandOverOnce.is_active() && backoff.since_last(now) <= now => false,
+            Handicap::Drained => !SilentBug::LeadWhileDrained.is_active(),
+            Handicap::Ledger => true,
+            // A leader that sells nothing must not wait out a long backoff.
+            Handicap::DiskLow => backoff.since_last(now) >= limits::DISK_LOW_TRANSFER_INTERVAL,
+            Handicap::Slow if hangs => backoff.since_last(now) >= limits::FITNESS_BACKOFF_MIN,
+            Handicap::Slow | Handicap::BackupTarget => !backoff.is_waiting(now),
+            Handicap::Route => backoff.since_last(now) >= limits::ROUTE_HAND_OVER_INTERVAL,
+        }
+    }
+
+    /// On a leader with `handicap`: returns the best voter that would lead better.
+    pub(crate) fn successor(&self, status: &NodeStatus, handicap: Handicap) -> Option<u64> {
+        if handicap == Handicap::DiskLow && !disk_space::may_majority_have_space(status) {
+            return None;
+        }
+        self.pick_transfer_target(status, |member| self.would_lead_better(member, handicap))
+    }
+
+    fn would_lead_better(&self, member: &MemberStatus, handicap: Handicap) -> bool {
+        if self.handicap(member.node_id) >= Some(handicap) {
+            return false;
+        }
+
+        let fitness = self.fitness();
+        let Some(report) = fitness.report_of(member.node_id) else {
+            // Without a recent report of the member, only a plain case justifies a transfer.
+            return match handicap {
+                Handicap::Route | Handicap::BackupTarget => false,
+                Handicap::Slow => fitness.slow_step().is_some_and(Step::is_local),
+                Handicap::Drained | Handicap::DiskLow | Handicap::Ledger => true,
+            };
+        };
+
+        // A verdict follows the measurements with a delay, so compare the present values too. A
+        // peer that is unready may hold back writes for the same reason as this node.
+        let is_faster =
+            |step| fitness.is_outdone_by(report, step) && (step != Step::Write || report.is_ready);
+        match handicap {
+            Handicap::Route => fitness.has_better_routes(report),
+            Handicap::BackupTarget => report.target_written_ms_ago.is_some(),
+            Handicap::Slow => fitness.slow_step().is_some_and(is_faster),
+            Handicap::Drained | Handicap::DiskLow | Handicap::Ledger => true,
+        }
+    }
+
+    async fn hand_over(&self, term: u64, to: u64, handicap: Handicap) {
+        self.record_hand_over(term, to, handicap);
+
+        let within = self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT);
+        match self.transfer_to(to, term, TypeConfig::<RT>::now() + within).await {
+            Ok(leader) => {
+                tracing::info!(event = "leadership_handed_over", leader, "leadership transferred");
+            }
+            Err(error) => {
+                tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed");
+            }
+        }
+    }
+
+    fn record_hand_over(&self, term: u64, to: u64, handicap: Handicap) {
+        let slow = self.fitness().slow_step();
+        let other_cause = if handicap == Handicap::Route { "route" } else { "backup_target" };
+        match handicap {
+            Handicap::Drained => {}
+            Handicap::DiskLow => {
+                self.inner.metrics.disk_low_step_downs.add(1);
+                tracing::warn!(
+                    event = "disk_low_hand_over",
+                    term,
+                    to,
+                    "leader is low on disk space: stepping down"
+                );
+            }
+            Handicap::Slow if slow == Some(Step::Disk) => {
+                self.inner.metrics.disk_stall_step_downs.add(1);
+                tracing::warn!(event = "disk_stalled", term, to, "disk stalled: stepping down");
+            }
+            Handicap::Slow | Handicap::BackupTarget | Handicap::Route => tracing::warn!(
+                event = "unfit_hand_over",
+                term,
+                to,
+                cause = slow.map_or(other_cause, Step::name),
+                "another node is fitter to lead: stepping down"
+            ),
+            Handicap::Ledger => tracing::warn!(
+                event = "ledger_hand_over",
+                term,
+                to,
+                "leader's ledger differs from the majority's: stepping down"
+            ),
+        }
+    }
+}
+
+fn worst<const N: usize>(handicaps: [(Handicap, bool); N]) -> Option<Handicap> {
+    handicaps.into_iter().filter_map(|(handicap, applies)| applies.then_some(handicap)).max()
+}
