@@ -205,7 +205,7 @@ async fn read_page<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
 ) -> Result<T, Failure> {
     // Checked for every page, because the ledger may diverge after the stream has started.
-    if handler.node().doubts_ledger() {
+    if handler.node().health().doubts_ledger() {
         return Err(Failure::new(Reason::LedgerDiffers, RetryReason::LedgerDiffers.to_string()));
     }
     handler

@@ -231,7 +231,7 @@ impl BackupSource {
     }
 
     fn check_not_diverged(&self) -> Result<(), Failure> {
-        if self.handler.node().doubts_ledger() {
+        if self.handler.node().health().doubts_ledger() {
             return Err(Failure::new(
                 Reason::LedgerDiffers,
                 RetryReason::LedgerDiffers.to_string(),

@@ -172,7 +172,7 @@ impl Admin {
                 "the cluster is already initialised",
             ));
         }
-        let restored_members = self.node().restored_members();
+        let restored_members = self.node().replica().restored_members();
         let is_restored = restored_members.is_some();
         let members = restored_members.unwrap_or_else(|| self.members.clone());
         let cluster =
@@ -197,7 +197,9 @@ impl Admin {
         let node = self.node().clone();
         // Use a separate task, so that the level is raised even if the caller stops waiting.
         let raising = tokio::spawn(async move {
-            if let Err(error) = node.raise_initial_level(limits::INITIAL_LEVEL_TIMEOUT).await {
+            if let Err(error) =
+                node.membership().raise_initial_level(limits::INITIAL_LEVEL_TIMEOUT).await
+            {
                 tracing::warn!(event = "level_not_raised", %error, "the new cluster may be at level 0: run `stampede upgrade finalize`");
             }
         });

@@ -53,13 +53,14 @@ impl AdminService for Admin {
     ) -> Result<Response<admin::TransferLeaderResponse>, Status> {
         let (call, request) = Call::begin(request);
         let to = Some(request.to_node_id).filter(|to| *to != 0);
-        let leader_id = self.node().transfer_leader(to, call.budget).await.map_err(|error| {
+        let leadership = self.node().leadership();
+        let leader_id = leadership.transfer_leader(to, call.budget).await.map_err(|error| {
             let leader = match &error {
                 TransferError::NotLeader { leader } => *leader,
                 _ => None,
             };
             let mut failure = Failure::from(error);
-            if let Some(why) = self.node().why_no_successor(to) {
+            if let Some(why) = leadership.why_no_successor(to) {
                 failure.message = format!("{}: {why}", failure.message);
             }
             self.handler.with_leader(failure, leader)
@@ -73,9 +74,10 @@ impl AdminService for Admin {
     ) -> Result<Response<admin::SetDrainedResponse>, Status> {
         let (_, request) = Call::begin(request);
         let drained = request.drained;
+        let leadership = self.node().leadership();
         match self.handler.drill() {
-            None => self.node().set_drained(drained),
-            Some(_) => self.node().set_drained_by_drill(drained).map_err(|cause| {
+            None => leadership.set_drained(drained),
+            Some(_) => leadership.set_drained_by_drill(drained).map_err(|cause| {
                 let rule = "a drill may drain only the leader, and only while all voters \
                             are in service";
                 Failure::new(Reason::NotEligible, format!("{cause}: {rule}"))

@@ -41,7 +41,7 @@ pub(crate) async fn status(
     };
     let uptime_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
-    let RepairReport { current, history, fork, .. } = handler.node().repair_report();
+    let RepairReport { current, history, fork, .. } = handler.node().repair().report();
     let key_checks = handler.for_ledger(None).keys().checks();
     admin::GetStatusResponse {
         repair: current.as_ref().map(wire::repairs::status),

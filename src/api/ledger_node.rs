@@ -9,11 +9,10 @@ use std::time::Duration;
 use stampede_consensus::admission::PriorityClass;
 use stampede_consensus::health::fitness::GATEWAY_ROUTE;
 use stampede_consensus::{
-    AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError,
-    Submitted,
+    Consistency, Node, NodeTypes, Read, ReadError, StreamOrder, SubmitError, Submitted,
 };
 use stampede_domain::{Command, DrillId, FeatureLevel, LedgerView};
-use stampede_storage::{LedgerState, LedgerStore, LogStore, RocksView, StorageError};
+use stampede_storage::{LedgerState, LedgerStore, RocksView, StorageError};
 
 pub trait LedgerNode: Clone + Send + Sync + 'static {
     type View: LedgerView<Error = StorageError> + Send + Sync + 'static;
@@ -62,7 +61,7 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
     /// Counts a call that was shed before it was submitted.
     fn shed(&self, class: PriorityClass);
 
-    /// See [`Node::refuses_new_orders`].
+    /// See [`stampede_consensus::Health::refuses_new_orders`].
     fn refuses_new_orders(&self) -> bool;
 
     /// Counts a new order that was rejected before it was submitted because disk space is low.
@@ -72,15 +71,8 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
     fn client_address(&self, node_id: u64) -> Option<String>;
 }
 
-impl<RT, L, S, P> LedgerNode for Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
-    type View = S::View;
+impl<T: NodeTypes> LedgerNode for Node<T> {
+    type View = <T::Ledger as LedgerStore>::View;
 
     async fn submit(
         &self,
@@ -103,19 +95,19 @@ where
         &self,
         consistency: Consistency,
         within: Duration,
-    ) -> Result<Read<S::View>, ReadError> {
+    ) -> Result<Read<Self::View>, ReadError> {
         Self::read(self, consistency, within).await
     }
 
-    fn view_of_drill(view: &S::View, drill: DrillId) -> Option<S::View> {
+    fn view_of_drill(view: &Self::View, drill: DrillId) -> Option<Self::View> {
         view.of_drill(drill)
     }
 
-    fn indexed(view: &S::View) -> Option<&RocksView> {
+    fn indexed(view: &Self::View) -> Option<&RocksView> {
         view.indexed()
     }
 
-    fn memory_only(view: &S::View) -> Option<S::View> {
+    fn memory_only(view: &Self::View) -> Option<Self::View> {
         view.memory_only()
     }
 
@@ -128,7 +120,7 @@ where
     }
 
     fn suspect_gateway(&self, name: &str) {
-        self.fitness().suspect_route(format!("{GATEWAY_ROUTE}{name}"));
+        self.health().fitness().suspect_route(format!("{GATEWAY_ROUTE}{name}"));
     }
 
     fn shed(&self, class: PriorityClass) {
@@ -136,7 +128,7 @@ where
     }
 
     fn refuses_new_orders(&self) -> bool {
-        Self::refuses_new_orders(self)
+        self.health().refuses_new_orders()
     }
 
     fn disk_low(&self) {

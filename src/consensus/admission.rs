@@ -36,6 +36,15 @@ use stampede_domain::{Caller, Command, Role};
 use super::fair_share::Shares;
 use crate::limits;
 
+/// The requests that flow control slows.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Throttle {
+    #[default]
+    Off,
+    Batches,
+    BatchesAndOrders,
+}
+
 /// Priority class of a request, highest first. The lowest class is shed first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PriorityClass {

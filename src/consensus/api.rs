@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stampede_domain::{FeatureLevel, LevelTooLow, Reply};
+use stampede_storage::proto::RepairCause;
 use stampede_storage::{LogPosition, StateDigest, StorageError};
 
 use crate::limits;
@@ -74,6 +75,20 @@ impl Default for LogBudget {
 pub enum Safeguard {
     PreVote,
     QuorumLossProbe,
+}
+
+/// The repair that a node is in.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CurrentRepair {
+    pub cause: RepairCause,
+    pub detail: String,
+    /// True while the node neither votes nor acknowledges entries. False once it is catching up.
+    pub is_waiting: bool,
+    /// While there is no leader: the members that do not respond. Members that are given up are
+    /// listed only if the remaining voters are no majority.
+    pub waits_for: Vec<u64>,
+    /// All remaining members respond, and none has all entries that may have been acknowledged.
+    pub is_history_lost: bool,
 }
 
 /// Result of one [`Node::submit`](super::Node::submit): `replies[i]` belongs to `commands[i]`.

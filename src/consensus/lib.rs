@@ -1,10 +1,9 @@
 //! Consensus layer: replicates commands with openraft and returns their results once a quorum has
 //! committed them.
 //!
-//! The code is generic over openraft's async runtime, [`LogStore`](stampede_storage::LogStore),
-//! [`LedgerStore`](stampede_storage::LedgerStore) and [`PeerLink`], so that it also runs in the
-//! seeded simulation. Callers see [`Node`] and the plain values of [`api`]. No openraft type leaves
-//! this module, except the runtimes.
+//! The code is generic over [`NodeTypes`], so that it also runs in the seeded simulation. Callers
+//! see [`Node`], [its parts](node) and the plain values of [`api`]. No openraft type leaves this
+//! crate, except the runtimes.
 
 pub mod admission;
 pub mod api;
@@ -30,6 +29,9 @@ pub mod status_metrics;
 mod types;
 
 pub use api::*;
+pub use health::Health;
+pub use leadership::Leadership;
+pub use membership::Membership;
 pub use membership::level_survey::{LevelSurvey, MemberLevels, NodeLevels};
 pub use membership::plan::{MemberChange, MemberError, MemberPlan, Quorum};
 pub use metrics::Metrics;
@@ -39,3 +41,6 @@ pub use openraft::AsyncRuntime;
 pub use openraft_rt_tokio::TokioRuntime;
 pub use peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
 pub use proposer::priority_queue::StreamOrder;
+pub use repair::Repairer;
+pub use replica::Replica;
+pub use types::NodeTypes;

@@ -11,21 +11,20 @@ use openraft::async_runtime::Select2;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::{LinearizableReadError, RaftError};
 use openraft::type_config::TypeConfigExt;
-use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
-use openraft::{AsyncRuntime, Raft, ReadPolicy};
+use openraft::type_config::alias::WatchReceiverOf;
+use openraft::{Raft, ReadPolicy};
 use parking_lot::{Mutex, MutexGuard};
 use stampede_base::return_if_planted;
-use stampede_storage::LedgerStore;
 use tokio::sync::{Notify, Semaphore, oneshot};
 
 use super::api::{ReadError, RetryReason};
 use super::metrics::Metrics;
-use super::peer_link::{LinkError, PeerLink, Peers};
+use super::peer_link::{LinkError, PeerLink as _};
 use super::raft::state_machine::StateMachine;
-use super::types::TypeConfig;
-use crate::network::Links;
 use crate::proto::{ReadIndexRequest, read_index_response};
-use crate::raft::leader_view::Leadership;
+use crate::raft::cluster_view::ClusterView;
+use crate::raft::links::Links;
+use crate::types::{ConfigOf, InstantOf, NodeTypes};
 use crate::{limits, planted};
 
 /// The result of a round: the index to wait for.
@@ -47,12 +46,12 @@ struct Rounds {
     is_running: bool,
 }
 
-pub(super) struct ReadIndexer<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
-    raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
-    leadership: Leadership<RT>,
-    links: Arc<Links<P>>,
+pub(super) struct ReadIndexer<T: NodeTypes> {
+    raft: Raft<ConfigOf<T>, StateMachine<T::Runtime, T::Ledger>>,
+    cluster: ClusterView<T::Runtime>,
+    links: Arc<Links<T::Peers>>,
     metrics: Arc<Metrics>,
-    pub(super) applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
+    pub(super) applied_end: WatchReceiverOf<ConfigOf<T>, u64>,
     /// Rounds that this node runs as the leader.
     local_rounds: Mutex<Rounds>,
     /// Rounds that this node requests from the leader.
@@ -65,19 +64,19 @@ pub(super) struct ReadIndexer<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
     arriving_snapshot: Mutex<Weak<u64>>,
 }
 
-impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
+impl<T: NodeTypes> ReadIndexer<T> {
     /// `permits` must start with `limits::READS_WAITING_MAX` permits.
     pub(super) fn new(
-        raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
-        leadership: Leadership<RT>,
-        links: Arc<Links<P>>,
+        raft: Raft<ConfigOf<T>, StateMachine<T::Runtime, T::Ledger>>,
+        cluster: ClusterView<T::Runtime>,
+        links: Arc<Links<T::Peers>>,
         metrics: Arc<Metrics>,
-        applied_end: WatchReceiverOf<TypeConfig<RT>, u64>,
+        applied_end: WatchReceiverOf<ConfigOf<T>, u64>,
         permits: Arc<Semaphore>,
     ) -> Arc<Self> {
         Arc::new(Self {
             raft,
-            leadership,
+            cluster,
             links,
             metrics,
             applied_end,
@@ -89,20 +88,20 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         })
     }
 
-    pub(super) fn leadership(&self) -> Leadership<RT> {
-        self.leadership.clone()
+    pub(super) fn cluster(&self) -> ClusterView<T::Runtime> {
+        self.cluster.clone()
     }
 
     /// Waits until every write that was acknowledged before this call is applied here.
     pub(super) async fn catch_up(
         self: &Arc<Self>,
-        deadline: InstantOf<TypeConfig<RT>>,
+        deadline: InstantOf<T>,
     ) -> Result<(), ReadError> {
         // Shed reads over the limit: without a leader, they would all wait until their deadlines.
         let _permit =
             self.permits.try_acquire().map_err(|_| self.retry(RetryReason::Overloaded))?;
         let aborted = self.aborted.notified();
-        match TypeConfig::<RT>::select2(self.wait_for_read_index(deadline), aborted).await {
+        match ConfigOf::<T>::select2(self.wait_for_read_index(deadline), aborted).await {
             Select2::First(caught_up) => caught_up,
             Select2::Second(()) => Err(self.retry(RetryReason::NoLeader)),
         }
@@ -110,12 +109,11 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
 
     async fn wait_for_read_index(
         self: &Arc<Self>,
-        deadline: InstantOf<TypeConfig<RT>>,
+        deadline: InstantOf<T>,
     ) -> Result<(), ReadError> {
         let index = self.read_index(deadline).await?;
         let mut applied_end = self.applied_end.clone();
-        match TypeConfig::<RT>::timeout_at(deadline, applied_end.wait_until_ge(&(index + 1))).await
-        {
+        match ConfigOf::<T>::timeout_at(deadline, applied_end.wait_until_ge(&(index + 1))).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(ReadError::Stopped("consensus has stopped".into())),
             Err(_) => Err(self.retry(RetryReason::NotInTime)),
@@ -149,22 +147,19 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     }
 
     fn retry(&self, reason: RetryReason) -> ReadError {
-        ReadError::Retry { leader: self.leadership().leader_hint(reason), reason }
+        ReadError::Retry { leader: self.cluster().leader_hint(reason), reason }
     }
 
-    async fn read_index(
-        self: &Arc<Self>,
-        deadline: InstantOf<TypeConfig<RT>>,
-    ) -> Result<u64, ReadError> {
+    async fn read_index(self: &Arc<Self>, deadline: InstantOf<T>) -> Result<u64, ReadError> {
         // The reason to report at the deadline. A known leader counts as healthy until a round
         // fails.
-        let mut failure = if self.leadership().leader().is_some() {
+        let mut failure = if self.cluster().leader().is_some() {
             RetryReason::NotInTime
         } else {
             RetryReason::NoLeader
         };
-        while TypeConfig::<RT>::now() < deadline {
-            let leader = self.leadership().leader();
+        while ConfigOf::<T>::now() < deadline {
+            let leader = self.cluster().leader();
             let round = match leader {
                 Some(leader) if leader == *self.raft.node_id() => {
                     self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
@@ -181,11 +176,10 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
                 Err(RoundError::Failed(RetryReason::NotInTime)) => {}
                 Err(RoundError::Failed(reason)) => failure = reason,
             }
-            let until = deadline.min(TypeConfig::<RT>::now() + limits::PROPOSE_RETRY_DELAY);
+            let until = deadline.min(ConfigOf::<T>::now() + limits::PROPOSE_RETRY_DELAY);
             // Retry when the leader changes or after the pause, whichever comes first.
             if let Ok(false) =
-                TypeConfig::<RT>::timeout_at(until, self.leadership().wait_for_other_leader(leader))
-                    .await
+                ConfigOf::<T>::timeout_at(until, self.cluster().wait_for_other_leader(leader)).await
             {
                 return Err(ReadError::Stopped("consensus has stopped".into()));
             }
@@ -195,21 +189,18 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
 
     /// Makes one attempt to get a read index. A follower calls the leader outside its rounds, so
     /// that no client's read queues behind the attempt.
-    pub(super) async fn probe(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Round {
-        if self.leadership().my_term().is_some() {
+    pub(super) async fn probe(self: &Arc<Self>, deadline: InstantOf<T>) -> Round {
+        if self.cluster().my_term().is_some() {
             return self.local_read_index(deadline).await;
         }
 
-        let in_time = TypeConfig::<RT>::timeout_at(deadline, self.ask_leader()).await;
+        let in_time = ConfigOf::<T>::timeout_at(deadline, self.ask_leader()).await;
         in_time.unwrap_or(Err(RoundError::Failed(RetryReason::LeaderUnreachable)))
     }
 
     /// Returns the read index for a peer, if this node is the leader.
-    pub(super) async fn local_read_index(
-        self: &Arc<Self>,
-        deadline: InstantOf<TypeConfig<RT>>,
-    ) -> Round {
-        if self.leadership().my_term().is_none() {
+    pub(super) async fn local_read_index(self: &Arc<Self>, deadline: InstantOf<T>) -> Round {
+        if self.cluster().my_term().is_none() {
             return Err(RoundError::NotLeader);
         }
         self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
@@ -219,7 +210,7 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         self: &Arc<Self>,
         rounds: &Mutex<Rounds>,
         run: fn(Arc<Self>) -> F,
-        deadline: InstantOf<TypeConfig<RT>>,
+        deadline: InstantOf<T>,
     ) -> Round
     where
         F: Future<Output = ()> + Send + 'static,
@@ -231,14 +222,13 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
             !std::mem::replace(&mut rounds.is_running, true)
         };
         if is_first {
-            drop(TypeConfig::<RT>::spawn(run(self.clone())));
+            drop(ConfigOf::<T>::spawn(run(self.clone())));
         }
         // If the caller waits for less than an election timeout, a missed deadline does not show
         // that the leader is unreachable.
         let is_short = deadline
-            < TypeConfig::<RT>::now()
-                + Duration::from_millis(self.raft.config().election_timeout_min);
-        match TypeConfig::<RT>::timeout_at(deadline, answered).await {
+            < ConfigOf::<T>::now() + Duration::from_millis(self.raft.config().election_timeout_min);
+        match ConfigOf::<T>::timeout_at(deadline, answered).await {
             Ok(Ok(round)) => round,
             Ok(Err(_)) => Err(RoundError::Stopped("consensus has stopped".into())),
             Err(_) => Err(RoundError::Failed(if is_short {
@@ -278,28 +268,24 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
             let mut round = Box::pin(async move { respond_all(waiting, &this.ask_leader().await) });
 
             // A slow round keeps running for its own reads, but must not hold up later ones.
-            if TypeConfig::<RT>::timeout(limits::READ_INDEX_TIMEOUT, &mut round).await.is_err() {
-                drop(TypeConfig::<RT>::spawn(round));
+            if ConfigOf::<T>::timeout(limits::READ_INDEX_TIMEOUT, &mut round).await.is_err() {
+                drop(ConfigOf::<T>::spawn(round));
             }
         }
     }
 
     async fn ask_leader(&self) -> Round {
-        let leadership = self.leadership();
-        let (leader, term) = leadership.current().ok_or(RoundError::NotLeader)?;
-        let member = leadership.member(leader).ok_or(RoundError::NotLeader)?;
+        let cluster = self.cluster();
+        let (leader, term) = cluster.current().ok_or(RoundError::NotLeader)?;
+        let member = cluster.member(leader).ok_or(RoundError::NotLeader)?;
         let link = self.links.get(leader, &member);
         let asked = link.read_index(ReadIndexRequest {}, limits::CALL_DEADLINE_MAX);
         // A paused leader does not respond, so the election that replaces it ends the wait.
-        let response = match TypeConfig::<RT>::select2(
-            asked,
-            leadership.wait_until_lost(leader, term),
-        )
-        .await
-        {
-            Select2::First(response) => response,
-            Select2::Second(()) => return Err(RoundError::NotLeader),
-        };
+        let response =
+            match ConfigOf::<T>::select2(asked, cluster.wait_until_lost(leader, term)).await {
+                Select2::First(response) => response,
+                Select2::Second(()) => return Err(RoundError::NotLeader),
+            };
         match response {
             Ok(response) => match response.result {
                 Some(read_index_response::Result::LogIndex(index)) => Ok(index),

@@ -21,7 +21,7 @@ pub fn node_summary(
     diagnostics: Option<&dyn Diagnostics>,
 ) -> SummaryResponse {
     let status = node.status();
-    let repairs = node.repair_report();
+    let repairs = node.repair().report();
     let recent = &repairs.history[repairs.history.len().saturating_sub(CONSOLE_REPAIRS_MAX)..];
     let mut report = NodeReport {
         role: status::role(&status).into(),

@@ -194,8 +194,8 @@ fn ledger_problem(status: &NodeStatus, report: &RepairReport) -> Option<String> 
 
 #[cfg(test)]
 pub mod tests {
+    use stampede_consensus::CurrentRepair;
     use stampede_consensus::MemberStatus;
-    use stampede_consensus::repair::report::CurrentRepair;
     use stampede_storage::proto::{Fork, RepairCause};
     use stampede_storage::{LogPosition, StateDigest};
 

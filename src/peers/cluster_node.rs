@@ -5,12 +5,21 @@ use std::sync::Arc;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use stampede_base::clock;
-use stampede_consensus::{LogBudget, Node, NodeSettings, StartError, TokioRuntime};
+use stampede_consensus::{LogBudget, Node, NodeSettings, NodeTypes, StartError, TokioRuntime};
 use stampede_storage::{RocksLedger, RocksLog};
 
 use super::GrpcPeers;
 
-pub type ClusterNode = Node<TokioRuntime, RocksLog, RocksLedger, GrpcPeers>;
+pub type ClusterNode = Node<Production>;
+
+pub enum Production {}
+
+impl NodeTypes for Production {
+    type Runtime = TokioRuntime;
+    type Log = RocksLog;
+    type Ledger = RocksLedger;
+    type Peers = GrpcPeers;
+}
 
 /// See [`ClusterNode::start`].
 ///

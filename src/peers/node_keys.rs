@@ -67,7 +67,7 @@ async fn record_periodically(node: &ClusterNode, peers: &GrpcPeers) {
             .iter()
             .any(|member| access.node_keys.key_of(member.node_id).is_none());
         // A leader that is holding back proposals must not add entries to its log.
-        if (has_newcomer || Instant::now() >= due) && !node.holds_proposals() {
+        if (has_newcomer || Instant::now() >= due) && !node.replica().holds_proposals() {
             due = Instant::now() + limits::NODE_KEY_SURVEY_INTERVAL;
             // Ignore a failure: the key stays unrecorded, so the next round tries again.
             let _ = record(node, peers, stampede_consensus::limits::CALL_DEADLINE_DEFAULT).await;
@@ -84,7 +84,8 @@ pub async fn record(
     peers: &GrpcPeers,
     within: Duration,
 ) -> Result<(), MemberError> {
-    let Some(tls) = peers.identity().tls().filter(|_| node.leader_term().is_some()) else {
+    let Some(tls) = peers.identity().tls().filter(|_| node.replica().leader_term().is_some())
+    else {
         return Ok(());
     };
     let deadline = Instant::now() + within;
@@ -135,7 +136,7 @@ pub async fn revoke(
 ) -> Result<(), Failure> {
     let deadline = Instant::now() + within;
     let left = || deadline.saturating_duration_since(Instant::now());
-    if node.leader_term().is_none() {
+    if node.replica().leader_term().is_none() {
         return Err(MemberError::NotLeader { leader: node.status().leader }.into());
     }
     record(node, peers, left()).await?;

@@ -108,7 +108,7 @@ impl Deliveries {
     async fn survey(&self) -> Option<(u64, Vec<(bool, Endpoint)>)> {
         let node = self.handler.node();
         let status = node.status();
-        if !status.leads() || !status.level.sells() || node.doubts_ledger() {
+        if !status.leads() || !status.level.sells() || node.health().doubts_ledger() {
             return Some((status.term, Vec::new()));
         }
 

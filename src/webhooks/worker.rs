@@ -267,7 +267,12 @@ impl Worker {
             return self.outbox.succeed(position);
         };
         if matches!(problem, DeliveryProblem::Unreachable | DeliveryProblem::TimedOut) {
-            self.node.handler.node().fitness().suspect_route(format!("{PORTAL_ROUTE}{portal}"));
+            self.node
+                .handler
+                .node()
+                .health()
+                .fitness()
+                .suspect_route(format!("{PORTAL_ROUTE}{portal}"));
         }
         if self.outbox.fail(position, problem, retry_after_ms, now) {
             tracing::warn!(

@@ -10,8 +10,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use stampede_consensus::repair::testing::Repairs as _;
-
 use crate::cluster::Cluster;
 use crate::workload::Workload;
 use crate::world::{elapsed, sleep};
@@ -106,7 +104,7 @@ fn is_promised(cluster: &Cluster) -> bool {
         let always_votes = voters.contains(&node_id) && cluster.swarm.replaces != Some(node_id);
         if always_votes && !node.status().disk_low && cluster.log(node_id).mistake().is_none() {
             usable.push(node_id);
-            if node.repairs().current.is_none() && !node.doubts_ledger() {
+            if node.repair().report().current.is_none() && !node.health().doubts_ledger() {
                 trusted.push(node_id);
             }
         }

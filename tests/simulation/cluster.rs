@@ -11,8 +11,7 @@ use std::time::Duration;
 use openraft::AsyncRuntime;
 use stampede_admin::limits;
 use stampede_config::Profile;
-use stampede_consensus::repair::testing::Repairs as _;
-use stampede_consensus::{Node, NodeSettings, NodeStatus, StartError};
+use stampede_consensus::{Node, NodeSettings, NodeStatus, NodeTypes, StartError};
 use stampede_storage::StorageError;
 use stampede_storage::proto::MemberNode;
 use stampede_testkit::runtime::SimRuntime;
@@ -26,7 +25,16 @@ use crate::net::{Cut, Direction, Network, SimPeers};
 use crate::swarm::Swarm;
 use crate::world::{World, sleep, trace, unix_ms};
 
-pub type SimNode = Node<SimRuntime, SimLog, SimLedger, SimPeers>;
+pub type SimNode = Node<Simulated>;
+
+pub enum Simulated {}
+
+impl NodeTypes for Simulated {
+    type Runtime = SimRuntime;
+    type Log = SimLog;
+    type Ledger = SimLedger;
+    type Peers = SimPeers;
+}
 
 /// The initial members of a cluster of three.
 pub const NODES: [u64; 3] = [1, 2, 3];
@@ -193,7 +201,7 @@ impl Cluster {
                 self.network.attach(node_id, Arc::new(node.clone()));
                 let mut machines = self.lock();
                 let machine = machines.get_mut(&node_id).expect("a machine of this cluster");
-                node.set_disk_low(machine.disk_low);
+                node.health().set_disk_low(machine.disk_low);
                 machine.power = Power::On { node, life };
             }
             // The supervisor starts it again.
@@ -225,11 +233,13 @@ impl Cluster {
         let cluster = self.clone();
         SimRuntime::spawn(async move {
             let within = limits::INITIAL_LEVEL_TIMEOUT;
-            let raised = node.raise_initial_level(within).await;
+            let raised = node.membership().raise_initial_level(within).await;
             trace!(cluster.world, "initial level: {raised:?}");
             if raised.is_err() {
-                at_leader(&cluster, |node| async move { node.finalize_upgrade(within).await })
-                    .await;
+                at_leader(&cluster, |node| async move {
+                    node.membership().finalize_upgrade(within).await
+                })
+                .await;
             }
         });
     }
@@ -270,7 +280,7 @@ impl Cluster {
     /// log's mark stays exact, so a torn write needs no repair.
     pub fn kill(&self, node_id: u64) {
         self.stop(node_id, false);
-        self.running().iter().for_each(|(_, node, _)| node.append_broke());
+        self.running().iter().for_each(|(_, node, _)| node.leadership().on_append_broken());
     }
 
     /// Returns the node and its incarnation number, if it is running.
@@ -327,7 +337,7 @@ impl Cluster {
         trace!(self.world, "n{node_id} disk {}", if is_low { "is low" } else { "has room" });
         self.lock().get_mut(&node_id).expect("a machine of this cluster").disk_low = is_low;
         if let Some((node, _)) = self.node(node_id) {
-            node.set_disk_low(is_low);
+            node.health().set_disk_low(is_low);
         }
     }
 
@@ -369,7 +379,7 @@ impl Cluster {
                     self.checks.status(life, &node.status());
                 }
                 if !self.swarm.disk.lies {
-                    self.checks.repairs(node_id, &node.repairs());
+                    self.checks.repairs(node_id, &node.repair().report());
                 }
             }
             sleep(SAMPLE_EVERY).await;

@@ -130,7 +130,9 @@ fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
         let stalled = run_scenario(seed, loses, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let node = cluster.expect_node(leader);
-            SimRuntime::spawn(async move { drop(node.transfer_leader(None, A_WHILE).await) });
+            SimRuntime::spawn(async move {
+                drop(node.leadership().transfer_leader(None, A_WHILE).await)
+            });
             let begun = elapsed();
             let mut longest = Duration::ZERO;
             while elapsed() < begun + 2 * A_WHILE {
@@ -293,7 +295,7 @@ fn former_leader_waits_for_the_next_leader() {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
         let node = cluster.expect_node(leader);
-        node.transfer_leader(None, A_WHILE).await.expect("the others are there");
+        node.leadership().transfer_leader(None, A_WHILE).await.expect("the others are there");
         assert!(is_served(&workload, leader, A_WHILE).await, "a former leader is not isolated");
     });
 }
@@ -310,7 +312,7 @@ fn leader_that_regains_its_quorum_clears_its_isolation() {
         sleep(limits::CALL_DEADLINE_DEFAULT / 4).await;
         assert_eq!(leader_and_term(&cluster), (leader, term), "it leads as before");
         let node = cluster.expect_node(leader);
-        node.transfer_leader(None, A_WHILE).await.expect("all hear each other");
+        node.leadership().transfer_leader(None, A_WHILE).await.expect("all hear each other");
         assert!(is_served(&workload, leader, A_WHILE).await);
     });
 }
@@ -365,7 +367,7 @@ fn repeated_partition_from_the_same_leader_is_detected_sooner() {
             cluster.heal(&links);
             if hands_over {
                 let node = cluster.expect_node(leader);
-                node.transfer_leader(Some(third), A_WHILE).await.expect("it is there");
+                node.leadership().transfer_leader(Some(third), A_WHILE).await.expect("it is there");
             }
             sleep(joined_for).await;
             assert!(is_served(&workload, flaps, A_WHILE).await, "it serves while connected");
@@ -396,9 +398,9 @@ fn follower_behind_a_flapping_link_is_held_down() {
             node.read(Consistency::Linearizable, A_WHILE).await.is_err(),
             "it has only just regained contact"
         );
-        assert!(!node.hears_leader(), "it must not report itself as ready");
+        assert!(!node.health().hears_leader(), "it must not report itself as ready");
         sleep(ISOLATED_WITHIN).await;
-        assert!(node.hears_leader() && is_served(&workload, flaps, A_WHILE).await);
+        assert!(node.health().hears_leader() && is_served(&workload, flaps, A_WHILE).await);
     });
 }
 

@@ -161,7 +161,7 @@ fn operator_decides_between_two_ledgers() {
                 if is_leader_wrong { [follower, leader] } else { [leader, follower] };
 
             let node = cluster.expect_node(leader);
-            assert_eq!(node.choose_ledger(right, false).await, Ok(Some([wrong].into())));
+            assert_eq!(node.repair().choose_ledger(right, false).await, Ok(Some([wrong].into())));
             sleep(2 * NOTICED_WITHIN + NEW_LEADER_WITHIN).await;
 
             assert!(serves(&cluster, right).await);

@@ -53,7 +53,7 @@ fn levels(cluster: &Cluster) -> Vec<FeatureLevel> {
 }
 
 async fn finalize(cluster: &Cluster) {
-    at_leader(cluster, |node| async move { node.finalize_upgrade(A_WHILE).await })
+    at_leader(cluster, |node| async move { node.membership().finalize_upgrade(A_WHILE).await })
         .await
         .expect("no violation");
     sleep(A_WHILE).await;
@@ -79,7 +79,7 @@ fn rollback_during_finalize_either_is_refused_or_prevents_it() {
                 restart_on(&cluster, follower, OLD).await
             };
             let (finalized, rolled_back) =
-                join(leader.finalize_upgrade(10 * A_WHILE), roll_back).await;
+                join(leader.membership().finalize_upgrade(10 * A_WHILE), roll_back).await;
             sleep(A_WHILE).await;
             assert!(!(finalized.is_ok() && rolled_back), "seed {seed}");
             assert_eq!(
@@ -117,7 +117,7 @@ fn power_cut_during_finalize_is_completed_by_a_second_run() {
                 sleep(delay).await;
                 NODES.into_iter().for_each(|node_id| cluster.crash(node_id));
             };
-            let _unknown = join(leader.finalize_upgrade(A_WHILE), cut_power).await;
+            let _unknown = join(leader.membership().finalize_upgrade(A_WHILE), cut_power).await;
             // Each node goes back to the old program if its disk allows it.
             for node_id in NODES {
                 restart_on(&cluster, node_id, OLD).await;
@@ -150,7 +150,7 @@ fn old_node_never_joins_across_a_finalize() {
             assert!(issue_token(&cluster).await);
             let finalize = async {
                 sleep(delay).await;
-                leader.finalize_upgrade(2 * A_WHILE).await
+                leader.membership().finalize_upgrade(2 * A_WHILE).await
             };
             let (admitted, finalized) = join(admit(leader.clone(), OLD), finalize).await;
             let is_member = leader.status().members.len() == 4;
@@ -206,10 +206,10 @@ fn feature_is_refused_below_its_level_and_available_everywhere_after_finalize() 
         let too_low = SubmitError::LevelTooLow(LevelTooLow { needed: NEW, in_force: OLD });
         assert!(too_low.to_string().ends_with("run `stampede upgrade finalize`"));
         assert_eq!(follower.require_level(NEW, A_WHILE).await, Err(too_low));
-        assert_eq!(leader.finalize_upgrade(A_WHILE).await, Ok((OLD, NEW)));
+        assert_eq!(leader.membership().finalize_upgrade(A_WHILE).await, Ok((OLD, NEW)));
         assert_eq!(follower.level(), OLD, "it has not heard of the commit yet");
         assert_eq!(follower.require_level(NEW, A_WHILE).await, Ok(()));
-        assert_eq!(leader.finalize_upgrade(A_WHILE).await, Ok((NEW, NEW)));
+        assert_eq!(leader.membership().finalize_upgrade(A_WHILE).await, Ok((NEW, NEW)));
     });
 }
 
@@ -234,7 +234,10 @@ fn writes_are_refused_below_the_selling_level_but_not_by_a_follower_that_only_la
         }
         assert_eq!(leader.status().last_log_index, last_index);
 
-        assert_eq!(leader.finalize_upgrade(A_WHILE).await, Ok((FeatureLevel::FOUR, NEW)));
+        assert_eq!(
+            leader.membership().finalize_upgrade(A_WHILE).await,
+            Ok((FeatureLevel::FOUR, NEW))
+        );
         assert_eq!(follower.level(), FeatureLevel::FOUR, "it has not heard of the commit yet");
         let stream = StreamOrder::default();
         let (unary, streamed) =

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use futures_util::future::{AbortHandle, Abortable};
 use openraft::AsyncRuntime;
-use stampede_consensus::repair::testing::Repairs as _;
 use stampede_consensus::{MemberChange, MemberError, MemberPlan, limits};
 use stampede_domain::FeatureLevel;
 use stampede_storage::LedgerStore as _;
@@ -82,10 +81,9 @@ impl Replacement {
 async fn give_up_if_awaited(cluster: Cluster, old: u64) {
     sleep(2 * A_WHILE).await;
 
-    let is_awaited = cluster
-        .running()
-        .iter()
-        .any(|(_, node, _)| node.repairs().current.is_some_and(|repair| repair.waits_for == [old]));
+    let is_awaited = cluster.running().iter().any(|(_, node, _)| {
+        node.repair().report().current.is_some_and(|repair| repair.waits_for == [old])
+    });
     if is_awaited {
         let result = give_up::ask(&cluster, &[old], false).await;
         trace!(cluster.world, "operator gives up n{old}: {result:?}");
@@ -104,7 +102,8 @@ async fn gives_up_absent_learner(cluster: &Cluster) -> bool {
 pub async fn issue_token(cluster: &Cluster) -> bool {
     let secret = *blake3::hash(SECRET).as_bytes();
     let issue = |node: SimNode| async move {
-        node.issue_token(TOKEN, secret, stampede_domain::limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT)
+        node.membership()
+            .issue_token(TOKEN, secret, stampede_domain::limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT)
             .await
     };
     at_leader(cluster, issue).await.is_some()
@@ -117,7 +116,7 @@ pub async fn admit(node: SimNode, supported: FeatureLevel) -> Result<u64, Member
         peer_address: format!("n{SPARE}:peer"),
         client_address: format!("n{SPARE}:client"),
     };
-    node.admit(TOKEN, SECRET, JOINER, addresses, supported, TIMEOUT).await
+    node.membership().admit(TOKEN, SECRET, JOINER, addresses, supported, TIMEOUT).await
 }
 
 /// Adds [`SPARE`] as a learner and starts it. Returns false if the run is over.

@@ -9,7 +9,7 @@ use std::future::Future;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use futures_util::future::{Either, select};
+use futures_util::future::{BoxFuture, Either, select};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use openraft::{AsyncRuntime, Instant as _};
 use prost::Message;
@@ -19,8 +19,9 @@ use stampede_consensus::proto::{
     ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
-use stampede_consensus::repair::testing::Repairs as _;
-use stampede_consensus::{LinkError, PeerError, PeerLink, Peers, SnapshotSendError};
+use stampede_consensus::{
+    LinkError, Node, NodeTypes, PeerError, PeerLink, Peers, SnapshotSendError,
+};
 use stampede_storage::Vote;
 use stampede_testkit::runtime::{SimInstant, SimRuntime};
 use tokio::sync::{mpsc, oneshot};
@@ -423,6 +424,14 @@ fn answers_in_time(
     .boxed()
 }
 
+/// The future is boxed, because an inspection may inspect others through the same link type.
+fn inspected(
+    node: &Node<impl NodeTypes>,
+    request: InspectRequest,
+) -> BoxFuture<'_, Result<InspectResponse, PeerError>> {
+    Box::pin(node.repair().on_inspect(request))
+}
+
 impl PeerLink for SimLink {
     type Snapshot = SimSnapshot;
 
@@ -556,7 +565,7 @@ impl PeerLink for SimLink {
         within: Duration,
     ) -> Result<FitnessReport, LinkError> {
         self.call("fitness", report, within, move |node, report| async move {
-            Ok(node.on_fitness(report))
+            Ok(node.health().on_fitness(report))
         })
         .await
     }
@@ -571,7 +580,7 @@ impl PeerLink for SimLink {
         within: Duration,
     ) -> Result<InspectResponse, LinkError> {
         self.call("inspect", request, within, move |node, request| async move {
-            node.inspected(request).await
+            inspected(&node, request).await
         })
         .await
     }
@@ -582,7 +591,7 @@ impl PeerLink for SimLink {
         within: Duration,
     ) -> Result<LevelResponse, LinkError> {
         self.call("level", request, within, move |node, request| async move {
-            node.on_level(request).await
+            node.membership().on_level(request).await
         })
         .await
     }

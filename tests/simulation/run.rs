@@ -8,7 +8,6 @@ use std::sync::Once;
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
-use stampede_consensus::repair::testing::Repairs as _;
 use stampede_testkit::runtime::{SimRuntime, run_seeded};
 
 use crate::cluster::Cluster;
@@ -152,7 +151,7 @@ fn is_over(cluster: &Cluster, deadline: Duration, name: &'static str, node_id: u
         cluster
             .running()
             .iter()
-            .map(|(_, node, _)| (node.status(), node.repairs().current))
+            .map(|(_, node, _)| (node.status(), node.repair().report().current))
             .collect::<Vec<_>>()
     };
     if is_over {
@@ -168,7 +167,7 @@ fn has_converged(cluster: &Cluster) -> bool {
     let statuses = cluster.statuses();
     let first = &statuses[0];
     statuses.len() == cluster.members().len()
-        && cluster.running().iter().all(|(_, node, _)| node.repairs().current.is_none())
+        && cluster.running().iter().all(|(_, node, _)| node.repair().report().current.is_none())
         && statuses.iter().all(|status| {
             status.leader.is_some()
                 && !status.refuses_new_orders

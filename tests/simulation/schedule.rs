@@ -104,7 +104,7 @@ fn inject(cluster: &Cluster, kind: FaultKind, copies: &BTreeMap<u64, DiskCopy>) 
                 cluster.world.count("transfers asked for");
                 let world = cluster.world.clone();
                 SimRuntime::spawn(async move {
-                    if node.transfer_leader(None, OPERATOR_TIMEOUT).await.is_ok() {
+                    if node.leadership().transfer_leader(None, OPERATOR_TIMEOUT).await.is_ok() {
                         world.count("transfers done");
                     }
                 });

@@ -7,7 +7,7 @@ use stampede_admin::Admin;
 use stampede_admin::port::serve_admin;
 use stampede_api::port::serve_client;
 use stampede_api::{Handler, LedgerNode};
-use stampede_consensus::{LogBudget, Node, NodeSettings};
+use stampede_consensus::{LogBudget, NodeSettings};
 use stampede_console::Diagnostics;
 use stampede_console::summary::node_summary;
 use stampede_domain::Rupiah;
@@ -163,7 +163,7 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let (log, ledger) = data.open_stores(MemoryBudget::default()).unwrap();
     let identity = ClusterIdentity::new(data, [1, 2, 3]);
     let peers = GrpcPeers::new(identity.clone(), DialOverrides::default());
-    let node = Node::start(
+    let node = ClusterNode::start(
         LogBudget::default(),
         settings(),
         log,

@@ -153,8 +153,8 @@ impl MemberService for Members {
         let secret = fields::fixed_bytes("secret_blake3", &request.secret_blake3)?;
         let valid_for_ms = validate::token_validity(request.valid_for_ms)?;
         self.record(&format!("create join token {}", hex::encode(token)), &call).await?;
-        let issued =
-            self.handler.node().issue_token(token, secret, valid_for_ms, call.time_left()).await;
+        let membership = self.handler.node().membership();
+        let issued = membership.issue_token(token, secret, valid_for_ms, call.time_left()).await;
         let issued = issued.map_err(|error| self.failure(error))?;
         let identity = self.identity.data().identity();
         let members = self.handler.node().status().members;
@@ -224,9 +224,8 @@ impl MemberService for Members {
             }
         }
         self.record(&format!("set the address of member {node_id}"), &call).await?;
-        let set = self
-            .handler
-            .node()
+        let membership = self.handler.node().membership();
+        let set = membership
             .set_address(MemberNode { node_id, peer_address, client_address }, call.time_left())
             .await;
         let (MemberNode { peer_address, client_address, .. }, was_done) =
@@ -243,7 +242,7 @@ impl MemberService for Members {
         request: Request<admin::GetUpgradeStatusRequest>,
     ) -> Result<Response<admin::GetUpgradeStatusResponse>, Status> {
         Call::begin(request);
-        let survey = self.handler.node().survey_levels().await;
+        let survey = self.handler.node().membership().survey_levels().await;
         if survey.members.is_empty() {
             return Err(Failure::new(Reason::NoLeader, "this node knows no members yet").into());
         }
@@ -267,9 +266,8 @@ impl MemberService for Members {
         request: Request<admin::FinalizeUpgradeRequest>,
     ) -> Result<Response<admin::FinalizeUpgradeResponse>, Status> {
         let (call, _) = Call::begin(request);
-        let (before, after) = self
-            .handler
-            .node()
+        let membership = self.handler.node().membership();
+        let (before, after) = membership
             .finalize_upgrade(call.time_left())
             .await
             .map_err(|error| self.failure(error))?;

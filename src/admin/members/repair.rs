@@ -51,7 +51,7 @@ impl RepairService for Members {
             return Err(Failure::invalid("node_ids", "must list node ids, which start at 1").into());
         }
         let node = self.handler.node();
-        let plan = node.give_up(&members, request.dry_run).await.map_err(Failure::from)?;
+        let plan = node.repair().give_up(&members, request.dry_run).await.map_err(Failure::from)?;
         if !request.dry_run && !plan.was_begun {
             let caller = call.rights.audited_caller().map(|caller| caller.to_string());
             tracing::warn!(
@@ -86,15 +86,15 @@ impl RepairService for Members {
     ) -> Result<Response<TrustDisksResponse>, Status> {
         let (call, request) = Call::begin(request);
         let node = self.handler.node();
-        if node.leader_term().is_none() {
+        if node.replica().leader_term().is_none() {
             let leader = node.status().leader;
             return Err(self.failure(MemberError::NotLeader { leader }).into());
         }
 
-        let was_needed = node.doubts_history();
+        let was_needed = node.replica().doubts_history();
         if was_needed && !request.dry_run {
             self.record("trust the disks", &call).await?;
-            node.trust_history().await.map_err(|error| self.failure(error))?;
+            node.repair().trust_history().await.map_err(|error| self.failure(error))?;
             tracing::warn!(
                 event = "disks_trusted",
                 "an operator has let the cluster sell, although the backup target has not \
@@ -118,7 +118,7 @@ impl RepairService for Members {
         let was_needed = clocks.refused_ms > 0;
         if was_needed && !request.dry_run {
             self.record("trust the clocks", &call).await?;
-            node.trust_clocks();
+            node.health().trust_clocks();
             tracing::warn!(
                 event = "clocks_trusted",
                 ahead_ms = clocks.refused_ms,
@@ -139,7 +139,7 @@ impl RepairService for Members {
     ) -> Result<Response<ChooseLedgerResponse>, Status> {
         let (call, ChooseLedgerRequest { node_id, dry_run }) = Call::begin(request);
         let choose = async |dry_run| {
-            let chosen = self.handler.node().choose_ledger(node_id, dry_run).await;
+            let chosen = self.handler.node().repair().choose_ledger(node_id, dry_run).await;
             chosen.map_err(|error| self.failure(error))
         };
 

@@ -1,6 +1,6 @@
 //! Repairs and forks as admin API messages.
 
-use stampede_consensus::repair::report::CurrentRepair;
+use stampede_consensus::CurrentRepair;
 use stampede_proto::admin;
 use stampede_storage::proto as storage;
 

@@ -49,7 +49,7 @@ impl Task {
             sleep(LEASE_TICK).await;
         }
         let mut guard = Guard::default();
-        while !self.node.is_halted() {
+        while !self.node.repair().is_halted() {
             if self.has_new_doubt(&guard) {
                 guard = Guard { answers_doubt: true, ..Guard::default() };
                 self.stats.hints.is_held.store(true, Ordering::Release);
@@ -59,13 +59,13 @@ impl Task {
             if checked.is_err() {
                 pause = pause.min(LEASE_RETRY_DELAY);
             }
-            if !guard.is_contradicted && !self.node.is_halted() {
+            if !guard.is_contradicted && !self.node.repair().is_halted() {
                 self.conclude(checked, &guard);
             }
             // If the comparison only waits for a leader, end the pause as soon as there is one.
             let is_ready = || {
                 if guard.is_contradicted {
-                    self.node.leader_term().is_some()
+                    self.node.replica().leader_term().is_some()
                 } else {
                     self.can_compare()
                 }
@@ -83,11 +83,11 @@ impl Task {
 
     /// A comparison needs a linearizable read.
     fn can_compare(&self) -> bool {
-        self.node.hears_leader() && !self.node.is_far_behind()
+        self.node.health().hears_leader() && !self.node.is_far_behind()
     }
 
     fn has_new_doubt(&self, guard: &Guard) -> bool {
-        !guard.answers_doubt && self.node.doubts_history()
+        !guard.answers_doubt && self.node.replica().doubts_history()
     }
 
     /// Reads the end of the history in the target, in a time that does not depend on its length.
@@ -120,7 +120,8 @@ impl Task {
         let log = self.read_or_release(location, guard).await?;
         self.halt_if_restored(&log)?;
         let is_old = |at: Instant| {
-            self.node.leader_term().is_some() && at.elapsed() >= self.settings.check_interval
+            self.node.replica().leader_term().is_some()
+                && at.elapsed() >= self.settings.check_interval
         };
         if !guard.compared_at.is_none_or(is_old) {
             return Ok(());
@@ -137,7 +138,7 @@ impl Task {
                 },
             )?,
         };
-        if self.node.doubts_history() {
+        if self.node.replica().doubts_history() {
             self.require_evidence(&known, &log)?;
         }
         let known = guard.known.insert(known);
@@ -148,7 +149,8 @@ impl Task {
         match async { self.compare(known, &log).await.and(self.check_record(&log).await) }.await {
             Ok(()) => {
                 if guard.answers_doubt {
-                    self.node.trust_history().await.map_err(|error| node_failure(error.into()))?;
+                    let trusted = self.node.repair().trust_history().await;
+                    trusted.map_err(|error| node_failure(error.into()))?;
                 }
                 *guard = Guard { compared_at: Some(Instant::now()), ..Guard::default() };
             }
@@ -195,9 +197,9 @@ impl Task {
                 "the history is not compared with the target"
             );
         }
-        if ends_hold && !self.node.doubts_history() {
+        if ends_hold && !self.node.replica().doubts_history() {
             self.stats.hints.is_held.store(false, Ordering::Release);
-            self.node.hold_proposals(false);
+            self.node.replica().hold_proposals(false);
         }
     }
 }

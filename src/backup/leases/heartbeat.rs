@@ -141,12 +141,12 @@ impl Task {
         let mut was_failing = false;
         let mut doubt = Doubt::default();
         loop {
-            if self.node.is_halted() || self.stats.is_held() {
+            if self.node.repair().is_halted() || self.stats.is_held() {
                 sleep(LEASE_IDLE_TICK).await;
                 continue;
             }
 
-            let leads = self.node.leader_term().is_some();
+            let leads = self.node.replica().leader_term().is_some();
             let began = Instant::now();
             let sent = in_time(location, self.send_heartbeat(location)).await;
             if leads && sent.is_err() {
@@ -157,7 +157,7 @@ impl Task {
                 Ok(written) => doubt.record(written, began).then_some(true),
                 Err(_) => Some(false),
             };
-            self.node.fitness().record_target_write(succeeded, began.elapsed());
+            self.node.health().fitness().record_target_write(succeeded, began.elapsed());
             *self.stats.write_failure.lock() = sent.clone().err();
 
             if leads
@@ -181,9 +181,9 @@ impl Task {
             // A new leader writes its first heartbeat at once, and so does a leader whose voters in
             // step have changed.
             let is_working = matches!(sent, Ok(Written::Heartbeat | Written::Probe));
-            while Instant::now() < next && self.node.leader_term().is_some() == leads {
+            while Instant::now() < next && self.node.replica().leader_term().is_some() == leads {
                 sleep_until(next.min(Instant::now() + LEASE_IDLE_TICK)).await;
-                if is_working && self.node.is_heartbeat_due() {
+                if is_working && self.node.repair().is_heartbeat_due() {
                     break;
                 }
             }
@@ -194,7 +194,7 @@ impl Task {
     pub(super) async fn offer_heartbeats(&self) {
         let Some(location) = &self.settings.location else { return };
         loop {
-            let Some(request) = self.node.wanted_heartbeat() else {
+            let Some(request) = self.node.repair().wanted_heartbeat() else {
                 sleep(LEASE_IDLE_TICK).await;
                 continue;
             };
@@ -209,7 +209,7 @@ impl Task {
                 written_at_ms: own.written_at_ms,
                 entries: own.in_step,
             });
-            self.node.offer_heartbeat(request, in_step);
+            self.node.repair().offer_heartbeat(request, in_step);
             sleep(LEASE_RETRY_DELAY).await;
         }
     }
@@ -228,7 +228,7 @@ impl Task {
         if holder.as_ref() != Some(&identity.cluster_id) {
             return Ok(Written::Nothing);
         }
-        let Some(in_step) = self.node.voters_in_step() else {
+        let Some(in_step) = self.node.repair().voters_in_step() else {
             log.rewrite_probe().await?;
             return Ok(Written::Probe);
         };
@@ -246,7 +246,7 @@ impl Task {
         };
         let encoded = serde_json::to_vec_pretty(&heartbeat).expect("a string and integers");
         log.target.put(HEARTBEAT, encoded).await?;
-        self.node.record_heartbeat(&in_step, interval.saturating_sub(began.elapsed()));
+        self.node.repair().record_heartbeat(&in_step, interval.saturating_sub(began.elapsed()));
         Ok(Written::Heartbeat)
     }
 }

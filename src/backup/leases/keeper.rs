@@ -42,7 +42,8 @@ impl<'a> Keeper<'a> {
 
     pub(super) async fn run(mut self) {
         loop {
-            let term = self.task.node.leader_term().filter(|_| !self.task.stats.is_held());
+            let term =
+                self.task.node.replica().leader_term().filter(|_| !self.task.stats.is_held());
             // A read error can be ignored here, because other code stops the node on such errors.
             let pause = match (self.observe().ok().flatten(), term) {
                 (Some((leases, series)), Some(term)) => {
@@ -128,7 +129,7 @@ impl<'a> Keeper<'a> {
                 *stats.lease_failure.lock() = None;
             }
             Ok(Progress::Unfinished) => {}
-            Err(_) if self.task.node.leader_term() != Some(term) => {}
+            Err(_) if self.task.node.replica().leader_term() != Some(term) => {}
             Err(failure) => {
                 let is_urgent = leases.target.is_some() && self.is_short(series);
                 let delay = if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };

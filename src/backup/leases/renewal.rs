@@ -166,7 +166,8 @@ impl Keeper<'_> {
         let knows_all_series = !totals.is_restored() || totals.recovery.terms.knows_all_series;
         let ledger = Ledger { leases: totals.recovery.leases, series, knows_all_series, point };
 
-        (ledger.leases == *expected && self.task.node.leader_term().is_some()).then_some(ledger)
+        (ledger.leases == *expected && self.task.node.replica().leader_term().is_some())
+            .then_some(ledger)
     }
 
     async fn renew(

@@ -139,15 +139,15 @@ impl Task {
         if is_rehearsal || RestoreBug::IgnoreArchiveAhead.is_active() {
             return Ok(());
         }
-        if self.node.leader_term().is_some() {
+        if self.node.replica().leader_term().is_some() {
             self.halt(HaltCause::TargetHistory, &failure.message);
         }
         Err(failure)
     }
 
     fn halt(&self, cause: HaltCause, reason: &str) {
-        if !self.node.is_halted() {
-            self.node.halt(cause);
+        if !self.node.repair().is_halted() {
+            self.node.repair().halt(cause);
             tracing::error!(
                 event = "history_contradicted",
                 reason,

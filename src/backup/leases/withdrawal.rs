@@ -32,7 +32,7 @@ impl Task {
         let mut saved: Option<Vec<Address>> = None;
         let mut targets = Vec::new();
         let mut has_warned = false;
-        while !self.node.is_halted() {
+        while !self.node.repair().is_halted() {
             if saved.is_none() {
                 match read_targets(&file) {
                     Ok(stored) => {

@@ -22,7 +22,7 @@ impl FirstCatchUp {
         self.target.get_or_init(|| committed);
     }
 
-    pub(crate) fn note_applied(&self, applied: Position, leader_term: u64) {
+    pub(super) fn note_applied(&self, applied: Position, leader_term: u64) {
         // If no leader has reported a commit position yet, the node is caught up once it applies
         // any entry of the leader's term. Such an entry follows all that earlier leaders committed.
         let target = self.target.get().copied().unwrap_or((leader_term, 0));
@@ -31,7 +31,7 @@ impl FirstCatchUp {
         }
     }
 
-    pub(crate) fn is_done(&self) -> bool {
+    pub(super) fn is_done(&self) -> bool {
         self.is_done.load(Ordering::Acquire)
     }
 }

@@ -5,8 +5,8 @@
 //! can detect this. The same holds for a follower that reaches a leader which has lost its quorum.
 //! So each append carries how long the leader has been unable to serve that follower, and the
 //! follower treats this like the same time without leader contact
-//! ([`LeaderContact`](crate::raft::leader_view::LeaderContact)). A leader that reports nothing runs a
-//! version without this feature and counts as healthy.
+//! ([`LeaderContact`](crate::raft::cluster_view::LeaderContact)). A leader that reports nothing
+//! runs a version without this feature and counts as healthy.
 //!
 //! The report arrives even if no response does: openraft sends heartbeats separately from
 //! replication, and sends the next one when the last has timed out. `tests/transport/heartbeats.rs`

@@ -24,7 +24,7 @@ use openraft::{AsyncRuntime, Instant};
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::limits;
-use crate::raft::leader_view::{LeaderContact, has_quorum_contact};
+use crate::raft::cluster_view::{LeaderContact, has_quorum_contact};
 use crate::types::TypeConfig;
 
 pub(crate) struct IsolationDetector<RT: AsyncRuntime> {
@@ -122,10 +122,10 @@ impl<RT: AsyncRuntime> IsolationDetector<RT> {
     /// Aborts waiting requests while this node is isolated. It checks for contact even when no
     /// request waits, so that failures in two separate elections do not count as one long outage.
     pub(crate) async fn watch(
-        self: Arc<Self>,
+        &self,
         has_waiters: impl Fn() -> bool + Send,
         abort_waiters: impl Fn() + Send,
-        stopped: Arc<AtomicBool>,
+        stopped: &AtomicBool,
     ) {
         while !stopped.load(Ordering::Acquire) {
             TypeConfig::<RT>::sleep(self.half_timeout / 4).await;

@@ -5,96 +5,89 @@
 //! only open connections. The layer that serves clients times [`Step::Ledger`].
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::type_config::TypeConfigExt;
-use openraft::{AsyncRuntime, Instant as _};
 use parking_lot::MutexGuard;
 use stampede_domain::FeatureLevel;
-use stampede_storage::{LedgerStore, LogStore};
+use stampede_storage::{LedgerStore as _, LogStore as _};
 
-use crate::admission::PriorityClass;
-use crate::health::cut_off::CutOffTimer;
-use crate::health::fitness::{Fitness, FitnessStatus, Step, Throttle};
+use super::Health;
+use super::cut_off::CutOffTimer;
+use super::fitness::{Fitness, FitnessStatus, Step};
+use crate::admission::{PriorityClass, Throttle};
 use crate::limits;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
+use crate::peer_link::{PeerLink as _, Peers};
 use crate::proto::{DigestRequest, FitnessReport};
-use crate::types::TypeConfig;
+use crate::types::{ConfigOf, NodeTypes};
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Health<T> {
     /// Locks this node's fitness measure. Call no other method of the node while the lock is held.
     pub fn fitness(&self) -> MutexGuard<'_, Fitness> {
-        let mut fitness = self.inner.fitness.lock();
-        fitness.set_time(self.inner.started.elapsed());
+        let mut fitness = self.fitness.lock();
+        fitness.set_time(self.replica.uptime());
         fitness
     }
 
     /// Times the disk and the writes, assesses this node, and paces its proposals.
-    pub(crate) async fn assess_fitness(self) {
+    pub(crate) async fn assess_fitness(self: Arc<Self>) {
         let mut awaited = [None; 2];
         let mut synced = 0;
         let mut completed = 0;
         let mut logged = Logged::default();
-        let mut cut_off = CutOffTimer::started_at(Duration::ZERO, self.inner.time.local_ms());
-        while self.is_running() {
+        let mut cut_off = CutOffTimer::started_at(Duration::ZERO, self.replica.time.local_ms());
+        while self.replica.is_running() {
             self.time_disk(&mut awaited);
             self.time_log(&mut synced);
-            let leads = self.leadership().my_term().is_some();
+            let leads = self.replica.cluster.my_term().is_some();
             self.time_writes(leads, &mut completed);
             self.measure_traffic();
             self.time_leader_contact(&mut cut_off);
 
-            let voters = self.leadership().membership().voter_ids().collect();
+            let voters = self.replica.cluster.membership().voter_ids().collect();
             self.measure_backlog();
             self.fitness().assess(voters, leads);
 
             let status = self.fitness().status();
-            self.inner.proposer.pace(status.throttle);
+            self.replica.proposer.pace(status.throttle);
             logged.follow(&status);
 
-            TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
+            ConfigOf::<T>::sleep(limits::FITNESS_INTERVAL).await;
         }
     }
 
     fn time_leader_contact(&self, cut_off: &mut CutOffTimer) {
-        let uptime = self.inner.started.elapsed();
-        let unix_ms = self.inner.time.local_ms();
+        let uptime = self.replica.uptime();
+        let unix_ms = self.replica.time.local_ms();
         if self.hears_leader() {
             *cut_off = CutOffTimer::started_at(uptime, unix_ms);
         } else {
             self.fitness().record_no_leader();
         }
-        self.inner.is_cut_off.store(cut_off.has_run_out(uptime, unix_ms), Ordering::Release);
+        self.is_cut_off.store(cut_off.has_run_out(uptime, unix_ms), Ordering::Release);
     }
 
     fn measure_traffic(&self) {
         let classes = [PriorityClass::NewOrder, PriorityClass::Batch];
-        let shed = classes.iter().map(|class| self.inner.metrics.shed.of(*class).get()).sum();
-        self.fitness().record_traffic(self.inner.proposer.own_commands_answered.get(), shed);
+        let shed = classes.iter().map(|class| self.replica.metrics.shed.of(*class).get()).sum();
+        self.fitness().record_traffic(self.replica.proposer.own_commands_answered.get(), shed);
     }
 
     fn measure_backlog(&self) {
-        let applied_end = self.inner.ledger.meta().applied.map_or(0, |applied| applied.index + 1);
-        let committed_end = self.inner.log.committed_and_last().0.map_or(0, |id| id.index + 1);
-        let bytes = self.inner.log.with_sizes(|sizes| sizes.bytes(applied_end..committed_end));
+        let applied_end = self.replica.ledger.meta().applied.map_or(0, |applied| applied.index + 1);
+        let committed_end = self.replica.log.committed_and_last().0.map_or(0, |id| id.index + 1);
+        let bytes = self.replica.log.with_sizes(|sizes| sizes.bytes(applied_end..committed_end));
         self.fitness().backlog_bytes = bytes;
     }
 
     /// Times how long it takes until each store with pending writes has completed one. `awaited`
     /// has the progress of the log and of the ledger at the start of that wait.
     fn time_disk(&self, awaited: &mut [Option<u64>; 2]) {
-        let applied = self.inner.ledger.meta().applied.map_or(0, |applied| applied.index);
-        let committed = self.inner.log.committed_and_last().0.map_or(0, |id| id.index);
-        let progress = [self.inner.log.appends_synced(), (applied, committed)];
+        let applied = self.replica.ledger.meta().applied.map_or(0, |applied| applied.index);
+        let committed = self.replica.log.committed_and_last().0.map_or(0, |id| id.index);
+        let progress = [self.replica.log.appends_synced(), (applied, committed)];
         let pending = progress.map(|(done, due)| (done < due).then_some(done));
 
         if pending.iter().zip(&*awaited).any(|(now, before)| now.is_some() && now == before) {
@@ -110,22 +103,23 @@ where
 
     /// Like [`Self::time_disk`], for the log alone. A vote does not wait for the ledger.
     fn time_log(&self, synced_before: &mut u64) {
-        let (synced, queued) = self.inner.log.appends_synced();
+        let (synced, queued) = self.replica.log.appends_synced();
         let has_completed = std::mem::replace(synced_before, synced) != synced;
-        let sync = self.inner.log.store().sync_time();
+        let sync = self.replica.log.store().sync_time();
         self.fitness().record_log(sync, has_completed, synced < queued);
     }
 
     /// Keeps timing a slow log while it is idle. Not without a leader, because a vote would have to
     /// wait for this sync.
-    pub(crate) async fn time_slow_syncs(self) {
-        while self.is_running() {
-            let before = self.inner.log.appends_synced();
-            TypeConfig::<RT>::sleep(limits::SLOW_SYNC_PROBE_INTERVAL).await;
+    pub(crate) async fn time_slow_syncs(self: Arc<Self>) {
+        while self.replica.is_running() {
+            let before = self.replica.log.appends_synced();
+            ConfigOf::<T>::sleep(limits::SLOW_SYNC_PROBE_INTERVAL).await;
 
-            let is_idle = self.inner.log.appends_synced() == before;
-            let is_slow = self.fitness().syncs_too_slowly(self.inner.settings.node_id);
-            if is_idle && is_slow && self.hears_leader() && self.inner.log.flush().await.is_err() {
+            let is_idle = self.replica.log.appends_synced() == before;
+            let is_slow = self.fitness().syncs_too_slowly(self.replica.id());
+            if is_idle && is_slow && self.hears_leader() && self.replica.log.flush().await.is_err()
+            {
                 return;
             }
         }
@@ -135,13 +129,13 @@ where
     /// surge. `completed` is the progress at the last call.
     fn time_writes(&self, leads: bool, completed: &mut u64) {
         let progress = if leads {
-            self.inner.ledger.meta().applied.map_or(0, |applied| applied.index)
+            self.replica.ledger.meta().applied.map_or(0, |applied| applied.index)
         } else {
-            self.inner.metrics.commands_answered.get()
+            self.replica.metrics.commands_answered.get()
         };
 
         let has_advanced = std::mem::replace(completed, progress) != progress;
-        if has_advanced || !self.inner.proposer.has_waiters() {
+        if has_advanced || !self.replica.proposer.has_waiters() {
             self.fitness().finish(Step::Write);
         } else {
             self.fitness().begin(Step::Write);
@@ -149,58 +143,58 @@ where
     }
 
     /// Times the steps of a linearizable read. These reads are never shed.
-    pub(crate) async fn time_reads(self) {
-        while self.is_running() {
+    pub(crate) async fn time_reads(self: Arc<Self>) {
+        while self.replica.is_running() {
             self.fitness().begin(Step::Leader);
-            let deadline = TypeConfig::<RT>::now() + limits::FITNESS_CALL_TIMEOUT;
-            if let Ok(index) = self.inner.reads.probe(deadline).await {
+            let deadline = ConfigOf::<T>::now() + limits::FITNESS_CALL_TIMEOUT;
+            if let Ok(index) = self.replica.reads.probe(deadline).await {
                 self.fitness().finish(Step::Leader);
 
                 self.fitness().begin(Step::Apply);
-                if !self.applied(index).await {
+                if !self.replica.reads.applied(index).await {
                     return;
                 }
                 self.fitness().finish(Step::Apply);
             }
 
-            TypeConfig::<RT>::sleep(limits::FITNESS_READ_INTERVAL).await;
+            ConfigOf::<T>::sleep(limits::FITNESS_READ_INTERVAL).await;
         }
     }
 
     /// Runs one task for each other member, so that a silent member delays no other's reports.
-    pub(crate) async fn exchange_reports(self) {
-        let mut leadership = self.leadership();
-        let mut called = BTreeSet::from([self.inner.settings.node_id]);
+    pub(crate) async fn exchange_reports(self: Arc<Self>) {
+        let mut cluster = self.replica.cluster.clone();
+        let mut called = BTreeSet::from([self.replica.id()]);
         loop {
-            for (peer, _) in leadership.membership().nodes() {
+            for (peer, _) in cluster.membership().nodes() {
                 if called.insert(*peer) {
-                    drop(TypeConfig::<RT>::spawn(self.clone().exchange_reports_with(*peer)));
+                    drop(ConfigOf::<T>::spawn(self.clone().exchange_reports_with(*peer)));
                 }
             }
 
-            if !leadership.changed().await {
+            if !cluster.changed().await {
                 return;
             }
         }
     }
 
-    async fn exchange_reports_with(self, peer: u64) {
-        while self.is_running() {
-            TypeConfig::<RT>::sleep(limits::FITNESS_INTERVAL).await;
+    async fn exchange_reports_with(self: Arc<Self>, peer: u64) {
+        while self.replica.is_running() {
+            ConfigOf::<T>::sleep(limits::FITNESS_INTERVAL).await;
 
-            let Some(member) = self.leadership().member(peer) else {
+            let Some(member) = self.replica.cluster.member(peer) else {
                 self.fitness().forget(peer);
-                if self.was_removed(peer) {
+                if self.replica.was_removed(peer) {
                     return;
                 }
                 continue;
             };
             // A restored node lists members that belong to no cluster before `init`.
-            if self.restored_members().is_some() {
+            if self.replica.restored_members().is_some() {
                 continue;
             }
 
-            let link = self.inner.links.get(peer, &member);
+            let link = self.replica.links.get(peer, &member);
             let ours = self.report_for(peer);
             self.fitness().begin_call(peer);
             let Some(theirs) = self.send_report(&link, ours).await else { continue };
@@ -210,8 +204,12 @@ where
     }
 
     /// Returns the peer's report, or `None` if the call failed.
-    async fn send_report(&self, link: &P::Link, report: FitnessReport) -> Option<FitnessReport> {
-        let level = self.inner.ledger.meta().cluster.level;
+    async fn send_report(
+        &self,
+        link: &<T::Peers as Peers>::Link,
+        report: FitnessReport,
+    ) -> Option<FitnessReport> {
+        let level = self.replica.ledger.meta().cluster.level;
         if level >= FeatureLevel::SIX {
             return link.fitness(report, limits::FITNESS_CALL_TIMEOUT).await.ok();
         }
@@ -222,15 +220,15 @@ where
         link.digest(request, limits::FITNESS_CALL_TIMEOUT).await.ok()?.fitness
     }
 
-    pub(crate) fn report_for(&self, peer: u64) -> FitnessReport {
+    fn report_for(&self, peer: u64) -> FitnessReport {
         self.measure_backlog();
         let hears_leader = self.hears_leader();
         let report = self.fitness().report(hears_leader);
         FitnessReport {
-            recipient_diverged_at: self.inner.divergence.diverged_at(peer),
-            sound_at: self.inner.divergence.sound_at(),
-            trusted_time_ms: self.inner.time.trusted_ms(),
-            undecided_at: self.inner.divergence.undecided_at(),
+            recipient_diverged_at: self.divergence.diverged_at(peer),
+            sound_at: self.divergence.sound_at(),
+            trusted_time_ms: self.replica.time.trusted_ms(),
+            undecided_at: self.divergence.undecided_at(),
             ..report
         }
     }
@@ -239,6 +237,35 @@ where
         self.learn_trusted_time(&report);
         self.learn_of_divergence(&report);
         self.fitness().record_report(report);
+    }
+
+    /// Records a peer's fitness report, and returns this node's.
+    pub fn on_fitness(&self, report: FitnessReport) -> FitnessReport {
+        let peer = report.node_id;
+        self.learn_trusted_time(&report);
+        self.learn_of_divergence(&report);
+        self.fitness().record_pushed_report(report);
+        self.report_for(peer)
+    }
+
+    fn learn_of_divergence(&self, report: &FitnessReport) {
+        let gate = &self.replica.gate;
+        // After a fork the minority may be right, and a member that was given up has no say.
+        if gate.fork().is_some() || gate.check_peer(report.node_id).is_err() {
+            return;
+        }
+
+        let me = self.replica.id();
+        let leads = self.replica.cluster.my_term().is_some();
+        self.divergence.record_report(me, report, gate.is_rebuilding(), leads);
+        self.abort_requests_if_diverged();
+    }
+
+    /// Aborts the admitted requests, which would otherwise be served from the diverged ledger.
+    pub(crate) fn abort_requests_if_diverged(&self) {
+        if self.doubts_ledger() {
+            self.replica.abort_waiters();
+        }
     }
 }
 

@@ -9,46 +9,37 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::Fatal;
 use openraft::metrics::RaftMetrics;
 use openraft::{AsyncRuntime, ServerState};
-use stampede_storage::proto::RepairCause;
-use stampede_storage::{LedgerStore, LogStore};
+use stampede_storage::LedgerStore as _;
 
+use super::Health;
 use crate::api::{MemberStatus, NodeStatus, Role};
 use crate::limits;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
-use crate::raft::leader_view::{has_quorum_contact, has_recent_ack};
+use crate::raft::cluster_view::{has_quorum_contact, has_recent_ack};
 use crate::replica::restored;
-use crate::types::{TypeConfig, wire};
+use crate::types::{ConfigOf, NodeTypes, TypeConfig, wire};
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Health<T> {
     #[must_use]
     pub fn status(&self) -> NodeStatus {
-        let metrics = self.inner.raft.metrics();
+        let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
         // Read the metrics, then the applied position, then the commit position. In this order, the
         // status never shows more entries as applied than as committed.
-        let ledger = self.inner.ledger.meta();
-        let (committed, last) = self.inner.log.committed_and_last();
+        let ledger = self.replica.ledger.meta();
+        let (committed, last) = self.replica.log.committed_and_last();
         let membership = metrics.membership_config.membership();
         let has_members =
             metrics.membership_config.log_id().is_some() || metrics.current_leader.is_some();
         let initialized =
-            has_members && !restored::awaits_init(&metrics.vote) || self.has_lost_data();
+            has_members && !restored::awaits_init(&metrics.vote) || self.replica.has_lost_data();
         let matched = |node_id| {
             let replication = metrics.replication.as_ref()?;
             Some(replication.get(&node_id)?.as_ref()?.index)
         };
         let voters: Vec<u64> = membership.voter_ids().collect();
-        let heard_within = self.inner.settings.member_heard_within();
+        let heard_within = self.replica.settings.member_heard_within();
         let leads = metrics.state == ServerState::Leader;
-        let clocks = if leads { self.inner.time.offsets_ms() } else { BTreeMap::default() };
+        let clocks = if leads { self.replica.time.offsets_ms() } else { BTreeMap::default() };
         let members = membership.nodes().map(|(node_id, member)| MemberStatus {
             node_id: *node_id,
             peer_address: member.peer_address.clone(),
@@ -59,14 +50,14 @@ where
                 .then(|| *node_id == metrics.id || self.hears(&metrics, *node_id, heard_within)),
             clock_ahead_ms: clocks.get(node_id).copied(),
             disk_low: leads.then(|| match *node_id == metrics.id {
-                true => self.inner.low_disks.is_local_low(),
-                false => self.inner.low_disks.is_peer_low(*node_id),
+                true => self.low_disks.is_local_low(),
+                false => self.low_disks.is_peer_low(*node_id),
             }),
-            ledger_differs: self.inner.divergence.diverged_at(*node_id),
+            ledger_differs: self.divergence.diverged_at(*node_id),
         });
         let term = metrics.vote.leader_id.term;
         NodeStatus {
-            node_id: self.inner.settings.node_id,
+            node_id: self.replica.id(),
             role: role(&metrics, initialized),
             term,
             // Term 0 is openraft's placeholder before the first vote.
@@ -83,34 +74,26 @@ where
             purged: metrics.purged.as_ref().map(wire::position),
             digest: ledger.digest,
             level: ledger.cluster.level,
-            supported_level: self.inner.ledger.supported_level(),
+            supported_level: self.replica.ledger.supported_level(),
             members: members.collect(),
             joint: membership.get_joint_config().len() > 1,
-            removed: ledger
-                .cluster
-                .was_removed(self.inner.settings.node_id, ledger.membership.as_ref()),
+            removed: ledger.cluster.was_removed(self.replica.id(), ledger.membership.as_ref()),
             initialized,
-            draining: self.inner.draining.is_local_draining(),
-            disk_low: self.inner.low_disks.is_local_low(),
+            draining: self.draining.is_local_draining(),
+            disk_low: self.low_disks.is_local_low(),
             refuses_new_orders: self.refuses_new_orders(),
-            awaits_snapshot: self.inner.reads.awaits_snapshot(),
-            ledgers_disagree: self.inner.divergence.is_undecided(),
-            clocks: leads.then(|| self.inner.time.status()),
+            awaits_snapshot: self.replica.reads.awaits_snapshot(),
+            ledgers_disagree: self.divergence.is_undecided(),
+            clocks: leads.then(|| self.replica.time.status()),
             fatal: fatal(&metrics),
         }
     }
 
-    /// Whether this node is in repair because of evidence of a loss, not just a distrusted restart.
-    /// Such a node was a member before, even if its log is empty now.
-    pub(crate) fn has_lost_data(&self) -> bool {
-        self.inner.gate.current_repair().is_some_and(|repair| repair.cause != RepairCause::Restart)
-    }
-
     /// Yields when the role, the vote, the leader or the membership changes, and ends when
-    /// consensus stops. Unlike [`Self::status_changes`], it stays quiet under load.
-    pub fn role_changes(&self) -> impl Stream<Item = ()> + use<RT, L, S, P> {
-        stream::unfold(self.leadership(), |mut leadership| async {
-            leadership.changed().await.then_some(((), leadership))
+    /// consensus stops. Unlike `Node::status_changes`, it stays quiet under load.
+    pub fn role_changes(&self) -> impl Stream<Item = ()> + use<T> {
+        stream::unfold(self.replica.cluster.clone(), |mut cluster| async {
+            cluster.changed().await.then_some(((), cluster))
         })
     }
 
@@ -118,9 +101,9 @@ where
     /// timeout. Without a quorum no other node can take over.
     #[must_use]
     pub fn hears_a_majority(&self) -> bool {
-        let within = self.inner.settings.election_timeout_max;
-        has_quorum_contact(&self.inner.raft.metrics().borrow_watched(), within)
-            && !self.inner.gate.is_closed()
+        let within = self.replica.settings.election_timeout_max;
+        has_quorum_contact(&self.replica.raft.metrics().borrow_watched(), within)
+            && !self.replica.gate.is_closed()
     }
 
     /// Whether this node is in contact with a working leader.
@@ -131,16 +114,16 @@ where
     /// an election. After a partition, the follower's hold-down must also have ended.
     #[must_use]
     pub fn hears_leader(&self) -> bool {
-        self.has_leader_contact(&self.inner.raft.metrics().borrow_watched())
+        self.has_leader_contact(&self.replica.raft.metrics().borrow_watched())
     }
 
     /// Whether this node has caught up with a leader at any time since it started.
     #[must_use]
     pub fn has_caught_up(&self) -> bool {
-        let catch_up = &self.inner.first_catch_up;
+        let catch_up = &self.first_catch_up;
         if !catch_up.is_done() && self.hears_leader() {
-            let term = self.inner.raft.metrics().borrow_watched().vote.leader_id.term;
-            if let Some(applied) = self.inner.ledger.meta().applied {
+            let term = self.replica.raft.metrics().borrow_watched().vote.leader_id.term;
+            if let Some(applied) = self.replica.ledger.meta().applied {
                 catch_up.note_applied((applied.term, applied.index), term);
             }
         }
@@ -150,32 +133,32 @@ where
     /// Whether this node has had no contact with a leader for [`limits::CUT_OFF_AFTER`].
     #[must_use]
     pub fn is_cut_off(&self) -> bool {
-        self.inner.is_cut_off.load(Ordering::Acquire)
+        self.is_cut_off.load(Ordering::Acquire)
     }
 
     /// Entries that the leader has reported as committed, and that are not applied here yet.
     #[must_use]
     pub fn entries_behind(&self) -> u64 {
-        let metrics = self.inner.raft.metrics();
+        let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
         let [committed, applied] = [&metrics.cluster_committed, &metrics.last_applied]
             .map(|id| id.as_ref().map_or(0, |id| id.index));
         committed.saturating_sub(applied)
     }
 
-    fn has_leader_contact(&self, metrics: &RaftMetrics<TypeConfig<RT>>) -> bool {
-        let election_timeout_max = self.inner.settings.election_timeout_max;
+    fn has_leader_contact(&self, metrics: &RaftMetrics<ConfigOf<T>>) -> bool {
+        let election_timeout_max = self.replica.settings.election_timeout_max;
         match metrics.current_leader {
             None => false,
-            Some(_) if self.inner.gate.is_closed() => false,
+            Some(_) if self.replica.gate.is_closed() => false,
             Some(leader) if leader == metrics.id => {
                 has_quorum_contact(metrics, election_timeout_max)
             }
             // A follower campaigns after the leader's lease and then its own election timeout. Each
             // lasts at most `election_timeout_max`.
             Some(_) => {
-                self.inner.leader_contact.is_within(2 * election_timeout_max)
-                    && !self.inner.isolation.is_held_down()
+                self.leader_contact.is_within(2 * election_timeout_max)
+                    && !self.isolation.is_held_down()
             }
         }
     }
@@ -184,7 +167,7 @@ where
     /// acknowledge entries too. A node whose log has stalled still responds to heartbeats.
     pub(crate) fn hears(
         &self,
-        metrics: &RaftMetrics<TypeConfig<RT>>,
+        metrics: &RaftMetrics<ConfigOf<T>>,
         node_id: u64,
         within: Duration,
     ) -> bool {
@@ -196,17 +179,16 @@ where
     /// timeout, or that are in repair.
     #[must_use]
     pub fn unheard_voters(&self) -> usize {
-        let metrics = self.inner.raft.metrics();
+        let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
         if metrics.heartbeat.is_none() {
             return 0;
         }
-        let within = self.inner.settings.election_timeout_max;
-        let is_heard = |voter: &u64| {
-            *voter == self.inner.settings.node_id || self.hears(&metrics, *voter, within)
-        };
+        let within = self.replica.settings.election_timeout_max;
+        let is_heard =
+            |voter: &u64| *voter == self.replica.id() || self.hears(&metrics, *voter, within);
         let is_missing =
-            |voter: &u64| !is_heard(voter) || self.inner.gate.is_follower_in_repair(*voter);
+            |voter: &u64| !is_heard(voter) || self.replica.gate.is_follower_in_repair(*voter);
         metrics.membership_config.membership().voter_ids().filter(is_missing).count()
     }
 }

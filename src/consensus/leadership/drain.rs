@@ -11,31 +11,22 @@
 //! The transfer at shutdown, which accepts any successor and has a deadline, is in
 //! `node::assembly::stop`.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
-use stampede_storage::{LedgerStore, LogStore};
 
+use super::Leadership;
 use super::hand_over::Handicap;
 use crate::health::draining::DrainState;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
-use crate::types::TypeConfig;
+use crate::types::{ConfigOf, NodeTypes};
 use crate::{Role, limits};
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Leadership<T> {
     /// Drains this node, or undoes that. A drained leader soon transfers leadership, provided that
     /// some voter would keep it.
     pub fn set_drained(&self, drained: bool) {
-        let DrainState { is_drained, is_drained_by_drill, .. } = &*self.inner.draining;
+        let DrainState { is_drained, is_drained_by_drill, .. } = &*self.health.draining;
         let has_changed = is_drained.swap(drained, Ordering::Relaxed) != drained;
         // The operator's decision replaces a drill's.
         if is_drained_by_drill.swap(false, Ordering::Relaxed) || has_changed {
@@ -53,7 +44,7 @@ where
     /// # Errors
     /// The reason why a drill may not drain this node now. Undoing never fails.
     pub fn set_drained_by_drill(&self, drained: bool) -> Result<(), String> {
-        let flag = &self.inner.draining.is_drained_by_drill;
+        let flag = &self.health.draining.is_drained_by_drill;
         if drained && !flag.load(Ordering::Relaxed) {
             self.check_drill_may_drain()?;
         }
@@ -66,8 +57,8 @@ where
     /// Checks that all voters are in service, and that another voter can take over. This node must
     /// be the leader, because only the leader learns from responses which nodes are draining.
     fn check_drill_may_drain(&self) -> Result<(), String> {
-        let status = self.status();
-        let draining = &self.inner.draining;
+        let status = self.health.status();
+        let draining = &self.health.draining;
         if status.role != Role::Leader {
             return Err(format!("node {} is not the leader", status.node_id));
         }
@@ -92,15 +83,15 @@ where
     /// Marks this node as stopping, irreversibly. It still serves requests by passing them to the
     /// leader.
     pub fn begin_stop(&self) {
-        self.inner.draining.is_stopping.store(true, Ordering::Relaxed);
+        self.health.draining.is_stopping.store(true, Ordering::Relaxed);
     }
 
     /// Lets a drill's drain expire. Runs until shutdown begins.
-    pub(crate) async fn expire_drill_drains(self) {
-        let DrainState { is_drained_by_drill, is_stopping, .. } = &*self.inner.draining;
+    pub(crate) async fn expire_drill_drains(self: Arc<Self>) {
+        let DrainState { is_drained_by_drill, is_stopping, .. } = &*self.health.draining;
         let mut drill_drain_end = None;
         while !is_stopping.load(Ordering::Relaxed) {
-            let now = TypeConfig::<RT>::now();
+            let now = ConfigOf::<T>::now();
             let end = drill_drain_end.unwrap_or(now + limits::DRILL_DRAIN_MAX);
             if now >= end && is_drained_by_drill.swap(false, Ordering::Relaxed) {
                 tracing::info!(
@@ -110,7 +101,7 @@ where
                 );
             }
             drill_drain_end = is_drained_by_drill.load(Ordering::Relaxed).then_some(end);
-            TypeConfig::<RT>::sleep(limits::DRAIN_POLL_INTERVAL).await;
+            ConfigOf::<T>::sleep(limits::DRAIN_POLL_INTERVAL).await;
         }
     }
 }

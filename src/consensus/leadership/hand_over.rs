@@ -3,21 +3,20 @@
 //! So a handicap that all nodes share moves nothing. Some slowness follows the leader's load from
 //! node to node, and so a node's hand-overs also back off.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use openraft::Instant as _;
 use openraft::type_config::TypeConfigExt;
-use openraft::{AsyncRuntime, Instant as _};
 use stampede_base::planted::{Bug, SilentBug};
-use stampede_storage::{LedgerStore, LogStore};
 
+use super::Leadership;
 use crate::api::{MemberStatus, NodeStatus};
 use crate::health::disk_space;
 use crate::health::fitness::Step;
 use crate::health::fitness::timers::Backoff;
 use crate::limits;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
-use crate::types::TypeConfig;
+use crate::types::{ConfigOf, NodeTypes};
 
 /// A reason why a node should not lead, from the least to the most serious.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,84 +31,76 @@ pub(crate) enum Handicap {
     Ledger,
 }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Leadership<T> {
     /// Returns a member's worst handicap. Only the leader knows all handicaps of other members.
     pub(crate) fn handicap(&self, node_id: u64) -> Option<Handicap> {
-        let inner = &self.inner;
-        if inner.divergence.diverged_at(node_id).is_some() {
+        if self.health.divergence.diverged_at(node_id).is_some() {
             return Some(Handicap::Ledger);
         }
 
-        if node_id == inner.settings.node_id {
-            let fitness = self.fitness().status();
+        if node_id == self.replica.id() {
+            let fitness = self.health.fitness().status();
             return worst([
                 (Handicap::Route, fitness.lacks_route),
                 (Handicap::BackupTarget, fitness.lacks_target),
-                (Handicap::Drained, inner.draining.is_local_draining()),
-                (Handicap::DiskLow, inner.low_disks.is_local_low()),
+                (Handicap::Drained, self.health.draining.is_local_draining()),
+                (Handicap::DiskLow, self.health.low_disks.is_local_low()),
                 (Handicap::Slow, fitness.slow.is_some() && !Bug::LeadWithStalledDisk.is_active()),
             ]);
         }
 
-        let report = self.fitness().report_of(node_id).cloned().unwrap_or_default();
+        let report = self.health.fitness().report_of(node_id).cloned().unwrap_or_default();
         worst([
             (Handicap::BackupTarget, report.is_target_failing),
-            (Handicap::Drained, inner.draining.is_peer_draining(node_id)),
-            (Handicap::DiskLow, inner.low_disks.is_peer_low(node_id)),
+            (Handicap::Drained, self.health.draining.is_peer_draining(node_id)),
+            (Handicap::DiskLow, self.health.low_disks.is_peer_low(node_id)),
             (Handicap::Slow, report.is_slow),
-            (Handicap::Ledger, inner.gate.is_follower_in_repair(node_id)),
+            (Handicap::Ledger, self.replica.gate.is_follower_in_repair(node_id)),
         ])
     }
 
     /// Applies the rule whenever this node leads. The transfer at shutdown is not made here.
-    pub(crate) async fn hand_over_when_unfit(self) {
+    pub(crate) async fn hand_over_when_unfit(self: Arc<Self>) {
         let mut backoff = Backoff::default();
-        while self.is_running() {
-            if let Some(term) = self.leadership().my_term() {
+        while self.replica.is_running() {
+            if let Some(term) = self.replica.cluster.my_term() {
                 self.lead(term, &mut backoff).await;
-                self.leadership().wait_until_lost(self.inner.settings.node_id, term).await;
+                self.replica.cluster.clone().wait_until_lost(self.replica.id(), term).await;
             }
-            TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
+            ConfigOf::<T>::sleep(limits::DISK_POLL_INTERVAL).await;
         }
     }
 
     /// Returns when this node has begun a hand-over, or no longer leads in `term`.
     async fn lead(&self, term: u64, backoff: &mut Backoff) {
-        let since = TypeConfig::<RT>::now();
-        while self.is_running() && self.leadership().my_term() == Some(term) {
-            let status = self.status();
+        let since = ConfigOf::<T>::now();
+        while self.replica.is_running() && self.replica.cluster.my_term() == Some(term) {
+            let status = self.health.status();
             if let Some(handicap) = self.handicap(status.node_id)
                 && self.may_hand_over(handicap, backoff)
                 && let Some(to) = self.successor(&status, handicap)
             {
                 if handicap != Handicap::Drained {
-                    backoff.record(self.inner.started.elapsed(), limits::HAND_OVER_RECURS_WITHIN);
+                    backoff.record(self.replica.uptime(), limits::HAND_OVER_RECURS_WITHIN);
                 }
                 return self.hand_over(term, to, handicap).await;
             }
 
             // A new leader has not had a response from every voter yet.
-            let is_new = since.elapsed() <= self.inner.settings.member_heard_within();
-            self.inner.low_disks.decide(term, &status, is_new);
+            let is_new = since.elapsed() <= self.replica.settings.member_heard_within();
+            self.health.low_disks.decide(term, &status, is_new);
 
-            TypeConfig::<RT>::sleep(limits::DISK_POLL_INTERVAL).await;
+            ConfigOf::<T>::sleep(limits::DISK_POLL_INTERVAL).await;
         }
     }
 
     fn may_hand_over(&self, handicap: Handicap, backoff: &Backoff) -> bool {
-        if self.inner.draining.is_stopping.load(Ordering::Relaxed) {
+        if self.health.draining.is_stopping.load(Ordering::Relaxed) {
             return false;
         }
 
-        let now = self.inner.started.elapsed();
-        let hangs = self.fitness().hangs();
+        let now = self.replica.uptime();
+        let hangs = self.health.fitness().hangs();
         match handicap {
             _ if SilentBug::HandOverOnce.is_active() && backoff.since_last(now) <= now => false,
             Handicap::Drained => !SilentBug::LeadWhileDrained.is_active(),
@@ -123,7 +114,7 @@ where
     }
 
     /// On a leader with `handicap`: returns the best voter that would lead better.
-    pub(crate) fn successor(&self, status: &NodeStatus, handicap: Handicap) -> Option<u64> {
+    pub(super) fn successor(&self, status: &NodeStatus, handicap: Handicap) -> Option<u64> {
         if handicap == Handicap::DiskLow && !disk_space::may_majority_have_space(status) {
             return None;
         }
@@ -135,7 +126,7 @@ where
             return false;
         }
 
-        let fitness = self.fitness();
+        let fitness = self.health.fitness();
         let Some(report) = fitness.report_of(member.node_id) else {
             // Without a recent report of the member, only a plain case justifies a transfer.
             return match handicap {
@@ -160,8 +151,8 @@ where
     async fn hand_over(&self, term: u64, to: u64, handicap: Handicap) {
         self.record_hand_over(term, to, handicap);
 
-        let within = self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT);
-        match self.transfer_to(to, term, TypeConfig::<RT>::now() + within).await {
+        let within = self.replica.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT);
+        match self.transfer_to(to, term, ConfigOf::<T>::now() + within).await {
             Ok(leader) => {
                 tracing::info!(event = "leadership_handed_over", leader, "leadership transferred");
             }
@@ -172,12 +163,12 @@ where
     }
 
     fn record_hand_over(&self, term: u64, to: u64, handicap: Handicap) {
-        let slow = self.fitness().slow_step();
+        let slow = self.health.fitness().slow_step();
         let other_cause = if handicap == Handicap::Route { "route" } else { "backup_target" };
         match handicap {
             Handicap::Drained => {}
             Handicap::DiskLow => {
-                self.inner.metrics.disk_low_step_downs.add(1);
+                self.replica.metrics.disk_low_step_downs.add(1);
                 tracing::warn!(
                     event = "disk_low_hand_over",
                     term,
@@ -186,7 +177,7 @@ where
                 );
             }
             Handicap::Slow if slow == Some(Step::Disk) => {
-                self.inner.metrics.disk_stall_step_downs.add(1);
+                self.replica.metrics.disk_stall_step_downs.add(1);
                 tracing::warn!(event = "disk_stalled", term, to, "disk stalled: stepping down");
             }
             Handicap::Slow | Handicap::BackupTarget | Handicap::Route => tracing::warn!(

@@ -8,18 +8,14 @@ use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
-use openraft::type_config::alias::InstantOf;
-use stampede_storage::{LedgerStore, LogStore};
 
+use super::Leadership;
 use crate::api::{MemberStatus, NodeStatus, TransferError};
 use crate::limits;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
-use crate::raft::leader_view::last_ack;
-use crate::types::TypeConfig;
+use crate::raft::cluster_view::last_ack;
+use crate::types::{ConfigOf, InstantOf, NodeTypes};
 
 /// Why a voter cannot take over.
 #[derive(Debug, thiserror::Error)]
@@ -34,14 +30,7 @@ enum Obstacle {
     LacksVotes(String),
 }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Leadership<T> {
     /// Transfers leadership to `to`, or to the most up-to-date voter. Returns the new leader once
     /// it has taken over, or at once if `to` is this node and it leads.
     ///
@@ -52,11 +41,11 @@ where
         to: Option<u64>,
         within: Duration,
     ) -> Result<u64, TransferError> {
-        let me = self.inner.settings.node_id;
-        let deadline = TypeConfig::<RT>::now() + within;
-        let leadership = self.leadership();
-        let Some(term) = leadership.my_term() else {
-            return Err(TransferError::NotLeader { leader: leadership.leader() });
+        let me = self.replica.id();
+        let deadline = ConfigOf::<T>::now() + within;
+        let cluster = &self.replica.cluster;
+        let Some(term) = cluster.my_term() else {
+            return Err(TransferError::NotLeader { leader: cluster.leader() });
         };
         if to == Some(me) {
             return Ok(me);
@@ -71,32 +60,31 @@ where
         &self,
         target: u64,
         term: u64,
-        deadline: InstantOf<TypeConfig<RT>>,
+        deadline: InstantOf<T>,
     ) -> Result<u64, TransferError> {
-        let me = self.inner.settings.node_id;
-        let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| {
-            TransferError::Stopped(fatal.to_string())
-        };
-        self.inner.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
+        let me = self.replica.id();
+        let stopped =
+            |fatal: openraft::errors::Fatal<ConfigOf<T>>| TransferError::Stopped(fatal.to_string());
+        self.replica.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
         tracing::info!(event = "hand_over_begun", term, to = target, "leadership transfer started");
         // From here on this node rejects writes and sends no heartbeats. If the target does not
         // win within an election timeout, any voter may campaign, this node too. The simulation
         // test `lost_transfer_stalls_no_longer_than_a_dead_leader` bounds the pause.
         loop {
-            let leadership = self.leadership();
-            match leadership.current() {
+            let cluster = &self.replica.cluster;
+            match cluster.current() {
                 Some((leader, _)) if leader != me => return Ok(leader),
                 Some((_, new_term)) if new_term > term => return Err(TransferError::Deadline),
                 current => {
                     let changed =
-                        leadership.wait_for_other_leader(current.map(|(leader, _)| leader));
-                    let until = deadline.min(TypeConfig::<RT>::now() + limits::RAFT_POLL_INTERVAL);
-                    if let Ok(false) = TypeConfig::<RT>::timeout_at(until, changed).await {
+                        cluster.clone().wait_for_other_leader(current.map(|(leader, _)| leader));
+                    let until = deadline.min(ConfigOf::<T>::now() + limits::RAFT_POLL_INTERVAL);
+                    if let Ok(false) = ConfigOf::<T>::timeout_at(until, changed).await {
                         return Err(TransferError::Stopped("consensus has stopped".into()));
                     }
                 }
             }
-            if TypeConfig::<RT>::now() >= deadline {
+            if ConfigOf::<T>::now() >= deadline {
                 return Err(TransferError::Deadline);
             }
         }
@@ -108,15 +96,15 @@ where
         to: Option<u64>,
         within: Duration,
     ) -> Result<u64, TransferError> {
-        let begun = TypeConfig::<RT>::now();
+        let begun = ConfigOf::<T>::now();
         let loser = |status: &NodeStatus| {
             let mut obstacles = self.obstacles(status, to);
             obstacles.find(|(_, it)| matches!(it, Obstacle::LacksVotes(_))).map(|(id, _)| id)
         };
-        let first_loser = loser(&self.status());
+        let first_loser = loser(&self.health.status());
 
         loop {
-            let status = self.status();
+            let status = self.health.status();
             if !status.leads() {
                 return Err(TransferError::NotLeader { leader: status.leader });
             }
@@ -135,24 +123,24 @@ where
                 return Ok(best);
             }
 
-            if TypeConfig::<RT>::now() >= begun + within {
+            if ConfigOf::<T>::now() >= begun + within {
                 // Any other obstacle may soon end, so the caller should try again.
                 let lasting = first_loser.filter(|_| loser(&status) == first_loser);
                 return Err(lasting.map_or(TransferError::Deadline, TransferError::NotEligible));
             }
-            TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
+            ConfigOf::<T>::sleep(limits::RAFT_POLL_INTERVAL).await;
         }
     }
 
     /// Whether the member has acknowledged a heartbeat that was sent after `since`. A node that has
     /// just died passes every other check.
-    fn is_alive_since(&self, node_id: u64, since: InstantOf<TypeConfig<RT>>) -> bool {
-        let acknowledged = last_ack(&self.inner.raft.metrics().borrow_watched(), node_id);
+    fn is_alive_since(&self, node_id: u64, since: InstantOf<T>) -> bool {
+        let acknowledged = last_ack(&self.replica.raft.metrics().borrow_watched(), node_id);
         self.is_stopping() || acknowledged >= Some(since)
     }
 
     fn is_stopping(&self) -> bool {
-        self.inner.draining.is_stopping.load(Ordering::Relaxed)
+        self.health.draining.is_stopping.load(Ordering::Relaxed)
     }
 
     /// On the leader: picks the best of the other voters that are wanted, and can take over.
@@ -162,7 +150,7 @@ where
         is_wanted: impl Fn(&MemberStatus) -> bool,
     ) -> Option<u64> {
         let answered = |member: &MemberStatus| {
-            last_ack(&self.inner.raft.metrics().borrow_watched(), member.node_id)
+            last_ack(&self.replica.raft.metrics().borrow_watched(), member.node_id)
         };
         other_voters(status)
             .filter(|member| self.obstacle(status, member).is_none() && is_wanted(member))
@@ -174,7 +162,7 @@ where
 
     /// On the leader: says why `to` cannot take over, or why no voter can.
     pub fn why_no_successor(&self, to: Option<u64>) -> Option<String> {
-        let status = Some(self.status()).filter(NodeStatus::leads)?;
+        let status = Some(self.health.status()).filter(NodeStatus::leads)?;
         if to.is_none() && self.pick_transfer_target(&status, |_| true).is_some() {
             return None;
         }
@@ -213,18 +201,18 @@ where
     /// Says why `candidate` would not get a majority, if it would not. A member that has not
     /// reported yet is given the benefit of the doubt.
     fn missing_votes(&self, status: &NodeStatus, candidate: u64) -> Option<String> {
-        if !self.fitness().has_reported(candidate) {
+        if !self.health.fitness().has_reported(candidate) {
             return None;
         }
-        let Some(report) = self.fitness().report_of(candidate).cloned() else {
+        let Some(report) = self.health.fitness().report_of(candidate).cloned() else {
             return Some("it has stopped reporting".to_owned());
         };
 
         let obstacle_to_vote = |voter: u64| {
-            if self.inner.gate.is_follower_in_repair(voter) {
+            if self.replica.gate.is_follower_in_repair(voter) {
                 return Some(format!("node {voter} is in repair"));
             }
-            self.fitness().obstacle_to_vote(&report, voter)
+            self.health.fitness().obstacle_to_vote(&report, voter)
         };
         if let Some(own) = obstacle_to_vote(candidate) {
             return Some(own);

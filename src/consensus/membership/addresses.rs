@@ -11,18 +11,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use openraft::ChangeMembers;
 use openraft::type_config::TypeConfigExt;
-use openraft::type_config::alias::InstantOf;
-use openraft::{AsyncRuntime, ChangeMembers};
 use stampede_input::endpoint;
+use stampede_storage::LedgerStore as _;
 use stampede_storage::proto::MemberNode;
-use stampede_storage::{LedgerStore, LogStore};
 
+use super::Membership;
 use super::changes::ChangeGuard;
-use crate::membership::plan::{MemberError, Quorum, with_addresses};
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
-use crate::types::{LogId, Member, TypeConfig};
+use super::plan::{MemberError, Quorum, with_addresses};
+use crate::types::{ConfigOf, InstantOf, LogId, Member, NodeTypes};
 
 /// An address change that is valid and not yet proposed.
 struct AddressPlan {
@@ -32,14 +30,7 @@ struct AddressPlan {
     moved: BTreeMap<u64, Member>,
 }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Membership<T> {
     /// On the leader: changes one member's addresses; an empty one stays as it is. Returns the
     /// member's addresses, and whether it already had them.
     ///
@@ -50,13 +41,13 @@ where
         mut to: MemberNode,
         within: Duration,
     ) -> Result<(MemberNode, bool), MemberError> {
-        let deadline = TypeConfig::<RT>::now() + within;
+        let deadline = ConfigOf::<T>::now() + within;
         let node_id = to.node_id;
         if self.runs_at(node_id, &to.peer_address).await {
             to.peer_address.clear();
         }
         let plan = self.plan_addresses(&[to], deadline).await?;
-        let old = self.leadership().member(node_id).ok_or(MemberError::Unknown(node_id))?;
+        let old = self.replica.cluster.member(node_id).ok_or(MemberError::Unknown(node_id))?;
         let new = plan.moved.get(&node_id).unwrap_or(&old).clone();
         if new.peer_address != old.peer_address {
             self.check_may_move(node_id, &old).await?;
@@ -83,7 +74,7 @@ where
         nodes: &[MemberNode],
         within: Duration,
     ) -> Result<(), MemberError> {
-        let deadline = TypeConfig::<RT>::now() + within;
+        let deadline = ConfigOf::<T>::now() + within;
         self.propose_addresses(self.plan_addresses(nodes, deadline).await?, deadline).await
     }
 
@@ -94,7 +85,7 @@ where
         let is_respelt = |member: Member| {
             member.peer_address != address && endpoint::is_same(&member.peer_address, address)
         };
-        self.leadership().member(node_id).is_some_and(is_respelt)
+        self.replica.cluster.member(node_id).is_some_and(is_respelt)
             && self
                 .survey_levels()
                 .await
@@ -129,13 +120,13 @@ where
     async fn plan_addresses(
         &self,
         changes: &[MemberNode],
-        deadline: InstantOf<TypeConfig<RT>>,
+        deadline: InstantOf<T>,
     ) -> Result<AddressPlan, MemberError> {
         // Wait before taking the guard, which the completion of an earlier change needs.
         self.wait_for_committed_membership(deadline).await?;
         let changing = self.begin_change_when_current(deadline).await?;
         let (_, at) = self.wait_for_committed_membership(deadline).await?;
-        let before = self.inner.ledger.meta().members().to_vec();
+        let before = self.replica.ledger.meta().members().to_vec();
         let moved =
             with_addresses(&before, changes)?.into_iter().filter(|node| !before.contains(node));
         let entry = |MemberNode { node_id, peer_address, client_address }| {
@@ -147,7 +138,7 @@ where
     async fn propose_addresses(
         &self,
         plan: AddressPlan,
-        deadline: InstantOf<TypeConfig<RT>>,
+        deadline: InstantOf<T>,
     ) -> Result<(), MemberError> {
         if plan.moved.is_empty() {
             return Ok(());

@@ -33,7 +33,7 @@ impl MemberChange {
         }
     }
 
-    pub(super) fn promotes(self) -> Option<u64> {
+    pub(crate) fn promotes(self) -> Option<u64> {
         match self {
             Self::Promote { node_id } => Some(node_id),
             Self::Remove { .. } => None,

@@ -6,7 +6,6 @@
 mod append_stream;
 mod snapshot_retry;
 
-use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +25,6 @@ use openraft::raft::{
 };
 use openraft::type_config::TypeConfigExt;
 use openraft::{AnyError, AsyncRuntime, LogIdOptionExt as _, OptionalSend, StorageError};
-use parking_lot::Mutex;
 
 use self::append_stream::{Heartbeats, delay_commit_notices};
 use self::snapshot_retry::SnapshotRetry;
@@ -42,62 +40,12 @@ use crate::proto::AppendResponse;
 use crate::raft::advance_vote;
 use crate::raft::config::CallTimeouts;
 use crate::raft::first_failure::FirstFailure;
-use crate::raft::leader_view::Leadership;
+use crate::raft::links::Links;
 use crate::repair::log_reversion::MatchIndexes;
 use crate::replica::gate::Gate;
 use crate::types::codec::WireError;
 use crate::types::{LogId, Member, Snapshot, TypeConfig, Vote, append_checksum, wire};
 use crate::{limits, proto as raft};
-
-/// One link per member, created on first use and dropped when the member is removed or moves.
-pub(crate) struct Links<P: Peers> {
-    peers: P,
-    made: Mutex<BTreeMap<(u64, String), P::Link>>,
-    /// The effective membership.
-    members: Mutex<BTreeMap<u64, Member>>,
-}
-
-impl<P: Peers> Links<P> {
-    pub(crate) fn new(peers: P) -> Arc<Self> {
-        Arc::new(Self { peers, made: Mutex::default(), members: Mutex::default() })
-    }
-
-    pub(crate) fn get(&self, node_id: u64, member: &Member) -> P::Link {
-        let mut made = self.made.lock();
-        let link = made.entry((node_id, self.address(node_id, member)));
-        link.or_insert_with_key(|(_, address)| self.peers.link(node_id, address)).clone()
-    }
-
-    fn address(&self, node_id: u64, member: &Member) -> String {
-        self.peers.moved_to(node_id).unwrap_or_else(|| member.peer_address.clone())
-    }
-
-    /// Returns the link to the present address of a member.
-    fn current(&self, node_id: u64) -> Option<P::Link> {
-        self.members.lock().get(&node_id).map(|member| self.get(node_id, member))
-    }
-
-    /// Follows the membership until Raft stops, and drops the links to members that were removed or
-    /// moved. Existing clones stay valid, so openraft can finish a replication.
-    pub(crate) async fn track_membership<RT: AsyncRuntime>(
-        self: Arc<Self>,
-        mut leadership: Leadership<RT>,
-    ) {
-        loop {
-            let membership = leadership.membership();
-            *self.members.lock() =
-                membership.nodes().map(|(node_id, member)| (*node_id, member.clone())).collect();
-            self.made.lock().retain(|(node_id, address), _| {
-                membership
-                    .get_node(node_id)
-                    .is_some_and(|member| self.address(*node_id, member) == *address)
-            });
-            if !leadership.changed().await {
-                return;
-            }
-        }
-    }
-}
 
 pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
     pub(crate) links: Arc<Links<P>>,

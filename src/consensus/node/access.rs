@@ -2,10 +2,8 @@
 //!
 //! They do not wait for a level that sells: each is proposed as far as the log can hold it.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
 use stampede_domain::Caller;
 use stampede_domain::caller::ShortText;
@@ -13,29 +11,22 @@ use stampede_storage::access::AccessChange;
 use stampede_storage::cluster::ClusterRefusal;
 use stampede_storage::codec::{cluster_command_from_proto, cluster_command_to_proto};
 use stampede_storage::proto::ClusterCommand as StoredCommand;
-use stampede_storage::{ClusterCommand, LedgerStore, LogStore};
+use stampede_storage::{ClusterCommand, LedgerStore as _};
 
 use super::Node;
 use crate::api::PeerError;
 use crate::membership::plan::MemberError;
-use crate::peer_link::{PeerLink, Peers};
+use crate::peer_link::PeerLink as _;
 use crate::proto::{
     NotLeader, Overloaded, ProposeRequest, ProposeResponse, Proposed, propose_response,
 };
-use crate::types::TypeConfig;
+use crate::types::{ConfigOf, NodeTypes};
 
 fn held() -> MemberError {
     MemberError::InProgress("the leader holds its proposals".to_owned())
 }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Node<T> {
     /// On the leader: creates or revokes a credential. Idempotent.
     ///
     /// # Errors
@@ -46,15 +37,11 @@ where
         caller: Option<Caller>,
         within: Duration,
     ) -> Result<(), MemberError> {
-        let deadline = TypeConfig::<RT>::now() + within;
-        self.inner
-            .reads
-            .catch_up(deadline)
-            .await
-            .map_err(|error| self.member_error_from_read(&error))?;
+        let deadline = ConfigOf::<T>::now() + within;
+        self.membership().catch_up(deadline).await?;
         let command = ClusterCommand::ChangeAccess { change, caller }.storable_at(self.level())?;
-        self.propose_cluster_command(command, deadline).await?;
-        let applied = self.inner.ledger.meta().cluster.access;
+        self.membership().propose_cluster_command(command, deadline).await?;
+        let applied = self.ledger().meta().cluster.access;
         applied.check_applied(change).map_err(|refusal| ClusterRefusal::Access(refusal).into())
     }
 
@@ -66,28 +53,28 @@ where
         command: ClusterCommand,
         within: Duration,
     ) -> Result<(), MemberError> {
-        if self.inner.stopped.load(Ordering::Acquire) {
+        if !self.replica().is_running() {
             return Err(MemberError::Stopped("consensus has stopped".to_owned()));
         }
         let level = self.level();
         level.require(ClusterCommand::RECORDS_LEVEL)?;
         let command = command.storable_at(level)?;
 
-        let leadership = self.leadership();
+        let cluster = &self.replica().cluster;
         let no_leader = MemberError::NotLeader { leader: None };
-        let Some(leader) = leadership.leader().filter(|_| self.hears_leader()) else {
+        let Some(leader) = cluster.leader().filter(|_| self.health().hears_leader()) else {
             return Err(no_leader);
         };
-        if leadership.is_me(leader) {
+        if cluster.is_me(leader) {
             return self.propose_record(command, within).await;
         }
-        let Some(member) = leadership.member(leader) else { return Err(no_leader) };
+        let Some(member) = cluster.member(leader) else { return Err(no_leader) };
         let request = ProposeRequest {
             commands: Vec::new(),
             record: Some(cluster_command_to_proto(&command)),
             traceparents: Vec::new(),
         };
-        match self.inner.links.get(leader, &member).propose(request, within).await {
+        match self.replica().links.get(leader, &member).propose(request, within).await {
             Ok(ProposeResponse { result: Some(propose_response::Result::Proposed(_)) }) => Ok(()),
             Ok(ProposeResponse { result: Some(propose_response::Result::Overloaded(_)) }) => {
                 Err(held())
@@ -102,10 +89,10 @@ where
         command: ClusterCommand,
         within: Duration,
     ) -> Result<(), MemberError> {
-        if self.holds_proposals() {
+        if self.replica().holds_proposals() {
             return Err(held());
         }
-        self.propose_cluster_command(command, TypeConfig::<RT>::now() + within).await
+        self.membership().propose_cluster_command(command, ConfigOf::<T>::now() + within).await
     }
 
     /// Proposes what a follower's [`Self::record`] has forwarded.
@@ -146,6 +133,6 @@ where
         let request = ShortText::new(request).expect("a request is a few words and node ids");
         let record = ClusterCommand::RecordRequest { request, caller };
         let Ok(record) = record.storable_at(self.level()) else { return Ok(()) };
-        self.propose_cluster_command(record, TypeConfig::<RT>::now() + within).await
+        self.membership().propose_cluster_command(record, ConfigOf::<T>::now() + within).await
     }
 }

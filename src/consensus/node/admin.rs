@@ -1,41 +1,33 @@
-//! Operator commands: cluster initialisation, snapshots and log export.
+//! Operator commands: cluster initialisation, changes of members, snapshots and log export.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::{InitializeError, RaftError};
 use openraft::type_config::TypeConfigExt;
-use openraft::{AsyncRuntime, ServerState};
 use stampede_storage::proto::MemberNode;
-use stampede_storage::{CommittedEntry, LedgerStore, LogStore};
+use stampede_storage::{CommittedEntry, LedgerStore as _};
 
 use super::Node;
 use crate::api::{ExportError, InitError, SnapshotError};
 use crate::limits;
-use crate::peer_link::{PeerLink, Peers};
-use crate::raft::leader_view::Leadership;
+use crate::membership::plan::{MemberChange, MemberError, MemberPlan};
 use crate::raft::state_machine::committed_entry;
-use crate::types::{Member, TypeConfig};
+use crate::types::{ConfigOf, Member, NodeTypes};
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Node<T> {
     /// Initialises a cluster of `members`, which must include this node. Call it once, on one node.
-    /// A restored node has its members already ([`Self::restored_members`]), and ignores these.
+    /// A restored node [has its members](crate::Replica::restored_members), and ignores these.
     ///
     /// # Errors
     /// See [`InitError`].
     pub async fn initialize(&self, members: Vec<MemberNode>) -> Result<(), InitError> {
-        if self.restored_members().is_some() {
-            return self.start_restored_cluster().await;
+        if self.replica().restored_members().is_some() {
+            return self.replica().start_restored_cluster().await;
         }
-        if self.has_lost_data() {
+        if self.replica().has_lost_data() {
             return Err(InitError::AlreadyInitialized);
         }
         let mut voters = BTreeMap::new();
@@ -49,15 +41,30 @@ where
                 )));
             }
         }
-        self.inner.raft.initialize(voters).await.map_err(|error| match error {
+        self.replica().raft.initialize(voters).await.map_err(|error| match error {
             RaftError::APIError(InitializeError::NotAllowed(_)) => InitError::AlreadyInitialized,
             RaftError::APIError(error) => InitError::Members(error.to_string()),
             RaftError::Fatal(fatal) => InitError::Stopped(fatal.to_string()),
         })
     }
 
-    pub(crate) fn leadership(&self) -> Leadership<RT> {
-        self.inner.leadership.clone()
+    /// On the leader: makes the change, unless it has already been made. With `dry_run`, only
+    /// returns the plan. A change that has started completes even if the caller stops waiting.
+    ///
+    /// # Errors
+    /// See [`MemberError`]. A leader that the change would remove first transfers leadership and
+    /// returns [`MemberError::NotLeader`]; repeat the request on the new leader.
+    pub async fn change_members(
+        &self,
+        change: MemberChange,
+        dry_run: bool,
+        within: Duration,
+    ) -> Result<MemberPlan, MemberError> {
+        let deadline = ConfigOf::<T>::now() + within;
+        if change.promotes().is_some() && !self.health().divergence.has_compared() {
+            self.repair().compare_digests().await;
+        }
+        self.membership().change(change, dry_run, deadline).await
     }
 
     /// Builds a snapshot of the currently applied state and returns its log index.
@@ -65,8 +72,8 @@ where
     /// # Errors
     /// See [`SnapshotError`].
     pub async fn trigger_snapshot(&self, within: Duration) -> Result<u64, SnapshotError> {
-        let deadline = TypeConfig::<RT>::now() + within;
-        let Some(applied) = self.inner.ledger.meta().applied else {
+        let deadline = ConfigOf::<T>::now() + within;
+        let Some(applied) = self.ledger().meta().applied else {
             return Err(SnapshotError::NothingApplied);
         };
         loop {
@@ -76,23 +83,23 @@ where
                 return Ok(snapshot.index);
             }
             // Trigger repeatedly: openraft ignores the trigger while it builds another snapshot.
-            self.inner
+            self.replica()
                 .raft
                 .trigger()
                 .snapshot()
                 .await
                 .map_err(|fatal| SnapshotError::Stopped(fatal.to_string()))?;
             let mut changes = self.status_changes();
-            let until = deadline.min(TypeConfig::<RT>::now() + limits::SNAPSHOT_TRIGGER_INTERVAL);
-            while let Ok(true) = TypeConfig::<RT>::timeout_at(until, changes.changed()).await {
+            let until = deadline.min(ConfigOf::<T>::now() + limits::SNAPSHOT_TRIGGER_INTERVAL);
+            while let Ok(true) = ConfigOf::<T>::timeout_at(until, changes.changed()).await {
                 if self.status().snapshot.is_some_and(|snapshot| snapshot.index >= applied.index) {
                     break;
                 }
             }
-            if TypeConfig::<RT>::now() >= deadline {
+            if ConfigOf::<T>::now() >= deadline {
                 return Err(SnapshotError::Deadline);
             }
-            if self.inner.raft.metrics().borrow_watched().state == ServerState::Shutdown {
+            if self.replica().raft.metrics().borrow_watched().state == ServerState::Shutdown {
                 return Err(SnapshotError::Stopped("consensus has stopped".into()));
             }
         }
@@ -108,22 +115,22 @@ where
         from_index: u64,
         max: usize,
     ) -> Result<Vec<CommittedEntry>, ExportError> {
-        let applied_end = self.inner.ledger.meta().applied.map_or(0, |applied| applied.index + 1);
+        let applied_end = self.ledger().meta().applied.map_or(0, |applied| applied.index + 1);
         let end = applied_end.min(from_index.saturating_add(max as u64));
         let mut exported = Vec::new();
         let mut next = from_index;
         while next < end {
-            let first_index = self.inner.log.first_index();
+            let first_index = self.replica().log.first_index();
             if next < first_index {
                 return Err(ExportError::Purged { first_index });
             }
-            let entries = match self.inner.log.read_some(next..end, limits::APPEND_BYTES_MAX).await
-            {
-                Ok(entries) => entries,
-                // The entries were purged during the read.
-                Err(_) if next < self.inner.log.first_index() => continue,
-                Err(error) => return Err(error.into()),
-            };
+            let entries =
+                match self.replica().log.read_some(next..end, limits::APPEND_BYTES_MAX).await {
+                    Ok(entries) => entries,
+                    // The entries were purged during the read.
+                    Err(_) if next < self.replica().log.first_index() => continue,
+                    Err(error) => return Err(error.into()),
+                };
             if entries.is_empty() {
                 break;
             }

@@ -4,34 +4,24 @@
 //! when the entry is applied. It runs on every node, so that a new leader knows for how long the
 //! cluster has taken no payments.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::type_config::TypeConfigExt;
-use openraft::{AsyncRuntime, Instant as _};
 use stampede_domain::limits::EXPIRE_ORDERS_MAX;
 use stampede_domain::{Command, DrillId, FeatureLevel, LedgerView as _, Outcome, Reply};
-use stampede_storage::{LedgerStore, LogStore};
+use stampede_storage::LedgerStore as _;
 
 use crate::api::{RetryReason, SubmitError};
 use crate::limits;
 use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
 use crate::proposer::request::RequestSource;
-use crate::types::TypeConfig;
+use crate::types::{ConfigOf, NodeTypes};
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Node<T> {
     /// Runs until the node stops.
     pub(crate) async fn expire_orders(self) {
-        let uptime = || self.inner.started.elapsed();
-        let last_entry_ms = self.inner.ledger.view().totals().map_or(0, |it| it.ledger_time.0);
+        let uptime = || self.replica().uptime();
+        let last_entry_ms = self.ledger().view().totals().map_or(0, |it| it.ledger_time.0);
         let is_new = last_entry_ms == 0 && self.status().last_log_index.is_none();
         // The uptime at which the cluster last took payments, and at which it came back.
         let mut was_up_at: Option<Duration> = None;
@@ -39,11 +29,11 @@ where
         let mut has_lacked_leader = false;
         let mut has_more = false;
 
-        while !self.inner.stopped.load(Ordering::Acquire) {
+        while self.replica().is_running() {
             if !std::mem::take(&mut has_more) {
-                TypeConfig::<RT>::sleep(limits::EXPIRY_POLL_INTERVAL).await;
+                ConfigOf::<T>::sleep(limits::EXPIRY_POLL_INTERVAL).await;
             }
-            has_lacked_leader |= !self.hears_leader();
+            has_lacked_leader |= !self.health().hears_leader();
             if !self.takes_payments() {
                 came_back_at = None;
                 continue;
@@ -51,12 +41,12 @@ where
 
             // The time before this run was no outage if the node is new, or has found a leader at
             // once.
-            let leads = self.inner.proposer.leads();
+            let leads = self.replica().proposer.leads();
             if was_up_at.is_none() && (is_new || !(leads || has_lacked_leader)) {
                 was_up_at = Some(uptime());
             }
 
-            let since_last_entry = || self.inner.time.now().0.saturating_sub(last_entry_ms);
+            let since_last_entry = || self.replica().time.now().0.saturating_sub(last_entry_ms);
             let outage = was_up_at
                 .map_or_else(|| Duration::from_millis(since_last_entry()), |at| uptime() - at);
             if outage >= limits::OUTAGE_MIN {
@@ -92,24 +82,24 @@ where
     }
 
     fn takes_payments(&self) -> bool {
-        let ledger = &self.inner.ledger;
+        let ledger = self.ledger();
         let terms = ledger.view().recovery_terms().unwrap_or_default();
         let holds_traffic = terms.holds_traffic || terms.is_rehearsal;
-        let holds_writes = self.doubts_ledger()
-            || self.doubts_history()
-            || (self.inner.proposer.leads() && self.holds_proposals());
+        let holds_writes = self.health().doubts_ledger()
+            || self.replica().doubts_history()
+            || (self.replica().proposer.leads() && self.replica().holds_proposals());
         let sells = ledger.meta().cluster.level.sells();
-        self.hears_leader() && sells && !holds_traffic && !holds_writes
+        self.health().hears_leader() && sells && !holds_traffic && !holds_writes
     }
 
     /// Keeps the open orders until the gateways have repeated the notifications that failed.
     /// Returns whether orders may expire again.
     async fn hold_orders_after(&self, outage: Duration) -> bool {
-        let ledger = &self.inner.ledger;
+        let ledger = self.ledger();
         let is_empty = ledger.view().totals().is_ok_and(|it| it.orders_awaiting_payment == 0);
         // Until it has caught up, a node may not know of every order.
         if ledger.meta().cluster.level < FeatureLevel::SIX || is_empty {
-            return self.has_caught_up();
+            return self.health().has_caught_up();
         }
 
         let hold = limits::OUTAGE_HOLD_MIN + outage.saturating_mul(limits::OUTAGE_HOLD_FACTOR);
@@ -129,7 +119,7 @@ where
     }
 
     async fn has_due_orders(&self) -> bool {
-        self.inner.ledger.has_expired(self.inner.time.now()).await.unwrap_or_else(|error| {
+        self.ledger().has_expired(self.replica().time.now()).await.unwrap_or_else(|error| {
             tracing::error!(event = "expiry_search_failed", %error, "failed to search the ledger for expired orders");
             // Propose anyway: applying the entry repeats the read, and a failure there stops the
             // node.
@@ -140,7 +130,7 @@ where
     /// Returns whether more orders may be due.
     async fn expire_orders_of_drills(&self) -> bool {
         // A read error can be ignored here: it stops the ledger, and the next apply reports it.
-        let drills = self.inner.ledger.drills_with_expired(self.inner.time.now()).await;
+        let drills = self.ledger().drills_with_expired(self.replica().time.now()).await;
         let mut has_more = false;
         for drill in drills.unwrap_or_default() {
             has_more |=
@@ -158,7 +148,7 @@ where
         // Submit as a peer, so that it is never forwarded: a new leader runs its own expiry.
         let within = limits::EXPIRY_PROPOSE_TIMEOUT;
         let submitted =
-            self.inner.proposer.submit(vec![command], within, RequestSource::Peer).await;
+            self.replica().proposer.submit(vec![command], within, RequestSource::Peer).await;
         let submitted = submitted.inspect_err(|error| {
             tracing::debug!(event = "orders_not_expired", %error, "failed to expire orders; will retry");
         });

@@ -1,278 +1,98 @@
-//! A cluster member: the entry point to consensus for transport, operations and the simulation.
+//! A cluster member: the entry point to consensus for the services and the simulation.
+//!
+//! The node serves writes, reads and the calls of its peers, and runs the background tasks. All
+//! other work belongs to one of its parts. Each part owns its state, and knows only the parts that
+//! are listed before it:
+//!
+//! 1. [`Replica`] holds Raft, the log and the ledger.
+//! 2. [`Health`] knows the condition of this node and of its peers.
+//! 3. [`Leadership`] moves leadership to a node that can serve.
+//! 4. [`Membership`] changes the members and the feature level.
+//! 5. [`Repairer`] recovers from lost or differing data.
 
 mod access;
-pub(super) mod admin;
+mod admin;
 mod background;
 mod compaction;
 mod expiry;
 mod leases;
-pub(super) mod peer_rpc;
+mod peer_rpc;
 mod replay;
 mod startup;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use openraft::Instant as _;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::metrics::RaftMetrics;
 use openraft::type_config::TypeConfigExt;
-use openraft::type_config::alias::{InstantOf, WatchReceiverOf};
-use openraft::{AsyncRuntime, Config, Instant as _, Raft};
-use parking_lot::Mutex;
-use stampede_domain::Command;
-use stampede_storage::{LedgerState as _, LedgerStore, LogStore, StateDigest, StorageError};
-use tokio::sync::Semaphore;
+use openraft::type_config::alias::WatchReceiverOf;
+use stampede_domain::{Command, FeatureLevel};
+use stampede_storage::{LedgerState as _, LedgerStore, StateDigest, StorageError};
 
-use super::admission;
-use super::api::{
-    Clock, Consistency, LogBudget, NodeSettings, PeerError, Read, ReadError, RetryReason,
-    StartError, SubmitError, Submitted,
+use crate::api::{
+    Consistency, NodeSettings, NodeStatus, Read, ReadError, RetryReason, SubmitError, Submitted,
 };
-use super::compaction::catch_up::CatchUps;
-use super::health::disk_space::LowDiskState;
-use super::health::divergence::DivergenceState;
-use super::health::draining::DrainState;
-use super::health::isolation::IsolationDetector;
-use super::metrics::Metrics;
-use super::peer_link::{PeerLink, Peers};
-use super::planted;
-use super::proposer::Proposer;
-use super::proposer::priority_queue::StreamOrder;
-use super::proposer::raft_target::RaftTarget;
-use super::proposer::request::RequestSource;
-use super::raft::config::raft_config;
-use super::raft::log_store::RaftLog;
-use super::raft::replay::Replay;
-use super::raft::state_machine::StateMachine;
-use super::read_index::ReadIndexer;
-use super::repair::in_step::{HeartbeatRead, Tracker};
-use super::types::TypeConfig;
-use crate::clock::ClusterClock;
-use crate::health::first_catch_up::FirstCatchUp;
-use crate::health::fitness::Fitness;
-use crate::membership::levels;
-use crate::network::{Links, NetworkFactory, PeerHealth};
-use crate::raft::leader_view::{LeaderContact, Leadership};
-use crate::replica::gate::Gate;
-use crate::{limits, repair};
+use crate::proposer::priority_queue::StreamOrder;
+use crate::proposer::request::RequestSource;
+use crate::types::{ConfigOf, NodeTypes};
+use crate::{Health, Leadership, Membership, Metrics, Repairer, Replica, admission, planted};
 
 /// Handle to a cluster member. Cheap to clone; all clones share the node.
-pub struct Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
-    pub(super) inner: Arc<Inner<RT, L, S, P>>,
+pub struct Node<T: NodeTypes>(Arc<Parts<T>>);
+
+struct Parts<T: NodeTypes> {
+    replica: Arc<Replica<T>>,
+    health: Arc<Health<T>>,
+    leadership: Arc<Leadership<T>>,
+    membership: Arc<Membership<T>>,
+    repair: Arc<Repairer<T>>,
 }
 
-pub(super) struct Inner<RT: AsyncRuntime, L, S: LedgerStore, P: Peers> {
-    pub(super) settings: NodeSettings,
-    pub(super) log_budget: LogBudget,
-    pub(super) catch_ups: Arc<CatchUps<RT>>,
-    pub(super) raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
-    leadership: Leadership<RT>,
-    pub(super) log: RaftLog<L>,
-    pub(super) ledger: S,
-    pub(super) metrics: Arc<Metrics>,
-    pub(super) proposer: Arc<Proposer<RT, RaftTarget<RT, S, P>>>,
-    pub(super) reads: Arc<ReadIndexer<RT, S, P>>,
-    pub(super) leader_contact: Arc<LeaderContact<RT>>,
-    pub(super) first_catch_up: FirstCatchUp,
-    pub(super) time: Arc<ClusterClock<RT>>,
-    pub(super) low_disks: Arc<LowDiskState>,
-    pub(super) links: Arc<Links<P>>,
-    pub(super) divergence: Arc<DivergenceState>,
-    pub(super) isolation: Arc<IsolationDetector<RT>>,
-    /// Set while a membership change is in progress.
-    pub(super) changing_members: Arc<AtomicBool>,
-    pub(super) leader_probe: crate::leadership::dead_leader::LeaderProbe<RT>,
-    pub(super) replay: Arc<Replay>,
-    pub(super) draining: Arc<DrainState>,
-    pub(super) gate: Arc<Gate>,
-    pub(super) rebuild_permit: repair::rebuild::RebuildPermit<RT>,
-    pub(super) in_step: Mutex<Tracker>,
-    pub(super) heartbeat_read: Mutex<HeartbeatRead>,
-    pub(super) has_had_leader: AtomicBool,
-    pub(super) is_cut_off: AtomicBool,
-    pub(super) fitness: Mutex<Fitness>,
-    pub(super) started: InstantOf<TypeConfig<RT>>,
-    pub(super) stopped: Arc<AtomicBool>,
-}
-
-impl<RT, L, S, P> Clone for Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Clone for Node<T> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone() }
+        Self(self.0.clone())
     }
 }
 
-/// Subscription to possible changes of [`super::NodeStatus`].
-pub struct StatusChanges<RT: AsyncRuntime> {
-    metrics: WatchReceiverOf<TypeConfig<RT>, RaftMetrics<TypeConfig<RT>>>,
+/// Subscription to possible changes of [`NodeStatus`].
+pub struct StatusChanges<T: NodeTypes> {
+    metrics: WatchReceiverOf<ConfigOf<T>, RaftMetrics<ConfigOf<T>>>,
 }
 
-impl<RT: AsyncRuntime> StatusChanges<RT> {
+impl<T: NodeTypes> StatusChanges<T> {
     /// Waits for a change since the last call. Returns false if the node has stopped.
     pub async fn changed(&mut self) -> bool {
         self.metrics.changed().await.is_ok()
     }
 }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
-    /// Starts the node from the state in `log` and `ledger`. It takes part in Raft from then on,
-    /// while it may still replay its log. `budget` limits the size of the log.
-    ///
-    /// # Errors
-    /// The settings are invalid, or the log and the ledger are inconsistent.
-    pub async fn start(
-        budget: LogBudget,
-        settings: NodeSettings,
-        log: L,
-        ledger: S,
-        peers: P,
-        clock: Clock,
-    ) -> Result<Self, StartError> {
-        Self::start_with(raft_config(&settings)?, budget, settings, log, ledger, peers, clock).await
+impl<T: NodeTypes> Node<T> {
+    #[must_use]
+    pub fn replica(&self) -> &Arc<Replica<T>> {
+        &self.0.replica
     }
 
-    /// Starts the node without a safeguard, which can lose data. Only for the tests that show why
-    /// each safeguard is needed; absent from release builds.
-    #[cfg(debug_assertions)]
-    #[allow(clippy::missing_errors_doc)]
-    pub async fn start_without(
-        safeguard: super::api::Safeguard,
-        settings: NodeSettings,
-        log: L,
-        ledger: S,
-        peers: P,
-        clock: Clock,
-    ) -> Result<Self, StartError> {
-        let config = super::raft::config::without(safeguard, raft_config(&settings)?);
-        Self::start_with(config, LogBudget::default(), settings, log, ledger, peers, clock).await
+    #[must_use]
+    pub fn health(&self) -> &Arc<Health<T>> {
+        &self.0.health
     }
 
-    async fn start_with(
-        config: Config,
-        log_budget: LogBudget,
-        settings: NodeSettings,
-        log: L,
-        ledger: S,
-        peers: P,
-        clock: Clock,
-    ) -> Result<Self, StartError> {
-        let (log, gate) =
-            startup::prepare::<RT, L, S>(settings.node_id, log, &ledger, clock()).await?;
-        let metrics = Arc::new(Metrics::default());
-        let links = Links::new(peers);
-        let (mut state_machine, applied_end) =
-            StateMachine::<RT, S>::new(ledger.clone(), metrics.clone(), log.failure().clone());
-        let replay = Arc::new(startup::background_replay(&log, &ledger, &gate));
-        let replaying = state_machine.defer(replay.clone(), log.clone());
-        let time = Arc::new(ClusterClock::new(clock, &log.store().integrity()));
-        let health = Arc::new(PeerHealth::new(time.clone(), gate.clone()));
-        let findings = log.store().integrity().findings.unwrap_or_default();
-        health.divergence.restore(settings.node_id, &findings, gate.is_rebuilding());
-        let network = NetworkFactory {
-            links: links.clone(),
-            failure: log.failure().clone(),
-            health: health.clone(),
-            timeouts: settings.call_timeouts(),
-        };
-        let raft =
-            Raft::new(settings.node_id, Arc::new(config), network, log.clone(), state_machine)
-                .await;
-        let raft = raft.map_err(|fatal| match log.failure().get() {
-            Some(error) => StartError::Storage(error),
-            None => StartError::Consensus(fatal.to_string()),
-        })?;
-        let leadership = Leadership::start(raft.server_metrics());
-        time.track_membership(raft.server_metrics());
-        health.silence.track_membership(raft.server_metrics());
-        let target = RaftTarget::new(
-            raft.clone(),
-            leadership.clone(),
-            links.clone(),
-            time.clone(),
-            settings.election_timeout_max,
-            &ledger,
-        );
-        let read_permits = Arc::new(Semaphore::new(limits::READS_WAITING_MAX));
-        let proposer = Proposer::start(
-            target,
-            metrics.clone(),
-            read_permits.clone(),
-            settings.entries_in_flight_max,
-        );
-        let reads = ReadIndexer::new(
-            raft.clone(),
-            leadership.clone(),
-            links.clone(),
-            metrics.clone(),
-            applied_end,
-            read_permits,
-        );
-        let leader_contact = Arc::<LeaderContact<RT>>::default();
-        let isolation = Arc::new(IsolationDetector::new(
-            raft.metrics(),
-            leader_contact.clone(),
-            settings.election_timeout_max,
-        ));
-        drop(TypeConfig::<RT>::spawn(links.clone().track_membership(leadership.clone())));
-        let fitness = Fitness::new(settings.node_id, settings.election_timeout_min);
-        let inner = Inner {
-            settings,
-            log_budget,
-            catch_ups: health.catch_ups.clone(),
-            raft,
-            leadership,
-            log,
-            ledger,
-            metrics,
-            proposer,
-            reads,
-            leader_contact,
-            first_catch_up: FirstCatchUp::default(),
-            time,
-            low_disks: health.low_disks.clone(),
-            links,
-            divergence: health.divergence.clone(),
-            isolation,
-            changing_members: Arc::default(),
-            leader_probe: Default::default(),
-            replay,
-            draining: health.draining.clone(),
-            gate,
-            rebuild_permit: Default::default(),
-            in_step: Mutex::default(),
-            heartbeat_read: Mutex::default(),
-            has_had_leader: AtomicBool::default(),
-            is_cut_off: AtomicBool::default(),
-            fitness: Mutex::new(fitness),
-            started: TypeConfig::<RT>::now(),
-            stopped: Arc::default(),
-        };
-        let node = Self { inner: Arc::new(inner) };
-        node.hold_for_clocks();
-        node.spawn_replay(replaying);
-        node.spawn_background_tasks();
-        Ok(node)
+    #[must_use]
+    pub fn leadership(&self) -> &Arc<Leadership<T>> {
+        &self.0.leadership
+    }
+
+    #[must_use]
+    pub fn membership(&self) -> &Arc<Membership<T>> {
+        &self.0.membership
+    }
+
+    #[must_use]
+    pub fn repair(&self) -> &Arc<Repairer<T>> {
+        &self.0.repair
     }
 
     /// Proposes 1 to `stampede_domain::limits::BATCH_COMMANDS_MAX` validated commands through the
@@ -310,26 +130,26 @@ where
         commands: Vec<Command>,
         mut within: Duration,
     ) -> Result<Submitted, SubmitError> {
-        if self.doubts_ledger() {
-            self.inner.metrics.submits_retry.add(1);
+        if self.health().doubts_ledger() {
+            self.metrics().submits_retry.add(1);
             return Err(SubmitError::Retry {
-                leader: self.other_leader(),
+                leader: self.replica().other_leader(),
                 reason: RetryReason::LedgerDiffers,
             });
         }
         if let Some((leader, reason)) = self.refusal() {
-            self.inner.metrics.submits_retry.add(1);
+            self.metrics().submits_retry.add(1);
             return Err(SubmitError::Retry { leader, reason });
         }
-        if admission::is_new_work(&commands) && self.refuses_new_orders() {
-            self.inner.metrics.submits_retry.add(1);
-            self.inner.metrics.refused_disk_low.add(1);
-            let leader = self.leadership().leader_hint(RetryReason::DiskLow);
+        if admission::is_new_work(&commands) && self.health().refuses_new_orders() {
+            self.metrics().submits_retry.add(1);
+            self.metrics().refused_disk_low.add(1);
+            let leader = self.replica().cluster.leader_hint(RetryReason::DiskLow);
             return Err(SubmitError::Retry { leader, reason: RetryReason::DiskLow });
         }
 
-        let called_at = TypeConfig::<RT>::now();
-        let needed = levels::level_of(&commands);
+        let called_at = ConfigOf::<T>::now();
+        let needed = level_of(&commands);
         if self.level() < needed {
             self.require_level(needed, within).await?;
             // Later batches of a stream may have overtaken this one while it waited.
@@ -340,13 +160,47 @@ where
         }
 
         let is_real = commands.iter().all(|command| command.in_ledger().0.is_none());
-        let refunds = planted::local_refunds(&self.inner.ledger, &commands);
-        let submitted = self.inner.proposer.submit(commands, within, sender).await?;
+        let refunds = planted::local_refunds(self.ledger(), &commands);
+        let submitted = self.replica().proposer.submit(commands, within, sender).await?;
         let submitted = planted::override_replies(submitted, refunds);
         if is_real {
-            self.inner.metrics.answered(&submitted.replies, called_at.elapsed());
+            self.metrics().answered(&submitted.replies, called_at.elapsed());
         }
         Ok(submitted)
+    }
+
+    /// Checks that the cluster has reached `needed`. Levels never fall, so success holds for
+    /// everything that is proposed afterwards.
+    ///
+    /// # Errors
+    /// [`SubmitError::LevelTooLow`]. The error is a retry instead if the cluster does not sell, or
+    /// if this node cannot learn the current level.
+    pub async fn require_level(
+        &self,
+        needed: FeatureLevel,
+        within: Duration,
+    ) -> Result<(), SubmitError> {
+        if self.level() >= needed {
+            return Ok(());
+        }
+        if let Some((leader, reason)) = self.refusal() {
+            return Err(SubmitError::Retry { leader, reason });
+        }
+
+        // The level may have risen in an entry that this node has not applied yet. Catch up, and
+        // check again.
+        self.replica().reads.catch_up(ConfigOf::<T>::now() + within).await.map_err(|error| {
+            match error {
+                ReadError::Retry { leader, reason } => SubmitError::Retry { leader, reason },
+                ReadError::Stopped(reason) => SubmitError::Stopped(reason),
+            }
+        })?;
+
+        let level = self.level();
+        if !level.sells() {
+            return Err(SubmitError::Retry { leader: None, reason: RetryReason::NotFinalized });
+        }
+        Ok(level.require(needed)?)
     }
 
     /// Returns a view of the ledger that is as fresh as `consistency` requires.
@@ -357,137 +211,116 @@ where
         &self,
         consistency: Consistency,
         within: Duration,
-    ) -> Result<Read<S::View>, ReadError> {
-        if self.doubts_ledger() {
-            self.inner.metrics.reads_retry.add(1);
+    ) -> Result<Read<<T::Ledger as LedgerStore>::View>, ReadError> {
+        if self.health().doubts_ledger() {
+            self.metrics().reads_retry.add(1);
             return Err(ReadError::Retry {
-                leader: self.other_leader(),
+                leader: self.replica().other_leader(),
                 reason: RetryReason::LedgerDiffers,
             });
         }
-        if (consistency == Consistency::Linearizable || self.inner.gate.is_rebuilding())
+        if (consistency == Consistency::Linearizable || self.replica().gate.is_rebuilding())
             && let Some((leader, reason)) = self.refusal()
         {
-            self.inner.metrics.reads_retry.add(1);
+            self.metrics().reads_retry.add(1);
             return Err(ReadError::Retry { leader, reason });
         }
         let caught_up = match consistency {
             Consistency::Linearizable => {
-                self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await
+                self.replica().reads.catch_up(ConfigOf::<T>::now() + within).await
             }
             Consistency::Stale => self.wait_for_replay(within).await,
         };
         match &caught_up {
-            Ok(()) => self.inner.metrics.reads_answered.add(1),
-            Err(_) => self.inner.metrics.reads_retry.add(1),
+            Ok(()) => self.metrics().reads_answered.add(1),
+            Err(_) => self.metrics().reads_retry.add(1),
         }
         caught_up?;
-        let view = self.inner.ledger.view();
+        let view = self.ledger().view();
         let index = view.meta().applied.map_or(0, |applied| applied.index);
-        let term = self.inner.raft.server_metrics().borrow_watched().vote.leader_id.term;
+        let term = self.replica().raft.server_metrics().borrow_watched().vote.leader_id.term;
         Ok(Read { view, index, term })
     }
 
     #[must_use]
-    pub fn status_changes(&self) -> StatusChanges<RT> {
-        StatusChanges { metrics: self.inner.raft.metrics() }
+    pub fn status(&self) -> NodeStatus {
+        self.health().status()
+    }
+
+    /// The feature level in force after the entries that this node has applied.
+    #[must_use]
+    pub fn level(&self) -> FeatureLevel {
+        self.replica().level()
+    }
+
+    #[must_use]
+    pub fn status_changes(&self) -> StatusChanges<T> {
+        StatusChanges { metrics: self.replica().raft.metrics() }
     }
 
     /// Waits until the entry at `index` is applied here. Returns false if the node has stopped.
     pub async fn applied(&self, index: u64) -> bool {
-        self.inner.reads.applied(index).await
+        self.replica().reads.applied(index).await
     }
 
     /// State digests after the most recently applied entries, from `from_index` on, oldest first.
     #[must_use]
     pub fn recent_digests(&self, from_index: u64) -> Vec<(u64, StateDigest)> {
-        let mut digests = self.inner.ledger.recent_digests();
+        let mut digests = self.ledger().recent_digests();
         digests.retain(|(index, _)| *index >= from_index);
         digests
     }
 
     #[must_use]
-    pub fn ledger(&self) -> &S {
-        &self.inner.ledger
+    pub fn ledger(&self) -> &T::Ledger {
+        &self.replica().ledger
     }
 
     #[must_use]
     pub fn metrics(&self) -> &Metrics {
-        &self.inner.metrics
+        &self.replica().metrics
     }
 
     /// The first log or ledger failure, which stopped Raft. The status has only its text.
     #[must_use]
     pub fn storage_failure(&self) -> Option<StorageError> {
-        self.inner.log.failure().get()
-    }
-
-    /// Stops Raft because of `error`, and returns the error for the peer whose call found it.
-    pub(super) fn stop_for(&self, error: StorageError) -> PeerError {
-        let why = self.inner.log.failure().record(error);
-        let raft = self.inner.raft.clone();
-        drop(TypeConfig::<RT>::spawn(async move { drop(raft.shutdown().await) }));
-        PeerError::Stopped(why.to_string())
-    }
-
-    /// Sets whether free disk space is below the minimum. Peers learn it from the next responses.
-    pub fn set_disk_low(&self, is_low: bool) {
-        self.inner.low_disks.set_local_low(is_low);
-    }
-
-    /// Whether the current leader rejects new orders, as far as this node knows.
-    #[must_use]
-    pub fn refuses_new_orders(&self) -> bool {
-        let refused_in = self.inner.low_disks.rejecting_term();
-        refused_in.is_some_and(|refused_in| {
-            self.leadership().current().is_some_and(|(_, term)| term == refused_in)
-        })
-    }
-
-    /// Whether this node's ledger differs from the majority's, or from another voter's while no
-    /// majority agrees. The node then serves no requests.
-    #[must_use]
-    pub fn doubts_ledger(&self) -> bool {
-        self.inner.divergence.doubts(self.inner.settings.node_id)
-    }
-
-    pub(super) fn is_running(&self) -> bool {
-        !self.inner.stopped.load(Ordering::Acquire)
+        self.replica().log.failure().get()
     }
 
     /// Whether this node is in repair, or is receiving a snapshot. Calls would wait long for its
     /// ledger, so it refuses them.
     #[must_use]
     pub fn is_far_behind(&self) -> bool {
-        self.inner.gate.is_in_repair() || self.inner.reads.awaits_snapshot()
+        self.replica().gate.is_in_repair() || self.replica().reads.awaits_snapshot()
     }
 
     /// If a call is better sent to another node at once, returns the leader to suggest, and why.
-    pub(super) fn refusal(&self) -> Option<(Option<u64>, RetryReason)> {
-        if self.inner.isolation.is_isolated() || self.inner.gate.is_closed() {
+    fn refusal(&self) -> Option<(Option<u64>, RetryReason)> {
+        if self.health().isolation.is_isolated() || self.replica().gate.is_closed() {
             return Some((None, RetryReason::NoLeader));
         }
-        self.is_far_behind().then(|| (self.other_leader(), RetryReason::CatchingUp))
-    }
-
-    pub(super) fn other_leader(&self) -> Option<u64> {
-        self.leadership().leader().filter(|leader| *leader != self.inner.settings.node_id)
+        self.is_far_behind().then(|| (self.replica().other_leader(), RetryReason::CatchingUp))
     }
 
     /// The settings that the node was started with.
     #[must_use]
     pub fn settings(&self) -> &NodeSettings {
-        &self.inner.settings
+        &self.replica().settings
     }
 
     /// Stops all tasks. The outcome of proposals in flight is unknown to their callers.
     pub async fn shutdown(&self) {
-        self.begin_stop();
-        self.inner.stopped.store(true, Ordering::Release);
-        self.inner.proposer.stop("the node is stopping");
-        self.inner.replay.finish();
+        self.leadership().begin_stop();
+        self.replica().stopped.store(true, Ordering::Release);
+        self.replica().proposer.stop("the node is stopping");
+        self.replica().replay.finish();
         // The result only says whether the task panicked; `status` has the reason.
-        let _ = self.inner.raft.shutdown().await;
-        self.inner.log.save_committed_now();
+        let _ = self.replica().raft.shutdown().await;
+        self.replica().log.save_committed_now();
     }
+}
+
+/// Returns the lowest level at which these commands may be proposed.
+fn level_of(commands: &[Command]) -> FeatureLevel {
+    commands.iter().map(Command::level).fold(FeatureLevel::SELLING, Ord::max)
 }

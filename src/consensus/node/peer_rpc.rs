@@ -16,24 +16,23 @@ use stampede_base::trace::Spans;
 use stampede_domain::{FeatureLevel, limits};
 use stampede_storage::codec::reply_to_proto;
 use stampede_storage::proto::RepairCause;
-use stampede_storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, Vote};
+use stampede_storage::{LedgerMeta, LedgerStore as _, LogPosition, Vote};
 
-use super::Node;
+use super::{Node, level_of};
 use crate::api::{PeerError, RetryReason, SubmitError};
-use crate::peer_link::{PeerLink, Peers};
 use crate::proposer::request::RequestSource;
 use crate::proto::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, FitnessReport, NotInTime,
-    NotLeader, Overloaded, ProposeRequest, ProposeResponse, Proposed, ReadIndexRequest,
-    ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse, propose_response, read_index_response,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, NotInTime, NotLeader, Overloaded,
+    ProposeRequest, ProposeResponse, Proposed, ReadIndexRequest, ReadIndexResponse,
+    SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    propose_response, read_index_response,
 };
 use crate::raft::advance_vote;
 use crate::read_index::RoundError;
 use crate::repair::log_reversion::reversion_error;
 use crate::replica::gate::Phase;
 use crate::types::codec::{self, WireError};
-use crate::types::{Snapshot, TypeConfig, append_checksum, wire};
+use crate::types::{ConfigOf, NodeTypes, Snapshot, SnapshotOf, TypeConfig, append_checksum, wire};
 
 impl From<WireError> for PeerError {
     fn from(error: WireError) -> Self {
@@ -41,14 +40,7 @@ impl From<WireError> for PeerError {
     }
 }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Node<T> {
     /// Handles a leader's pipelined AppendEntries stream. Responses are in request order, and the
     /// stream ends at the first error.
     #[must_use]
@@ -65,14 +57,14 @@ where
         let first = Arc::new(OnceLock::new());
         let first_request = first.clone();
         let node = self.clone();
-        let applied = self.inner.ledger.meta().applied;
+        let applied = self.ledger().meta().applied;
         let requests = requests.then(move |request| {
             let verified = node.verify_append(&request);
             if verified.is_ok() {
                 first_request.get_or_init(|| (request.vote, request.match_index));
                 unanswered_ms.store(request.unanswered_ms, Ordering::Relaxed);
                 if let Some(committed) = &request.leader_commit {
-                    node.inner.first_catch_up.note_commit((committed.term, committed.index));
+                    node.health().first_catch_up.note_commit((committed.term, committed.index));
                 }
             }
             let node = node.clone();
@@ -85,17 +77,17 @@ where
         let requests = requests.scan((), move |(), request| {
             std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok())
         });
-        let heard = self.inner.leader_contact.clone();
-        let time = self.inner.time.clone();
-        let low_disks = self.inner.low_disks.clone();
-        let draining = self.inner.draining.clone();
+        let heard = self.health().leader_contact.clone();
+        let time = self.replica().time.clone();
+        let low_disks = self.health().low_disks.clone();
+        let draining = self.health().draining.clone();
         // Read the repair phase once, when the stream starts. A conflict that was found during a
         // repair may be sent after the repair has finished, and must not start another repair.
-        let gate = self.inner.gate.clone();
-        let is_in_repair = self.inner.gate.phase() != Phase::Trusted;
-        let replay = self.inner.replay.clone();
-        let me = self.inner.settings.node_id;
-        let results = self.inner.raft.stream_append(requests).map(move |result| match result {
+        let gate = self.replica().gate.clone();
+        let is_in_repair = self.replica().gate.phase() != Phase::Trusted;
+        let replay = self.replica().replay.clone();
+        let me = self.replica().id();
+        let results = self.replica().raft.stream_append(requests).map(move |result| match result {
             Ok(mut result) => {
                 let (leader, match_index) = first.get().copied().unwrap_or_default();
                 if let Err(AppendError::HigherVote(own)) = &mut result {
@@ -136,7 +128,7 @@ where
         if append_checksum::is_intact(request) {
             return Ok(());
         }
-        self.inner.metrics.appends_damaged.add(1);
+        self.metrics().appends_damaged.add(1);
         tracing::warn!(
             event = "append_damaged",
             leader = request.vote.unwrap_or_default().node_id,
@@ -152,70 +144,67 @@ where
         &self,
         request: AppendRequest,
         applied: Option<LogPosition>,
-    ) -> Result<AppendEntriesRequest<TypeConfig<RT>>, PeerError> {
-        self.inner.gate.started().await;
+    ) -> Result<AppendEntriesRequest<ConfigOf<T>>, PeerError> {
+        self.replica().gate.started().await;
         let entries = request.entries.iter().filter_map(|entry| entry.position);
-        self.check_leader(
+        self.repair().check_leader(
             request.vote.unwrap_or_default(),
             applied,
             request.previous.into_iter().chain(entries),
         )?;
-        self.inner.gate.learn_member_records(&request.marks)?;
+        self.replica().gate.learn_member_records(&request.marks)?;
         let refuses_new_orders = request.refuses_new_orders;
-        let request = wire::append_from_wire::<RT>(request)?;
-        self.inner.low_disks.record_decision(request.vote.leader_id.term, refuses_new_orders);
+        let request = wire::append_from_wire::<T::Runtime>(request)?;
+        self.health().low_disks.record_decision(request.vote.leader_id.term, refuses_new_orders);
         if let Some(level) = raised_level(&request) {
-            self.pledge(level).await?;
+            self.replica().pledge(level).await?;
         }
-        self.inner.gate.check_peer(request.vote.leader_id.voted_for)?;
+        self.replica().gate.check_peer(request.vote.leader_id.voted_for)?;
         Ok(request)
     }
 
     /// # Errors
     /// See [`PeerError`].
     pub async fn on_vote(&self, request: VoteRequest) -> Result<VoteResponse, PeerError> {
-        self.respond_to_candidate(request, |request| self.inner.raft.vote(request)).await
+        self.respond_to_candidate(request, |request| self.replica().raft.vote(request)).await
     }
 
     /// # Errors
     /// See [`PeerError`].
     pub async fn on_pre_vote(&self, request: VoteRequest) -> Result<VoteResponse, PeerError> {
-        self.respond_to_candidate(request, |request| self.inner.raft.pre_vote(request)).await
+        self.respond_to_candidate(request, |request| self.replica().raft.pre_vote(request)).await
     }
 
     async fn respond_to_candidate<F>(
         &self,
         request: VoteRequest,
-        decide: impl FnOnce(openraft::raft::VoteRequest<TypeConfig<RT>>) -> F,
+        decide: impl FnOnce(openraft::raft::VoteRequest<ConfigOf<T>>) -> F,
     ) -> Result<VoteResponse, PeerError>
     where
         F: Future<
-            Output = Result<
-                openraft::raft::VoteResponse<TypeConfig<RT>>,
-                RaftError<TypeConfig<RT>>,
-            >,
+            Output = Result<openraft::raft::VoteResponse<ConfigOf<T>>, RaftError<ConfigOf<T>>>,
         >,
     {
-        let gate = &self.inner.gate;
+        let gate = &self.replica().gate;
         gate.started().await;
         gate.check_peer(request.vote.unwrap_or_default().node_id)?;
         gate.learn_member_records(&request.mark)?;
-        let request = wire::vote_request_from_wire(request, self.inner.log.vote())?;
+        let request = wire::vote_request_from_wire(request, self.replica().log.vote())?;
         gate.check_vote(request.last_log_id)?;
-        self.inner.divergence.check_candidate(request.vote.leader_id.voted_for)?;
+        self.health().divergence.check_candidate(request.vote.leader_id.voted_for)?;
         // This start was trusted, but the directory may be a copy from before `init`.
-        if self.restored_members().is_some() {
+        if self.replica().restored_members().is_some() {
             return Err(PeerError::Refused("this node waits for `stampede init`".to_owned()));
         }
-        if request.leadership_transfer_from.is_none() && self.hears_leader_again() {
+        if request.leadership_transfer_from.is_none() && self.leadership().hears_leader_again() {
             return Err(PeerError::Refused("this node has a leader".to_owned()));
         }
         let mark = gate.member_record(request.vote.leader_id.voted_for);
         let response = decide(request).await.map_err(stopped)?;
         let response = wire::vote_response_to_wire(
             &response,
-            self.inner.time.local_ms(),
-            self.inner.low_disks.is_local_low(),
+            self.replica().time.local_ms(),
+            self.health().low_disks.is_local_low(),
         );
         Ok(VoteResponse { mark, ..response })
     }
@@ -226,13 +215,13 @@ where
         &self,
         request: TransferLeaderRequest,
     ) -> Result<TransferLeaderResponse, PeerError> {
-        self.inner.gate.started().await;
-        self.inner.gate.check_lead()?;
-        let request = wire::transfer_from_wire::<RT>(request)?;
-        if self.is_replaying() && *request.to_node_id() == self.inner.settings.node_id {
+        self.replica().gate.started().await;
+        self.replica().gate.check_lead()?;
+        let request = wire::transfer_from_wire::<T::Runtime>(request)?;
+        if self.replica().is_replaying() && *request.to_node_id() == self.replica().id() {
             return Err(PeerError::Refused("this node is replaying its log".to_owned()));
         }
-        let response = self.inner.raft.handle_transfer_leader(request).await;
+        let response = self.replica().raft.handle_transfer_leader(request).await;
         let accepted = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;
         if let Err(reason) = &accepted {
             tracing::warn!(event = "leadership_not_taken", %reason, "this node declined a leadership transfer");
@@ -242,14 +231,14 @@ where
 
     /// Whether this node refuses entries and snapshots. The transport then need not receive them.
     pub fn refuses_leaders(&self) -> bool {
-        self.inner.gate.is_closed()
+        self.replica().gate.is_closed()
     }
 
     /// Notes that a snapshot up to `index` is arriving. This node [is far
     /// behind](Self::is_far_behind) until it has applied that index, or the result is dropped.
     #[must_use]
     pub fn expect_snapshot(&self, index: u64) -> Arc<u64> {
-        self.inner.reads.expect_snapshot(index)
+        self.replica().reads.expect_snapshot(index)
     }
 
     /// Installs a fully received `snapshot` of the state that `meta` describes. The ledger store
@@ -261,15 +250,15 @@ where
         &self,
         vote: Option<Vote>,
         meta: &LedgerMeta,
-        snapshot: S::Snapshot,
+        snapshot: SnapshotOf<T>,
     ) -> Result<SnapshotResponse, PeerError> {
-        self.inner.gate.started().await;
+        self.replica().gate.started().await;
         // Wait for the replay, so that `check_snapshot` compares the snapshot with everything that
         // this node has committed.
-        if !self.replayed().await {
+        if !self.replica().replayed().await {
             return Err(PeerError::Stopped("the replay of the log has stopped".to_owned()));
         }
-        self.check_snapshot(vote.unwrap_or_default(), meta, &snapshot).await?;
+        self.repair().check_snapshot(vote.unwrap_or_default(), meta, &snapshot).await?;
         let level = meta.cluster.level;
         let vote = wire::vote_from_wire(vote)?;
         let meta = wire::snapshot_meta(meta)?;
@@ -279,12 +268,12 @@ where
                 "snapshot {meta} is from a later term than its sender's vote {vote}"
             )));
         }
-        self.pledge(level).await?;
-        self.inner.gate.check_peer(vote.leader_id.voted_for)?;
+        self.replica().pledge(level).await?;
+        self.replica().gate.check_peer(vote.leader_id.voted_for)?;
         let response =
-            self.inner.raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
+            self.replica().raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
         let response = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;
-        let own = advance_vote::for_leader(vote, self.inner.settings.node_id, response.vote);
+        let own = advance_vote::for_leader(vote, self.replica().id(), response.vote);
         Ok(SnapshotResponse { vote: Some(wire::vote_to_wire(&own)) })
     }
 
@@ -311,14 +300,14 @@ where
         let not_leader = |leader: Option<u64>| {
             propose_response::Result::NotLeader(NotLeader { leader_id: leader.unwrap_or(0) })
         };
-        if self.doubts_ledger() || self.inner.gate.is_closed() {
+        if self.health().doubts_ledger() || self.replica().gate.is_closed() {
             // This node's ledger is in doubt, so respond as if this node were not the leader.
             return Ok(ProposeResponse { result: Some(not_leader(None)) });
         }
         let spans = Spans::of_forwarded(&request.traceparents);
         let submit = async {
-            self.require_level_of(&commands, within).await?;
-            self.inner.proposer.submit(commands, within, RequestSource::Peer).await
+            self.require_level(level_of(&commands), within).await?;
+            self.replica().proposer.submit(commands, within, RequestSource::Peer).await
         };
         let submitted = spans.clone().scope(submit).await;
         spans.set("stampede.batch_commands", count);
@@ -354,8 +343,8 @@ where
         _request: ReadIndexRequest,
         within: Duration,
     ) -> Result<ReadIndexResponse, PeerError> {
-        let deadline = TypeConfig::<RT>::now() + within;
-        let result = match self.inner.reads.local_read_index(deadline).await {
+        let deadline = ConfigOf::<T>::now() + within;
+        let result = match self.replica().reads.local_read_index(deadline).await {
             Ok(index) => read_index_response::Result::LogIndex(index),
             Err(RoundError::NotLeader) => {
                 read_index_response::Result::NotLeader(NotLeader { leader_id: 0 })
@@ -366,19 +355,10 @@ where
         Ok(ReadIndexResponse { result: Some(result) })
     }
 
-    /// Records a peer's fitness report, and returns this node's.
-    pub fn on_fitness(&self, report: FitnessReport) -> FitnessReport {
-        let peer = report.node_id;
-        self.learn_trusted_time(&report);
-        self.learn_of_divergence(&report);
-        self.fitness().record_pushed_report(report);
-        self.report_for(peer)
-    }
-
     /// Returns the state digest at the requested index as soon as that entry is applied here. The
     /// digest is empty if the entry is not applied in time, or is too old to be remembered.
     ///
-    /// Below feature level 6, a request may stand in for [`Self::on_fitness`].
+    /// Below feature level 6, a request may stand in for [`crate::Health::on_fitness`].
     ///
     /// # Errors
     /// Never fails.
@@ -388,13 +368,12 @@ where
         within: Duration,
     ) -> Result<DigestResponse, PeerError> {
         if let Some(report) = request.fitness {
-            let fitness = Some(self.on_fitness(report));
+            let fitness = Some(self.health().on_fitness(report));
             return Ok(DigestResponse { digest: Bytes::new(), fitness });
         }
 
-        let is_applied = TypeConfig::<RT>::timeout(within, self.applied(request.log_index))
-            .await
-            .unwrap_or(false);
+        let is_applied =
+            ConfigOf::<T>::timeout(within, self.applied(request.log_index)).await.unwrap_or(false);
         let known = if is_applied { self.recent_digests(request.log_index) } else { Vec::new() };
         let held = known.first().filter(|(log_index, _)| *log_index == request.log_index);
         Ok(DigestResponse {

@@ -4,7 +4,6 @@ mod early_reply;
 mod local_refund;
 mod unfenced_block;
 
-use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use stampede_base::planted::{Bug, DiskBug};
 use stampede_domain::{Command, LedgerTime, Reply};
@@ -12,10 +11,9 @@ use stampede_storage::{LedgerStore, LogPosition, LogStore};
 
 pub(crate) use self::local_refund::{local_refunds, override_replies};
 use self::unfenced_block::Blocks;
-use crate::peer_link::Peers;
 use crate::raft::log_store::RaftLog;
 use crate::read_index::ReadIndexer;
-use crate::types::wire;
+use crate::types::{NodeTypes, wire};
 
 /// The state that bugs 1 and 8 need on the leader.
 pub(crate) struct ProposalBugs<S> {
@@ -53,10 +51,8 @@ impl<S: LedgerStore> ProposalBugs<S> {
 }
 
 /// Bug 7: a node that believes that it leads takes its applied index as the read index.
-pub(crate) fn unconfirmed_index<RT: AsyncRuntime, S: LedgerStore, P: Peers>(
-    reads: &ReadIndexer<RT, S, P>,
-) -> Option<u64> {
-    if !Bug::DeposedLeaderReads.is_active() || reads.leadership().my_term().is_none() {
+pub(crate) fn unconfirmed_index<T: NodeTypes>(reads: &ReadIndexer<T>) -> Option<u64> {
+    if !Bug::DeposedLeaderReads.is_active() || reads.cluster().my_term().is_none() {
         return None;
     }
     let applied = reads.applied_end.borrow_watched().saturating_sub(1);

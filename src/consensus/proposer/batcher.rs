@@ -16,8 +16,8 @@ use super::priority_queue::{PriorityQueue, StreamOrder, StreamSlot};
 use super::request::{Request, RequestBatch};
 use super::target::Target;
 use crate::admission::PriorityClass;
+use crate::admission::Throttle;
 use crate::api::RetryReason;
-use crate::health::fitness::Throttle;
 use crate::types::TypeConfig;
 
 pub(crate) struct Batcher<RT: AsyncRuntime> {

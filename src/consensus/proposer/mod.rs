@@ -90,7 +90,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     }
 
     pub(super) fn leads(&self) -> bool {
-        self.target.leadership().my_term().is_some()
+        self.target.cluster().my_term().is_some()
     }
 
     fn queue(&self) -> MutexGuard<'_, Batcher<RT>> {
@@ -251,8 +251,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     /// leader, it simply waited behind other requests.
     fn expiry_reason(&self) -> RetryReason {
         let last_failure = self.queue().last_failure;
-        let leadership = self.target.leadership();
-        let Some(current) = leadership.current() else { return RetryReason::NoLeader };
+        let cluster = self.target.cluster();
+        let Some(current) = cluster.current() else { return RetryReason::NoLeader };
         match last_failure {
             // Report the last failure only if it happened under the current leader. Never report
             // `Overloaded`, because this request was admitted.
@@ -261,7 +261,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             {
                 reason
             }
-            _ if leadership.is_me(current.0) && !self.target.has_quorum_contact() => {
+            _ if cluster.is_me(current.0) && !self.target.has_quorum_contact() => {
                 RetryReason::NoLeader
             }
             _ => RetryReason::NotInTime,
@@ -269,11 +269,11 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     }
 
     fn retry(&self, reason: RetryReason) -> SubmitError {
-        SubmitError::Retry { leader: self.target.leadership().leader_hint(reason), reason }
+        SubmitError::Retry { leader: self.target.cluster().leader_hint(reason), reason }
     }
 
     fn unknown(&self, reason: UnknownReason) -> SubmitError {
-        SubmitError::Unknown { leader: self.target.leadership().leader(), reason }
+        SubmitError::Unknown { leader: self.target.cluster().leader(), reason }
     }
 
     /// Stops forming batches and fails the queued requests. Batches in flight finish by themselves.
@@ -295,13 +295,13 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     }
 
     async fn run(self: Arc<Self>) {
-        let mut leadership = self.target.leadership();
+        let mut cluster = self.target.cluster();
         loop {
             if self.queue().stopped.is_some() {
                 return;
             }
-            let batch = match leadership.current() {
-                Some(leader_term) => self.form_batch(leader_term, leadership.is_me(leader_term.0)),
+            let batch = match cluster.current() {
+                Some(leader_term) => self.form_batch(leader_term, cluster.is_me(leader_term.0)),
                 None => {
                     self.reject_peer_requests();
                     None
@@ -313,12 +313,10 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             }
             let paused_until = self.queue().paused_until;
             let changed = match paused_until {
-                None => {
-                    TypeConfig::<RT>::select2(leadership.changed(), self.changed.notified()).await
-                }
+                None => TypeConfig::<RT>::select2(cluster.changed(), self.changed.notified()).await,
                 Some(until) => {
                     TypeConfig::<RT>::select2(
-                        leadership.changed(),
+                        cluster.changed(),
                         TypeConfig::<RT>::sleep_until(until),
                     )
                     .await
@@ -493,7 +491,7 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     ) {
         // Retry with a new leader at once: a pause would dominate the cost of a leadership
         // transfer.
-        let is_same_leader = self.target.leadership().current() == Some(in_flight.leader_term);
+        let is_same_leader = self.target.cluster().current() == Some(in_flight.leader_term);
         let stopped = self.finish_batch(in_flight, |queue| {
             queue.in_flight_batches.record_failure(in_flight);
             // Check under the same lock as the push: a request queued after the stop would hang.

@@ -2,7 +2,7 @@
 
 use super::priority_queue::Eligibility;
 use crate::admission::PriorityClass;
-use crate::health::fitness::Throttle;
+use crate::admission::Throttle;
 use crate::limits;
 
 /// The commands that each lane may still send, or `None` if the lane is not slowed. A request is

@@ -7,8 +7,8 @@ use stampede_base::planted::SilentBug;
 use super::in_flight::LeaderTerm;
 use super::pacer::Pacer;
 use crate::admission::PriorityClass;
+use crate::admission::Throttle;
 use crate::api::RetryReason;
-use crate::health::fitness::Throttle;
 use crate::limits;
 
 /// Bug 61: once new orders have been held back, their lane gets one command in each interval.

@@ -4,57 +4,57 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use openraft::Raft;
 use openraft::async_runtime::Select2;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::ClientWriteError;
 use openraft::impls::OneshotResponder;
 use openraft::type_config::TypeConfigExt;
-use openraft::{AsyncRuntime, Raft};
 use parking_lot::Mutex;
 use stampede_base::return_if_planted;
 use stampede_base::trace::Spans;
 use stampede_domain::{Command, LedgerTime, Outcome, Refusal, Reply};
+use stampede_storage::CommandBatch;
 use stampede_storage::codec::command_to_proto;
-use stampede_storage::{CommandBatch, LedgerStore};
 use tokio::sync::oneshot;
 
 use super::target::{Attempt, ReturnedCommands, Target};
 use crate::api::RetryReason;
 use crate::clock::ClusterClock;
 use crate::limits;
-use crate::network::Links;
-use crate::peer_link::{LinkError, PeerLink, Peers};
+use crate::peer_link::{LinkError, PeerLink as _};
 use crate::planted::ProposalBugs;
 use crate::proto::{ProposeRequest, ProposeResponse, propose_response};
-use crate::raft::leader_view::{Leadership, has_quorum_contact};
+use crate::raft::cluster_view::{ClusterView, has_quorum_contact};
+use crate::raft::links::Links;
 use crate::raft::state_machine::StateMachine;
-use crate::types::{Batch, TypeConfig, codec};
+use crate::types::{Batch, ConfigOf, NodeTypes, codec};
 
-pub(crate) struct RaftTarget<RT: AsyncRuntime, S: LedgerStore, P: Peers> {
-    pub(crate) raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
-    leadership: Leadership<RT>,
-    pub(crate) links: Arc<Links<P>>,
-    pub(crate) time: Arc<ClusterClock<RT>>,
+pub(crate) struct RaftTarget<T: NodeTypes> {
+    pub(crate) raft: Raft<ConfigOf<T>, StateMachine<T::Runtime, T::Ledger>>,
+    cluster: ClusterView<T::Runtime>,
+    pub(crate) links: Arc<Links<T::Peers>>,
+    pub(crate) time: Arc<ClusterClock<T::Runtime>>,
     pub(crate) last_timestamp: AtomicU64,
     /// How long a leader without quorum contact still counts as the leader.
     pub(crate) lease: Duration,
     /// Commands that the ledger refused for lack of a serial lease, which the leader can extend.
     pub(crate) beyond_lease: Mutex<Vec<Command>>,
-    planted: ProposalBugs<S>,
+    planted: ProposalBugs<T::Ledger>,
 }
 
-impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
+impl<T: NodeTypes> RaftTarget<T> {
     pub(crate) fn new(
-        raft: Raft<TypeConfig<RT>, StateMachine<RT, S>>,
-        leadership: Leadership<RT>,
-        links: Arc<Links<P>>,
-        time: Arc<ClusterClock<RT>>,
+        raft: Raft<ConfigOf<T>, StateMachine<T::Runtime, T::Ledger>>,
+        cluster: ClusterView<T::Runtime>,
+        links: Arc<Links<T::Peers>>,
+        time: Arc<ClusterClock<T::Runtime>>,
         lease: Duration,
-        ledger: &S,
+        ledger: &T::Ledger,
     ) -> Self {
         Self {
             raft,
-            leadership,
+            cluster,
             links,
             time,
             last_timestamp: AtomicU64::new(0),
@@ -87,9 +87,9 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
     }
 }
 
-impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S, P> {
-    fn leadership(&self) -> Leadership<RT> {
-        self.leadership.clone()
+impl<T: NodeTypes> Target<T::Runtime> for RaftTarget<T> {
+    fn cluster(&self) -> ClusterView<T::Runtime> {
+        self.cluster.clone()
     }
 
     fn has_quorum_contact(&self) -> bool {
@@ -115,8 +115,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
 
         // A write has no timeout of its own, and can hang on a leader without a quorum. So also
         // stop waiting when this node loses leadership.
-        let lost = self.leadership().wait_until_lost(*self.raft.node_id(), term);
-        let attempt = match TypeConfig::<RT>::select2(outcome, lost).await {
+        let lost = self.cluster().wait_until_lost(*self.raft.node_id(), term);
+        let attempt = match ConfigOf::<T>::select2(outcome, lost).await {
             Select2::First(Ok(Ok(written))) => {
                 let term = written.log_id.leader_id.term;
                 let replies = written.data;
@@ -148,8 +148,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         spans: &Spans,
         within: Duration,
     ) -> Attempt {
-        let leadership = self.leadership();
-        let Some(member) = leadership.member(leader) else {
+        let cluster = self.cluster();
+        let Some(member) = cluster.member(leader) else {
             return Attempt::NotDone(RetryReason::NoLeader);
         };
 
@@ -163,8 +163,8 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         // A paused leader does not close the connection, so also stop waiting when the leader
         // changes.
         let response = link.propose(request, within);
-        let lost = leadership.wait_until_lost(leader, term);
-        match TypeConfig::<RT>::select2(response, lost).await {
+        let lost = cluster.wait_until_lost(leader, term);
+        match ConfigOf::<T>::select2(response, lost).await {
             Select2::First(Ok(response)) => attempt_from_response(response),
             Select2::First(Err(LinkError::Unreachable(_) | LinkError::Refused(_))) => {
                 Attempt::NotDone(RetryReason::LeaderUnreachable)

@@ -11,7 +11,7 @@ use stampede_domain::{Command, Reply};
 use tokio::sync::oneshot;
 
 use crate::api::RetryReason;
-use crate::raft::leader_view::Leadership;
+use crate::raft::cluster_view::ClusterView;
 
 /// The outcome of one attempt to commit a batch.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(crate) enum Attempt {
 }
 
 pub(crate) trait Target<RT: AsyncRuntime>: Send + Sync + 'static {
-    fn leadership(&self) -> Leadership<RT>;
+    fn cluster(&self) -> ClusterView<RT>;
 
     /// Whether this node, as leader, is in contact with a quorum, without which it commits nothing.
     fn has_quorum_contact(&self) -> bool;

@@ -5,8 +5,7 @@
 //!
 //! A node with a different digest takes itself out of service: it rejects reads and commands, and
 //! steps down if it is the leader. It still replicates the log and votes, which need no ledger, so
-//! the cluster keeps its quorum. From feature level 2, the node then rebuilds itself
-//! (`repair`).
+//! the cluster keeps its quorum. From feature level 2, the node then rebuilds itself (`rebuild`).
 //!
 //! A node may be unable to collect a majority's digests itself. So its peers also tell it what they
 //! have found, and give it no vote.
@@ -20,75 +19,52 @@
 //! keeps them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use futures_util::future::join_all;
-use openraft::AsyncRuntime;
-use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
-use stampede_storage::{LedgerStore, LogStore, StateDigest};
+use stampede_storage::{LedgerStore as _, StateDigest};
 
-use super::inspect::inspect_all;
+use super::Repairer;
 use crate::limits;
 use crate::membership::plan::MemberError;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
-use crate::proto::{DigestRequest, FitnessReport, InspectRequest};
-use crate::types::{Member, Membership, TypeConfig};
+use crate::peer_link::PeerLink as _;
+use crate::proto::{DigestRequest, InspectRequest};
+use crate::types::{ConfigOf, Member, Membership, NodeTypes};
 
-/// Runs until the node stops.
-pub(crate) async fn run<RT, L, S, P>(node: Node<RT, L, S, P>)
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
-    while node.is_running() {
-        let next_round = TypeConfig::<RT>::now() + limits::DIGEST_INTERVAL;
-        compare_digests(&node).await;
-        TypeConfig::<RT>::sleep_until(next_round).await;
+impl<T: NodeTypes> Repairer<T> {
+    /// Runs until the node stops.
+    pub(crate) async fn watch_digests(self: Arc<Self>) {
+        while self.replica.is_running() {
+            let next_round = ConfigOf::<T>::now() + limits::DIGEST_INTERVAL;
+            self.compare_digests().await;
+            ConfigOf::<T>::sleep_until(next_round).await;
+        }
     }
-}
 
-/// Runs one round: compares all members' digests at this node's applied index.
-pub(crate) async fn compare_digests<RT, L, S, P>(node: &Node<RT, L, S, P>)
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
-    let me = node.inner.settings.node_id;
-    let own = node.inner.ledger.meta();
-    let Some(log_index) = own.applied.map(|applied| applied.index) else { return };
-    let membership = node.effective_membership();
-    let leads = node.leadership().my_term().is_some();
-    let held = node.digests_at(log_index, own.digest, &membership).await;
-    // Digests also differ after a fork, and then the minority may be right. So compare the
-    // histories before any node is taken as diverged.
-    let others = if held.values().all(|digest| *digest == own.digest) {
-        BTreeMap::new()
-    } else {
-        inspect_all(node).await
-    };
-    if node.inner.gate.fork().is_some() {
-        return;
+    /// Runs one round: compares all members' digests at this node's applied index.
+    pub(crate) async fn compare_digests(&self) {
+        let me = self.replica.id();
+        let own = self.replica.ledger.meta();
+        let Some(log_index) = own.applied.map(|applied| applied.index) else { return };
+        let membership = self.replica.cluster.membership().membership().clone();
+        let leads = self.replica.cluster.my_term().is_some();
+        let held = self.digests_at(log_index, own.digest, &membership).await;
+        // Digests also differ after a fork, and then the minority may be right. So compare the
+        // histories before any node is taken as diverged.
+        let others = if held.values().all(|digest| *digest == own.digest) {
+            BTreeMap::new()
+        } else {
+            self.inspect_all().await
+        };
+        if self.replica.gate.fork().is_some() {
+            return;
+        }
+        self.health.divergence.record_round(me, log_index, &membership, &held, leads);
+        self.rebuild_if_diverged(&others);
+        self.health.abort_requests_if_diverged();
     }
-    node.inner.divergence.record_round(me, log_index, &membership, &held, leads);
-    node.rebuild_if_diverged(&others);
-    node.abort_requests_if_diverged();
-}
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
     /// On the leader: takes the ledger of `node_id` as the right one, if no majority agrees.
     /// Returns the members whose ledger differs from it, or `None` if there was nothing to decide.
     ///
@@ -99,16 +75,16 @@ where
         node_id: u64,
         dry_run: bool,
     ) -> Result<Option<BTreeSet<u64>>, MemberError> {
-        if self.leader_term().is_none() {
-            return Err(MemberError::NotLeader { leader: self.other_leader() });
+        if self.replica.leader_term().is_none() {
+            return Err(MemberError::NotLeader { leader: self.replica.other_leader() });
         }
-        let membership = self.effective_membership();
+        let membership = self.replica.cluster.membership().membership().clone();
         if !membership.voter_ids().any(|voter| voter == node_id) {
             return Err(MemberError::Unknown(node_id));
         }
 
-        let was_undecided = self.inner.divergence.is_undecided();
-        let own = self.inner.ledger.meta();
+        let was_undecided = self.health.divergence.is_undecided();
+        let own = self.replica.ledger.meta();
         let log_index = own.applied.map_or(0, |applied| applied.index);
         let held = self.digests_at(log_index, own.digest, &membership).await;
         let right = held.get(&node_id).ok_or(MemberError::Silent(node_id))?;
@@ -119,17 +95,13 @@ where
             // Tell the peers even if this node has decided, because one may have missed the choice.
             let choice = InspectRequest { chosen_ledger: Some(node_id), ..Default::default() };
             self.call_others(choice).await;
-            self.inner.divergence.choose(node_id);
-            compare_digests(self).await;
-            if self.inner.divergence.is_undecided() {
+            self.health.divergence.choose(node_id);
+            self.compare_digests().await;
+            if self.health.divergence.is_undecided() {
                 return Err(MemberError::Deadline);
             }
         }
         Ok(was_undecided.then_some(differing))
-    }
-
-    fn effective_membership(&self) -> Membership {
-        self.inner.raft.server_metrics().borrow_watched().membership_config.membership().clone()
     }
 
     /// Returns the members' digests at `log_index`, where this node has `own`. A member that lags
@@ -140,11 +112,11 @@ where
         own: StateDigest,
         membership: &Membership,
     ) -> BTreeMap<u64, StateDigest> {
-        let me = self.inner.settings.node_id;
-        let within = self.inner.settings.scaled(limits::DIGEST_TIMEOUT);
+        let me = self.replica.id();
+        let within = self.replica.settings.scaled(limits::DIGEST_TIMEOUT);
         let ask = |(node_id, member): (&u64, &Member)| {
             let node_id = *node_id;
-            let link = self.inner.links.get(node_id, member);
+            let link = self.replica.links.get(node_id, member);
             async move {
                 let request = DigestRequest { log_index, fitness: None };
                 let response = link.digest(request, within).await.ok()?;
@@ -156,26 +128,5 @@ where
         let digests =
             join_all(membership.nodes().filter(|(node_id, _)| **node_id != me).map(ask)).await;
         digests.into_iter().flatten().chain([(me, own)]).collect()
-    }
-
-    pub(crate) fn learn_of_divergence(&self, report: &FitnessReport) {
-        let gate = &self.inner.gate;
-        // After a fork the minority may be right, and a member that was given up has no say.
-        if gate.fork().is_some() || gate.check_peer(report.node_id).is_err() {
-            return;
-        }
-
-        let me = self.inner.settings.node_id;
-        let leads = self.leadership().my_term().is_some();
-        self.inner.divergence.record_report(me, report, gate.is_rebuilding(), leads);
-        self.abort_requests_if_diverged();
-    }
-
-    /// Aborts the admitted requests, which would otherwise be served from the diverged ledger.
-    fn abort_requests_if_diverged(&self) {
-        if self.doubts_ledger() {
-            self.inner.proposer.abort_waiters();
-            self.inner.reads.abort_waiters();
-        }
     }
 }

@@ -5,30 +5,21 @@
 //! half done.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::Ordering;
+use std::sync::Arc;
 
 use futures_util::future::join_all;
-use openraft::AsyncRuntime;
 use openraft::type_config::TypeConfigExt;
-use stampede_storage::{LedgerStore, LogStore, StorageError};
+use stampede_storage::{LogStore as _, StorageError};
 
+use super::Repairer;
+use super::give_up::{GiveUpError, GiveUpPlan, check};
+use super::survey::Survey;
 use crate::limits;
 use crate::membership::plan::{MemberChange, MemberError};
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{InspectRequest, InspectResponse};
-use crate::repair::give_up::{GiveUpError, GiveUpPlan, check};
-use crate::repair::survey::Survey;
-use crate::types::{Member, TypeConfig};
+use crate::types::{ConfigOf, Member, NodeTypes};
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Repairer<T> {
     /// Gives up `members` for good. It needs no leader, and is idempotent. With `dry_run`, it only
     /// checks the request.
     ///
@@ -39,7 +30,7 @@ where
         members: &BTreeSet<u64>,
         dry_run: bool,
     ) -> Result<GiveUpPlan, GiveUpError> {
-        let gate = &self.inner.gate;
+        let gate = &self.replica.gate;
         gate.started().await;
         let mut was_begun = members.is_subset(&gate.given_up());
         if !was_begun {
@@ -63,12 +54,13 @@ where
         Ok(GiveUpPlan {
             remaining_voters: &voters - &leaving,
             was_begun,
-            is_removed: was_begun && members.iter().all(|node_id| self.was_removed(*node_id)),
+            is_removed: was_begun
+                && members.iter().all(|node_id| self.replica.was_removed(*node_id)),
         })
     }
 
     async fn check_give_up(&self, members: &BTreeSet<u64>) -> Result<(), GiveUpError> {
-        let me = self.inner.settings.node_id;
+        let me = self.replica.id();
         let mut states = BTreeMap::new();
         let mut silent = BTreeSet::new();
         let mut fenced = self.given_up_members();
@@ -104,13 +96,13 @@ where
         check(&survey, &silent, has_branches)
     }
 
-    pub(crate) async fn call_others(
+    pub(super) async fn call_others(
         &self,
         request: InspectRequest,
     ) -> Vec<(u64, Option<InspectResponse>)> {
         let call = |(node_id, member): (u64, Member)| async move {
             let response = self.inspect(node_id, &member, request);
-            let in_time = TypeConfig::<RT>::timeout(limits::GIVE_UP_CALL_TIMEOUT, response).await;
+            let in_time = ConfigOf::<T>::timeout(limits::GIVE_UP_CALL_TIMEOUT, response).await;
             (node_id, in_time.ok().flatten())
         };
         join_all(self.other_members().into_iter().map(call)).await
@@ -118,21 +110,21 @@ where
 
     /// Returns the nodes that an operator has given up, and that no leader has removed yet.
     pub(super) fn given_up_members(&self) -> BTreeSet<u64> {
-        let mut given_up = self.inner.gate.given_up();
+        let mut given_up = self.replica.gate.given_up();
         given_up.retain(|node_id| self.other_members().contains_key(node_id));
         given_up
     }
 
     /// Makes the gate's fences durable. A survey relies on them only from then on.
     pub(super) async fn save_given_up(&self) -> Result<(), StorageError> {
-        let store = self.inner.log.store();
-        let given_up = self.inner.gate.given_up();
+        let store = self.replica.log.store();
+        let given_up = self.replica.gate.given_up();
         if given_up.iter().all(|node_id| store.integrity().given_up.contains(node_id)) {
             return Ok(());
         }
         // Wait until Raft has handled the messages that passed the gate before the fence. An error
         // means that Raft has stopped, and handles no more messages.
-        let _handled = self.inner.raft.with_raft_state(|_| ()).await;
+        let _handled = self.replica.raft.with_raft_state(|_| ()).await;
         store
             .update_integrity(move |record| {
                 record.given_up.extend(given_up);
@@ -144,19 +136,20 @@ where
 
     /// Sends the fences to all peers. On the leader, it also removes the fenced members. Runs until
     /// the node stops.
-    pub(crate) async fn finish_giving_up(self) {
+    pub(crate) async fn finish_giving_up(self: Arc<Self>) {
         let mut logged: BTreeMap<u64, MemberError> = BTreeMap::new();
-        while !self.inner.stopped.load(Ordering::Acquire) {
+        while self.replica.is_running() {
             for member in self.given_up_members() {
                 let request = InspectRequest { give_up: Some(member), ..InspectRequest::default() };
                 self.call_others(request).await;
                 // Only the leader can remove a member. While its proposals are held, it must not
                 // extend its history.
-                if !self.hears_a_majority() || self.holds_proposals() {
+                if !self.health.hears_a_majority() || self.replica.holds_proposals() {
                     continue;
                 }
                 let removal = MemberChange::Remove { node_id: member };
-                let removed = self.change_members(removal, false, limits::CALL_DEADLINE_DEFAULT);
+                let deadline = ConfigOf::<T>::now() + limits::CALL_DEADLINE_DEFAULT;
+                let removed = self.membership.change(removal, false, deadline);
                 let Err(error) = removed.await else { continue };
                 if logged.get(&member) != Some(&error) {
                     tracing::warn!(
@@ -168,7 +161,7 @@ where
                     logged.insert(member, error);
                 }
             }
-            TypeConfig::<RT>::sleep(self.inner.settings.scaled(limits::INSPECT_INTERVAL)).await;
+            ConfigOf::<T>::sleep(self.replica.settings.scaled(limits::INSPECT_INTERVAL)).await;
         }
     }
 }

@@ -3,28 +3,21 @@
 //! openraft assumes that every entry below its commit position matches the leader's. After a fork,
 //! it would therefore acknowledge entries that it does not hold, and splice the two histories.
 
-use openraft::AsyncRuntime;
 use stampede_storage::proto::{Fork, HaltCause};
-use stampede_storage::{LedgerMeta, LedgerStore, LogPosition, LogStore, StorageError, Vote};
+use stampede_storage::{
+    LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, StorageError, Vote,
+};
 
+use super::Repairer;
+use super::history::{self, Comparison};
 use crate::api::PeerError;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{HistoryPoint, InspectRequest};
-use crate::repair::history::{self, Comparison};
-use crate::types::{Member, wire};
+use crate::types::{Member, NodeTypes, SnapshotOf, wire};
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Repairer<T> {
     pub(super) fn record_fork(&self, other_node_id: u64, log_index: u64) -> Result<(), PeerError> {
-        let node_id = self.inner.settings.node_id;
-        self.inner.gate.record_fork(Fork {
+        let node_id = self.replica.id();
+        self.replica.gate.record_fork(Fork {
             node_id,
             other_node_id,
             log_index,
@@ -35,9 +28,9 @@ where
     /// Halts the cluster because the backup target shows another history. The halt works like a
     /// fork.
     pub fn halt(&self, cause: HaltCause) {
-        let node_id = self.inner.settings.node_id;
-        let log_index = self.inner.ledger.meta().applied.map_or(0, |at| at.index);
-        let _closed = self.inner.gate.record_fork(Fork {
+        let node_id = self.replica.id();
+        let log_index = self.replica.ledger.meta().applied.map_or(0, |at| at.index);
+        let _closed = self.replica.gate.record_fork(Fork {
             node_id,
             other_node_id: 0,
             log_index,
@@ -46,7 +39,7 @@ where
     }
 
     pub fn is_halted(&self) -> bool {
-        self.inner.gate.fork().is_some()
+        self.replica.gate.fork().is_some()
     }
 
     /// Checks that this node may follow `leader`, whose log has `positions`. `applied` is any
@@ -59,10 +52,10 @@ where
     ) -> Result<(), PeerError> {
         // Read the commit position before the terms. The terms are then at least as high as the
         // term in which that position was committed.
-        let (committed_in_log, _) = self.inner.log.committed_and_last();
+        let (committed_in_log, _) = self.replica.log.committed_and_last();
         let committed = committed_in_log.max(applied.as_ref().map(wire::log_id_of));
-        let leader_term = self.inner.gate.check_follow(leader.node_id, leader.term)?;
-        let own = self.inner.log.vote();
+        let leader_term = self.replica.gate.check_follow(leader.node_id, leader.term)?;
+        let own = self.replica.log.vote();
         let (Some(committed), Some(own)) = (committed.as_ref().map(wire::position), own) else {
             return Ok(());
         };
@@ -88,14 +81,15 @@ where
         &self,
         leader: Vote,
         meta: &LedgerMeta,
-        snapshot: &S::Snapshot,
+        snapshot: &SnapshotOf<T>,
     ) -> Result<(), PeerError> {
-        let applied = self.inner.ledger.meta().applied;
+        let applied = self.replica.ledger.meta().applied;
         self.check_leader(leader, applied, meta.applied.into_iter())?;
         let Some(index) = applied.map(|at| at.index).min(meta.applied.map(|at| at.index)) else {
             return Ok(());
         };
-        if self.inner.ledger.audit_record(None, index).await.is_ok_and(|record| record.is_none()) {
+        if self.replica.ledger.audit_record(None, index).await.is_ok_and(|record| record.is_none())
+        {
             // This store cannot read single audit records, so the histories cannot be compared.
             return Ok(());
         }
@@ -142,17 +136,48 @@ where
     /// the ledger stops the node. An I/O error may be temporary, so it fails only this comparison.
     pub(super) async fn history_point(
         &self,
-        snapshot: Option<&S::Snapshot>,
+        snapshot: Option<&SnapshotOf<T>>,
         index: u64,
     ) -> Option<HistoryPoint> {
-        let record = self.inner.ledger.audit_record(snapshot, index).await.transpose()?;
+        let record = self.replica.ledger.audit_record(snapshot, index).await.transpose()?;
         match record.and_then(|record| history::point(index, record)) {
             Ok(point) => Some(point),
             Err(error @ StorageError::Corrupt { .. }) if snapshot.is_none() => {
-                self.stop_for(error);
+                self.replica.stop_for(error);
                 None
             }
             Err(_) => None,
         }
+    }
+
+    /// Stops this node's part in the cluster, and makes the halt durable.
+    pub(super) async fn halt_for(&self, fork: Fork) -> Result<(), StorageError> {
+        self.replica.raft.runtime_config().elect(false);
+        self.health.divergence.forget();
+        self.replica.abort_waiters();
+        // Save the fork before logging it, because an operator who sees the log line may stop the
+        // node at once.
+        self.replica.log.store().update_integrity(move |record| record.fork = Some(fork)).await?;
+        if fork.cause() != HaltCause::Nodes {
+            let found_by = fork.node_id;
+            let cause = fork.cause().name();
+            tracing::error!(
+                event = "cluster_halted",
+                found_by,
+                cause,
+                "the backup target knows another history, so the cluster stops: see `stampede \
+                 status`"
+            );
+            return Ok(());
+        }
+        tracing::error!(
+            event = "history_forked",
+            found_by = fork.node_id,
+            other = fork.other_node_id,
+            log_index = fork.log_index,
+            "two nodes have committed different entries, so the cluster stops: keep every data \
+             directory, and run `stampede recover compare`"
+        );
+        Ok(())
     }
 }

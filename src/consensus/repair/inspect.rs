@@ -5,29 +5,29 @@
 //! exchange progress records and any known fork.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
-use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
 use stampede_base::planted::DiskBug;
 use stampede_base::return_if_planted;
-use stampede_storage::{LedgerStore, LogPosition, LogStore, StorageError};
+use stampede_storage::{LedgerStore as _, LogPosition, LogStore as _, StorageError};
 
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
+use super::Repairer;
+use super::survey::{RepairDecision, Survey};
+use crate::peer_link::PeerLink as _;
 use crate::proto::{Floor, InspectRequest, InspectResponse, NodeState, RepairPhase};
-use crate::raft::leader_view::has_recent_ack;
-use crate::repair::survey::{RepairDecision, Survey};
-use crate::types::{Member, TypeConfig, wire};
+use crate::raft::cluster_view::has_recent_ack;
+use crate::types::{ConfigOf, Member, NodeTypes, wire};
 use crate::{limits, planted};
 
 /// A member's response.
-pub(crate) struct Inspected {
-    pub(crate) state: NodeState,
+pub(super) struct Inspected {
+    pub(super) state: NodeState,
     /// The member is known to have the same entries as this node up to this log index.
-    pub(crate) same_entries_through: Option<u64>,
+    pub(super) same_entries_through: Option<u64>,
     /// The nodes that the member has fenced durably.
     given_up: Vec<u64>,
 }
@@ -39,75 +39,61 @@ struct Round {
     given_up: BTreeSet<u64>,
 }
 
-/// Runs until the node stops.
-pub(crate) async fn watch_peers<RT, L, S, P>(node: Node<RT, L, S, P>)
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
-    // openraft publishes the stored membership when its task first runs.
-    let _published = node.inner.raft.with_raft_state(|_| ()).await;
-    // A peer that does not respond must not delay the start for long.
-    let _in_time =
-        TypeConfig::<RT>::timeout(node.inner.settings.election_timeout_max, inspect_all(&node))
-            .await;
-    node.inner.gate.end_start();
-    node.allow_elections();
-    let mut previous_round = None;
-    let mut minimum_votes = BTreeMap::new();
-    while !node.inner.stopped.load(Ordering::Acquire) {
-        if node.hears_leader() {
-            previous_round = None;
-            node.inner.has_had_leader.store(true, Ordering::Relaxed);
-            node.inner.gate.set_waits_for(Vec::new());
-            node.inner.heartbeat_read.lock().restart(false);
-            node.help_silent_members(&mut minimum_votes).await;
-        } else {
-            node.survey(&mut previous_round).await;
+impl<T: NodeTypes> Repairer<T> {
+    /// Runs until the node stops.
+    pub(crate) async fn watch_peers(self: Arc<Self>) {
+        // openraft publishes the stored membership when its task first runs.
+        let _published = self.replica.raft.with_raft_state(|_| ()).await;
+        self.inspect_at_start().await;
+        self.replica.gate.end_start();
+        self.replica.allow_elections();
+        let mut previous_round = None;
+        let mut minimum_votes = BTreeMap::new();
+        while self.replica.is_running() {
+            if self.health.hears_leader() {
+                previous_round = None;
+                self.has_had_leader.store(true, Ordering::Relaxed);
+                self.replica.gate.set_waits_for(Vec::new());
+                self.heartbeat_read.lock().restart(false);
+                self.help_silent_members(&mut minimum_votes).await;
+            } else {
+                self.survey(&mut previous_round).await;
+            }
+            ConfigOf::<T>::sleep(self.replica.settings.scaled(limits::INSPECT_INTERVAL)).await;
         }
-        TypeConfig::<RT>::sleep(node.inner.settings.scaled(limits::INSPECT_INTERVAL)).await;
     }
-}
 
-/// Inspects all other members, and compares their histories with this node's.
-pub(crate) async fn inspect_all<RT, L, S, P>(node: &Node<RT, L, S, P>) -> BTreeMap<u64, Inspected>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
-    let applied_index = node.inner.ledger.meta().applied.map(|applied| applied.index);
-    let history_index = applied_index.filter(|_| node.inner.gate.fork().is_none());
-    let inspect = |(node_id, member): (u64, Member)| async move {
-        let request = InspectRequest { history_index, ..InspectRequest::default() };
-        let response = node.inspect(node_id, &member, request).await?;
-        let same_entries_through = match response.history {
-            Some(theirs) => node.compare_with_peer(node_id, &member, theirs).await,
-            None => None,
+    /// Like [`Self::inspect_all`], but a peer that does not respond cannot delay a start for long.
+    pub(crate) async fn inspect_at_start(&self) {
+        let within = self.replica.settings.election_timeout_max;
+        let _in_time = ConfigOf::<T>::timeout(within, self.inspect_all()).await;
+    }
+
+    /// Inspects all other members, and compares their histories with this node's.
+    pub(super) async fn inspect_all(&self) -> BTreeMap<u64, Inspected> {
+        let applied_index = self.replica.ledger.meta().applied.map(|applied| applied.index);
+        let history_index = applied_index.filter(|_| self.replica.gate.fork().is_none());
+        let inspect = |(node_id, member): (u64, Member)| async move {
+            let request = InspectRequest { history_index, ..InspectRequest::default() };
+            let response = self.inspect(node_id, &member, request).await?;
+            let same_entries_through = match response.history {
+                Some(theirs) => self.compare_with_peer(node_id, &member, theirs).await,
+                None => None,
+            };
+            let given_up = response.given_up.unwrap_or_default().node_ids;
+            Some((node_id, Inspected { state: response.state?, same_entries_through, given_up }))
         };
-        let given_up = response.given_up.unwrap_or_default().node_ids;
-        Some((node_id, Inspected { state: response.state?, same_entries_through, given_up }))
-    };
-    join_all(node.other_members().into_iter().map(inspect)).await.into_iter().flatten().collect()
-}
+        join_all(self.other_members().into_iter().map(inspect))
+            .await
+            .into_iter()
+            .flatten()
+            .collect()
+    }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
     /// Returns the voters and learners of the effective and committed memberships, without this
     /// node.
     pub(super) fn other_members(&self) -> BTreeMap<u64, Member> {
-        let metrics = self.inner.raft.metrics();
+        let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
         let members =
             metrics.committed_membership_config.nodes().chain(metrics.membership_config.nodes());
@@ -119,7 +105,7 @@ where
 
     /// Returns the voter sets of the committed and the effective membership.
     pub(super) fn voter_sets(&self) -> Vec<BTreeSet<u64>> {
-        let metrics = self.inner.raft.metrics();
+        let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
         let both = [&metrics.committed_membership_config, &metrics.membership_config];
         both.into_iter().flat_map(|stored| stored.membership().get_joint_config().clone()).collect()
@@ -132,7 +118,7 @@ where
         member: &Member,
         request: InspectRequest,
     ) -> Option<InspectResponse> {
-        let gate = &self.inner.gate;
+        let gate = &self.replica.gate;
         gate.check_peer(node_id).ok()?;
         let request = InspectRequest {
             node_id: gate.run.node_id,
@@ -140,8 +126,9 @@ where
             fork: gate.fork(),
             ..request
         };
-        let within = self.inner.settings.scaled(limits::INSPECT_TIMEOUT);
-        let response = self.inner.links.get(node_id, member).inspect(request, within).await.ok()?;
+        let within = self.replica.settings.scaled(limits::INSPECT_TIMEOUT);
+        let response =
+            self.replica.links.get(node_id, member).inspect(request, within).await.ok()?;
         // The errors can be ignored: on a fork or an old copy, these calls close the gate
         // themselves.
         let _forked = response.fork.map(|fork| gate.record_fork(fork));
@@ -152,13 +139,13 @@ where
     /// On the leader: gives a minimum vote to each member that waits for one. `minimum_votes`
     /// remembers what each member was sent, so that sending it again needs no new log entry.
     async fn help_silent_members(&self, minimum_votes: &mut BTreeMap<u64, Floor>) {
-        if !self.hears_a_majority() {
+        if !self.health.hears_a_majority() {
             return;
         }
-        let within = self.inner.settings.election_timeout_max;
+        let within = self.replica.settings.election_timeout_max;
         let mut silent = self.other_members();
         silent.retain(|node_id, _| {
-            !has_recent_ack(&self.inner.raft.metrics().borrow_watched(), *node_id, within)
+            !has_recent_ack(&self.replica.raft.metrics().borrow_watched(), *node_id, within)
         });
         let known = &*minimum_votes;
         let help = |(node_id, member): (u64, Member)| async move {
@@ -175,7 +162,7 @@ where
             };
             let request = InspectRequest {
                 floor: Some(minimum_vote),
-                doubts_history: self.doubts_history(),
+                doubts_history: self.replica.doubts_history(),
                 ..InspectRequest::default()
             };
             self.inspect(node_id, &member, request).await;
@@ -187,23 +174,22 @@ where
 
     /// On the leader: commits a blank entry in its own term, and returns the position.
     pub(super) async fn commit_barrier(&self) -> Option<LogPosition> {
-        return_if_planted!(planted::skips_barrier(), planted::last_commit(&self.inner.log));
+        return_if_planted!(planted::skips_barrier(), planted::last_commit(&self.replica.log));
 
-        let within = self.inner.settings.scaled(limits::APPEND_TIMEOUT);
-        let in_time =
-            TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank()).await.ok()?;
+        let within = self.replica.settings.scaled(limits::APPEND_TIMEOUT);
+        let in_time = ConfigOf::<T>::timeout(within, self.replica.raft.write_blank()).await.ok()?;
         let written = in_time.ok()?;
         let at = wire::position(&written.log_id);
         // The write also succeeds if a later leader commits the entry, so check that the term is
         // unchanged.
-        (self.inner.log.term() == at.term).then_some(at)
+        (self.replica.log.term() == at.term).then_some(at)
     }
 
     /// Whether any surveyed log ends with an entry that this node's log does not have.
     pub(super) async fn has_branches(&self, survey: &Survey<'_>) -> Result<bool, StorageError> {
         let logs: Vec<LogPosition> = survey.logs().collect();
         for last in logs {
-            if !self.inner.log.may_contain(last).await? {
+            if !self.replica.log.may_contain(last).await? {
                 return Ok(true);
             }
         }
@@ -213,14 +199,14 @@ where
     /// Runs one round of a survey. If no member's state has changed since the previous round, it
     /// sends the decision to the nodes in repair.
     async fn survey(&self, previous_round: &mut Option<Round>) {
-        let me = self.inner.settings.node_id;
+        let me = self.replica.id();
         let others = self.other_members();
         let voter_sets = self.voter_sets();
         let given_up = self.given_up_members();
-        let heartbeat = self.inner.heartbeat_read.lock().found.clone();
-        let inspected = inspect_all(self).await;
+        let heartbeat = self.heartbeat_read.lock().found.clone();
+        let inspected = self.inspect_all().await;
         let is_fenced_by_all = given_up.iter().all(|node_id| {
-            self.inner.log.store().integrity().given_up.contains(node_id)
+            self.replica.log.store().integrity().given_up.contains(node_id)
                 && inspected.values().all(|other| other.given_up.contains(node_id))
         });
         let mut states: BTreeMap<_, _> =
@@ -240,7 +226,7 @@ where
         if survey.has_given_up_too_many() {
             silent.extend(&given_up);
         }
-        self.inner.gate.set_waits_for(if has_leader { Vec::new() } else { silent });
+        self.replica.gate.set_waits_for(if has_leader { Vec::new() } else { silent });
         if !is_fenced_by_all {
             *previous_round = None;
             return;
@@ -251,7 +237,7 @@ where
         if !is_repeated {
             let may_vouch = |node_id| states.get(&node_id).is_some_and(|it| it.heartbeat_ms > 0);
             let is_wanted = !has_leader && !is_complete && survey.is_majority(may_vouch);
-            self.inner.heartbeat_read.lock().restart(is_wanted);
+            self.heartbeat_read.lock().restart(is_wanted);
             return;
         }
 
@@ -262,7 +248,7 @@ where
         }
         // The read fails if its entry is purged meanwhile. The next round tries again.
         let Ok(has_branches) = self.has_branches(&survey).await else { return };
-        match survey.decision(has_branches).filter(|_| self.inner.gate.fork().is_none()) {
+        match survey.decision(has_branches).filter(|_| self.replica.gate.fork().is_none()) {
             // An absent member may still have the history.
             Some(RepairDecision::HistoryLost) if !is_complete => {}
             Some(decision) => self.send_decision(decision, &survey, &others).await,
@@ -296,7 +282,7 @@ where
             let request = match decision {
                 RepairDecision::MinimumVote(term, at) => InspectRequest {
                     floor: Some(Floor { nonce: state.nonce, term, position: Some(at) }),
-                    doubts_history: self.doubts_history(),
+                    doubts_history: self.replica.doubts_history(),
                     ..Default::default()
                 },
                 RepairDecision::HistoryLost => {

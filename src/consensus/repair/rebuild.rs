@@ -8,24 +8,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use openraft::Instant as _;
 use openraft::type_config::TypeConfigExt;
-use openraft::type_config::alias::InstantOf;
-use openraft::{AsyncRuntime, Instant as _};
-use parking_lot::Mutex;
 use stampede_base::planted::DiskBug;
 use stampede_storage::proto::RepairCause;
-use stampede_storage::{LedgerStore, LogPosition, LogStore};
+use stampede_storage::{LogPosition, LogStore as _};
 
-use super::inspect::{Inspected, inspect_all};
+use super::Repairer;
+use super::inspect::Inspected;
 use crate::limits;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
+use crate::peer_link::PeerLink;
 use crate::proto::{InspectRequest, RepairPhase};
-use crate::types::TypeConfig;
-
-/// On the leader: the node that was last permitted to rebuild, and when. That node does not respond
-/// until it has replaced its stores.
-pub(crate) type RebuildPermit<RT> = Mutex<Option<(u64, InstantOf<TypeConfig<RT>>)>>;
+use crate::types::{ConfigOf, NodeTypes};
 
 /// Asks the members once whether the stopped node `node_id`, whose commit position is `committed`,
 /// may discard its stores.
@@ -41,14 +35,7 @@ pub async fn may_discard(
     responses.into_iter().flatten().any(|response| response.may_discard)
 }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Repairer<T> {
     /// Decides whether the stopped member `node_id` may discard its stores. Only a leader whose
     /// ledger may be copied agrees.
     pub(super) async fn permit_rebuild(
@@ -57,14 +44,14 @@ where
         committed: Option<LogPosition>,
     ) -> bool {
         let can_supply = || {
-            self.hears_a_majority()
-                && self.inner.divergence.may_copy_ledger(self.inner.settings.node_id)
+            self.health.hears_a_majority()
+                && self.health.divergence.may_copy_ledger(self.replica.id())
         };
         if !can_supply() {
             return false;
         }
-        let permit_before = *self.inner.rebuild_permit.lock();
-        let others = inspect_all(self).await;
+        let permit_before = *self.rebuild_permit.lock();
+        let others = self.inspect_all().await;
         let is_starting = |other: &u64| {
             *other != node_id
                 && self.other_members().contains_key(other)
@@ -75,11 +62,11 @@ where
                 is_starting(&other) && since.elapsed() < limits::REBUILD_START_MAX
             });
         {
-            let mut permit = self.inner.rebuild_permit.lock();
+            let mut permit = self.rebuild_permit.lock();
             if (is_busy || *permit != permit_before) && !DiskBug::RepairTogether.is_active() {
                 return false;
             }
-            *permit = Some((node_id, TypeConfig::<RT>::now()));
+            *permit = Some((node_id, ConfigOf::<T>::now()));
         }
         let Some(barrier) = self.commit_barrier().await else { return false };
         if let Some(committed) = committed {
@@ -100,10 +87,10 @@ where
     /// Restarts this node for a rebuild if its ledger has diverged. A majority of the voters must
     /// have correct ledgers and the same entries as this node. Until the restart, this node still
     /// votes and replicates.
-    pub(crate) fn rebuild_if_diverged(&self, others: &BTreeMap<u64, Inspected>) {
-        let me = self.inner.settings.node_id;
-        let diverged = self.inner.divergence.diverged();
-        let Some(log_index) = self.inner.divergence.diverged_at(me) else { return };
+    pub(super) fn rebuild_if_diverged(&self, others: &BTreeMap<u64, Inspected>) {
+        let me = self.replica.id();
+        let diverged = self.health.divergence.diverged();
+        let Some(log_index) = self.health.divergence.diverged_at(me) else { return };
         let is_sound = |node_id: &&u64| {
             !diverged.contains(node_id)
                 && others.get(node_id).is_some_and(|it| it.same_entries_through >= Some(log_index))
@@ -114,12 +101,13 @@ where
             .all(|voters| 2 * voters.iter().filter(is_sound).count() > voters.len());
         let is_next = diverged.first() == Some(&me)
             && others.values().all(|other| other.state.phase() == RepairPhase::None);
-        let is_allowed = self.inner.log.store().repair_policy().automatic && self.level().sells();
-        let follows = self.hears_leader() && self.leadership().my_term().is_none();
+        let is_allowed =
+            self.replica.log.store().repair_policy().automatic && self.replica.level().sells();
+        let follows = self.health.hears_leader() && self.replica.cluster.my_term().is_none();
         if is_allowed && follows && has_majority && (is_next || DiskBug::RepairTogether.is_active())
         {
             let detail = format!("the ledger differs from the majority's at log index {log_index}");
-            self.inner.gate.demand_repair(RepairCause::Divergence, detail);
+            self.replica.gate.demand_repair(RepairCause::Divergence, detail);
         }
     }
 }

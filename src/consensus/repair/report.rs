@@ -1,6 +1,8 @@
 //! State of a node's repairs, for its status, readiness and metrics.
 
-use stampede_storage::proto::{Fork, Repair, RepairCause};
+use stampede_storage::proto::{Fork, Repair};
+
+use crate::api::CurrentRepair;
 
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct RepairReport {
@@ -11,17 +13,4 @@ pub struct RepairReport {
     pub fork: Option<Fork>,
     /// The members that an operator has given up, removed or not.
     pub given_up: Vec<u64>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CurrentRepair {
-    pub cause: RepairCause,
-    pub detail: String,
-    /// True while the node neither votes nor acknowledges entries. False once it is catching up.
-    pub is_waiting: bool,
-    /// While there is no leader: the members that do not respond. Members that are given up are
-    /// listed only if the remaining voters are no majority.
-    pub waits_for: Vec<u64>,
-    /// All remaining members respond, and none has all entries that may have been acknowledged.
-    pub is_history_lost: bool,
 }

@@ -2,45 +2,36 @@
 
 use std::sync::atomic::Ordering;
 
-use openraft::AsyncRuntime;
 use openraft::raft::VoteRequest;
-use stampede_storage::{LedgerStore, LogStore};
+use stampede_storage::{LedgerStore as _, LogStore as _};
 
+use super::Repairer;
+use super::report::RepairReport;
 use crate::api::PeerError;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
 use crate::proto::{Floor, GivenUp, InspectRequest, InspectResponse, NodeState, RepairPhase};
-use crate::repair::report::RepairReport;
 use crate::replica::gate::Phase;
-use crate::types::{log_id, vote, wire};
+use crate::types::{NodeTypes, log_id, vote, wire};
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Repairer<T> {
     /// A node responds in every state, so that the others can repair it or learn of a fork.
     pub async fn on_inspect(&self, request: InspectRequest) -> Result<InspectResponse, PeerError> {
-        let gate = &self.inner.gate;
+        let gate = &self.replica.gate;
         gate.check_peer(request.node_id)?;
         if let Some(member) = request.give_up {
             gate.give_up(member);
         }
         // Read the fences before the node's state. The caller then knows that the fenced members
         // can no longer change the reported state.
-        let given_up = GivenUp { node_ids: self.inner.log.store().integrity().given_up };
+        let given_up = GivenUp { node_ids: self.replica.log.store().integrity().given_up };
         // The errors can be ignored: on a fork or an old copy, these calls close the gate
         // themselves.
         let _forked = request.fork.map(|fork| gate.record_fork(fork));
         let _is_old_copy = gate.learn_member_records(&request.mark);
         if let Some(node_id) = request.chosen_ledger {
-            self.inner.divergence.choose(node_id);
+            self.health.divergence.choose(node_id);
         }
         if request.doubts_history {
-            self.doubt_history().await.map_err(|error| self.stop_for(error))?;
+            self.doubt_history().await.map_err(|error| self.replica.stop_for(error))?;
         }
         if gate.phase() != Phase::Trusted {
             if let Some(minimum_vote) = request.floor
@@ -56,7 +47,7 @@ where
                 );
             }
         }
-        let applied = self.inner.ledger.meta().applied.map(|applied| applied.index);
+        let applied = self.replica.ledger.meta().applied.map(|applied| applied.index);
         let history = match request.history_index.min(applied) {
             Some(index) => self.history_point(None, index).await,
             None => None,
@@ -82,32 +73,32 @@ where
         let position = minimum_vote
             .position
             .ok_or_else(|| PeerError::Refused("the minimum vote has no position".to_owned()))?;
-        if self.inner.log.term() < minimum_vote.term {
+        if self.replica.log.term() < minimum_vote.term {
             let mut own = VoteRequest::new(
-                vote(minimum_vote.term, self.inner.settings.node_id, false),
+                vote(minimum_vote.term, self.replica.id(), false),
                 Some(log_id(u64::MAX, 0)),
             );
             // As in a transfer, Raft then grants the vote even while a leader's lease is running.
-            own.leadership_transfer_from = self.inner.log.vote();
-            self.inner
+            own.leadership_transfer_from = self.replica.log.vote();
+            self.replica
                 .raft
                 .vote(own)
                 .await
                 .map_err(|error| PeerError::Stopped(error.to_string()))?;
         }
-        if self.inner.log.term() < minimum_vote.term {
+        if self.replica.log.term() < minimum_vote.term {
             return Err(PeerError::Refused(
                 "the term of the minimum vote is not saved yet".to_owned(),
             ));
         }
-        self.inner.gate.start_catching_up(wire::log_id_of(&position));
+        self.replica.gate.start_catching_up(wire::log_id_of(&position));
         Ok(())
     }
 
     pub(super) fn node_state(&self) -> NodeState {
-        let gate = &self.inner.gate;
-        let log = &self.inner.log;
-        let me = self.inner.settings.node_id;
+        let gate = &self.replica.gate;
+        let log = &self.replica.log;
+        let me = self.replica.id();
         let phase = match gate.phase() {
             Phase::Waiting => RepairPhase::Waiting,
             Phase::CatchingUp(_) => RepairPhase::CatchingUp,
@@ -115,7 +106,7 @@ where
         };
         let repair = gate.repair.as_ref().filter(|_| phase != RepairPhase::None);
         let (committed, last) = log.committed_and_last();
-        let applied = self.inner.ledger.meta().applied.as_ref().map(wire::log_id_of);
+        let applied = self.replica.ledger.meta().applied.as_ref().map(wire::log_id_of);
         let last = last.max(applied).as_ref().map(wire::position);
         let terms =
             [log.term(), last.map_or(0, |last| last.term), repair.map_or(0, |repair| repair.term)];
@@ -134,12 +125,12 @@ where
             had_synced: repair.and_then(|repair| repair.synced),
             committed_entries: acknowledged.fold(committed_here, u64::max),
             is_voter: self.voter_sets().iter().any(|voters| voters.contains(&me)),
-            leads: self.hears_a_majority(),
+            leads: self.health.hears_a_majority(),
             is_rebuilding: gate.is_rebuilding(),
-            doubts_history: self.doubts_history(),
+            doubts_history: self.replica.doubts_history(),
             heartbeat_ms: self.heartbeat_ms(),
             has_just_rebooted: gate.repair.is_some()
-                && !self.inner.has_had_leader.load(Ordering::Relaxed),
+                && !self.has_had_leader.load(Ordering::Relaxed),
             written_heartbeat_ms,
             heartbeat: heartbeat.into(),
         }
@@ -148,10 +139,10 @@ where
     /// Returns the state of this node's repairs. It reports a halt only once the halt is durable,
     /// because an operator may stop the node at once, and `recover` must then find the halt in the
     /// data directory.
-    pub fn repair_report(&self) -> RepairReport {
-        let durable = self.inner.log.store().integrity();
+    pub fn report(&self) -> RepairReport {
+        let durable = self.replica.log.store().integrity();
         RepairReport {
-            current: self.inner.gate.current_repair(),
+            current: self.replica.gate.current_repair(),
             history: durable.repairs,
             fork: durable.fork,
             given_up: durable.given_up,

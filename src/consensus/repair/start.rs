@@ -10,13 +10,13 @@ use stampede_storage::{LedgerStore, LogStore, StorageError};
 
 use crate::raft::log_store::RaftLog;
 use crate::replica::gate::{Gate, Run};
-use crate::types::TypeConfig;
+use crate::types::{ConfigOf, NodeTypes};
 
 /// Records this start durably, and returns the gate of the new run.
-pub(crate) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
+pub(crate) async fn begin_run<T: NodeTypes>(
     node_id: u64,
-    log: &RaftLog<L>,
-    ledger: &S,
+    log: &RaftLog<T::Log>,
+    ledger: &T::Ledger,
     now_ms: u64,
 ) -> Result<Arc<Gate>, StorageError> {
     let store = log.store();
@@ -35,7 +35,7 @@ pub(crate) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
         }
     };
     store.update_integrity(begin).await?;
-    let nonce = random_nonce(RT::thread_rng());
+    let nonce = random_nonce(T::Runtime::thread_rng());
     let run = Run { node_id, nonce, starts: store.integrity().starts };
 
     if let Some(repair) = &repair {
@@ -47,7 +47,7 @@ pub(crate) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
             detail,
             "this node may have lost data: it does not vote until that is safe"
         );
-        drop_replaced_entries::<RT, L, S>(log, ledger).await?;
+        drop_replaced_entries::<T>(log, ledger).await?;
     }
 
     let log = log.clone();
@@ -85,16 +85,16 @@ fn random_nonce(mut source: impl rand::Rng) -> u64 {
 ///
 /// For example, a disk that loses a truncation brings back entries that a later leader had
 /// replaced. openraft continues the emptied log after the ledger's last entry.
-async fn drop_replaced_entries<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
-    log: &RaftLog<L>,
-    ledger: &S,
+async fn drop_replaced_entries<T: NodeTypes>(
+    log: &RaftLog<T::Log>,
+    ledger: &T::Ledger,
 ) -> Result<(), StorageError> {
     let Some(applied) = ledger.meta().applied else { return Ok(()) };
     if log.may_contain(applied).await? {
         return Ok(());
     }
     let truncated =
-        RaftLogStorage::<TypeConfig<RT>>::truncate_after(&mut log.clone(), log.purged()).await;
+        RaftLogStorage::<ConfigOf<T>>::truncate_after(&mut log.clone(), log.purged()).await;
     truncated.map_err(|error| StorageError::Io {
         operation: "truncate the log",
         cause: error.to_string(),

@@ -1,8 +1,8 @@
 //! The gate in front of Raft: decides which messages a node may still act on.
 //!
 //! Every Raft RPC passes it, in both directions. It closes at once on evidence of an old copy or a
-//! fork; `repair` then makes the evidence durable. It also fences the members that an
-//! operator has given up.
+//! fork; `repair` then makes the evidence durable. It also fences the members that an operator
+//! has given up.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,8 +12,7 @@ use stampede_base::return_if_planted;
 use stampede_storage::proto::{Fork, MemberMark, Repair, RepairCause};
 use tokio::sync::Semaphore;
 
-use crate::api::PeerError;
-use crate::repair::report::CurrentRepair;
+use crate::api::{CurrentRepair, PeerError};
 use crate::types::LogId;
 
 /// The identity of one run of a node, which lasts from a start until the process ends.

@@ -5,56 +5,46 @@
 //! all members to the cluster, because an empty node cannot safely be bound once there is a leader.
 //! The restored node then wins its first election, and sends them its snapshot.
 
-use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt;
+use stampede_storage::LedgerStore as _;
 use stampede_storage::offline::is_restore_vote;
 use stampede_storage::proto::MemberNode;
-use stampede_storage::{LedgerStore, LogStore};
 
+use super::Replica;
 use crate::api::InitError;
 use crate::limits;
-use crate::node::Node;
-use crate::peer_link::{PeerLink, Peers};
-use crate::types::{TypeConfig, Vote, wire};
+use crate::types::{ConfigOf, NodeTypes, Vote, wire};
 
 /// Whether this is still the vote that a restore wrote.
 pub(crate) fn awaits_init(vote: &Vote) -> bool {
     is_restore_vote(wire::vote_to_wire(vote))
 }
 
-impl<RT, L, S, P> Node<RT, L, S, P>
-where
-    RT: AsyncRuntime,
-    L: LogStore,
-    S: LedgerStore,
-    P: Peers,
-    P::Link: PeerLink<Snapshot = S::Snapshot>,
-{
+impl<T: NodeTypes> Replica<T> {
     /// The members that the restore recorded, if this node holds a restored ledger and still waits
-    /// for [`Self::initialize`].
+    /// for [`Node::initialize`](crate::Node::initialize).
     #[must_use]
     pub fn restored_members(&self) -> Option<Vec<MemberNode>> {
-        if !awaits_init(&self.inner.raft.metrics().borrow_watched().vote) {
+        if !awaits_init(&self.raft.metrics().borrow_watched().vote) {
             return None;
         }
-        Some(self.inner.ledger.meta().membership?.membership?.nodes)
+        Some(self.ledger.meta().membership?.membership?.nodes)
     }
 
     /// Starts the first election, and returns once this node has voted for itself.
     pub(crate) async fn start_restored_cluster(&self) -> Result<(), InitError> {
-        self.inner.raft.runtime_config().elect(true);
-        self.inner
-            .raft
+        self.raft.runtime_config().elect(true);
+        self.raft
             .trigger()
             .elect(false)
             .await
             .map_err(|fatal| InitError::Stopped(fatal.to_string()))?;
         while self.restored_members().is_some() {
-            if let Err(fatal) = &self.inner.raft.metrics().borrow_watched().running_state {
+            if let Err(fatal) = &self.raft.metrics().borrow_watched().running_state {
                 return Err(InitError::Stopped(fatal.to_string()));
             }
-            TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
+            ConfigOf::<T>::sleep(limits::RAFT_POLL_INTERVAL).await;
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
-//! openraft's type configuration. Only the async runtime stays generic, so that the simulation runs
-//! the same code.
+//! The type parameters of a node, and openraft's type configuration. In the latter only the async
+//! runtime stays generic, so that the simulation runs the same code.
 
 pub(crate) mod append_checksum;
 pub(crate) mod codec;
@@ -23,7 +23,22 @@ use stampede_base::trace::Spans;
 use stampede_domain::{FeatureLevel, Reply};
 use stampede_storage::codec::payload_checksum;
 use stampede_storage::proto::log_entry;
-use stampede_storage::{ClusterCommand, CommandBatch};
+use stampede_storage::{ClusterCommand, CommandBatch, LedgerStore, LogStore};
+
+use crate::peer_link::{PeerLink, Peers};
+
+/// The types that a node is made of. Production has one set, and the simulation another.
+pub trait NodeTypes: 'static {
+    type Runtime: AsyncRuntime;
+    type Log: LogStore;
+    type Ledger: LedgerStore;
+    type Peers: Peers<Link: PeerLink<Snapshot = SnapshotOf<Self>>>;
+}
+
+/// openraft's configuration for a node, which also gives access to its runtime.
+pub(crate) type ConfigOf<T> = TypeConfig<<T as NodeTypes>::Runtime>;
+pub(crate) type InstantOf<T> = <<T as NodeTypes>::Runtime as AsyncRuntime>::Instant;
+pub(crate) type SnapshotOf<T> = <<T as NodeTypes>::Ledger as LedgerStore>::Snapshot;
 
 /// Standard Raft: at most one leader per term.
 pub(crate) type LeaderId = leader_id_std::LeaderId<u64, u64>;

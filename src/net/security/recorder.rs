@@ -8,13 +8,13 @@ use std::sync::Arc;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use stampede_consensus::{AsyncRuntime, MemberError, Node, PeerLink, Peers};
+use stampede_consensus::{MemberError, Node, NodeTypes};
 use stampede_domain::caller::{CredentialId, ShortText};
 use stampede_domain::{Caller, LedgerTime};
+use stampede_storage::ClusterCommand;
 use stampede_storage::access::AccessState;
 use stampede_storage::access::certificates::SeenCertificate;
 use stampede_storage::access::life_cycle::LifeCycleChange;
-use stampede_storage::{ClusterCommand, LedgerStore, LogStore};
 
 use super::revocable::{Basis, Grant};
 use crate::errors::repeats::Repeats;
@@ -58,14 +58,7 @@ struct Use {
 }
 
 impl Recorder {
-    pub fn for_node<RT, L, S, P>(node: &Node<RT, L, S, P>) -> Self
-    where
-        RT: AsyncRuntime,
-        L: LogStore,
-        S: LedgerStore,
-        P: Peers,
-        P::Link: PeerLink<Snapshot = S::Snapshot>,
-    {
+    pub fn for_node(node: &Node<impl NodeTypes>) -> Self {
         let node = node.clone();
         Self::new(Box::new(move |command| {
             let node = node.clone();

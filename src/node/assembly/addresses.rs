@@ -154,6 +154,7 @@ async fn wait_until_superseded(
     named: &ConfiguredMembers,
 ) {
     let mut logged = None;
+    let membership = node.membership();
     loop {
         // Ask the members that use the addresses in their logs. Such a member's membership
         // supersedes the offline change in two cases: the membership is newer than the change, or
@@ -170,7 +171,7 @@ async fn wait_until_superseded(
         match superseding.max() {
             Some(index) if node.ledger().meta().membership_index() >= index => return,
             Some(_) => {}
-            None => match node.record_addresses(&change.nodes, CALL_DEADLINE_DEFAULT).await {
+            None => match membership.record_addresses(&change.nodes, CALL_DEADLINE_DEFAULT).await {
                 Ok(()) => return,
                 Err(MemberError::NotLeader { .. }) => {}
                 Err(error) if logged.as_ref() == Some(&error) => {}

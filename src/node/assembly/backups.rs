@@ -72,7 +72,7 @@ pub(super) fn start(
         })?,
         check_interval: config.backup.check_interval,
         data_dir: Some(config.node.data_dir.clone()),
-        is_halted: Box::new(move || node.is_halted() || leases.is_held()),
+        is_halted: Box::new(move || node.repair().is_halted() || leases.is_held()),
         problems: running.lifecycle.backup_problems(),
     };
     threads::spawn("backup", closed, async move || schedule.run(&settings).await)?;

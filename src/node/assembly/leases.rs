@@ -15,7 +15,7 @@ use super::{RunningNode, new_cluster, threads};
 
 /// Keeps a node that has a target from proposing, until the guard has compared its history.
 pub(super) fn hold(config: &Config, node: &ClusterNode) {
-    node.hold_proposals(!config.backup.target.is_empty());
+    node.replica().hold_proposals(!config.backup.target.is_empty());
 }
 
 /// Runs the lease keeper and the history guard until `closed`. Returns `admin` with access to their

@@ -139,7 +139,7 @@ pub async fn run(
         biased;
         opened = Ports::open(loaded, log, &running, secrets, features, clients) => opened,
         // Replaying the log can take a long time, so a stop request interrupts it.
-        _reason = requests.next(), if running.node.is_replaying() => {
+        _reason = requests.next(), if running.node.replica().is_replaying() => {
             run_marker::remove(running.data.path());
             let within = config.node.shutdown_timeout;
             return tokio::time::timeout(within, running.node.shutdown()).await.map_err(|_| not_stopped(within).into());
@@ -349,7 +349,7 @@ async fn serve_until_stop(
     requests: &mut StopRequests,
 ) -> Result<(&'static str, Ports), Failure> {
     let seen = ports.status_watcher();
-    let mut changes = std::pin::pin!(running.node.role_changes());
+    let mut changes = std::pin::pin!(running.node.health().role_changes());
     let mut storage_errors = running.storage_error.subscribe();
     let mut before = running.node.status();
     // Other changes are polled, because waking this thread for each log entry is expensive.
@@ -362,7 +362,7 @@ async fn serve_until_stop(
             // A storage error is fatal, whichever request hit it.
             Ok(()) = storage_errors.changed() => false,
             reason = requests.next() => return Ok((reason, ports)),
-            ban = running.identity.banned() => return Err(join::banned_at(ban, running.node.restored_members().is_some())),
+            ban = running.identity.banned() => return Err(join::banned_at(ban, running.node.replica().restored_members().is_some())),
             failure = ports.failed() => return Err(failure),
             failure = &mut displaced => return Err(failure),
             changed = changes.next() => changed.is_some(),
@@ -386,7 +386,7 @@ impl RunningNode {
     async fn stop(&self, ports: &mut Ports, within: Duration) -> Result<(), Failure> {
         let begun = Instant::now();
         self.lifecycle.stopping();
-        self.node.begin_stop();
+        self.node.leadership().begin_stop();
 
         let half_time = begun + within / 2;
         let traffic_moved = timeout_at(half_time, ports.readiness.wait_for_balancer());
@@ -500,7 +500,7 @@ impl LeadershipTransfer for RunningNode {
     }
 
     fn hears_a_majority(&self) -> bool {
-        self.node.hears_a_majority()
+        self.node.health().hears_a_majority()
     }
 
     fn attempt_timeout(&self) -> Duration {
@@ -508,6 +508,6 @@ impl LeadershipTransfer for RunningNode {
     }
 
     async fn transfer_leader(&self, within: Duration) -> Result<u64, TransferError> {
-        self.node.transfer_leader(None, within).await
+        self.node.leadership().transfer_leader(None, within).await
     }
 }

@@ -35,7 +35,7 @@ impl Observed for ClusterNode {
     }
 
     fn unheard_voters(&self) -> usize {
-        self.unheard_voters()
+        self.health().unheard_voters()
     }
 
     fn access(&self) -> Arc<stampede_storage::access::AccessState> {
@@ -43,11 +43,11 @@ impl Observed for ClusterNode {
     }
 
     fn repairs(&self) -> RepairReport {
-        self.repair_report()
+        self.repair().report()
     }
 
     fn fitness_status(&self) -> FitnessStatus {
-        self.fitness().status()
+        self.health().fitness().status()
     }
 
     fn quotas(&self, portals: &[PortalName]) -> Result<Vec<Quota>, StorageError> {
@@ -169,27 +169,28 @@ pub(super) fn complete_status(
         findings.problems.extend(
             backup_problems.first().map(|failure| backups::problem(status.node_id, failure)),
         );
-        let doubts_history = node.doubts_history();
+        let doubts_history = node.replica().doubts_history();
         findings.problems.extend(leases.problems(
             status.node_id,
             status.hears_leader,
             doubts_history,
         ));
         // Before its first catch-up, a node may be at any earlier level than its cluster.
-        if node.has_caught_up() {
+        if node.health().has_caught_up() {
             findings.problems.extend(level::problem(node.level()));
         }
 
+        let health = node.health();
         let measured = node.fitness_status();
         let slowness = fitness::slowness(status.node_id, &measured);
         // Without a leader, the node's slowness is only a symptom.
         findings.problems.extend(slowness.filter(|_| status.hears_leader));
-        findings.problems.extend(node.fitness().peers_catching_up().map(fitness::catching_up));
+        findings.problems.extend(health.fitness().peers_catching_up().map(fitness::catching_up));
         let failure = leases.write_failure.lock().clone().filter(|_| measured.lacks_target);
         findings.problems.extend(failure.map(|it| fitness::lack_of_target(status.node_id, it)));
-        let routes: Vec<_> = node.fitness().lacking_routes().cloned().collect();
+        let routes: Vec<_> = health.fitness().lacking_routes().map(ToString::to_string).collect();
         findings.problems.extend(fitness::lack_of_routes(status.node_id, &routes));
-        let slow_voters = node.fitness().voters_that_endanger_an_election();
+        let slow_voters = health.fitness().voters_that_endanger_an_election();
         let timeout = node.settings().election_timeout_min;
         findings.problems.extend(fitness::election_in_doubt(&slow_voters, timeout));
         if let Some(clocks) = node.status().clocks {
@@ -197,7 +198,7 @@ pub(super) fn complete_status(
             findings.problems.extend(clocks::problem(clocks, ledger_time_ms.unsigned_abs()));
         }
         if status.draining
-            && let Some(why) = node.why_no_successor(None)
+            && let Some(why) = node.leadership().why_no_successor(None)
         {
             findings.problems.push(fitness::lack_of_successor(status.node_id, &why));
         }

@@ -259,7 +259,7 @@ fn serve_peers(
 /// Waits until the ledger is back at its state before the restart, as the outer ports require.
 /// During the replay, the node already votes and appends through the peer port.
 async fn wait_for_ledger(running: &RunningNode) -> Result<(), Failure> {
-    if !running.node.replayed().await {
+    if !running.node.replica().replayed().await {
         return Err(running.fatal(&running.node.status()));
     }
 
@@ -504,7 +504,7 @@ fn watch_disk_space(
     let node = running.node.clone();
     let data = running.data.clone();
     let watching = FreeSpaceWatch::new(minimum_free.bytes())
-        .watch(move || data.disk_stats(), move |is_low| node.set_disk_low(is_low));
+        .watch(move || data.disk_stats(), move |is_low| node.health().set_disk_low(is_low));
     async {
         tokio::select! {
             () = watching => {}

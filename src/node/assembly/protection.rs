@@ -302,9 +302,9 @@ impl Protection {
 /// checking credentials.
 fn is_behind(node: ClusterNode) -> impl Fn() -> bool + Send + Sync {
     move || {
-        !node.has_caught_up()
-            || node.is_cut_off()
-            || node.entries_behind() > READY_APPLY_LAG_ENTRIES_MAX
+        !node.health().has_caught_up()
+            || node.health().is_cut_off()
+            || node.health().entries_behind() > READY_APPLY_LAG_ENTRIES_MAX
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) fn watch(metrics: Arc<Metrics<ClusterNode>>) -> watch::Receiver<bool>
             let mut failing = metrics.readiness();
             failing.retain(|check| !check.is_ok);
             let fails_others = failing.iter().any(|check| check.name != fitness::CHECK);
-            metrics.observed.fitness().set_fails_other_checks(fails_others);
+            metrics.observed.health().fitness().set_fails_other_checks(fails_others);
 
             let now = failing.is_empty();
             ready.send_if_modified(|before| std::mem::replace(before, now) != now);
@@ -48,9 +48,9 @@ pub(super) async fn time_ledger_reads(
 ) {
     let timing = async {
         loop {
-            handler.node().fitness().begin(Step::Ledger);
+            handler.node().health().fitness().begin(Step::Ledger);
             if let Ok(true) = clients.spawn(read_any_record(handler.clone())).await {
-                handler.node().fitness().finish(Step::Ledger);
+                handler.node().health().fitness().finish(Step::Ledger);
             }
             sleep(FITNESS_READ_INTERVAL).await;
         }

@@ -37,7 +37,7 @@ pub(super) fn start(
 impl Prober {
     async fn run(&self) {
         loop {
-            let routes = self.handler.node().fitness().routes_to_probe();
+            let routes = self.handler.node().health().fitness().routes_to_probe();
             join_all(routes.into_iter().map(|route| self.probe(route))).await;
             sleep(ROUTE_PROBE_PAUSE).await;
         }
@@ -47,7 +47,7 @@ impl Prober {
         let begun = Instant::now();
         let attempt = timeout(ROUTE_PROBE_TIMEOUT, self.connects(&route));
         let connected = attempt.await.unwrap_or(Some(false));
-        self.handler.node().fitness().record_probe(route, connected, begun.elapsed());
+        self.handler.node().health().fitness().record_probe(route, connected, begun.elapsed());
     }
 
     /// Returns `None` if this node has no such route.

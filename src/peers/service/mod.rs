@@ -112,7 +112,7 @@ impl PeerService for Peers {
         let requests = incoming
             .scan((), move |(), request| {
                 let request = request
-                    .inspect_err(|_| node.on_append_broken())
+                    .inspect_err(|_| node.leadership().on_append_broken())
                     .map_err(|status| *found.lock() = Some(status));
                 std::future::ready(request.ok())
             })
@@ -148,14 +148,14 @@ impl PeerService for Peers {
             cluster_id,
             cluster_name,
             made,
-            restored: self.node.restored_members().is_some(),
+            restored: self.node.replica().restored_members().is_some(),
             serial_key_checks: self.identity.serial_key_checks.to_vec(),
             // Read `is_overriding` before the membership. In the other order, the response
             // could say that the address overrides have ended, but carry a membership with
             // the old addresses.
             overrides_addresses: self.identity.addresses().is_overriding(),
             membership: self.node.ledger().meta().membership,
-            leads: self.node.hears_a_majority(),
+            leads: self.node.health().hears_a_majority(),
             certificate_key_blake3: own
                 .map(|own| own.public_key.to_vec().into())
                 .unwrap_or_default(),
@@ -189,7 +189,8 @@ impl PeerService for Peers {
         let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
         let supported = FeatureLevel(supported_level);
         let addresses = MemberNode { node_id: 0, peer_address, client_address };
-        let admitted = self.node.admit(token, &secret, joiner, addresses, supported, call.budget);
+        let admitted =
+            self.node.membership().admit(token, &secret, joiner, addresses, supported, call.budget);
         let result = match admitted.await {
             Ok(node_id) => {
                 admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name })
@@ -266,7 +267,7 @@ impl PeerService for Peers {
         request: Request<LevelRequest>,
     ) -> Result<Response<LevelResponse>, Status> {
         let (_, request) = self.begin_from_member(request)?;
-        respond(self.node.on_level(request).await)
+        respond(self.node.membership().on_level(request).await)
     }
 
     async fn inspect(
@@ -274,7 +275,7 @@ impl PeerService for Peers {
         request: Request<InspectRequest>,
     ) -> Result<Response<InspectResponse>, Status> {
         let (_, request) = self.begin_from_member(request)?;
-        respond(self.node.on_inspect(request).await)
+        respond(self.node.repair().on_inspect(request).await)
     }
 
     async fn summary(
@@ -290,7 +291,7 @@ impl PeerService for Peers {
         request: Request<FitnessReport>,
     ) -> Result<Response<FitnessReport>, Status> {
         let (_, report) = self.begin_from_member(request)?;
-        Ok(Response::new(self.node.on_fitness(report)))
+        Ok(Response::new(self.node.health().on_fitness(report)))
     }
 
     async fn digest(

@@ -37,7 +37,12 @@ async fn fork(cluster: &Cluster, writes: u8, in_same_term: bool) -> u64 {
     let mut copy = cluster.copy_disk(victim);
     if in_same_term {
         let other_copy = cluster.copy_disk(holder);
-        cluster.expect_node(holder).transfer_leader(Some(victim), A_WHILE).await.unwrap();
+        cluster
+            .expect_node(holder)
+            .leadership()
+            .transfer_leader(Some(victim), A_WHILE)
+            .await
+            .unwrap();
         (holder, victim, copy) = (victim, holder, other_copy);
     }
     assert!(write(cluster, holder, 3).await);

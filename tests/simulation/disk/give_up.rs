@@ -47,7 +47,7 @@ pub async fn ask(
     let members: BTreeSet<u64> = absent.iter().copied().collect();
     for node_id in all_but(cluster, absent) {
         let Some((node, _)) = cluster.node(node_id) else { continue };
-        let result = node.give_up(&members, dry_run).await;
+        let result = node.repair().give_up(&members, dry_run).await;
         if !matches!(result, Err(GiveUpError::AskOther(_))) {
             return result;
         }
@@ -76,7 +76,7 @@ async fn assert_refused(cluster: &Cluster, absent: &[u64], refusal: GiveUpError)
 async fn assert_goes_on_without(cluster: &Cluster, workload: &Workload, leaving: &[u64]) {
     for node_id in all_but(cluster, leaving) {
         let node = cluster.expect_node(node_id);
-        let are_removed = || leaving.iter().all(|member| node.was_removed(*member));
+        let are_removed = || leaving.iter().all(|member| node.replica().was_removed(*member));
         wait_until("the members are removed", are_removed).await;
     }
     leaving.iter().for_each(|node_id| cluster.retire(*node_id));
@@ -268,7 +268,7 @@ fn fences_that_leave_no_majority_are_reported_as_a_wait() {
         let node = cluster.expect_node(1);
         for member in [2, 3] {
             let fence = InspectRequest { give_up: Some(member), ..InspectRequest::default() };
-            node.on_inspect(fence).await.unwrap();
+            node.repair().on_inspect(fence).await.unwrap();
         }
         sleep(A_WHILE).await;
         assert_eq!(report(&cluster, 1).given_up, [2, 3]);

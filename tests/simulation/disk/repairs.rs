@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use stampede_consensus::CurrentRepair;
 use stampede_consensus::proto::VoteRequest;
-use stampede_consensus::repair::report::{CurrentRepair, RepairReport};
-use stampede_consensus::repair::testing::Repairs as _;
+use stampede_consensus::repair::report::RepairReport;
 use stampede_consensus::{RetryReason, SubmitError};
 use stampede_domain::FeatureLevel;
 use stampede_storage::proto::RepairCause;
@@ -100,7 +100,7 @@ pub fn lose_calls(cluster: &Cluster, name: Option<&'static str>) {
 }
 
 pub fn report(cluster: &Cluster, node_id: u64) -> RepairReport {
-    cluster.expect_node(node_id).repairs()
+    cluster.expect_node(node_id).repair().report()
 }
 
 pub fn current(cluster: &Cluster, node_id: u64) -> CurrentRepair {
@@ -433,7 +433,11 @@ fn every_node_doubts_the_history_once_a_majority_has_rebooted() {
     run_scenario(0, has_target, |cluster, _workload| async move {
         let doubting = || {
             let running = cluster.running().into_iter();
-            running.filter(|(_, node, _)| node.doubts_history() && node.holds_proposals()).count()
+            running
+                .filter(|(_, node, _)| {
+                    node.replica().doubts_history() && node.replica().holds_proposals()
+                })
+                .count()
         };
         for (count, expected) in [(1, 0), (2, 3)] {
             let rebooted = &settled(&cluster).await[1..=count];
@@ -445,10 +449,10 @@ fn every_node_doubts_the_history_once_a_majority_has_rebooted() {
         }
 
         let (leader, _) = leader_and_term(&cluster);
-        cluster.expect_node(leader).trust_history().await.unwrap();
+        cluster.expect_node(leader).repair().trust_history().await.unwrap();
         sleep(A_WHILE).await;
         assert_eq!(doubting(), 0, "the followers take over the leader's trust");
-        cluster.running().iter().for_each(|(_, node, _)| node.hold_proposals(false));
+        cluster.running().iter().for_each(|(_, node, _)| node.replica().hold_proposals(false));
     });
 }
 
@@ -519,7 +523,9 @@ fn diverged_nodes_are_rebuilt_one_at_a_time() {
         let until = elapsed() + 12 * A_WHILE;
         while elapsed() < until {
             let is_out = |node_id: &&u64| {
-                cluster.node(**node_id).is_none_or(|(node, _)| node.repairs().current.is_some())
+                cluster
+                    .node(**node_id)
+                    .is_none_or(|(node, _)| node.repair().report().current.is_some())
             };
             assert!(nodes.iter().filter(is_out).count() <= 1, "two nodes are rebuilt at once");
             sleep(A_WHILE / 100).await;

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use stampede_consensus::Consistency;
-use stampede_consensus::repair::testing::Repairs as _;
 use stampede_testkit::runtime::SimRuntime;
 
 use super::slow_ledger;
@@ -70,7 +69,7 @@ fn broken_streams_and_one_refused_link_cause_no_election() {
         for follower in others(before.0).into_iter().cycle().take(6) {
             let link = BTreeSet::from([(follower, before.0), (before.0, follower)]);
             cluster.cut(&link, Cut::Refused);
-            cluster.running().iter().for_each(|(_, node, _)| node.append_broke());
+            cluster.running().iter().for_each(|(_, node, _)| node.leadership().on_append_broken());
             sleep(2 * ELECTION_TIMEOUT_MAX).await;
             cluster.heal(&link);
             sleep(ELECTION_TIMEOUT_MAX).await;

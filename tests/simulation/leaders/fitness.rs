@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use stampede_config::Profile;
 use stampede_consensus::Consistency;
-use stampede_consensus::health::fitness::{Step, Throttle};
+use stampede_consensus::admission::Throttle;
+use stampede_consensus::health::fitness::Step;
 use stampede_consensus::proto::VoteRequest;
 use stampede_storage::Vote;
 
@@ -46,7 +47,9 @@ fn half_failed_node_withdraws_and_the_others_serve() {
         ("slow ledger", |cluster, id| slow_ledger(cluster, id, ms(800))),
         ("hung ledger", |cluster, id| slow_ledger(cluster, id, FOREVER)),
         ("slow log", |cluster, id| cluster.log(id).set_faults(stalled_disk(cluster, ms(800)))),
-        ("hung reads", |cluster, id| cluster.expect_node(id).fitness().begin(Step::Ledger)),
+        ("hung reads", |cluster, id| {
+            cluster.expect_node(id).health().fitness().begin(Step::Ledger)
+        }),
     ];
     for (name, fault) in faults {
         for (seed, leads) in (0..SEEDS).flat_map(|seed| [(seed, true), (seed, false)]) {
@@ -76,7 +79,7 @@ fn leader_that_completes_no_write_hands_over() {
     run_scenario(0, zone, |cluster, workload| async move {
         sleep(A_WHILE).await;
         let (leader, term) = leader_and_term(&cluster);
-        cluster.expect_node(leader).hold_proposals(true);
+        cluster.expect_node(leader).replica().hold_proposals(true);
 
         let writes = others(leader).into_iter().map(|id| is_served(&workload, id, NOTICED_WITHIN));
         futures_util::future::join_all(writes).await;
@@ -123,7 +126,9 @@ fn hand_overs_back_off_when_slowness_follows_the_leader() {
             if let Some(leader) = cluster.leader() {
                 cluster.network.slow_calls(&links_of(leader), ms(200));
             }
-            assert!(cluster.running().iter().any(|it| !it.1.fitness().status().is_withdrawn));
+            assert!(
+                cluster.running().iter().any(|it| !it.1.health().fitness().status().is_withdrawn)
+            );
         };
         let term = || cluster.statuses().iter().map(|status| status.term).max().unwrap();
 
@@ -144,7 +149,9 @@ fn leadership_moves_only_to_a_node_that_can_write_to_the_backup_target() {
         let attempt = async |able: Vec<u64>| {
             for node_id in NODES.repeat(4) {
                 let node = cluster.expect_node(node_id);
-                node.fitness().record_target_write(Some(able.contains(&node_id)), Duration::ZERO);
+                node.health()
+                    .fitness()
+                    .record_target_write(Some(able.contains(&node_id)), Duration::ZERO);
                 sleep(A_WHILE).await;
                 assert_eq!(ready(&cluster), NODES);
             }
@@ -157,7 +164,7 @@ fn leadership_moves_only_to_a_node_that_can_write_to_the_backup_target() {
 
         let [able, unable] = others(leader)[..] else { unreachable!("three nodes") };
         attempt(vec![leader, able]).await;
-        assert!(cluster.expect_node(unable).fitness().status().lacks_target);
+        assert!(cluster.expect_node(unable).health().fitness().status().lacks_target);
 
         attempt(vec![able]).await;
         assert_eq!(leader_and_term(&cluster), (able, term + 1));
@@ -235,7 +242,7 @@ fn stalled_follower_slows_batches_for_a_while_and_nothing_else() {
     run_scenario(0, zone, |cluster, workload| async move {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
-        let throttle = || cluster.expect_node(leader).fitness().status().throttle;
+        let throttle = || cluster.expect_node(leader).health().fitness().status().throttle;
         let batch = vec![no_op(); 1_000];
         let time_of_batch = async || {
             let begun = elapsed();

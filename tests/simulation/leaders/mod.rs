@@ -30,6 +30,8 @@ fn slow_ledger(cluster: &Cluster, node_id: u64, delay: Duration) {
 
 fn ready(cluster: &Cluster) -> Vec<u64> {
     let mut nodes = cluster.running();
-    nodes.retain(|(_, node, _)| node.hears_leader() && !node.fitness().status().is_withdrawn);
+    nodes.retain(|(_, node, _)| {
+        node.health().hears_leader() && !node.health().fitness().status().is_withdrawn
+    });
     nodes.into_iter().map(|(node_id, ..)| node_id).collect()
 }

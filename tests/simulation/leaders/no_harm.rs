@@ -83,7 +83,7 @@ fn served_with(seed: u64, faults: &[Option<Fault>], has_rules: bool) -> usize {
     };
     run_scenario(seed, swarm, |cluster, workload| async move {
         for (_, node, _) in cluster.running() {
-            node.fitness().ignores_delays = !has_rules;
+            node.health().fitness().ignores_delays = !has_rules;
         }
         sleep(A_WHILE).await;
 
@@ -148,11 +148,11 @@ fn transfer_is_refused_if_the_successor_cannot_win() {
 
             let operator = async {
                 sleep(3 * A_WHILE).await;
-                let refusal = node.transfer_leader(None, 3 * A_WHILE).await;
+                let refusal = node.leadership().transfer_leader(None, 3 * A_WHILE).await;
                 assert_eq!(refusal, Err(TransferError::NotEligible(follower)), "{fault:?}");
-                let why = node.why_no_successor(None).unwrap();
+                let why = node.leadership().why_no_successor(None).unwrap();
                 assert!(why.contains(&reason.replace("LEADER", &leader.to_string())), "{why}");
-                node.set_drained(true);
+                node.leadership().set_drained(true);
             };
             futures_util::join!(percent_served(&cluster, &workload, 12), operator);
 
@@ -172,7 +172,7 @@ fn node_that_has_just_died_is_not_made_the_successor() {
         let dead = others(before.0)[0];
 
         cluster.crash(dead);
-        assert!(node.transfer_leader(Some(dead), 3 * A_WHILE).await.is_err());
+        assert!(node.leadership().transfer_leader(Some(dead), 3 * A_WHILE).await.is_err());
         assert_eq!(leader_and_term(&cluster), before);
     });
 }
@@ -190,7 +190,7 @@ fn with_one_node_dead_a_slow_leader_does_not_make_the_follower_unready() {
             let watch = async {
                 for _ in 0..200 {
                     sleep(ms(100)).await;
-                    let status = cluster.expect_node(sound).fitness().status();
+                    let status = cluster.expect_node(sound).health().fitness().status();
                     assert_eq!(status.slow, None, "{fault:?}");
                 }
             };
@@ -206,14 +206,14 @@ fn leadership_moves_only_to_a_node_with_more_routes() {
         // Each pair is a node and a route that it lacks.
         let probe = async |lacking: Vec<(u64, &'static str)>| {
             for (node_id, route) in &lacking {
-                cluster.expect_node(*node_id).fitness().suspect_route((*route).to_owned());
+                cluster.expect_node(*node_id).health().fitness().suspect_route((*route).to_owned());
             }
             for node_id in NODES.repeat(8) {
                 let node = cluster.expect_node(node_id);
-                let routes = node.fitness().routes_to_probe();
+                let routes = node.health().fitness().routes_to_probe();
                 for route in routes {
                     let connected = !lacking.contains(&(node_id, route.as_str()));
-                    node.fitness().record_probe(route, Some(connected), Duration::ZERO);
+                    node.health().fitness().record_probe(route, Some(connected), Duration::ZERO);
                 }
                 sleep(A_WHILE).await;
             }
@@ -230,7 +230,7 @@ fn leadership_moves_only_to_a_node_with_more_routes() {
 
         probe(vec![(leader, "portal a"), (first, "portal a")]).await;
         assert_eq!(leader_and_term(&cluster), (second, term + 1));
-        let status = cluster.expect_node(leader).fitness().status();
+        let status = cluster.expect_node(leader).health().fitness().status();
         assert!(status.lacks_route && !status.leaves_gateways_to_peers, "{status:?}");
     });
 }

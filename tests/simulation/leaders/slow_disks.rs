@@ -33,7 +33,7 @@ async fn write_steadily(workload: &Workload, node_id: u64, seconds: u32) {
 }
 
 fn is_in_doubt(cluster: &Cluster, leader: u64) -> bool {
-    cluster.expect_node(leader).fitness().status().is_election_in_doubt
+    cluster.expect_node(leader).health().fitness().status().is_election_in_doubt
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn leader_reports_a_doubtful_election_and_keeps_its_lead_until_the_disks_recover
             assert!(is_in_doubt(&cluster, leader), "{profile:?}");
 
             // Neither an operator nor a hang makes it give up.
-            cluster.expect_node(leader).set_drained(true);
+            cluster.expect_node(leader).leadership().set_drained(true);
             slow_ledger(&cluster, leader, 8 * A_WHILE);
             write_steadily(&workload, leader, 8).await;
             cluster.ledger(leader).set_faults(cluster.swarm.disk.calm());
@@ -95,14 +95,14 @@ fn follower_whose_log_hangs_cannot_stand_in_for_another() {
         slow_logs(&cluster, &[hung], 3_600 * A_WHILE);
         write_steadily(&workload, leader, 2).await;
 
-        assert_eq!(node.unheard_voters(), 1);
+        assert_eq!(node.health().unheard_voters(), 1);
         let removal = MemberChange::Remove { node_id: sound };
         assert!(node.change_members(removal, true, 2 * A_WHILE).await.is_err());
 
         // The leader's own vote makes a transfer safe, although its failure would not be.
         sleep(5 * A_WHILE).await;
         assert!(is_in_doubt(&cluster, leader));
-        assert_eq!(node.transfer_leader(None, 2 * A_WHILE).await, Ok(sound));
+        assert_eq!(node.leadership().transfer_leader(None, 2 * A_WHILE).await, Ok(sound));
     });
 }
 

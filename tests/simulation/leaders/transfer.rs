@@ -26,7 +26,11 @@ fn dead_follower_without_lag_is_not_a_transfer_target() {
         sleep(ELECTION_TIMEOUT_MAX).await;
         // The timeout is too short for an ordinary election to give the same result.
         assert_eq!(
-            cluster.expect_node(leader).transfer_leader(None, ELECTION_TIMEOUT_MAX).await,
+            cluster
+                .expect_node(leader)
+                .leadership()
+                .transfer_leader(None, ELECTION_TIMEOUT_MAX)
+                .await,
             Ok(alive)
         );
     });
@@ -37,7 +41,7 @@ fn drained_leader_transfers_once_to_an_undrained_voter() {
     when_idle(|cluster, [leader, drained, stays]| async move {
         let (_, term) = leader_and_term(&cluster);
         for node_id in [drained, leader] {
-            cluster.expect_node(node_id).set_drained(true);
+            cluster.expect_node(node_id).leadership().set_drained(true);
             sleep(A_WHILE).await;
         }
         assert_eq!(leader_and_term(&cluster), (stays, term + 1));
@@ -47,7 +51,7 @@ fn drained_leader_transfers_once_to_an_undrained_voter() {
 #[test]
 fn drained_node_votes_but_does_not_keep_leadership() {
     when_idle(|cluster, [leader, drained, stays]| async move {
-        cluster.expect_node(drained).set_drained(true);
+        cluster.expect_node(drained).leadership().set_drained(true);
         cluster.crash(leader);
         sleep(NEW_LEADER_WITHIN + A_WHILE).await;
         assert_eq!(leader_and_term(&cluster).0, stays);
@@ -57,7 +61,9 @@ fn drained_node_votes_but_does_not_keep_leadership() {
 #[test]
 fn leadership_is_stable_when_all_nodes_are_drained() {
     when_idle(|cluster, _| async move {
-        NODES.into_iter().for_each(|node_id| cluster.expect_node(node_id).set_drained(true));
+        NODES
+            .into_iter()
+            .for_each(|node_id| cluster.expect_node(node_id).leadership().set_drained(true));
         sleep(A_WHILE).await;
         let before = leader_and_term(&cluster);
         sleep(A_WHILE).await;
@@ -68,11 +74,11 @@ fn leadership_is_stable_when_all_nodes_are_drained() {
 #[test]
 fn drill_drains_only_the_leader_of_a_cluster_in_full_service() {
     when_idle(|cluster, [leader, follower, _]| async move {
-        let drain = |node_id| cluster.expect_node(node_id).set_drained_by_drill(true);
+        let drain = |node_id| cluster.expect_node(node_id).leadership().set_drained_by_drill(true);
         assert_eq!(drain(follower), Err(format!("node {follower} is not the leader")));
 
-        cluster.expect_node(follower).set_drained(true);
-        assert_eq!(cluster.expect_node(follower).set_drained_by_drill(false), Ok(()));
+        cluster.expect_node(follower).leadership().set_drained(true);
+        assert_eq!(cluster.expect_node(follower).leadership().set_drained_by_drill(false), Ok(()));
         sleep(A_WHILE).await;
         assert_eq!(
             drain(leader),
@@ -80,14 +86,14 @@ fn drill_drains_only_the_leader_of_a_cluster_in_full_service() {
             "the operator's drain stays"
         );
 
-        cluster.expect_node(follower).set_drained(false);
+        cluster.expect_node(follower).leadership().set_drained(false);
         sleep(A_WHILE).await;
         assert_eq!(drain(leader), Ok(()));
         sleep(A_WHILE).await;
         let (next, _) = leader_and_term(&cluster);
         assert_eq!(drain(next), Err(format!("node {leader} is draining")));
 
-        cluster.expect_node(leader).set_drained(false);
+        cluster.expect_node(leader).leadership().set_drained(false);
         sleep(A_WHILE).await;
         assert!(
             !cluster.expect_node(leader).status().draining,
@@ -105,12 +111,12 @@ fn drain_by_a_drill_expires_within_five_minutes_and_an_operators_does_not() {
         sleep(A_WHILE).await;
         let (leader, _) = leader_and_term(&cluster);
         let nodes = [leader, others(leader)[0]].map(|node_id| cluster.expect_node(node_id));
-        assert_eq!(nodes[0].set_drained_by_drill(true), Ok(()));
-        nodes[1].set_drained(true);
+        assert_eq!(nodes[0].leadership().set_drained_by_drill(true), Ok(()));
+        nodes[1].leadership().set_drained(true);
         sleep(A_WHILE * 200).await;
         assert!(nodes[0].status().draining);
         assert_eq!(
-            nodes[0].set_drained_by_drill(true),
+            nodes[0].leadership().set_drained_by_drill(true),
             Ok(()),
             "a retry succeeds, and extends nothing"
         );

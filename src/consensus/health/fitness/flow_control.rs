@@ -11,16 +11,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::admission::Throttle;
 use crate::limits;
-
-/// The requests that are slowed.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Throttle {
-    #[default]
-    Off,
-    Batches,
-    BatchesAndOrders,
-}
 
 #[derive(Debug, Default)]
 pub(super) struct FlowControl {

@@ -25,7 +25,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use self::flow_control::FlowControl;
-pub use self::flow_control::Throttle;
 pub use self::routes::{GATEWAY_ROUTE, PORTAL_ROUTE};
 pub use self::status::{FitnessStatus, Step};
 use self::target::TargetAccess;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use stampede_base::metrics::publish::Page;
 
-use super::Throttle;
+use crate::admission::Throttle;
 
 /// A timed part of a request's path. If several are slow, the first is named, because it is the
 /// likeliest cause of the others. Reports to peers use this order too.

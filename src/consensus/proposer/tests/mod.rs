@@ -25,7 +25,7 @@ use super::request::{RequestSource, SubmitResult};
 use super::target::{Attempt, ReturnedCommands, Target};
 use crate::api::{RetryReason, SubmitError};
 use crate::metrics::Metrics;
-use crate::raft::leader_view::Leadership;
+use crate::raft::cluster_view::ClusterView;
 use crate::types::{TypeConfig, vote};
 
 pub(crate) type Config = TypeConfig<SimRuntime>;
@@ -78,7 +78,7 @@ pub(crate) struct SentBatch {
 
 /// A target that reports each batch to the test and blocks until the test releases it.
 pub(crate) struct ScriptedTarget {
-    leadership: Leadership<SimRuntime>,
+    cluster: ClusterView<SimRuntime>,
     ends: Mutex<VecDeque<ScriptedOutcome>>,
     batches: mpsc::UnboundedSender<SentBatch>,
     release: Arc<Semaphore>,
@@ -106,8 +106,8 @@ impl ScriptedTarget {
 }
 
 impl Target<SimRuntime> for ScriptedTarget {
-    fn leadership(&self) -> Leadership<SimRuntime> {
-        self.leadership.clone()
+    fn cluster(&self) -> ClusterView<SimRuntime> {
+        self.cluster.clone()
     }
 
     fn has_quorum_contact(&self) -> bool {
@@ -143,7 +143,7 @@ pub(crate) struct Harness {
     pub(crate) batches: mpsc::UnboundedReceiver<SentBatch>,
     pub(crate) reads: Arc<Semaphore>,
     pub(crate) release: Arc<Semaphore>,
-    pub(crate) leadership: WatchSenderOf<Config, ServerMetrics>,
+    pub(crate) cluster: WatchSenderOf<Config, ServerMetrics>,
 }
 
 pub(crate) type Submitting = tokio::task::JoinHandle<SubmitResult>;
@@ -170,13 +170,13 @@ impl Harness {
         leader: Option<u64>,
         ends: impl IntoIterator<Item = ScriptedOutcome>,
     ) -> Self {
-        let (seen_by_others, leadership) = Config::watch_channel(server_metrics(leader));
-        let leadership = Leadership::start(leadership);
+        let (seen_by_others, cluster) = Config::watch_channel(server_metrics(leader));
+        let cluster = ClusterView::start(cluster);
         let (batch_sender, batches) = mpsc::unbounded_channel();
         let release = Arc::new(Semaphore::new(0));
         let ends = Mutex::new(ends.into_iter().collect());
         let target = ScriptedTarget {
-            leadership,
+            cluster,
             ends,
             batches: batch_sender,
             release: release.clone(),
@@ -186,7 +186,7 @@ impl Harness {
         let reads = Arc::new(Semaphore::new(1));
         let proposer =
             Proposer::start(target, metrics.clone(), reads.clone(), entries_in_flight_max);
-        Self { proposer, metrics, batches, reads, release, leadership: seen_by_others }
+        Self { proposer, metrics, batches, reads, release, cluster: seen_by_others }
     }
 
     pub(crate) fn submit(&self, within: Duration) -> Submitting {

@@ -7,8 +7,8 @@ use super::{
     assert_done, assert_pending, cancel_order, done, place_order, queued, simulate, stalled,
 };
 use crate::admission::PriorityClass;
+use crate::admission::Throttle;
 use crate::api::{RetryReason, SubmitError};
-use crate::health::fitness::Throttle;
 use crate::limits;
 use crate::proposer::priority_queue::StreamOrder;
 

@@ -116,7 +116,7 @@ fn stalled_leader_is_reported_as_not_in_time_rather_than_no_leader() {
             "the only in-flight slot is taken"
         );
         assert_eq!(harness.metrics.not_in_time.of(PriorityClass::Confirmation).get(), 1);
-        harness.leadership.send(server_metrics(None)).expect("the proposer looks");
+        harness.cluster.send(server_metrics(None)).expect("the proposer looks");
         let no_leader = SubmitError::Retry { leader: None, reason: RetryReason::NoLeader };
         assert_eq!(answer(harness.submit(SHORT)).await, Err(no_leader));
     });
@@ -164,7 +164,7 @@ fn failure_under_an_earlier_leader_is_not_reported() {
         let mut harness = Harness::new(Some(OTHER), [ScriptedOutcome::NotDone]);
         let waiting = harness.submit(LONG);
         harness.next_batch_len().await;
-        harness.leadership.send(server_metrics(Some(ME))).expect("the proposer looks");
+        harness.cluster.send(server_metrics(Some(ME))).expect("the proposer looks");
         harness.release.add_permits(1);
         assert_eq!(harness.next_batch_len().await, 1, "it is proposed again, and stalls");
         let waits = SubmitError::Retry { leader: Some(ME), reason: RetryReason::NotInTime };

@@ -15,20 +15,20 @@ use crate::types::{Member, StoredMembership, TypeConfig};
 
 type ServerMetrics<RT> = WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>;
 
-pub(crate) struct Leadership<RT: AsyncRuntime> {
+pub(crate) struct ClusterView<RT: AsyncRuntime> {
     metrics: ServerMetrics<RT>,
     /// The same, but without the last contact, which changes with every append that a follower
     /// gets.
     changes: ServerMetrics<RT>,
 }
 
-impl<RT: AsyncRuntime> Clone for Leadership<RT> {
+impl<RT: AsyncRuntime> Clone for ClusterView<RT> {
     fn clone(&self) -> Self {
         Self { metrics: self.metrics.clone(), changes: self.changes.clone() }
     }
 }
 
-impl<RT: AsyncRuntime> Leadership<RT> {
+impl<RT: AsyncRuntime> ClusterView<RT> {
     /// Follows `metrics` until Raft stops.
     pub(crate) fn start(metrics: ServerMetrics<RT>) -> Self {
         let without_contact = |metrics: &ServerMetrics<RT>| RaftServerMetrics {
