@@ -7,7 +7,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use stampede_consensus::admission::PriorityClass;
-use stampede_consensus::health::fitness::GATEWAY_ROUTE;
+use stampede_consensus::health::fitness::Route;
 use stampede_consensus::{
     Consistency, Node, NodeTypes, Read, ReadError, StreamOrder, SubmitError, Submitted,
 };
@@ -120,7 +120,7 @@ impl<T: NodeTypes> LedgerNode for Node<T> {
     }
 
     fn suspect_gateway(&self, name: &str) {
-        self.health().fitness().suspect_route(format!("{GATEWAY_ROUTE}{name}"));
+        self.health().fitness().suspect_route(Route::Gateway(name.to_owned()));
     }
 
     fn shed(&self, class: PriorityClass) {

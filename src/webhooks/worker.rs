@@ -8,7 +8,7 @@ use stampede_api::ledger_node::LedgerNode as _;
 use stampede_base::clock;
 use stampede_base::planted::PortalBug;
 use stampede_consensus::Consistency;
-use stampede_consensus::health::fitness::PORTAL_ROUTE;
+use stampede_consensus::health::fitness::Route;
 use stampede_consensus::limits::CALL_DEADLINE_DEFAULT;
 use stampede_domain::portal::{
     DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointState, EndpointTarget,
@@ -267,12 +267,8 @@ impl Worker {
             return self.outbox.succeed(position);
         };
         if matches!(problem, DeliveryProblem::Unreachable | DeliveryProblem::TimedOut) {
-            self.node
-                .handler
-                .node()
-                .health()
-                .fitness()
-                .suspect_route(format!("{PORTAL_ROUTE}{portal}"));
+            let route = Route::Portal(portal.to_string());
+            self.node.handler.node().health().fitness().suspect_route(route);
         }
         if self.outbox.fail(position, problem, retry_after_ms, now) {
             tracing::warn!(

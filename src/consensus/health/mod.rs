@@ -11,8 +11,10 @@ mod first_catch_up;
 pub mod fitness;
 pub(super) mod follower_silence;
 mod isolation;
+pub(super) mod peers;
 mod probes;
 mod status;
+pub(super) mod timers;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

@@ -27,7 +27,7 @@ impl<T: NodeTypes> Health<T> {
     /// Locks this node's fitness measure. Call no other method of the node while the lock is held.
     pub fn fitness(&self) -> MutexGuard<'_, Fitness> {
         let mut fitness = self.fitness.lock();
-        fitness.set_time(self.replica.uptime());
+        fitness.measured.set_time(self.replica.uptime());
         fitness
     }
 
@@ -64,7 +64,7 @@ impl<T: NodeTypes> Health<T> {
         if self.hears_leader() {
             *cut_off = CutOffTimer::started_at(uptime, unix_ms);
         } else {
-            self.fitness().record_no_leader();
+            self.fitness().measured.record_no_leader();
         }
         self.is_cut_off.store(cut_off.has_run_out(uptime, unix_ms), Ordering::Release);
     }
@@ -72,14 +72,16 @@ impl<T: NodeTypes> Health<T> {
     fn measure_traffic(&self) {
         let classes = [PriorityClass::NewOrder, PriorityClass::Batch];
         let shed = classes.iter().map(|class| self.replica.metrics.shed.of(*class).get()).sum();
-        self.fitness().record_traffic(self.replica.proposer.own_commands_answered.get(), shed);
+        self.fitness()
+            .measured
+            .record_traffic(self.replica.proposer.own_commands_answered.get(), shed);
     }
 
     fn measure_backlog(&self) {
         let applied_end = self.replica.ledger.meta().applied.map_or(0, |applied| applied.index + 1);
         let committed_end = self.replica.log.committed_and_last().0.map_or(0, |id| id.index + 1);
         let bytes = self.replica.log.with_sizes(|sizes| sizes.bytes(applied_end..committed_end));
-        self.fitness().backlog_bytes = bytes;
+        self.fitness().measured.backlog_bytes = bytes;
     }
 
     /// Times how long it takes until each store with pending writes has completed one. `awaited`
@@ -106,7 +108,7 @@ impl<T: NodeTypes> Health<T> {
         let (synced, queued) = self.replica.log.appends_synced();
         let has_completed = std::mem::replace(synced_before, synced) != synced;
         let sync = self.replica.log.store().sync_time();
-        self.fitness().record_log(sync, has_completed, synced < queued);
+        self.fitness().measured.record_log(sync, has_completed, synced < queued);
     }
 
     /// Keeps timing a slow log while it is idle. Not without a leader, because a vote would have to
@@ -117,7 +119,7 @@ impl<T: NodeTypes> Health<T> {
             ConfigOf::<T>::sleep(limits::SLOW_SYNC_PROBE_INTERVAL).await;
 
             let is_idle = self.replica.log.appends_synced() == before;
-            let is_slow = self.fitness().syncs_too_slowly(self.replica.id());
+            let is_slow = self.fitness().measured.syncs_too_slowly(self.replica.id());
             if is_idle && is_slow && self.hears_leader() && self.replica.log.flush().await.is_err()
             {
                 return;
@@ -183,7 +185,7 @@ impl<T: NodeTypes> Health<T> {
             ConfigOf::<T>::sleep(limits::FITNESS_INTERVAL).await;
 
             let Some(member) = self.replica.cluster.member(peer) else {
-                self.fitness().forget(peer);
+                self.fitness().measured.peers.forget_exchange(peer);
                 if self.replica.was_removed(peer) {
                     return;
                 }
@@ -196,9 +198,9 @@ impl<T: NodeTypes> Health<T> {
 
             let link = self.replica.links.get(peer, &member);
             let ours = self.report_for(peer);
-            self.fitness().begin_call(peer);
+            self.fitness().measured.peers.begin_call(peer);
             let Some(theirs) = self.send_report(&link, ours).await else { continue };
-            self.fitness().finish_call(peer);
+            self.fitness().measured.peers.finish_call(peer);
             self.record_report(theirs);
         }
     }
@@ -236,7 +238,7 @@ impl<T: NodeTypes> Health<T> {
     fn record_report(&self, report: FitnessReport) {
         self.learn_trusted_time(&report);
         self.learn_of_divergence(&report);
-        self.fitness().record_report(report);
+        self.fitness().measured.peers.record_report(report);
     }
 
     /// Records a peer's fitness report, and returns this node's.
@@ -244,7 +246,8 @@ impl<T: NodeTypes> Health<T> {
         let peer = report.node_id;
         self.learn_trusted_time(&report);
         self.learn_of_divergence(&report);
-        self.fitness().record_pushed_report(report);
+        let prompt_within = self.replica.settings.election_timeout_min;
+        self.fitness().measured.peers.record_pushed_report(report, prompt_within);
         self.report_for(peer)
     }
 

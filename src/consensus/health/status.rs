@@ -171,7 +171,8 @@ impl<T: NodeTypes> Health<T> {
         node_id: u64,
         within: Duration,
     ) -> bool {
-        let has_stalled = self.fitness().sync_of(node_id) > within.max(limits::DISK_STALL_MAX);
+        let has_stalled =
+            self.fitness().measured.peers.sync_of(node_id) > within.max(limits::DISK_STALL_MAX);
         has_recent_ack(metrics, node_id, within) && !has_stalled
     }
 

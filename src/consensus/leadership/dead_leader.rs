@@ -136,7 +136,7 @@ impl<T: NodeTypes> Leadership<T> {
         // A peer may have begun its call one interval late, and its report may be one interval old.
         let silence = self.silence_max().saturating_sub(5 * limits::FITNESS_INTERVAL / 2);
         let Some(leader) = self.replica.other_leader() else { return false };
-        self.health.fitness().does_majority_miss(leader, silence)
+        self.health.fitness().measured.does_majority_miss(leader, silence)
     }
 
     fn last_heard(&self) -> InstantOf<T> {
@@ -147,7 +147,8 @@ impl<T: NodeTypes> Leadership<T> {
         let Some(leader) = self.replica.other_leader() else { return false };
         // A leader that sent a report after its next heartbeat was overdue is late, and not dead.
         let overdue = heard.elapsed().saturating_sub(2 * self.replica.settings.heartbeat);
-        self.last_heard() == heard && self.health.fitness().silence_of(leader) >= overdue
+        self.last_heard() == heard
+            && self.health.fitness().measured.peers.silence_of(leader) >= overdue
     }
 
     async fn replace_silent_leader(&self, heard: InstantOf<T>, has_lease: bool) -> Option<()> {

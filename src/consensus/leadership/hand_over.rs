@@ -14,7 +14,7 @@ use super::Leadership;
 use crate::api::{MemberStatus, NodeStatus};
 use crate::health::disk_space;
 use crate::health::fitness::Step;
-use crate::health::fitness::timers::Backoff;
+use crate::health::timers::Backoff;
 use crate::limits;
 use crate::types::{ConfigOf, NodeTypes};
 
@@ -49,7 +49,8 @@ impl<T: NodeTypes> Leadership<T> {
             ]);
         }
 
-        let report = self.health.fitness().report_of(node_id).cloned().unwrap_or_default();
+        let report =
+            self.health.fitness().measured.peers.report_of(node_id).cloned().unwrap_or_default();
         worst([
             (Handicap::BackupTarget, report.is_target_failing),
             (Handicap::Drained, self.health.draining.is_peer_draining(node_id)),
@@ -100,7 +101,7 @@ impl<T: NodeTypes> Leadership<T> {
         }
 
         let now = self.replica.uptime();
-        let hangs = self.health.fitness().hangs();
+        let hangs = self.health.fitness().measured.hangs();
         match handicap {
             _ if SilentBug::HandOverOnce.is_active() && backoff.since_last(now) <= now => false,
             Handicap::Drained => !SilentBug::LeadWhileDrained.is_active(),
@@ -127,7 +128,7 @@ impl<T: NodeTypes> Leadership<T> {
         }
 
         let fitness = self.health.fitness();
-        let Some(report) = fitness.report_of(member.node_id) else {
+        let Some(report) = fitness.measured.peers.report_of(member.node_id) else {
             // Without a recent report of the member, only a plain case justifies a transfer.
             return match handicap {
                 Handicap::Route | Handicap::BackupTarget => false,
@@ -138,8 +139,9 @@ impl<T: NodeTypes> Leadership<T> {
 
         // A verdict follows the measurements with a delay, so compare the present values too. A
         // peer that is unready may hold back writes for the same reason as this node.
-        let is_faster =
-            |step| fitness.is_outdone_by(report, step) && (step != Step::Write || report.is_ready);
+        let is_faster = |step| {
+            fitness.measured.is_outdone_by(report, step) && (step != Step::Write || report.is_ready)
+        };
         match handicap {
             Handicap::Route => fitness.has_better_routes(report),
             Handicap::BackupTarget => report.target_written_ms_ago.is_some(),

@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use stampede_api::Handler;
-use stampede_consensus::health::fitness::{GATEWAY_ROUTE, PORTAL_ROUTE};
+use stampede_consensus::health::fitness::Route;
 use stampede_gateways::endpoint::Endpoint;
 use stampede_input::gateway::Source;
 use stampede_peers::ClusterNode;
@@ -43,7 +43,7 @@ impl Prober {
         }
     }
 
-    async fn probe(&self, route: String) {
+    async fn probe(&self, route: Route) {
         let begun = Instant::now();
         let attempt = timeout(ROUTE_PROBE_TIMEOUT, self.connects(&route));
         let connected = attempt.await.unwrap_or(Some(false));
@@ -51,12 +51,14 @@ impl Prober {
     }
 
     /// Returns `None` if this node has no such route.
-    async fn connects(&self, route: &str) -> Option<bool> {
-        if let Some(portal) = route.strip_prefix(PORTAL_ROUTE) {
-            return stampede_webhooks::accepts_connections(&self.handler, portal).await;
-        }
+    async fn connects(&self, route: &Route) -> Option<bool> {
+        let gateway = match route {
+            Route::Gateway(gateway) => gateway,
+            Route::Portal(portal) => {
+                return stampede_webhooks::accepts_connections(&self.handler, portal).await;
+            }
+        };
 
-        let gateway = route.strip_prefix(GATEWAY_ROUTE)?;
         let endpoint = match Source::ALL.into_iter().find(|source| source.name() == gateway)? {
             Source::Midtrans => self.midtrans.as_ref()?,
             Source::Xendit => self.xendit.as_ref()?,

@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use rand::RngExt as _;
 use stampede_consensus::TransferError;
+use stampede_consensus::health::fitness::Route;
 
 use super::{FOREVER, ms, ready, slow_ledger, zone};
 use crate::cluster::{Cluster, NODES};
@@ -83,7 +84,9 @@ fn served_with(seed: u64, faults: &[Option<Fault>], has_rules: bool) -> usize {
     };
     run_scenario(seed, swarm, |cluster, workload| async move {
         for (_, node, _) in cluster.running() {
-            node.health().fitness().ignores_delays = !has_rules;
+            if !has_rules {
+                node.health().fitness().ignore_delays();
+            }
         }
         sleep(A_WHILE).await;
 
@@ -203,16 +206,18 @@ fn with_one_node_dead_a_slow_leader_does_not_make_the_follower_unready() {
 #[test]
 fn leadership_moves_only_to_a_node_with_more_routes() {
     run_scenario(0, zone, |cluster, _| async move {
-        // Each pair is a node and a route that it lacks.
+        let portal = |name: &str| Route::Portal(name.to_owned());
+        // Each pair is a node and a portal that it cannot reach.
         let probe = async |lacking: Vec<(u64, &'static str)>| {
             for (node_id, route) in &lacking {
-                cluster.expect_node(*node_id).health().fitness().suspect_route((*route).to_owned());
+                cluster.expect_node(*node_id).health().fitness().suspect_route(portal(route));
             }
             for node_id in NODES.repeat(8) {
                 let node = cluster.expect_node(node_id);
                 let routes = node.health().fitness().routes_to_probe();
                 for route in routes {
-                    let connected = !lacking.contains(&(node_id, route.as_str()));
+                    let connected =
+                        !lacking.iter().any(|it| it.0 == node_id && portal(it.1) == route);
                     node.health().fitness().record_probe(route, Some(connected), Duration::ZERO);
                 }
                 sleep(A_WHILE).await;
@@ -221,14 +226,14 @@ fn leadership_moves_only_to_a_node_with_more_routes() {
         let (leader, term) = leader_and_term(&cluster);
         let [first, second] = others(leader)[..] else { unreachable!("three nodes") };
 
-        let portal_is_down = NODES.map(|node_id| (node_id, "portal a")).to_vec();
-        let each_lacks_one = vec![(leader, "portal a"), (first, "portal b"), (second, "portal c")];
+        let portal_is_down = NODES.map(|node_id| (node_id, "a")).to_vec();
+        let each_lacks_one = vec![(leader, "a"), (first, "b"), (second, "c")];
         for lacking in [portal_is_down, Vec::new(), each_lacks_one, Vec::new()] {
             probe(lacking).await;
             assert_eq!(leader_and_term(&cluster), (leader, term));
         }
 
-        probe(vec![(leader, "portal a"), (first, "portal a")]).await;
+        probe(vec![(leader, "a"), (first, "a")]).await;
         assert_eq!(leader_and_term(&cluster), (second, term + 1));
         let status = cluster.expect_node(leader).health().fitness().status();
         assert!(status.lacks_route && !status.leaves_gateways_to_peers, "{status:?}");

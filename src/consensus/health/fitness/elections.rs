@@ -6,11 +6,10 @@
 
 use std::time::Duration;
 
-use super::Fitness;
-use crate::limits;
+use super::measurements::Measurements;
 use crate::proto::FitnessReport;
 
-impl Fitness {
+impl Measurements {
     /// Returns why `candidate` would not get the vote of `voter` in time, if it would not.
     pub(crate) fn obstacle_to_vote(&self, candidate: &FitnessReport, voter: u64) -> Option<String> {
         let is_own_vote = voter == candidate.node_id;
@@ -24,12 +23,8 @@ impl Fitness {
         is_late.then(|| format!("node {voter} is slow to sync its log"))
     }
 
-    /// How long the node's log takes to sync. A node without reports is taken to have a fast log.
-    pub(crate) fn sync_of(&self, node_id: u64) -> Duration {
-        if node_id == self.node_id {
-            return self.log_sync_delay();
-        }
-        Duration::from_millis(self.report_of(node_id).map_or(0, |report| report.log_sync_ms))
+    fn sync_of(&self, node_id: u64) -> Duration {
+        if node_id == self.node_id { self.log_sync_delay() } else { self.peers.sync_of(node_id) }
     }
 
     /// Whether enough other voters to make a majority with this node have had no response from
@@ -46,7 +41,7 @@ impl Fitness {
 
     /// On the leader: returns the voters whose slow syncs would leave the next election without a
     /// majority. That election lacks the leader, unless it cannot do without it.
-    fn slow_electors(&self) -> Vec<u64> {
+    pub(super) fn slow_electors(&self) -> Vec<u64> {
         let majority = self.voters.len() / 2 + 1;
         if !self.leads || majority == 1 {
             return Vec::new();
@@ -60,21 +55,5 @@ impl Fitness {
         let (slow, prompt): (Vec<u64>, Vec<u64>) =
             electors.into_iter().partition(|voter| self.syncs_too_slowly(*voter));
         if prompt.len() < majority { slow } else { Vec::new() }
-    }
-
-    pub(super) fn assess_election(&mut self, elapsed: Duration) {
-        self.election_doubt = if self.slow_electors().is_empty() {
-            self.election_doubt.saturating_sub(elapsed)
-        } else {
-            (self.election_doubt + elapsed).min(limits::ELECTION_IN_DOUBT_AFTER)
-        };
-    }
-
-    /// On the leader: returns the slow voters, once they have kept an election in doubt for a
-    /// while.
-    #[must_use]
-    pub fn voters_that_endanger_an_election(&self) -> Vec<u64> {
-        let has_lasted = self.election_doubt == limits::ELECTION_IN_DOUBT_AFTER;
-        if has_lasted { self.slow_electors() } else { Vec::new() }
     }
 }

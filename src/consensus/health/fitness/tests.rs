@@ -16,15 +16,15 @@ fn peer(node_id: u64, delay_ms: u64) -> FitnessReport {
 
 /// Lets time pass while each read of the ledger takes `read_ms`.
 fn run(node: &mut Fitness, seconds: u32, read_ms: u64, peers: &[FitnessReport]) -> FitnessStatus {
-    let end = node.now + seconds * SECOND;
-    while node.now < end {
+    let end = node.measured.now + seconds * SECOND;
+    while node.measured.now < end {
         node.begin(Step::Ledger);
-        node.set_time(node.now + limits::FITNESS_INTERVAL);
-        if node.steps[Step::Ledger as usize].in_flight(node.now) >= Duration::from_millis(read_ms) {
+        node.measured.set_time(node.measured.now + limits::FITNESS_INTERVAL);
+        if node.measured.in_flight(Step::Ledger) >= Duration::from_millis(read_ms) {
             node.finish(Step::Ledger);
         }
 
-        peers.iter().for_each(|report| node.record_report(report.clone()));
+        peers.iter().for_each(|report| node.measured.peers.record_report(report.clone()));
         node.assess([1, 2, 3].into(), false);
     }
     node.status()
@@ -90,8 +90,8 @@ fn death_of_the_only_reporting_peer_does_not_make_a_node_slow() {
     run(&mut node, 1, 0, &[peer(3, 1)]);
 
     // Node 2 responds, but no report of it is known.
-    node.finish_call(2);
-    node.begin_call(3);
+    node.measured.peers.finish_call(2);
+    node.measured.peers.begin_call(3);
     assert_eq!(run(&mut node, 2, 0, &[]).slow, None);
 }
 
@@ -100,8 +100,8 @@ fn survivor_does_not_withdraw_in_favour_of_dead_peers() {
     let mut node = node();
     run(&mut node, 1, 0, &[peer(2, 1), peer(3, 1)]);
 
-    node.begin_call(2);
-    node.begin_call(3);
+    node.measured.peers.begin_call(2);
+    node.measured.peers.begin_call(3);
     for _ in 0..10 {
         assert!(!run(&mut node, 1, 0, &[]).is_withdrawn);
     }
@@ -112,11 +112,11 @@ fn two_reports_single_out_only_a_step_on_this_node() {
     for step in Step::ALL {
         let mut node = node();
         node.begin(step);
-        node.begin_call(2);
+        node.measured.peers.begin_call(2);
         let end = 2 * SECOND + limits::FITNESS_SLOW_AFTER / 2;
-        while node.now < end {
-            node.set_time(node.now + limits::FITNESS_INTERVAL);
-            node.record_report(peer(2, 1));
+        while node.measured.now < end {
+            node.measured.set_time(node.measured.now + limits::FITNESS_INTERVAL);
+            node.measured.peers.record_report(peer(2, 1));
             node.assess([1, 2, 3].into(), false);
         }
 
@@ -136,11 +136,11 @@ fn reconnected_node_has_the_lag_limit_of_a_start_until_it_has_caught_up() {
     };
     assert!(apply(&mut node, 0).covers_lag);
 
-    node.record_no_leader();
+    node.measured.record_no_leader();
     assert!(node.status().covers_lag, "an election is too short to count");
 
     run(&mut node, 10, 0, &[]);
-    node.record_no_leader();
+    node.measured.record_no_leader();
     let behind = apply(&mut node, 1);
     assert!(behind.is_starting && !behind.covers_lag);
     assert!(apply(&mut node, 0).covers_lag);
@@ -159,7 +159,7 @@ fn node_that_sheds_load_is_not_compared_with_idle_peers_unless_it_hangs() {
         run(&mut node, 1, 0, &peers);
 
         for second in 1..=10 {
-            node.record_traffic(second * 1_000, second);
+            node.measured.record_traffic(second * 1_000, second);
             run(&mut node, 1, read_ms, &peers);
         }
 
@@ -172,8 +172,8 @@ fn node_that_sheds_load_is_not_compared_with_idle_peers_unless_it_hangs() {
 fn catching_up_does_not_hide_a_slow_network() {
     let mut node = node();
     node.begin(Step::Apply);
-    node.begin_call(2);
-    node.begin_call(3);
+    node.measured.peers.begin_call(2);
+    node.measured.peers.begin_call(3);
 
     let status = run(&mut node, 3, 0, &[peer(2, 1), peer(3, 1)]);
 
@@ -188,7 +188,7 @@ fn node_that_catches_up_blames_its_disk_only_if_its_log_is_slow() {
         let mut node = node();
         node.begin(Step::Apply);
         node.begin(Step::Disk);
-        node.record_log(Duration::ZERO, false, is_log_pending);
+        node.measured.record_log(Duration::ZERO, false, is_log_pending);
 
         let status = run(&mut node, 3, 0, &peers);
 
@@ -211,18 +211,34 @@ fn election_is_in_doubt_if_its_likely_voters_have_no_majority_that_syncs_in_time
         (&[Some(900)], &[]),
     ] {
         let mut leader = node();
-        leader.record_log(Duration::from_millis(syncs[0].unwrap()), false, false);
+        leader.measured.record_log(Duration::from_millis(syncs[0].unwrap()), false, false);
 
-        while leader.now < limits::ELECTION_IN_DOUBT_AFTER {
+        while leader.measured.now < limits::ELECTION_IN_DOUBT_AFTER {
             assert!(!leader.status().is_election_in_doubt, "a short spell is no reason");
-            leader.set_time(leader.now + limits::FITNESS_INTERVAL);
+            leader.measured.set_time(leader.measured.now + limits::FITNESS_INTERVAL);
             for (node_id, sync) in (1..).zip(syncs).skip(1) {
                 let Some(log_sync_ms) = *sync else { continue };
-                leader.record_report(FitnessReport { log_sync_ms, ..peer(node_id, 1) });
+                leader
+                    .measured
+                    .peers
+                    .record_report(FitnessReport { log_sync_ms, ..peer(node_id, 1) });
             }
             leader.assess((1..=syncs.len() as u64).collect(), true);
         }
 
         assert_eq!(leader.voters_that_endanger_an_election(), slow, "{syncs:?}");
     }
+}
+
+#[test]
+fn routes_keep_their_names_in_reports() {
+    let names = ["gateway midtrans", "portal a", "unknown kind"].map(str::to_owned);
+    let mut node = node();
+    run(&mut node, 1, 0, &[FitnessReport { failing_routes: names.to_vec(), ..peer(2, 1) }]);
+
+    let routes = node.routes_to_probe();
+    assert_eq!(routes, [Route::Gateway("midtrans".to_owned()), Route::Portal("a".to_owned())]);
+
+    routes.into_iter().for_each(|route| node.record_probe(route, Some(false), Duration::ZERO));
+    assert_eq!(node.report(true).failing_routes, names[..2]);
 }
