@@ -1,4 +1,4 @@
-//! Low-disk state of the voters, and the leader's decision whether to accept new orders.
+//! Low-disk state of this node, and the leader's decision whether to accept new orders.
 //!
 //! Every committed entry is written to every voter's disk, so new orders must stop before a
 //! majority of the disks is full. The remaining space is for the payments, stamps and refunds of
@@ -13,16 +13,11 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use parking_lot::Mutex;
-
 use crate::api::NodeStatus;
 
 #[derive(Debug, Default)]
 pub(crate) struct LowDiskState {
     local: AtomicBool,
-    /// Peers whose last response reported a low disk. Entries do not expire: a disk is assumed to
-    /// stay low while its node is down, and the node reports any change when it returns.
-    peers: Mutex<BTreeSet<u64>>,
     /// The leader's last decision, packed as `term << 1 | rejects_new_orders`.
     decision: AtomicU64,
 }
@@ -34,20 +29,6 @@ impl LowDiskState {
 
     pub(crate) fn is_local_low(&self) -> bool {
         self.local.load(Ordering::Relaxed)
-    }
-
-    /// Records the disk state in a response from `peer`.
-    pub(crate) fn record_peer(&self, peer: u64, is_low: bool) {
-        let mut peers = self.peers.lock();
-        if is_low {
-            peers.insert(peer)
-        } else {
-            peers.remove(&peer)
-        };
-    }
-
-    pub(crate) fn is_peer_low(&self, peer: u64) -> bool {
-        self.peers.lock().contains(&peer)
     }
 
     /// Records whether the leader of `term`, possibly this node, rejects new orders. A decision
@@ -153,15 +134,5 @@ mod tests {
         assert!(disks.record_decision(6, false));
         assert!(!disks.record_decision(5, true), "earlier term");
         assert_eq!(disks.rejecting_term(), None);
-    }
-
-    #[test]
-    fn peer_stays_low_until_it_reports_otherwise() {
-        let disks = LowDiskState::default();
-        assert!(!disks.is_peer_low(2));
-        disks.record_peer(2, true);
-        assert!(disks.is_peer_low(2) && !disks.is_peer_low(3));
-        disks.record_peer(2, false);
-        assert!(!disks.is_peer_low(2));
     }
 }

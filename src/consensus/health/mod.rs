@@ -19,7 +19,7 @@ pub(super) mod timers;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 
 use self::disk_space::LowDiskState;
 use self::divergence::DivergenceState;
@@ -27,12 +27,14 @@ use self::draining::DrainState;
 use self::first_catch_up::FirstCatchUp;
 use self::fitness::Fitness;
 use self::isolation::IsolationDetector;
+use self::peers::PeerTable;
 use crate::raft::cluster_view::LeaderContact;
 use crate::replica::Replica;
 use crate::types::NodeTypes;
 
 pub struct Health<T: NodeTypes> {
     replica: Arc<Replica<T>>,
+    peers: Arc<Mutex<PeerTable>>,
     pub(crate) low_disks: Arc<LowDiskState>,
     pub(crate) draining: Arc<DrainState>,
     pub(crate) divergence: Arc<DivergenceState>,
@@ -48,7 +50,7 @@ impl<T: NodeTypes> Health<T> {
     pub(crate) fn new(
         replica: Arc<Replica<T>>,
         low_disks: Arc<LowDiskState>,
-        draining: Arc<DrainState>,
+        peers: Arc<Mutex<PeerTable>>,
         divergence: Arc<DivergenceState>,
     ) -> Arc<Self> {
         let settings = &replica.settings;
@@ -61,8 +63,9 @@ impl<T: NodeTypes> Health<T> {
         let fitness = Fitness::new(settings.node_id, settings.election_timeout_min);
         Arc::new(Self {
             replica,
+            peers,
             low_disks,
-            draining,
+            draining: Arc::default(),
             divergence,
             leader_contact,
             isolation,
@@ -70,6 +73,18 @@ impl<T: NodeTypes> Health<T> {
             is_cut_off: AtomicBool::default(),
             fitness: Mutex::new(fitness),
         })
+    }
+
+    /// Returns a copy of the peer table, so that a reader sees one instant and never holds up the
+    /// responses to appends.
+    pub(crate) fn peers(&self) -> PeerTable {
+        self.lock_peers().clone()
+    }
+
+    fn lock_peers(&self) -> MutexGuard<'_, PeerTable> {
+        let mut peers = self.peers.lock();
+        peers.now = self.replica.uptime();
+        peers
     }
 
     /// Sets whether free disk space is below the minimum. Peers learn it from the next responses.

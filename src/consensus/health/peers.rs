@@ -1,6 +1,8 @@
-//! The one view of each peer, which is fed from the exchange of fitness reports.
+//! The one view of each peer, which the status, the fitness measure and hand-overs read.
 //!
-//! No safety guarantee depends on it. The evidence for repairs is kept in `replica::gate`.
+//! It is fed from messages that are sent anyway: the responses to Raft's appends and votes, and the
+//! exchange of fitness reports. No safety guarantee depends on it. The evidence for repairs is kept
+//! in `replica::gate`, and the peers' clocks in `clock`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,7 +10,7 @@ use std::time::Duration;
 
 use super::timers::Stopwatch;
 use crate::limits;
-use crate::proto::FitnessReport;
+use crate::proto::{AppendResponse, FitnessReport, VoteResponse};
 
 #[derive(Debug, Default, Clone)]
 pub(crate) struct PeerTable {
@@ -19,15 +21,39 @@ pub(crate) struct PeerTable {
 
 #[derive(Debug, Default, Clone)]
 struct Peer {
+    flags: Flags,
     /// This node's calls to the peer.
     calls: Option<Stopwatch>,
     /// The peer's latest report, and the time of its arrival.
     report: Option<(Arc<FitnessReport>, Duration)>,
 }
 
+/// What a peer said of itself in its last response to a Raft message. Only the leader gets these
+/// regularly. They do not expire: a disk is assumed to stay low while its node is down, and the
+/// node reports any change when it returns.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct Flags {
+    pub(crate) is_disk_low: bool,
+    /// The peer is drained or stopping, is in repair, or replays its log.
+    pub(crate) is_draining: bool,
+    pub(crate) is_in_repair: bool,
+}
+
 impl PeerTable {
     fn entry(&mut self, peer: u64) -> &mut Peer {
         self.peers.entry(peer).or_default()
+    }
+
+    pub(crate) fn record_append_response(&mut self, peer: u64, response: &AppendResponse) {
+        self.entry(peer).flags = Flags {
+            is_disk_low: response.disk_low,
+            is_draining: response.draining,
+            is_in_repair: response.in_repair,
+        };
+    }
+
+    pub(crate) fn record_vote_response(&mut self, peer: u64, response: &VoteResponse) {
+        self.entry(peer).flags.is_disk_low = response.disk_low;
     }
 
     pub(super) fn begin_call(&mut self, peer: u64) {
@@ -66,6 +92,10 @@ impl PeerTable {
         }
     }
 
+    pub(crate) fn flags_of(&self, peer: u64) -> Flags {
+        self.peers.get(&peer).map(|known| known.flags).unwrap_or_default()
+    }
+
     /// The delay of this node's calls to the peer, once it has begun one.
     pub(super) fn call_delay(&self, peer: u64) -> Option<Duration> {
         Some(self.peers.get(&peer)?.calls?.delay(self.now))
@@ -97,5 +127,24 @@ impl PeerTable {
     /// How long the peer's log takes to sync. A peer without reports is taken to have a fast log.
     pub(super) fn sync_of(&self, peer: u64) -> Duration {
         Duration::from_millis(self.report_of(peer).map_or(0, |report| report.log_sync_ms))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn peer_stays_low_until_it_reports_otherwise() {
+        let mut peers = PeerTable::default();
+        assert!(!peers.flags_of(2).is_disk_low);
+
+        let low = AppendResponse { disk_low: true, draining: true, ..AppendResponse::default() };
+        peers.record_append_response(2, &low);
+        assert!(peers.flags_of(2).is_disk_low && !peers.flags_of(3).is_disk_low);
+
+        peers.record_vote_response(2, &VoteResponse::default());
+        assert!(!peers.flags_of(2).is_disk_low);
+        assert!(peers.flags_of(2).is_draining, "a vote says nothing of a drain");
     }
 }

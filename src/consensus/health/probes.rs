@@ -27,7 +27,7 @@ impl<T: NodeTypes> Health<T> {
     /// Locks this node's fitness measure. Call no other method of the node while the lock is held.
     pub fn fitness(&self) -> MutexGuard<'_, Fitness> {
         let mut fitness = self.fitness.lock();
-        fitness.measured.set_time(self.replica.uptime());
+        fitness.measured.observe(self.peers());
         fitness
     }
 
@@ -185,7 +185,7 @@ impl<T: NodeTypes> Health<T> {
             ConfigOf::<T>::sleep(limits::FITNESS_INTERVAL).await;
 
             let Some(member) = self.replica.cluster.member(peer) else {
-                self.fitness().measured.peers.forget_exchange(peer);
+                self.lock_peers().forget_exchange(peer);
                 if self.replica.was_removed(peer) {
                     return;
                 }
@@ -198,9 +198,9 @@ impl<T: NodeTypes> Health<T> {
 
             let link = self.replica.links.get(peer, &member);
             let ours = self.report_for(peer);
-            self.fitness().measured.peers.begin_call(peer);
+            self.lock_peers().begin_call(peer);
             let Some(theirs) = self.send_report(&link, ours).await else { continue };
-            self.fitness().measured.peers.finish_call(peer);
+            self.lock_peers().finish_call(peer);
             self.record_report(theirs);
         }
     }
@@ -238,7 +238,7 @@ impl<T: NodeTypes> Health<T> {
     fn record_report(&self, report: FitnessReport) {
         self.learn_trusted_time(&report);
         self.learn_of_divergence(&report);
-        self.fitness().measured.peers.record_report(report);
+        self.lock_peers().record_report(report);
     }
 
     /// Records a peer's fitness report, and returns this node's.
@@ -247,7 +247,7 @@ impl<T: NodeTypes> Health<T> {
         self.learn_trusted_time(&report);
         self.learn_of_divergence(&report);
         let prompt_within = self.replica.settings.election_timeout_min;
-        self.fitness().measured.peers.record_pushed_report(report, prompt_within);
+        self.lock_peers().record_pushed_report(report, prompt_within);
         self.report_for(peer)
     }
 

@@ -40,6 +40,7 @@ impl<T: NodeTypes> Health<T> {
         let heard_within = self.replica.settings.member_heard_within();
         let leads = metrics.state == ServerState::Leader;
         let clocks = if leads { self.replica.time.offsets_ms() } else { BTreeMap::default() };
+        let peers = self.peers();
         let members = membership.nodes().map(|(node_id, member)| MemberStatus {
             node_id: *node_id,
             peer_address: member.peer_address.clone(),
@@ -51,7 +52,7 @@ impl<T: NodeTypes> Health<T> {
             clock_ahead_ms: clocks.get(node_id).copied(),
             disk_low: leads.then(|| match *node_id == metrics.id {
                 true => self.low_disks.is_local_low(),
-                false => self.low_disks.is_peer_low(*node_id),
+                false => peers.flags_of(*node_id).is_disk_low,
             }),
             ledger_differs: self.divergence.diverged_at(*node_id),
         });
@@ -163,7 +164,7 @@ impl<T: NodeTypes> Health<T> {
         }
     }
 
-    /// On the leader: whether the member has acknowledged a heartbeat within `within`, and can
+    /// On the leader: whether another member has acknowledged a heartbeat within `within`, and can
     /// acknowledge entries too. A node whose log has stalled still responds to heartbeats.
     pub(crate) fn hears(
         &self,
@@ -171,8 +172,7 @@ impl<T: NodeTypes> Health<T> {
         node_id: u64,
         within: Duration,
     ) -> bool {
-        let has_stalled =
-            self.fitness().measured.peers.sync_of(node_id) > within.max(limits::DISK_STALL_MAX);
+        let has_stalled = self.peers().sync_of(node_id) > within.max(limits::DISK_STALL_MAX);
         has_recent_ack(metrics, node_id, within) && !has_stalled
     }
 
@@ -189,7 +189,7 @@ impl<T: NodeTypes> Health<T> {
         let is_heard =
             |voter: &u64| *voter == self.replica.id() || self.hears(&metrics, *voter, within);
         let is_missing =
-            |voter: &u64| !is_heard(voter) || self.replica.gate.is_follower_in_repair(*voter);
+            |voter: &u64| !is_heard(voter) || self.peers().flags_of(*voter).is_in_repair;
         metrics.membership_config.membership().voter_ids().filter(is_missing).count()
     }
 }

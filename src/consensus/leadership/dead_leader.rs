@@ -147,8 +147,7 @@ impl<T: NodeTypes> Leadership<T> {
         let Some(leader) = self.replica.other_leader() else { return false };
         // A leader that sent a report after its next heartbeat was overdue is late, and not dead.
         let overdue = heard.elapsed().saturating_sub(2 * self.replica.settings.heartbeat);
-        self.last_heard() == heard
-            && self.health.fitness().measured.peers.silence_of(leader) >= overdue
+        self.last_heard() == heard && self.health.peers().silence_of(leader) >= overdue
     }
 
     async fn replace_silent_leader(&self, heard: InstantOf<T>, has_lease: bool) -> Option<()> {

@@ -67,7 +67,7 @@ impl<T: NodeTypes> Leadership<T> {
             let is_draining = if id == status.node_id {
                 draining.is_local_draining()
             } else {
-                draining.is_peer_draining(id)
+                self.health.peers().flags_of(id).is_draining
             };
             if is_draining {
                 return Err(format!("node {id} is draining"));

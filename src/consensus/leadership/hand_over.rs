@@ -49,14 +49,15 @@ impl<T: NodeTypes> Leadership<T> {
             ]);
         }
 
-        let report =
-            self.health.fitness().measured.peers.report_of(node_id).cloned().unwrap_or_default();
+        let peers = self.health.peers();
+        let flags = peers.flags_of(node_id);
+        let report = peers.report_of(node_id);
         worst([
-            (Handicap::BackupTarget, report.is_target_failing),
-            (Handicap::Drained, self.health.draining.is_peer_draining(node_id)),
-            (Handicap::DiskLow, self.health.low_disks.is_peer_low(node_id)),
-            (Handicap::Slow, report.is_slow),
-            (Handicap::Ledger, self.replica.gate.is_follower_in_repair(node_id)),
+            (Handicap::BackupTarget, report.is_some_and(|it| it.is_target_failing)),
+            (Handicap::Drained, flags.is_draining),
+            (Handicap::DiskLow, flags.is_disk_low),
+            (Handicap::Slow, report.is_some_and(|it| it.is_slow)),
+            (Handicap::Ledger, flags.is_in_repair),
         ])
     }
 
@@ -127,8 +128,9 @@ impl<T: NodeTypes> Leadership<T> {
             return false;
         }
 
+        let peers = self.health.peers();
         let fitness = self.health.fitness();
-        let Some(report) = fitness.measured.peers.report_of(member.node_id) else {
+        let Some(report) = peers.report_of(member.node_id) else {
             // Without a recent report of the member, only a plain case justifies a transfer.
             return match handicap {
                 Handicap::Route | Handicap::BackupTarget => false,

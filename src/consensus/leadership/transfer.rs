@@ -201,19 +201,19 @@ impl<T: NodeTypes> Leadership<T> {
     /// Says why `candidate` would not get a majority, if it would not. A member that has not
     /// reported yet is given the benefit of the doubt.
     fn missing_votes(&self, status: &NodeStatus, candidate: u64) -> Option<String> {
-        if !self.health.fitness().measured.peers.has_reported(candidate) {
+        let peers = self.health.peers();
+        if !peers.has_reported(candidate) {
             return None;
         }
-        let Some(report) = self.health.fitness().measured.peers.report_of(candidate).cloned()
-        else {
+        let Some(report) = peers.report_of(candidate) else {
             return Some("it has stopped reporting".to_owned());
         };
 
         let obstacle_to_vote = |voter: u64| {
-            if self.replica.gate.is_follower_in_repair(voter) {
+            if peers.flags_of(voter).is_in_repair {
                 return Some(format!("node {voter} is in repair"));
             }
-            self.health.fitness().measured.obstacle_to_vote(&report, voter)
+            self.health.fitness().measured.obstacle_to_vote(report, voter)
         };
         if let Some(own) = obstacle_to_vote(candidate) {
             return Some(own);

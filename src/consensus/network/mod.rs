@@ -25,6 +25,8 @@ use openraft::raft::{
 };
 use openraft::type_config::TypeConfigExt;
 use openraft::{AnyError, AsyncRuntime, LogIdOptionExt as _, OptionalSend, StorageError};
+use parking_lot::Mutex;
+use stampede_storage::proto::MemberMark;
 
 use self::append_stream::{Heartbeats, delay_commit_notices};
 use self::snapshot_retry::SnapshotRetry;
@@ -33,8 +35,8 @@ use crate::clock::ClusterClock;
 use crate::compaction::catch_up::CatchUps;
 use crate::health::disk_space::LowDiskState;
 use crate::health::divergence::DivergenceState;
-use crate::health::draining::DrainState;
 use crate::health::follower_silence::FollowerSilence;
+use crate::health::peers::PeerTable;
 use crate::peer_link::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::proto::AppendResponse;
 use crate::raft::advance_vote;
@@ -100,12 +102,12 @@ pub(crate) struct Network<RT: AsyncRuntime, P: Peers> {
     snapshot_retry: SnapshotRetry,
 }
 
-/// State that Raft RPCs carry or depend on: clocks, disk space, drain state, contact, divergence,
-/// catch-ups and repairs.
+/// State that Raft RPCs carry or depend on: clocks, disk space, the peers' flags, contact,
+/// divergence, catch-ups and repairs.
 pub(crate) struct PeerHealth<RT: AsyncRuntime> {
     pub(crate) time: Arc<ClusterClock<RT>>,
     pub(crate) low_disks: Arc<LowDiskState>,
-    pub(crate) draining: Arc<DrainState>,
+    pub(crate) peers: Arc<Mutex<PeerTable>>,
     pub(crate) divergence: Arc<DivergenceState>,
     pub(crate) silence: FollowerSilence<RT>,
     pub(crate) catch_ups: Arc<CatchUps<RT>>,
@@ -119,7 +121,7 @@ impl<RT: AsyncRuntime> PeerHealth<RT> {
             time,
             gate,
             low_disks: Arc::default(),
-            draining: Arc::default(),
+            peers: Arc::default(),
             divergence: Arc::default(),
             silence: FollowerSilence::default(),
             catch_ups: Arc::new(CatchUps::new()),
@@ -127,9 +129,8 @@ impl<RT: AsyncRuntime> PeerHealth<RT> {
         }
     }
 
-    fn record_response(&self, peer: u64, clock_ms: u64, disk_low: bool) {
+    fn record_response(&self, peer: u64, clock_ms: u64) {
         self.time.record_peer_clock(peer, clock_ms);
-        self.low_disks.record_peer(peer, disk_low);
         self.silence.record_response(peer);
     }
 }
@@ -219,7 +220,8 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
         response: Result<raft::VoteResponse, LinkError>,
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let response = response.map_err(rpc_error)?;
-        self.health.record_response(self.target, response.clock_ms, response.disk_low);
+        self.health.record_response(self.target, response.clock_ms);
+        self.health.peers.lock().record_vote_response(self.target, &response);
         self.health
             .gate
             .learn_member_records(&response.mark)
@@ -295,9 +297,10 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             let health = self.health.clone();
             let hear = move |response: Result<AppendResponse, LinkError>| {
                 if let Ok(response) = &response {
-                    health.record_response(target, response.clock_ms, response.disk_low);
-                    health.draining.record_peer(target, response.draining);
-                    health.gate.record_follower(target, response.start, response.in_repair);
+                    health.record_response(target, response.clock_ms);
+                    health.peers.lock().record_append_response(target, response);
+                    let start = MemberMark { node_id: target, entries: 0, start: response.start };
+                    health.gate.merge_member_record(&start);
                 }
                 let mut result = append_result(response);
                 if let Ok(Err(AppendError::HigherVote(theirs))) = &mut result {

@@ -151,7 +151,7 @@ impl<T: NodeTypes> Node<T> {
         let health = Health::new(
             replica.clone(),
             shared.low_disks.clone(),
-            shared.draining.clone(),
+            shared.peers.clone(),
             shared.divergence.clone(),
         );
         let leadership = Leadership::new(replica.clone(), health.clone());

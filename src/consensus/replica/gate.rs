@@ -63,8 +63,6 @@ pub(crate) enum Phase {
 struct State {
     phase: Phase,
     records: BTreeMap<u64, MemberMark>,
-    /// On the leader: the followers that are catching up, as they last reported.
-    followers_in_repair: BTreeSet<u64>,
     /// The highest term of a leader's message that was passed to Raft.
     leader_term: u64,
     /// A repair that needs a restart.
@@ -115,7 +113,6 @@ impl Gate {
         let mut state = State {
             phase: if repair.is_some() { Phase::Waiting } else { Phase::Trusted },
             records: records.into_iter().map(|record| (record.node_id, record)).collect(),
-            followers_in_repair: BTreeSet::new(),
             leader_term: 0,
             next_repair: None,
             old_copy: None,
@@ -308,21 +305,6 @@ impl Gate {
     /// Merges a progress record into the known ones, without checking it for evidence of a loss.
     pub(crate) fn merge_member_record(&self, record: &MemberMark) {
         self.state.lock().merge(record);
-    }
-
-    pub(crate) fn record_follower(&self, node_id: u64, start: u64, is_in_repair: bool) {
-        let mut state = self.state.lock();
-        state.merge(&MemberMark { node_id, entries: 0, start });
-
-        if is_in_repair {
-            state.followers_in_repair.insert(node_id);
-        } else {
-            state.followers_in_repair.remove(&node_id);
-        }
-    }
-
-    pub(crate) fn is_follower_in_repair(&self, node_id: u64) -> bool {
-        self.state.lock().followers_in_repair.contains(&node_id)
     }
 
     /// Merges the progress records that a peer has sent.

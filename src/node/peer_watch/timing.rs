@@ -1,8 +1,11 @@
 //! Comparison of measured round trips and sync times with the node's Raft timing.
 //!
 //! A heartbeat should be answered within `raft.heartbeat`, or the next one is late. A vote, which
-//! includes a disk sync, must be answered within three quarters of `raft.election_timeout_min`. If
-//! the median delay exceeds half of either setting, slower calls are likely to miss these limits.
+//! includes a disk sync, should be answered within `raft.election_timeout_min`. If the median delay
+//! exceeds half of either setting, slower calls are likely to miss these limits.
+//!
+//! The fitness measure cannot supply these delays. It follows the last few calls and syncs, to
+//! notice a fault at once, whereas advice on settings needs the median of a longer time.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

@@ -18,7 +18,7 @@ pub(crate) struct Measurements {
     pub(super) now: Duration,
     pub(super) voters: BTreeSet<u64>,
     pub(super) leads: bool,
-    pub(crate) peers: PeerTable,
+    pub(super) peers: PeerTable,
     pub(super) traffic: Traffic,
     /// The size of the entries that this node has committed, but not applied.
     pub(crate) backlog_bytes: u64,
@@ -40,9 +40,10 @@ impl Measurements {
         Self { node_id, election_timeout_min, ..Self::default() }
     }
 
-    pub(crate) fn set_time(&mut self, now: Duration) {
-        self.now = now;
-        self.peers.now = now;
+    /// Moves on to the instant at which `peers` was copied.
+    pub(crate) fn observe(&mut self, peers: PeerTable) {
+        self.now = peers.now;
+        self.peers = peers;
     }
 
     pub(super) fn set_voters(&mut self, voters: BTreeSet<u64>, leads: bool) {

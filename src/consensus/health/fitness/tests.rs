@@ -14,12 +14,18 @@ fn peer(node_id: u64, delay_ms: u64) -> FitnessReport {
     FitnessReport { node_id, step_delays_ms, is_ready: true, ..FitnessReport::default() }
 }
 
+fn tick(node: &mut Fitness) {
+    let mut peers = node.measured.peers.clone();
+    peers.now += limits::FITNESS_INTERVAL;
+    node.measured.observe(peers);
+}
+
 /// Lets time pass while each read of the ledger takes `read_ms`.
 fn run(node: &mut Fitness, seconds: u32, read_ms: u64, peers: &[FitnessReport]) -> FitnessStatus {
     let end = node.measured.now + seconds * SECOND;
     while node.measured.now < end {
         node.begin(Step::Ledger);
-        node.measured.set_time(node.measured.now + limits::FITNESS_INTERVAL);
+        tick(node);
         if node.measured.in_flight(Step::Ledger) >= Duration::from_millis(read_ms) {
             node.finish(Step::Ledger);
         }
@@ -115,7 +121,7 @@ fn two_reports_single_out_only_a_step_on_this_node() {
         node.measured.peers.begin_call(2);
         let end = 2 * SECOND + limits::FITNESS_SLOW_AFTER / 2;
         while node.measured.now < end {
-            node.measured.set_time(node.measured.now + limits::FITNESS_INTERVAL);
+            tick(&mut node);
             node.measured.peers.record_report(peer(2, 1));
             node.assess([1, 2, 3].into(), false);
         }
@@ -215,7 +221,7 @@ fn election_is_in_doubt_if_its_likely_voters_have_no_majority_that_syncs_in_time
 
         while leader.measured.now < limits::ELECTION_IN_DOUBT_AFTER {
             assert!(!leader.status().is_election_in_doubt, "a short spell is no reason");
-            leader.measured.set_time(leader.measured.now + limits::FITNESS_INTERVAL);
+            tick(&mut leader);
             for (node_id, sync) in (1..).zip(syncs).skip(1) {
                 let Some(log_sync_ms) = *sync else { continue };
                 leader
