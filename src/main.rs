@@ -8,10 +8,12 @@
 //!
 //! ```text
 //! cli ─► node ─► admin ─► api ─► peers ─► net ─► consensus ─► storage ─► domain
+//! cli ─► deploy ─► client ─► api
 //! ```
 //!
 //! Each concern is confined to one crate:
-//! - Only `cli` knows the arguments of the program, and prints its results.
+//! - Only `cli` knows the commands of the program, and formats their results. Besides it, only
+//!   `deploy` and `client` declare arguments or write to the terminal.
 //! - `api` parses requests, and `input` parses what people type and the files that they save.
 //! - `reconciliation` decides which payments of a gateway's statement may be recorded.
 //! - Only `pdf` parses a document, and no layer of a node uses it.

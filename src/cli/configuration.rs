@@ -4,10 +4,9 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{note, terminal};
 use stampede_config::{LoadedConfig, Sources};
 use stampede_node::assembly;
-
-use super::output::{self, note};
 
 /// Configuration sources. Later ones override earlier ones key by key: files, then environment
 /// variables, then flags.
@@ -75,11 +74,11 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
             }
         }
         ConfigCommand::Print(args) if args.effective => {
-            output::print_line(
+            terminal::print_line(
                 stampede_config::effective(&load(&args.config)?, args.show_origin).trim_end(),
             );
         }
-        ConfigCommand::Print(_) => output::print_line(stampede_config::reference().trim_end()),
+        ConfigCommand::Print(_) => terminal::print_line(stampede_config::reference().trim_end()),
     }
     Ok(())
 }

@@ -1,10 +1,10 @@
 //! Command-line interface of `stampede`, the top layer: it parses arguments, calls, and prints.
 //!
 //! Data goes to standard output and messages to standard error. Exit codes are stable, and every
-//! error suggests a next step. What a command computes belongs in `health` or `reconciliation`,
-//! where the console and other callers can use it too.
+//! error suggests a next step. What a command computes belongs in a crate below, such as `health`,
+//! `deploy` or `reconciliation`, where other callers can use it too. `client` makes the calls.
 
-// `output::note!` escapes text from outside, which `eprintln!` would pass to the terminal.
+// `note!` escapes text from outside, which `eprintln!` would pass to the terminal.
 #![warn(clippy::print_stderr)]
 
 mod audit;
@@ -12,14 +12,10 @@ mod backup;
 mod check;
 mod cluster;
 mod configuration;
-mod connection;
 mod demo;
 mod diagnostics;
 mod generate;
-mod global;
 mod help;
-mod install;
-mod interrupt;
 mod ledger;
 pub mod limits;
 mod node;
@@ -34,11 +30,11 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Global, terminal};
+use stampede_deploy::install;
 
 use self::cluster::{drain, member, status, upgrade};
-use self::configuration::ConfigArgs;
 use self::diagnostics::{bundle, log_level, top};
-use self::global::Global;
 use self::help::examples;
 use self::ledger::{
     books, events, order, payment, portal, reconcile, refund, report, serial_key, series, settings,
@@ -237,11 +233,11 @@ pub fn run() -> ExitCode {
     let cli = Cli::try_parse().unwrap_or_else(|error| help::exit(&error));
     // Raise the limit on open files before any command needs it.
     stampede_base::descriptors::limit();
-    match dispatch(cli).and_then(|()| output::check_written()) {
+    match dispatch(cli).and_then(|()| terminal::check_written()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             let code = failure.code.number();
-            output::note_failure(failure);
+            terminal::note_failure(failure);
             ExitCode::from(code)
         }
     }

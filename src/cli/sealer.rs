@@ -8,6 +8,10 @@ use std::process::ExitCode;
 use clap::ArgAction;
 use clap::builder::PossibleValuesParser;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::Global;
+use stampede_client::connection::addresses::SERVER;
+use stampede_client::connection::credentials::without_scheme;
+use stampede_client::contexts::Context;
 use stampede_config::{Log, LogFormat, LogLevel, Size};
 use stampede_input as input;
 use stampede_input::typed;
@@ -17,10 +21,7 @@ use stampede_sealer as sealer;
 use stampede_sealer::limits::{SEALER_FILE_BYTES, SEALER_WORKERS, SEALER_WORKERS_DEFAULT};
 use stampede_sealer::{PairFiles, Settings, worker};
 
-use super::connection::addresses::SERVER;
-use super::connection::credentials::without_scheme;
-use super::security::context::Context;
-use super::{Global, cannot_start};
+use super::cannot_start;
 use crate::limits::RUNTIME_SHUTDOWN_TIMEOUT;
 
 #[derive(Debug, clap::Args)]

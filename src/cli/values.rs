@@ -1,28 +1,19 @@
-//! Values that several commands take: durations, sizes, periods, gateways and the order of a date.
+//! Values that several commands take: sizes, intervals, periods, gateways and the order of a date.
 
 use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::note;
+use stampede_client::values::parse_duration;
 use stampede_input as input;
 use stampede_input::gateway::Source;
 use stampede_input::typed;
 use stampede_input::typed::dates::DateOrder;
 use stampede_input::typed::time::{Time, Zone};
 
-use super::output::note;
 use crate::limits::{REFRESH_INTERVAL_MAX, REFRESH_INTERVAL_MIN};
-
-/// Parses a duration. Warns if a number is read as a fraction, although its point may be a
-/// thousands separator.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
-    let duration = typed::duration(text)?;
-    if let Some((number, whole)) = typed::ambiguous_number(text) {
-        note!("warning: {number} in {text} is read as a fraction; for thousands, write {whole}");
-    }
-    Ok(duration)
-}
 
 /// Parses a limit in bytes. `MB` and `KB` are read as decimal units, and fractions of a byte are
 /// dropped. The result is therefore never larger than intended, even if the user meant binary
@@ -61,7 +52,7 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
 
 /// Parses a refresh interval.
 pub(crate) fn interval(text: &str) -> Result<Duration, String> {
-    let every = duration(text)?;
+    let every = parse_duration(text)?;
     if (REFRESH_INTERVAL_MIN..=REFRESH_INTERVAL_MAX).contains(&every) {
         return Ok(every);
     }

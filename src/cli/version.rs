@@ -4,8 +4,9 @@ use std::sync::LazyLock;
 
 use serde_json::json;
 use stampede_base::build_info::{features, revision};
+use stampede_client::Format;
 
-use super::output::{self, Format};
+use super::output;
 
 pub(super) static LINE: LazyLock<String> =
     LazyLock::new(|| format!("{} ({})", env!("CARGO_PKG_VERSION"), revision()));

@@ -6,18 +6,24 @@
 use super::source::{assert_clean, files_under, read, without_tests};
 
 /// Dependencies, and the only folders of `src/` whose crates may have them.
-const CONFINED: [(&str, &[&str]); 10] = [
-    ("clap", &["cli"]),
+const CONFINED: [(&str, &[&str]); 14] = [
+    // `client` declares the global options, and `deploy` the arguments that only it reads.
+    ("clap", &["cli", "client", "deploy"]),
+    ("clap_complete", &["cli"]),
+    ("clap_mangen", &["cli"]),
     ("comfy-table", &["cli"]),
     ("indicatif", &["cli"]),
     ("openraft", &["consensus"]),
     ("rocksdb", &["storage"]),
     ("stampede-reconciliation", &["cli"]),
+    // These write to the terminal, which the code of a node must not do.
+    ("stampede-client", &["cli", "deploy"]),
+    ("stampede-deploy", &["cli"]),
     // Documents never reach the code of a node.
     ("hayro", &["pdf"]),
     ("lopdf", &["pdf"]),
     ("stampede-pdf", &["cli", "sealer"]),
-    ("stampede-sealer", &["cli"]),
+    ("stampede-sealer", &["cli", "deploy"]),
 ];
 
 /// Names that would make the ledger's rules differ between nodes.

@@ -5,6 +5,8 @@ use std::path::Path;
 use serde_json::json;
 use stampede_audit::export::{ExportFile, Exported};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{ExportAuditRequest, ExportAuditResponse, GetStatusRequest};
 use stampede_restore::source_failure;
@@ -12,10 +14,8 @@ use stampede_storage::offline::StoppedNode;
 use tokio::time::timeout;
 use tonic::Streaming;
 
-use crate::Global;
-use crate::connection::Call;
+use crate::output;
 use crate::output::progress::Progress;
-use crate::output::{self, note};
 
 pub(super) async fn run(
     global: &Global,

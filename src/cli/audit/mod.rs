@@ -15,8 +15,10 @@ use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_storage::AuditHash;
 
 pub(super) use self::export::stream_records;
-use super::connection::Call;
-use super::{Global, output};
+use stampede_client::Global;
+use stampede_client::connection::Call;
+
+use super::output;
 use crate::help::examples;
 
 #[derive(Debug, Subcommand)]

@@ -4,9 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::note;
 use stampede_storage::offline::{ScratchDir, Verifier, VerifyError};
-
-use crate::output::note;
 
 #[derive(Debug, Args)]
 pub(crate) struct ReplayArgs {

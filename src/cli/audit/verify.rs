@@ -7,14 +7,14 @@ use std::path::Path;
 use serde_json::json;
 use stampede_audit::verify::{Verified, caveat, conclusion, verify};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Global, note};
 use stampede_input as input;
 use stampede_storage::audit::AuditHash;
 use stampede_storage::offline::Replayed;
 
 use super::replay_args::{ReplayArgs, conclude};
-use crate::Global;
 use crate::output::progress::Progress;
-use crate::output::{self, Record, note};
+use crate::output::{self, Record};
 
 /// Parses an audit head: 64 hexadecimal digits.
 pub(super) fn parse_head(text: &str) -> Result<AuditHash, String> {

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::{Value, json};
 use stampede_api::limits::PAGE_SIZE_MAX;
+use stampede_base::escape::escape_lines;
 use stampede_base::exit::{Code, Failure};
-use stampede_node::telemetry::escape_lines;
+use stampede_client::{Format, note, terminal};
 use stampede_restore::compare::{Comparison, Listed};
 use stampede_restore::events::Serials;
 use stampede_restore::survivors::Survivor;
@@ -16,7 +17,7 @@ use super::loss::floor_flags;
 use super::recover;
 use crate::output::pages::{self, ListPage};
 use crate::output::progress::Progress;
-use crate::output::{self, Format, Record, note};
+use crate::output::{self, Record};
 
 const DIRECTORY_COLUMNS: [&str; 5] =
     ["history", "data_dir", "node", "committed_index", "last_index"];
@@ -55,7 +56,7 @@ pub(super) async fn run(format: Format, args: &CompareArgs) -> Result<(), Failur
 
     recover::warn_of_damage(&comparison.directories);
     print(format, &comparison).await?;
-    output::check_written()?;
+    terminal::check_written()?;
     if let Some((dir, fork)) = comparison.directories.recorded_fork()
         && comparison.relation != Relation::Fork
     {
@@ -119,12 +120,12 @@ async fn print(format: Format, comparison: &Comparison) -> Result<(), Failure> {
     match format {
         Format::Table => {
             output::print_records(format, &DIRECTORY_COLUMNS, rows);
-            output::print_line("");
+            terminal::print_line("");
             output::print_record(format, summary);
             if comparison.relation == Relation::OneHistory {
                 return Ok(());
             }
-            output::print_line("");
+            terminal::print_line("");
         }
         // A CSV file holds only one table, so the directories are listed on standard error.
         Format::Csv => directories
@@ -137,12 +138,12 @@ async fn print(format: Format, comparison: &Comparison) -> Result<(), Failure> {
                 output::print_record(format, summary);
                 return Ok(());
             }
-            output::print(&open_document(format, output::object(summary)));
+            terminal::print(&open_document(format, output::object(summary)));
         }
     }
     print_events(format, comparison).await?;
     if format == Format::Json {
-        output::print_line("}");
+        terminal::print_line("}");
     }
     Ok(())
 }

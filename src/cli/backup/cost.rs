@@ -2,12 +2,13 @@
 
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{note, terminal};
 use stampede_domain::restore::SeriesGap;
 use stampede_input::typed::time::Zone;
 use stampede_restore::{Loss, booking_time};
 
 use super::confirm;
-use crate::output::{self, Record, counted, note, rupiah};
+use crate::output::{self, Record, counted, rupiah};
 
 const COLUMNS: [&str; 4] = ["series", "stamps_skipped", "stamps_left", "afterwards"];
 
@@ -48,7 +49,7 @@ pub(super) fn accept(loss: &Loss, consent: &Consent) -> Result<bool, Failure> {
         chosen.is_none().then_some("either --hold or --no-hold"),
     ];
     let missing: Vec<_> = missing.into_iter().flatten().collect();
-    if !missing.is_empty() && !output::is_interactive() {
+    if !missing.is_empty() && !terminal::is_interactive() {
         let message = "there is no terminal at which to accept this cost: nothing was changed";
         let next = format!("read the cost above, and add {}", missing.join(", and "));
         return Err(Failure::new(Code::RefusedForSafety, message, next));
@@ -67,7 +68,7 @@ pub(super) fn accept(loss: &Loss, consent: &Consent) -> Result<bool, Failure> {
 
 fn ask_whether_to_hold() -> Result<bool, Failure> {
     let question = "Type hold to make all buyers wait for the receipts, or sell to take that risk:";
-    match output::prompt(question).unwrap_or_default().to_ascii_lowercase().as_str() {
+    match terminal::prompt(question).unwrap_or_default().to_ascii_lowercase().as_str() {
         "hold" => Ok(true),
         "sell" => Ok(false),
         _ => Err(Failure::new(
@@ -113,7 +114,7 @@ pub(super) fn show(loss: &Loss) {
 
 fn show_lost_writes(loss: &Loss) {
     let index = loss.kept.position().index;
-    let date = output::date(loss.kept.totals.ledger_time.0).unwrap_or_default();
+    let date = terminal::date(loss.kept.totals.ledger_time.0).unwrap_or_default();
     note!("Every write after log index {index} ({date}) is lost, even if it was acknowledged.");
 
     let records = counted(loss.discarded_entries, "log record");
@@ -129,7 +130,7 @@ fn show_lost_writes(loss: &Loss) {
 
 fn show_stock(loss: &Loss) {
     let rows: Vec<_> = loss.gaps.iter().map(|gap| describe_series(loss, gap)).collect();
-    output::note_lines(&format!("\n{}\n", output::table(&COLUMNS, &rows)));
+    terminal::note_lines(&format!("\n{}\n", output::table(&COLUMNS, &rows)));
 }
 
 fn describe_series(loss: &Loss, gap: &SeriesGap) -> Record {

@@ -12,6 +12,8 @@ use stampede_backup::history::Known;
 use stampede_backup::limits::BACKUP_RATE_DEFAULT;
 use stampede_backup::volume::Volume;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::Global;
+use stampede_client::connection::Call;
 use stampede_config::Size;
 use stampede_proto::admin::backup_service_client::BackupServiceClient as Client;
 use stampede_proto::admin::read_backup_request::Request;
@@ -25,9 +27,8 @@ use tonic::Streaming;
 
 use super::inspect::describe;
 use super::{Steps, TargetArg};
-use crate::connection::Call;
+use crate::output;
 use crate::output::progress::Progress;
-use crate::{Global, output};
 
 #[derive(Debug, Args)]
 pub(crate) struct CreateArgs {

@@ -11,12 +11,12 @@ use stampede_backup::target::Target;
 use stampede_backup::verify::{Fetched, Verified};
 use stampede_backup::{archive, verified};
 use stampede_base::exit::{Code, Failure, counted};
+use stampede_client::{Global, note};
 use stampede_config::serial_key;
 use stampede_storage::offline::Replayed;
 
 use super::{IdentityArg, Steps, TargetArg, WorkDirArg};
-use crate::Global;
-use crate::output::{self, Record, note};
+use crate::output::{self, Record};
 
 const COLUMNS: [&str; 11] = [
     "id",

@@ -3,13 +3,13 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::admin::AbandonLeasesRequest;
 use stampede_proto::admin::lease_service_client::LeaseServiceClient as Client;
 
 use super::confirm;
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, note};
+use crate::output;
 
 #[derive(Debug, Args)]
 pub(crate) struct AbandonArgs {

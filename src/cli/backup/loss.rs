@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::{Value, json};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Format, note, terminal};
 use stampede_config::Config;
 use stampede_domain::SeriesCode;
 use stampede_domain::restore::SeriesGap;
@@ -16,7 +17,7 @@ use stampede_restore::{Floors, Loss, Options, Restored};
 use super::IdentityArg;
 use super::cost::{self, Consent};
 use super::statements::StatementArgs;
-use crate::output::{self, Format, Record, note};
+use crate::output::{self, Record};
 
 /// The installer sets this variable to 1. It starts the nodes, and prints its own next steps.
 const INSTALLER_VARIABLE: &str = "STAMPEDE_INSTALLER";
@@ -155,7 +156,7 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
     let gaps = loss.gaps.iter().map(|gap| describe_gap(loss, gap)).collect();
     if format == Format::Table {
         output::print_record(format, record);
-        output::print_line("");
+        terminal::print_line("");
         output::print_records(
             format,
             &["series", "first_number", "end_number", "sealed", "basis"],
@@ -245,7 +246,7 @@ fn print_next_steps(loss: &Loss, config: &Config) {
     } else {
         "Make sure that no old node can start again, and that backup.target is a new location."
     };
-    output::note_lines(&format!(
+    terminal::note_lines(&format!(
         "Next, as docs/operate/disaster-recovery.md describes:\n  1. {first}\n  2. Start node {} \
          on this directory, and the other members on empty ones: restore no other node.\n  3. Run \
          `stampede init` on node {0}.\n  4. Run `stampede recover status`, which lists what is \

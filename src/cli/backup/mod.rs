@@ -22,15 +22,15 @@ use stampede_backup::prune::{self, Mode, Retention};
 use stampede_backup::target::Target;
 use stampede_backup::{Amount, Observer};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::values::parse_duration;
+use stampede_client::{Global, note, terminal};
 use stampede_input as input;
 use stampede_input::typed;
 use stampede_storage::offline::ScratchDir;
 
-use super::output::note;
-use super::{Global, output};
+use super::output;
 use crate::help::examples;
 use crate::output::progress::Progress;
-use crate::values;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum BackupCommand {
@@ -170,7 +170,7 @@ fn parse_keep_within(text: &str) -> Result<Duration, String> {
         Some(number) => {
             Err(format!("may be minutes or months: write {number}min or {number}months"))
         }
-        None => values::duration(text),
+        None => parse_duration(text),
     }
 }
 
@@ -227,7 +227,7 @@ async fn prune(global: &Global, args: &PruneArgs) -> Result<(), Failure> {
 
 /// Asks a person at a terminal before a step that cannot be undone. A script is not asked.
 fn confirm(consequence: &str) -> Result<(), Failure> {
-    if !output::is_interactive() || output::agrees(&format!("{consequence} Continue?")) {
+    if !terminal::is_interactive() || terminal::agrees(&format!("{consequence} Continue?")) {
         return Ok(());
     }
     let next = "repeat the command, and answer y if you mean it";

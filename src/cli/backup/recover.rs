@@ -7,6 +7,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Format, Global, note, terminal};
 use stampede_restore::NewNode;
 use stampede_restore::survivors::{Directories, Survivor, Survivors};
 use stampede_storage::offline::LogCondition;
@@ -14,11 +15,11 @@ use stampede_storage::offline::LogCondition;
 use super::compare::{self, CompareArgs};
 use super::loss::{self, EvidenceArgs, StartArgs};
 use super::{Steps, cost};
+use crate::configuration::{self, ConfigArgs};
 use crate::help::examples;
 use crate::ledger::recovery;
 use crate::output::progress::Progress;
-use crate::output::{self, Format, Record, note};
-use crate::{ConfigArgs, Global, configuration};
+use crate::output::{self, Record};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecoverCommand {
@@ -193,7 +194,7 @@ fn describe(format: Format, survivors: &Survivors) -> Record {
     }
     if format == Format::Table {
         output::print_records(format, &["data_dir", "node", "committed_index", "last_index"], rows);
-        output::print_line("");
+        terminal::print_line("");
     } else {
         record.push(("survivors", output::array(rows)));
     }

@@ -10,6 +10,7 @@ use stampede_backup::location::Location;
 use stampede_backup::target::Target;
 use stampede_base::clock;
 use stampede_base::exit::Failure;
+use stampede_client::{Global, note, terminal};
 use stampede_domain::LedgerTime;
 use stampede_input::typed::time::Time;
 use stampede_input::typed::{self, dates};
@@ -18,8 +19,8 @@ use stampede_restore::{Loss, NewNode};
 
 use super::loss::{self, EvidenceArgs, StartArgs};
 use super::{Steps, TargetArg, cost, inspect};
-use crate::output::{self, note};
-use crate::{ConfigArgs, Global, configuration};
+use crate::configuration::{self, ConfigArgs};
+use crate::output;
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
@@ -117,7 +118,7 @@ fn report_last_heard(target: &Location, at_ms: Option<u64>) {
         note!("{target} has no heartbeat, so it cannot show whether its cluster is running.");
         return;
     };
-    let date = output::date(at_ms).unwrap_or_default();
+    let date = terminal::date(at_ms).unwrap_or_default();
     let age_s = clock::unix_ms().saturating_sub(at_ms) / 1_000;
     let age = output::duration(age_s * 1_000);
     note!("{target} last heard from its cluster at {date}, {age} ago.");

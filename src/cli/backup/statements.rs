@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::note;
 use stampede_domain::LedgerTime;
 use stampede_input::gateway::Source;
 use stampede_input::table::Mapping;
@@ -15,7 +16,6 @@ use stampede_reconciliation::Statement;
 use stampede_restore::floors::Statements;
 
 use super::restore::parse_time;
-use crate::output::note;
 use crate::values;
 
 #[derive(Debug, Args)]

@@ -6,13 +6,13 @@
 
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::{self, Call};
+use stampede_client::{Global, note};
 use stampede_health::digests::{Replica, compare, newest_common};
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{GetStatusRequest, ListDigestsRequest};
 
-use crate::Global;
-use crate::connection::{self, Call};
-use crate::output::{self, Record, note};
+use crate::output::{self, Record};
 
 /// Prints one row for each `--admin` address.
 pub(super) async fn run(global: &Global) -> Result<(), Failure> {

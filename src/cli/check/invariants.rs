@@ -11,14 +11,15 @@
 
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::Global;
 use stampede_proto::admin::ScanHeader;
 use stampede_storage::offline::{Replayed, Verifier, VerifyError};
 
 use super::scan::{ISOLATE_NODE, Scan};
 use crate::audit::replay_args::{ReplayArgs, conclude};
 use crate::audit::stream_records;
+use crate::output;
 use crate::output::progress::Progress;
-use crate::{Global, output};
 
 const REPAIR_INDEXES: &str = "the node rebuilds its indexes, so check it again; if the fault remains, stop the node, and \
      run `stampede repair indexes --data-dir DIR` on its data directory";

@@ -6,8 +6,8 @@ mod scan;
 
 use clap::Subcommand;
 use stampede_base::exit::Failure;
+use stampede_client::Global;
 
-use super::Global;
 use super::audit::replay_args::ReplayArgs;
 
 #[derive(Debug, Subcommand)]

@@ -5,6 +5,7 @@
 //! closed for missing a keep-alive.
 
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::{Call, Servers};
 use stampede_proto::SCAN_INDEX_KEY;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::scan_ledger_response::Item;
@@ -14,7 +15,6 @@ use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::block_on;
-use crate::connection::{Call, Servers};
 
 pub(super) const ISOLATE_NODE: &str =
     "stop sending traffic to the node, preserve its data, and report this";

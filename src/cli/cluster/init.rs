@@ -7,6 +7,10 @@ use clap::Args;
 use futures_util::future::join_all;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::{Call, Servers};
+use stampede_client::limits::{CLI_ATTEMPT_TIMEOUT, HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
+use stampede_client::status::{status_of, status_within};
+use stampede_client::{Global, note};
 use stampede_domain::FeatureLevel;
 use stampede_health::assessment::{backup_warning, is_restored_and_waiting, is_uninitialized};
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -17,11 +21,7 @@ use stampede_proto::admin::{
 use tokio::time::{Instant, sleep};
 
 use super::quotas::FirstQuotas;
-use super::status::{status_of, status_within};
-use crate::Global;
-use crate::connection::{Call, Servers};
-use crate::limits::{CLI_ATTEMPT_TIMEOUT, HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
-use crate::output::{self, note};
+use crate::output;
 
 pub(super) const FINALIZE: &str = "stampede upgrade finalize";
 

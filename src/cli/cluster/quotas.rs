@@ -6,6 +6,8 @@
 use clap::Args;
 use stampede_api::wire::portals::quota_limit;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::{Call, Servers};
+use stampede_client::note;
 use stampede_domain::portal::Limit;
 use stampede_input::typed;
 use stampede_net::limits::{SAMPLE_ACCOUNT_STAMPS_MAX, SAMPLE_PORTAL_STAMPS_MAX};
@@ -13,8 +15,6 @@ use stampede_proto::admin::quota_service_client::QuotaServiceClient as Client;
 use stampede_proto::admin::{ListQuotasRequest, QuotaTerms, SetQuotaRequest};
 
 use super::init::FINALIZE;
-use crate::connection::{Call, Servers};
-use crate::output::note;
 
 /// The limits of the demo, and of the samples in `cluster-config/`.
 pub(crate) const SAMPLE: FirstQuotas = FirstQuotas {

@@ -6,27 +6,26 @@ use std::time::Duration;
 use clap::Args;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
-use stampede_api::wire::waiting::{NO_STORES, WaitingNode};
+use stampede_api::wire::waiting::NO_STORES;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::credentials::without_scheme;
+use stampede_client::connection::fail_if_denied;
+use stampede_client::connection::resolve::recognize;
+use stampede_client::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
+use stampede_client::status::poll_node;
+use stampede_client::{Global, note, terminal};
 use stampede_health::assessment::{
     assess, backup_warning, health_word, is_uninitialized, prefix_health_word, voters,
 };
 use stampede_health::{diagnosis, waiting};
-use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
-use stampede_proto::admin::{GetStatusRequest, GetStatusResponse, HaltCause, NodeRole, Repair};
+use stampede_proto::admin::{GetStatusResponse, HaltCause, NodeRole, Repair};
 use stampede_storage::limits::REPAIR_PERIOD_MS;
 use tokio::time::{Instant, sleep};
-use tonic::transport::Channel;
-use tonic::{Request, Response};
 
-use crate::connection::credentials::without_scheme;
-use crate::connection::resolve::recognize;
-use crate::connection::{Call, Servers, fail_if_denied};
 use crate::ledger::recovery;
-use crate::limits::{HEALTH_POLL_INTERVAL, HEALTH_POLL_TIMEOUT};
-use crate::output::{self, Record, note, short_name};
-use crate::{Global, values};
+use crate::output::{self, Record, short_name};
+use crate::values;
 
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
@@ -314,7 +313,7 @@ fn repair_state(status: &GetStatusResponse) -> &str {
 fn repair_notes(status: &GetStatusResponse, now_ms: u64) -> Vec<String> {
     let id = status.node_id;
     let date = |at_ms: i64| {
-        u64::try_from(at_ms).ok().and_then(output::date).unwrap_or_else(|| at_ms.to_string())
+        u64::try_from(at_ms).ok().and_then(terminal::date).unwrap_or_else(|| at_ms.to_string())
     };
     let explained = |cause: &str, detail: &str| {
         format!("({cause}){}{detail}", if detail.is_empty() { "" } else { ": " })
@@ -365,48 +364,6 @@ fn waiting_row(address: &str, node_id: u64) -> Record {
         _ => json!(null),
     };
     COLUMNS.map(|column| (column, known(column))).to_vec()
-}
-
-pub(crate) async fn status_of(
-    global: &Global,
-    address: &str,
-) -> Result<GetStatusResponse, Failure> {
-    status_within(global, address, global.timeout).await
-}
-
-/// Returns the node's status. A node that has not opened its log and ledger is reported at once as
-/// unreachable.
-pub(crate) async fn status_within(
-    global: &Global,
-    address: &str,
-    within: Duration,
-) -> Result<GetStatusResponse, Failure> {
-    let status = poll_node(global, address, within).await?;
-    match status.problems.first() {
-        Some(problem) if !waiting::has_stores(&status) => {
-            Err(Failure::new(Code::Unreachable, &problem.description, &problem.next_step))
-        }
-        _ => Ok(status),
-    }
-}
-
-/// Returns the node's status. A node that has not opened its log and ledger refuses the call, so a
-/// substitute status is built from its refusal.
-async fn poll_node(
-    global: &Global,
-    address: &str,
-    within: Duration,
-) -> Result<GetStatusResponse, Failure> {
-    let call = Call::read("reading the status");
-    let servers = Servers { timeout: within, ..global.admin_at(address) };
-    let read = async |client: &mut Client<Channel>, request: Request<GetStatusRequest>| {
-        let response = client.get_status(request).await;
-        match response.as_ref().err().and_then(WaitingNode::from_refusal) {
-            Some(node) => Ok(Response::new(waiting::status(&node))),
-            None => response,
-        }
-    };
-    servers.send(&call, read, &GetStatusRequest {}).await
 }
 
 #[cfg(test)]

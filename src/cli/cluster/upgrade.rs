@@ -3,14 +3,14 @@
 use clap::Subcommand;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Format, Global, note};
 use stampede_proto::admin::member_service_client::MemberServiceClient as Client;
 use stampede_proto::admin::{
     FinalizeUpgradeRequest, GetUpgradeStatusRequest, GetUpgradeStatusResponse, MemberLevels,
 };
 
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, Format, Record, note};
+use crate::output::{self, Record};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpgradeCommand {

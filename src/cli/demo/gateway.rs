@@ -13,13 +13,14 @@ use axum::{Json, Router};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use stampede_client::terminal::print_line;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{GetPaymentRequest, Payment};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tonic::Code;
 
-use crate::output::{print_line, rupiah};
+use crate::output::rupiah;
 
 pub(super) const GATEWAY: &str = "midtrans";
 /// Time until the simulated bank confirms a refund: long enough to see it in flight.

@@ -15,6 +15,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::credentials::Credentials;
+use stampede_client::connection::{Call, Servers};
+use stampede_client::interrupt::Interrupt;
+use stampede_client::note;
+use stampede_client::terminal::print_line;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::member_service_client::MemberServiceClient;
 use stampede_proto::admin::{
@@ -24,10 +29,6 @@ use tokio::time::{Instant, sleep};
 
 use self::process::{Process, cannot, stampede};
 use super::cluster::quotas;
-use super::connection::credentials::Credentials;
-use super::connection::{Call, Servers};
-use super::interrupt::Interrupt;
-use super::output::{note, print_line};
 
 const NODES: u16 = 3;
 /// Distance between the ports of consecutive nodes.

@@ -6,9 +6,8 @@ use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
 
 use stampede_base::exit::{Code, Failure};
+use stampede_client::note;
 use tokio::process::{Child, ChildStdin, Command};
-
-use crate::output::note;
 
 /// Number of log lines shown for a process that fails to start.
 const LOG_LINES_SHOWN: usize = 5;

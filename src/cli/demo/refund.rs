@@ -3,6 +3,8 @@
 //! The order is issued no stamps, so the user's first purchase still gets the first serial number.
 
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::{Call, Servers};
+use stampede_client::terminal::print_line;
 use stampede_proto::admin::refund_service_client::RefundServiceClient;
 use stampede_proto::admin::{RefundPolicy, SetRefundPolicyRequest};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -13,8 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use super::gateway::GATEWAY;
 use super::{POLL, SERIES, START_TIMEOUT};
-use crate::connection::{Call, Servers};
-use crate::output::{print_line, rupiah};
+use crate::output::rupiah;
 
 const DAILY_CAP_IDR: i64 = 100_000_000;
 const PAYMENT_ID: &str = "demo-paid-too-late";

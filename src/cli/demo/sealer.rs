@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use reqwest::{Method, Url};
 use stampede_base::exit::Failure;
+use stampede_client::connection::credentials::Credentials;
 use stampede_config::tls_dir::signing;
 
 use super::process::{Process, cannot, stampede};
-use crate::connection::credentials::Credentials;
 
 pub(super) const LETTER_FILE: &str = "letter.pdf";
 const LETTER: &[u8] = include_bytes!("../../../examples/letter.pdf");

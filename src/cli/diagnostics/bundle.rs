@@ -19,14 +19,15 @@ use serde_json::{Value, json};
 use stampede_api::limits::DEBUG_METRICS_INTERVAL_MAX;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::{self, Call};
+use stampede_client::values::parse_duration;
+use stampede_client::{Global, note};
 use stampede_proto::admin::CollectDebugFilesRequest;
 use stampede_proto::admin::support_service_client::SupportServiceClient as Client;
 use tokio::time::timeout;
 
-use crate::connection::{self, Call};
 use crate::limits::DEBUG_NODE_BYTES_MAX;
-use crate::output::{self, note};
-use crate::{Global, values};
+use crate::output;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DebugCommand {
@@ -269,7 +270,7 @@ fn cannot_write(path: &Path, error: &io::Error) -> Failure {
 }
 
 fn parse_metrics_interval(text: &str) -> Result<Duration, String> {
-    let given = values::duration(text)?;
+    let given = parse_duration(text)?;
     if given <= DEBUG_METRICS_INTERVAL_MAX {
         return Ok(given);
     }

@@ -7,13 +7,14 @@ use futures_util::future::join_all;
 use serde_json::json;
 use stampede_api::limits::LOG_FILTER_DURATION_MAX;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::values::parse_duration;
+use stampede_client::{Global, note};
 use stampede_node::telemetry::LogFilter;
 use stampede_proto::admin::support_service_client::SupportServiceClient as Client;
 use stampede_proto::admin::{GetLogLevelRequest, LogLevel, SetLogLevelRequest};
 
-use crate::connection::Call;
-use crate::output::{self, Record, counted, note};
-use crate::{Global, values};
+use crate::output::{self, Record, counted};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LogLevelCommand {
@@ -114,7 +115,7 @@ fn describe(address: &str, level: &LogLevel) -> Record {
 }
 
 fn parse_for(text: &str) -> Result<Duration, String> {
-    let given = values::duration(text)?;
+    let given = parse_duration(text)?;
     if (Duration::from_secs(1)..=LOG_FILTER_DURATION_MAX).contains(&given) {
         return Ok(given);
     }

@@ -4,6 +4,8 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 pub(super) use stampede_proto::admin::manual_entry::Entry;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
 use stampede_proto::admin::reverse_payment_request::Amount;
@@ -12,11 +14,8 @@ use stampede_proto::admin::{
 };
 use stampede_proto::v1::{Receipt, RecordPaymentRequest};
 
-use super::describe_commit_info;
-use super::read_index;
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, Record, note};
+use super::{describe_commit_info, read_index};
+use crate::output::{self, Record};
 
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct ApproveArgs {

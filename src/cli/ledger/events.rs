@@ -7,9 +7,11 @@ use clap::Args;
 use hex::FromHex;
 use serde_json::{Value, json};
 use stampede_admin::limits::WATCH_PROGRESS_INTERVAL;
+use stampede_base::escape::escape;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note, terminal};
 use stampede_input::typed;
-use stampede_node::telemetry::escape;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::ledger_event::Event;
 use stampede_proto::admin::refund_command::Command as Step;
@@ -20,9 +22,7 @@ use tonic::Streaming;
 
 use super::payment::{correct, reverse, undo};
 use super::{approve, series, settings};
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, note, short_name};
+use crate::output::short_name;
 
 #[derive(Debug, Args)]
 pub(crate) struct EventsArgs {
@@ -121,7 +121,7 @@ async fn print_until_interrupted(
                 for line in
                     answer.entry.iter().flat_map(|entry| lines(entry, &answer.next_after, from))
                 {
-                    output::write_line(&escape(&line.to_string()))?;
+                    terminal::write_line(&escape(&line.to_string()))?;
                     *left -= 1;
                     if *left == 0 {
                         return Ok(());

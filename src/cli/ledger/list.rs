@@ -5,6 +5,8 @@ use std::cell::RefCell;
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::{Call, Servers, clients};
+use stampede_client::{Global, note};
 use stampede_input::typed;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::refund_service_client::RefundServiceClient;
@@ -16,11 +18,9 @@ use stampede_proto::v1::{Order, OrderState, Payment, ReadMark};
 use tonic::{Request, Response, Status};
 
 use super::{payment, recovery};
-use crate::Global;
-use crate::connection::{Call, Servers, clients};
 use crate::output::pages::{self, ListPage, Printed, page_size};
 use crate::output::progress::Progress;
-use crate::output::{Record, counted, note, short_name};
+use crate::output::{Record, counted, short_name};
 use crate::values::PeriodArgs;
 
 #[derive(Debug, Args)]

@@ -22,18 +22,19 @@ pub(super) mod webhook;
 
 use serde_json::{Value, json};
 use stampede_base::exit::{Code, Failure, has_reason};
+use stampede_client::connection::Call;
+use stampede_client::{Global, terminal};
 use stampede_proto::admin::GetRefundPolicyRequest;
 use stampede_proto::admin::refund_service_client::RefundServiceClient;
 use stampede_proto::v1::{PresentState, Receipt};
 
-use super::Global;
-use super::connection::Call;
-use super::output::{self, Record, short_name};
+use super::output::{Record, short_name};
 
 /// Asks at the terminal before a step that cannot be undone. `flags` are the flags that skip the
 /// question, which the error suggests.
 fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
-    let message = match output::prompt(&format!("{question} Type yes to record this:")).as_deref() {
+    let message = match terminal::prompt(&format!("{question} Type yes to record this:")).as_deref()
+    {
         Some("yes") => return Ok(()),
         Some(_) => "not confirmed: nothing was changed",
         None => {

@@ -7,6 +7,8 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Format, Global, note, terminal};
 use stampede_domain::payment::method::PaymentMethod;
 use stampede_input::typed;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -18,10 +20,8 @@ use uuid::Uuid;
 
 use super::approve::{self, ApproveArgs};
 use super::{describe_commit_info, describe_recovery_receipt, list, order_history, payment, void};
-use crate::Global;
-use crate::connection::Call;
 use crate::help::examples;
-use crate::output::{self, Format, Record, note, rupiah, short_name};
+use crate::output::{self, Record, rupiah, short_name};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum OrderCommand {
@@ -197,7 +197,7 @@ async fn pay(global: &Global, args: PayArgs) -> Result<(), Failure> {
         }
     };
     let fee_idr = args.fee_idr.unwrap_or(0);
-    if !args.yes && output::is_interactive() {
+    if !args.yes && terminal::is_interactive() {
         confirm_refund(
             global,
             args.order_id,
@@ -290,7 +290,7 @@ async fn confirm_refund(
         "{why}, so {} would issue no stamps and become a refund due. Record it?",
         rupiah(amount_idr)
     );
-    if output::agrees(&question) {
+    if terminal::agrees(&question) {
         return Ok(());
     }
     Err(Failure::new(
@@ -398,7 +398,7 @@ fn print_payments(mut payments: Vec<Record>, details: Vec<Record>) {
         return;
     }
     payments.iter_mut().for_each(|payment| payment.retain(|(name, _)| *name != "order_id"));
-    output::print_line("");
+    terminal::print_line("");
     output::print_records(
         Format::Table,
         &payments[0].iter().map(|(name, _)| *name).collect::<Vec<_>>(),
@@ -407,7 +407,7 @@ fn print_payments(mut payments: Vec<Record>, details: Vec<Record>) {
     for (payment, mut details) in payments.into_iter().zip(details) {
         details.retain(|(_, value)| !value.is_null() && *value != json!([]));
         if !details.is_empty() {
-            output::print_line("");
+            terminal::print_line("");
             output::print_record(
                 Format::Table,
                 payment.into_iter().take(1).chain(details).collect(),

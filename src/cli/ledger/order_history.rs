@@ -2,6 +2,8 @@
 
 use serde_json::{Value, json};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::admin::console_service_client::ConsoleServiceClient as Client;
 use stampede_proto::admin::order_event::Event;
 use stampede_proto::admin::{
@@ -10,9 +12,7 @@ use stampede_proto::admin::{
 use stampede_proto::v1::{Order, PaymentName, PaymentOutcome, Refund};
 use uuid::Uuid;
 
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, Record, note, rupiah, short_name};
+use crate::output::{self, Record, rupiah, short_name};
 
 const COLUMNS: [&str; 7] =
     ["happened_at_ms", "position", "event", "reason", "payment", "caller", "details"];

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::{Global, note};
 use stampede_input::typed;
 use stampede_proto::admin::ListPaymentsRequest;
 use stampede_proto::v1::Payment;
@@ -12,8 +13,7 @@ use stampede_reconciliation::sums::Sums;
 
 use super::list::each_payment;
 use super::payment::status::is_not_for_a_clerk;
-use crate::Global;
-use crate::output::{self, Record, counted, note, rupiah};
+use crate::output::{self, Record, counted, rupiah};
 use crate::values::PeriodArgs;
 
 const COLUMNS: [&str; 10] = [

@@ -6,6 +6,8 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use stampede_api::wire::validate;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_config::serial_key;
 use stampede_domain::serial_code;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -16,9 +18,7 @@ use stampede_proto::v1::SeriesState;
 use uuid::Uuid;
 
 use super::{describe_commit_info, series};
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, Record, note};
+use crate::output::{self, Record};
 
 const COLUMNS: [&str; 5] = ["key_check", "state", "series", "held_by", "missing_on"];
 

@@ -6,6 +6,8 @@ use std::path::Path;
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_input::table::Mapping;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::recovery_service_client::RecoveryServiceClient;
@@ -19,11 +21,9 @@ use stampede_proto::v1::{GetPaymentRequest, Payment};
 use stampede_reconciliation::payouts::{self, Assurances, Ledger, Payout};
 
 use super::approve::{self, Entry};
-use crate::connection::Call;
+use crate::limits;
 use crate::output::Record;
-use crate::output::note;
 use crate::output::progress::Progress;
-use crate::{Global, limits};
 
 #[derive(Debug, Args)]
 pub(super) struct ColumnArgs {

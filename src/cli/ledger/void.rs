@@ -6,6 +6,9 @@ use std::fmt;
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::Global;
+use stampede_client::connection::{self, Call};
+use stampede_client::terminal::{self, date};
 use stampede_domain::recovery::Recovery;
 use stampede_domain::{LedgerTime, PolicyTerms, Refusal, Rupiah};
 use stampede_net::errors;
@@ -17,9 +20,7 @@ use stampede_reconciliation::sums::withdrawn_idr;
 use uuid::Uuid;
 
 use super::{describe_commit_info, order, payment, settings};
-use crate::Global;
-use crate::connection::{self, Call};
-use crate::output::{self, Record, date, rupiah};
+use crate::output::{Record, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct VoidArgs {
@@ -62,12 +63,12 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
                 let refused = errors::Failure::refused(refusal, None).status();
                 connection::refusal(&call, &refused)
             })?;
-        output::note_lines(&loss.to_string());
+        terminal::note_lines(&loss.to_string());
         if args.dry_run {
             return Ok(loss.record());
         }
         if !args.yes {
-            require_yes(output::prompt("type yes to void the order:").as_deref())?;
+            require_yes(terminal::prompt("type yes to void the order:").as_deref())?;
         }
     } else if args.dry_run {
         return Ok(vec![

@@ -21,6 +21,11 @@ use reqwest::{Body, Client, StatusCode, redirect};
 use rustls::ClientConfig;
 use serde_json::{Value, json};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::addresses::WEBHOOK;
+use stampede_client::connection::announce_write;
+use stampede_client::connection::credentials::without_scheme;
+use stampede_client::limits::{CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY};
+use stampede_client::{Global, note};
 use stampede_domain::OrderId;
 use stampede_gateways::limits::{MIDTRANS_STATUS_TIMEOUT, WEBHOOK_BODY_BYTES_MAX};
 use stampede_input as input;
@@ -30,16 +35,9 @@ use stampede_net::security::{Dialer, install_provider};
 use stampede_peers::Fault;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::Global;
-use crate::connection::addresses::WEBHOOK;
-use crate::connection::announce_write;
-use crate::connection::credentials::without_scheme;
-use crate::limits::{
-    CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, REPLAY_FILE_BYTES_MAX,
-    ROWS_IN_FLIGHT,
-};
+use crate::limits::{REPLAY_FILE_BYTES_MAX, ROWS_IN_FLIGHT};
 use crate::output::progress::Progress;
-use crate::output::{self, Record, counted, note};
+use crate::output::{self, Record, counted};
 
 /// The output has a row for every line, so an error names only the first ones.
 const LINES_NAMED_MAX: usize = 10;

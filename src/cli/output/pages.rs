@@ -7,11 +7,12 @@ use std::os::fd::AsFd;
 
 use comfy_table::{ColumnConstraint, Width};
 use stampede_api::limits::PAGE_SIZE_MAX;
+use stampede_base::escape::escape_lines;
 use stampede_base::exit::Failure;
-use stampede_node::telemetry::escape_lines;
+use stampede_client::{Format, terminal};
 
 use crate::output::progress::Progress;
-use crate::output::{self, Format, Record};
+use crate::output::{self, Record};
 
 /// One page of a list.
 pub(crate) struct ListPage {
@@ -60,7 +61,7 @@ pub(crate) async fn print(
     limit: Option<u32>,
     page: impl AsyncFnMut(String) -> Result<ListPage, Failure>,
 ) -> Result<Option<Printed>, Failure> {
-    print_to(output::write, format, columns, limit, page).await
+    print_to(terminal::write, format, columns, limit, page).await
 }
 
 async fn print_to(

@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use indicatif::{HumanBytes, HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use parking_lot::Mutex;
+use stampede_client::note;
 
 use crate::limits::{PROGRESS_DELAY, PROGRESS_LINE_INTERVAL, PROGRESS_REDRAW_INTERVAL};
-use crate::output::note;
 
 pub(crate) struct Progress {
     /// Holds the count. It is hidden until the reporter shows it.

@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::{Format, terminal};
 use stampede_storage::StorageError;
 use stampede_storage::offline::IndexRepair;
 
 use super::{check_cluster, storage_failure};
+use crate::output;
 use crate::output::progress::Progress;
-use crate::output::{self, Format};
 
 const REBUILT: &str = "\
 The indexes match the records. Start the node, and run `stampede check invariants` on it.
@@ -54,7 +55,7 @@ pub(super) fn run(format: Format, args: &IndexesArgs) -> Result<(), Failure> {
         ("faulty_snapshots", json!(repair.faulty_snapshots)),
     ];
     output::print_record(format, record);
-    output::note_lines(&advice);
+    terminal::note_lines(&advice);
     Ok(())
 }
 

@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::{Format, terminal};
 use stampede_storage::StorageError;
 use stampede_storage::log::LogRepair;
 
 use super::{check_cluster, storage_failure};
 use crate::output::progress::Progress;
-use crate::output::{self, Format, Record};
+use crate::output::{self, Record};
 
 pub(super) const RISK: &str = "\
 If the disk damaged this write after it was synced, it may hold entries or a vote that the node \
@@ -57,7 +58,7 @@ pub(super) fn run(format: Format, args: &LogArgs) -> Result<(), Failure> {
         }
     };
     output::print_record(format, record(&repair, outcome));
-    output::note_lines(&advice);
+    terminal::note_lines(&advice);
     Ok(())
 }
 

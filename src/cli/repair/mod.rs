@@ -5,9 +5,8 @@ mod log;
 
 use clap::Subcommand;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::Format;
 use stampede_storage::StorageError;
-
-use super::output::Format;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RepairCommand {

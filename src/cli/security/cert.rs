@@ -9,22 +9,21 @@ use serde_json::json;
 use stampede_admin::limits::CERTIFICATE_LIFETIME_MAX;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::values::{parse_duration, parse_host, parse_name};
+use stampede_client::{Format, Global, note};
 use stampede_config::tls_dir::authority::{Authority, hosts_of};
 use stampede_config::tls_dir::files::exists;
-use stampede_config::tls_dir::{self, AUTHORITIES, CERTIFICATE, check, signing};
+use stampede_config::tls_dir::{self, AUTHORITIES, CERTIFICATE, LOOPBACK, check, signing};
 use stampede_domain::{Caller, Credential, Role};
 use stampede_input as input;
 use stampede_net::security::{Certificate, Findings, Holder};
 use stampede_pdf::Signer;
 use stampede_sealer::limits::ISSUER_NAME_CHARS_MAX;
 
-use super::{parse_host, parse_name, parse_role};
+use super::parse_role;
 use crate::help::examples;
-use crate::output::{self, Format, Record, note};
-use crate::{Global, values};
+use crate::output::{self, Record};
 
-/// Names in every node's certificate, for probes and commands on its own machine.
-pub(crate) const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 const COLUMNS: [&str; 6] = ["file", "identity", "hosts", "issuer", "expires_at_ms", "key_hash"];
 
 #[derive(Debug, Subcommand)]
@@ -125,7 +124,7 @@ fn parse_lifetime(text: &str) -> Result<Duration, String> {
     let within = |lifetime: &Duration| {
         (Duration::from_secs(1)..=CERTIFICATE_LIFETIME_MAX).contains(lifetime)
     };
-    Some(values::duration(text)?)
+    Some(parse_duration(text)?)
         .filter(within)
         .ok_or_else(|| "must be 1 second to 100 years".to_owned())
 }

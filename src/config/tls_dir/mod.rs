@@ -22,6 +22,8 @@ pub const AUTHORITIES: &str = "ca.crt";
 pub const CERTIFICATE: &str = "tls.crt";
 pub const KEY: &str = "tls.key";
 pub const FILES: [&str; 3] = [AUTHORITIES, CERTIFICATE, KEY];
+/// Names in every node's certificate, for probes and commands on its own machine.
+pub const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
 /// # Errors
 /// The file is missing, too large or not text. The error names it.

@@ -16,7 +16,6 @@
 //! The same subscriber passes the spans of traced calls to [`traces`].
 
 mod control;
-pub mod escape;
 mod filter;
 mod notable;
 mod panics;
@@ -29,6 +28,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use std::{fmt, io};
 
 use stampede_base::clock;
+use stampede_base::escape::escape;
 use stampede_base::metrics::publish::Page;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
@@ -38,7 +38,6 @@ use tracing_subscriber::reload;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 pub use self::control::{LogControl, LogState};
-pub use self::escape::{escape, escape_lines};
 pub use self::filter::LogFilter;
 use self::notable::NotableEvents;
 pub(crate) use self::notable::notable_events;

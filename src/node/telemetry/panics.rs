@@ -4,8 +4,9 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 use std::time::Instant;
 
 use parking_lot::Mutex;
+use stampede_base::escape::escape;
 
-use super::{escape, flush, write};
+use super::{flush, write};
 use crate::limits::PANIC_CASCADE_WINDOW;
 
 static LAST_PANIC: Mutex<Option<(Instant, String)>> = Mutex::new(None);

@@ -3,15 +3,15 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::confirmation::Confirmation;
+use stampede_client::connection::Call;
+use stampede_client::limits::CLI_RETRY_DELAY;
+use stampede_client::{Global, note};
 use stampede_proto::admin::repair_service_client::RepairServiceClient as Client;
 use stampede_proto::admin::{GiveUpMembersRequest, GiveUpMembersResponse};
 use tokio::time::{Instant, sleep};
 
-use super::plan::Confirmation;
-use crate::Global;
-use crate::connection::Call;
-use crate::limits::CLI_RETRY_DELAY;
-use crate::output::{self, note};
+use crate::output;
 
 const RISK: &str = "risk: no acknowledged write is known to be missing. But if a remaining disk \
                     has lost one whose only other copy is on an absent member, that write is \

@@ -13,21 +13,20 @@ mod set_address;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use plan::Confirmation;
 use serde_json::json;
-use stampede_base::exit::{Code, Failure};
-use stampede_consensus::proto::JoinToken;
-use stampede_peers::token;
+use stampede_base::exit::Failure;
+use stampede_client::confirmation::Confirmation;
+use stampede_client::connection::Call;
+use stampede_client::members::{create_token, list_members};
+use stampede_client::values::parse_duration;
+use stampede_client::{Global, note, terminal};
 use stampede_proto::admin::member_service_client::MemberServiceClient as Client;
 use stampede_proto::admin::{
-    CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, PromoteMemberRequest,
-    RemoveMemberRequest,
+    ListMembersResponse, Member, PromoteMemberRequest, RemoveMemberRequest,
 };
 
-use crate::connection::{Call, Servers};
 use crate::help::examples;
-use crate::output::{self, Record, note};
-use crate::{Global, values};
+use crate::output::{self, Record};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MemberCommand {
@@ -83,7 +82,7 @@ pub(crate) enum MemberCommand {
 #[derive(Debug, Args)]
 pub(crate) struct AddArgs {
     /// How long the token is valid
-    #[arg(long, default_value = "1h", value_parser = values::duration)]
+    #[arg(long, default_value = "1h", value_parser = parse_duration)]
     valid_for: Duration,
 }
 
@@ -119,13 +118,8 @@ pub(crate) async fn run(global: &Global, command: MemberCommand) -> Result<(), F
     }
 }
 
-pub(crate) async fn list(servers: &Servers) -> Result<ListMembersResponse, Failure> {
-    let call = Call::read("listing the members");
-    servers.send(&call, Client::list_members, &ListMembersRequest {}).await
-}
-
 async fn show(global: &Global) -> Result<(), Failure> {
-    let members = list(&global.admins()).await?;
+    let members = list_members(&global.admins()).await?;
     let rows = members.members.iter().map(|member| describe(member, &members)).collect();
     output::print_records(
         global.output,
@@ -172,45 +166,12 @@ async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
         global.output,
         vec![("token", json!(text)), ("expires_at_ms", json!(expires_at_ms))],
     );
-    output::note_lines(
+    terminal::note_lines(
         "start the new node with an empty data directory and no node.id in its configuration:\n  \
          stampede node --config FILE --join TOKEN\nwatch it catch up with `stampede member \
          list`, then make it a voter with `stampede member promote ID`",
     );
     Ok(())
-}
-
-/// Generates the secret locally. Members receive only its hash, until the new node presents it.
-pub(crate) async fn create_token(
-    servers: &Servers,
-    valid_for: Duration,
-) -> Result<(String, i64), Failure> {
-    let mut id = [0; 16];
-    let mut secret = [0; token::SECRET_BYTES];
-    for bytes in [&mut id[..], &mut secret[..]] {
-        getrandom::fill(bytes).map_err(|error| {
-            Failure::new(
-                Code::Failed,
-                format!("cannot get random bytes: {error}"),
-                "check the system's random source",
-            )
-        })?;
-    }
-    let message = CreateJoinTokenRequest {
-        token_id: id.to_vec(),
-        secret_blake3: blake3::hash(&secret).as_bytes().to_vec(),
-        valid_for_ms: i64::try_from(valid_for.as_millis()).unwrap_or(i64::MAX),
-    };
-    let call = Call::write("creating a join token", "stampede member list", "stampede member add");
-    let made = servers.send(&call, Client::create_join_token, &message).await?;
-    let text = token::encode(&JoinToken {
-        cluster_id: made.cluster_id,
-        cluster_name: made.cluster_name,
-        token_id: id.to_vec().into(),
-        secret: secret.to_vec().into(),
-        peer_addresses: made.peer_addresses,
-    });
-    Ok((text, made.expires_at_ms))
 }
 
 async fn promote(global: &Global, args: &PromoteArgs) -> Result<(), Failure> {
@@ -237,11 +198,11 @@ async fn remove(global: &Global, args: &RemoveArgs) -> Result<(), Failure> {
         plan::print(global, node_id, planned.as_ref(), args.confirmation.dry_run);
         return Ok(());
     }
-    output::note_lines(&plan::describe_change(
+    terminal::note_lines(&plan::describe_change(
         &format!("permanently removing node {node_id}"),
         planned.as_ref(),
     ));
-    args.confirmation.require(&list(&servers).await?.cluster_name)?;
+    args.confirmation.require(&list_members(&servers).await?.cluster_name)?;
     plan::print(global, node_id, send(false).await?.plan.as_ref(), false);
     Ok(())
 }

@@ -6,13 +6,13 @@ use std::time::{Duration, UNIX_EPOCH};
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::confirmation::Confirmation;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::admin::repair_service_client::RepairServiceClient as Client;
 use stampede_proto::admin::{ChooseLedgerRequest, TrustClocksRequest, TrustDisksRequest};
 
-use super::plan::Confirmation;
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, note};
+use crate::output;
 
 #[derive(Debug, Args)]
 pub(crate) struct TrustArgs {

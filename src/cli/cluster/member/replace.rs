@@ -8,17 +8,19 @@ use std::time::Duration;
 
 use clap::Args;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::confirmation::Confirmation;
+use stampede_client::connection::resolve::recognize;
+use stampede_client::connection::{Call, Servers};
+use stampede_client::limits::MEMBER_POLL_INTERVAL;
+use stampede_client::members::{create_token, list_members};
+use stampede_client::values::parse_duration;
+use stampede_client::{Global, note, terminal};
 use stampede_domain::limits;
 use stampede_proto::admin::{ListMembersResponse, Member, MemberPlan, ReplaceMemberRequest};
 use tokio::time::{Instant, sleep};
 
-use super::plan::{self, Confirmation, NodeOrAddress};
-use super::{Client, create_token, list};
-use crate::connection::resolve::recognize;
-use crate::connection::{Call, Servers};
-use crate::limits::MEMBER_POLL_INTERVAL;
-use crate::output::{self, note};
-use crate::{Global, values};
+use super::Client;
+use super::plan::{self, NodeOrAddress};
 
 #[derive(Debug, Args)]
 pub(crate) struct ReplaceArgs {
@@ -29,7 +31,7 @@ pub(crate) struct ReplaceArgs {
     #[arg(long, value_name = "ID|HOST:PORT")]
     with: NodeOrAddress,
     /// How long to wait for the new node to join and catch up
-    #[arg(long, default_value = "1h", value_parser = values::duration)]
+    #[arg(long, default_value = "1h", value_parser = parse_duration)]
     wait: Duration,
     #[command(flatten)]
     confirmation: Confirmation,
@@ -38,7 +40,7 @@ pub(crate) struct ReplaceArgs {
 pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failure> {
     let servers = global.admins();
     let deadline = Instant::now() + args.wait;
-    let members = list(&servers).await?;
+    let members = list_members(&servers).await?;
     let found = new_member(&members, args).await;
     if found.is_none() && !is_member(&members, args.old) {
         let message = format!(
@@ -151,12 +153,12 @@ async fn wait_for_join(
     let most = limits::JOIN_TOKEN_VALID_MS_MAX;
     let valid_for = args.wait.clamp(Duration::from_millis(least), Duration::from_millis(most));
     let (token, _) = create_token(servers, valid_for).await?;
-    output::note_lines(&format!(
+    terminal::note_lines(&format!(
         "step 1 of 3: start the new node with an empty data directory and no node.id in its \
          configuration:\n  stampede node --config FILE --join {token}"
     ));
     loop {
-        if let Some(new) = new_member(&list(servers).await?, args).await {
+        if let Some(new) = new_member(&list_members(servers).await?, args).await {
             return Ok(new.node_id);
         }
         pause(deadline, args, || {
@@ -175,7 +177,7 @@ async fn wait_for_catch_up(
     deadline: Instant,
 ) -> Result<(), Failure> {
     loop {
-        let members = list(servers).await?;
+        let members = list_members(servers).await?;
         let Some(member) = members.members.iter().find(|member| member.node_id == new) else {
             let message = format!("node {new} is no longer a member");
             return Err(Failure::new(

@@ -3,15 +3,16 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_input as input;
 use stampede_node::assembly::addresses::{self, OfflineChange};
 use stampede_proto::admin::SetMemberAddressRequest;
 use stampede_storage::proto::MemberNode;
 
 use super::Client;
-use crate::connection::Call;
-use crate::output::{self, note};
-use crate::{ConfigArgs, Global, configuration};
+use crate::configuration::{self, ConfigArgs};
+use crate::output;
 
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("addresses").multiple(true))]

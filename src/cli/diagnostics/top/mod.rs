@@ -16,6 +16,10 @@ use futures_util::future::{join, join_all};
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyModifiers};
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::{Call, Servers, fail_if_denied};
+use stampede_client::limits::HEALTH_POLL_TIMEOUT;
+use stampede_client::status::status_within;
+use stampede_client::{Format, Global, terminal};
 use stampede_input::metrics_page::MetricsPage;
 use stampede_input::typed;
 use stampede_proto::admin::GetMetricsRequest;
@@ -25,11 +29,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-use crate::cluster::status::status_within;
-use crate::connection::{Call, Servers, fail_if_denied};
-use crate::limits::HEALTH_POLL_TIMEOUT;
-use crate::output::{self, Format};
-use crate::{Global, values};
+use crate::{output, values};
 
 /// Number of rate samples kept for the graph: more than a screen is wide.
 const RATE_HISTORY_MAX: usize = 500;
@@ -123,7 +123,7 @@ async fn run_plain(mut looks: Sampler<'_>) {
             Format::Table => {
                 let lines: Vec<String> =
                     nodes.iter().map(|node| draw::line(&cluster, node, &at)).collect();
-                output::write_line(&lines.join("\n"))
+                terminal::write_line(&lines.join("\n"))
             }
             _ => output::print_refresh(
                 format,

@@ -7,6 +7,8 @@ use clap::Args;
 use serde_json::json;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Format, Global, note, terminal};
 use stampede_consensus::limits::CLOCK_STEP_MAX_MS;
 use stampede_input::typed;
 use stampede_input::typed::days::Days;
@@ -14,9 +16,7 @@ use stampede_input::typed::time::Zone;
 use stampede_proto::admin::book_service_client::BookServiceClient;
 use stampede_proto::admin::{Book, BookAmounts, GetBooksRequest, GetBooksResponse, MovementKind};
 
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, Format, Record, note};
+use crate::output::{self, Record};
 
 /// The name of the sum of all books. No gateway or series can have it.
 const ALL: &str = "(all)";
@@ -136,7 +136,7 @@ fn print_tables(books: &GetBooksResponse) {
 
 fn print_table(title: &'static str, rows: &[Row], amounts: fn(&BookAmounts) -> Record) {
     let records = rows.iter().map(|row| [row.labels(title), amounts(&row.amounts)].concat());
-    output::print_line("");
+    terminal::print_line("");
     print(Format::Table, records.collect());
 }
 

@@ -2,16 +2,16 @@
 
 use serde_json::{Value, json};
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Format, Global, terminal};
 use stampede_domain::refund::policy::JAKARTA_OFFSET_MS;
 use stampede_input::typed::days::Days;
 use stampede_proto::admin::book_service_client::BookServiceClient;
 use stampede_proto::admin::{ListMovementsRequest, Movement, MovementKind};
 
 use super::{BooksArgs, columns};
-use crate::Global;
-use crate::connection::Call;
+use crate::output::Record;
 use crate::output::pages::{self, ListPage, page_size};
-use crate::output::{self, Format, Record};
 
 pub(super) async fn list(
     global: &Global,
@@ -69,7 +69,7 @@ fn booked_at(format: Format, at_ms: i64) -> Value {
     match format {
         Format::Json | Format::Yaml => json!(at_ms),
         Format::Table | Format::Csv => {
-            let local = output::date(at_ms.unsigned_abs() + JAKARTA_OFFSET_MS);
+            let local = terminal::date(at_ms.unsigned_abs() + JAKARTA_OFFSET_MS);
             json!(local.map(|time| time.replace('Z', "+07:00")))
         }
     }

@@ -3,18 +3,17 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
 use stampede_proto::admin::{AllowEntryRequest, CorrectedEntry};
 use stampede_proto::v1::Position;
 
 use super::correct::parse_entry;
 use super::{PaymentArgs, entry};
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::approve::Entry;
-use crate::ledger::confirm;
-use crate::ledger::{describe_commit_info, list};
-use crate::output::{self, note, rupiah};
+use crate::ledger::{confirm, describe_commit_info, list};
+use crate::output::{self, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct AllowArgs {

@@ -3,17 +3,16 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::admin::payment_service_client::PaymentServiceClient as Client;
 use stampede_proto::admin::{CorrectEntryRequest, Correction};
 use stampede_proto::v1::{PaidPart, Payment, PaymentOutcome, Position};
 
 use super::{PaymentArgs, entry, fetch, status};
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::confirm;
-use crate::ledger::{describe_commit_info, describe_present};
-use crate::output::{self, Record, note, rupiah};
+use crate::ledger::{confirm, describe_commit_info, describe_present};
+use crate::output::{self, Record, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct CorrectArgs {

@@ -9,16 +9,16 @@ pub(super) mod undo;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Format, Global};
 use stampede_input as input;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use stampede_proto::v1::{GetPaymentRequest, Payment, Position, RefundReason};
 use stampede_reconciliation::sums::withdrawn_idr;
 
 use super::list;
-use crate::Global;
-use crate::connection::Call;
 use crate::help::examples;
-use crate::output::{self, Format, Record, short_name};
+use crate::output::{self, Record, short_name};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PaymentCommand {

@@ -3,6 +3,8 @@
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_input::typed;
 use stampede_proto::admin::payment_service_client::PaymentServiceClient as Client;
 use stampede_proto::admin::reverse_payment_request::Amount;
@@ -10,12 +12,9 @@ use stampede_proto::admin::{PaymentReversed, ReversePaymentRequest};
 use stampede_proto::v1::{Reversal, ReversalKind};
 
 use super::{PaymentArgs, fetch, status};
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs};
-use crate::ledger::confirm;
-use crate::ledger::{describe_commit_info, describe_present};
-use crate::output::{self, Record, note, rupiah};
+use crate::ledger::{confirm, describe_commit_info, describe_present};
+use crate::output::{self, Record, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct ReverseArgs {

@@ -1,10 +1,11 @@
 //! The output fields that show the progress of a payment's refund.
 
 use serde_json::{Value, json};
+use stampede_client::note;
 use stampede_domain::refund::obstacle::Obstacle;
 use stampede_proto::v1::{FailedTransfer, PaidPart, Payment, Refund, RefundPayer, RefundState};
 
-use crate::output::{Record, note, rupiah, short_name};
+use crate::output::{Record, rupiah, short_name};
 
 pub(crate) fn non_empty(text: &str) -> Value {
     json!(Some(text).filter(|text| !text.is_empty()))

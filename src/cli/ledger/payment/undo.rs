@@ -8,18 +8,17 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_input::typed;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
 use stampede_proto::admin::{FailTransferResponse, TransferFailed, TransferRequest};
 use stampede_proto::v1::{Payment, ReversalKind};
 
 use super::{PaymentArgs, fetch, reverse};
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::confirm;
-use crate::ledger::{describe_commit_info, describe_present};
-use crate::output::{self, Record, note, rupiah};
+use crate::ledger::{confirm, describe_commit_info, describe_present};
+use crate::output::{self, Record, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct UndoArgs {

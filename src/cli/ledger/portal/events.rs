@@ -4,17 +4,16 @@ use clap::Args;
 use serde_json::json;
 use stampede_api::events::to_json;
 use stampede_api::limits::{EVENT_WAIT_MAX, PAGE_SIZE_MAX};
+use stampede_base::escape::escape;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note, terminal};
 use stampede_input as input;
 use stampede_input::typed::time::{Time, Zone};
-use stampede_node::telemetry::escape;
 use stampede_proto::v1::event_service_client::EventServiceClient as Client;
 use stampede_proto::v1::{EventStart, ListEventsRequest};
 
 use super::unix_ms;
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, note};
 
 #[derive(Debug, Args)]
 pub(crate) struct EventsArgs {
@@ -62,7 +61,7 @@ pub(super) async fn run(global: &Global, args: &EventsArgs) -> Result<(), Failur
             let is_last = nth == page.events.len();
             let cursor = if is_last { &page.next_cursor } else { &request.cursor };
             line["cursor"] = json!(Some(cursor).filter(|cursor| !cursor.is_empty()));
-            if output::write_line(&escape(&line.to_string())).is_err() {
+            if terminal::write_line(&escape(&line.to_string())).is_err() {
                 // The reader has closed the pipe (`| head`), which is not an error.
                 return Ok(());
             }

@@ -6,11 +6,11 @@ mod webhook;
 
 use clap::Subcommand;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::Global;
 use stampede_domain::portal::PortalName;
 use stampede_input as input;
 use stampede_input::typed::time::{Time, Zone};
 
-use crate::Global;
 use crate::help::examples;
 
 #[derive(Debug, Subcommand)]

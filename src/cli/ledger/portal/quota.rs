@@ -5,6 +5,8 @@ use serde_json::{Value, json};
 use stampede_admin::limits::QUOTAS_LISTED_MAX;
 use stampede_api::wire::portals::quota_limit;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_domain::portal::{Limit, PortalName};
 use stampede_input as input;
 use stampede_input::typed;
@@ -15,11 +17,9 @@ use stampede_proto::admin::{
 };
 
 use super::portal_name;
-use crate::Global;
-use crate::connection::Call;
 use crate::help::examples;
 use crate::ledger::describe_commit_info;
-use crate::output::{self, Record, note};
+use crate::output::{self, Record};
 
 /// Stands for the default quota in a list. No portal can have this name.
 const DEFAULT: &str = "(default)";

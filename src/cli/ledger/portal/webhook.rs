@@ -7,6 +7,9 @@ use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::values::parse_duration;
+use stampede_client::{Format, Global, note, terminal};
 use stampede_domain::portal::PortalName;
 use stampede_input as input;
 use stampede_input::typed::time::{Time, Zone};
@@ -18,12 +21,10 @@ use stampede_proto::admin::{
 };
 
 use super::{portal_name, unix_ms};
-use crate::connection::Call;
 use crate::help::examples;
 use crate::ledger::describe_commit_info;
-use crate::output::{self, Format, Record, note, short_name};
+use crate::output::{self, Record, short_name};
 use crate::security::key::{compare_with_keys, fetch_endpoints};
-use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {
@@ -47,7 +48,7 @@ pub(crate) enum WebhookCommand {
         #[command(flatten)]
         portal: Portal,
         /// How long the old secret signs too; 0s if it has leaked
-        #[arg(long, value_name = "DURATION", default_value = "24h", value_parser = values::duration)]
+        #[arg(long, value_name = "DURATION", default_value = "24h", value_parser = parse_duration)]
         overlap: Duration,
     },
     /// List the events that an endpoint refuses or keeps failing on
@@ -178,7 +179,7 @@ async fn secret(global: &Global, portal: PortalName) -> Result<(), Failure> {
         .secret;
     match global.output {
         // Print only the secret, so that the output can be redirected into a file.
-        Format::Table => output::print_line(&secret),
+        Format::Table => terminal::print_line(&secret),
         format => output::print_record(
             format,
             vec![("portal", json!(request.portal)), ("secret", json!(secret))],

@@ -4,6 +4,8 @@ use std::io;
 
 use futures_util::{StreamExt as _, stream};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use stampede_proto::v1::{PaymentOutcome, RecordPaymentRequest};
 use stampede_reconciliation as reconciliation;
@@ -11,12 +13,10 @@ use stampede_reconciliation::Reconciliation;
 use stampede_reconciliation::payouts::is_refusal;
 
 use super::no_room;
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::{approve, has_reason, order, recovery};
 use crate::limits::ROWS_IN_FLIGHT;
 use crate::output::progress::Progress;
-use crate::output::{counted, note, rupiah};
+use crate::output::{counted, rupiah};
 
 /// Returns the part of the payment that is a fee. Without `fee_max_idr`, refuses an amount above
 /// the order's price, because recording it would turn a sale with a fee into a refund.

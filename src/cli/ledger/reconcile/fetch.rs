@@ -2,12 +2,12 @@
 
 use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_base::exit::Failure;
+use stampede_client::Global;
 use stampede_proto::admin::ListPaymentsRequest;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_reconciliation::Intake;
 
 use super::no_room;
-use crate::Global;
 use crate::ledger::list::{List, corrected_entries, each_payment};
 
 /// Adds the payments to `intake`. Returns the log index at which they were read.

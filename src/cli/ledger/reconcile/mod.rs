@@ -11,6 +11,7 @@ use clap::Args;
 use serde_json::json;
 use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Format, Global, note, terminal};
 use stampede_input::gateway::Source;
 use stampede_input::typed;
 use stampede_input::typed::dates::DateOrder;
@@ -20,10 +21,9 @@ use stampede_reconciliation::{
 
 use super::approve::ApproveArgs;
 use super::transfers::ColumnArgs;
-use crate::Global;
 use crate::output::pages::{self, ListPage};
 use crate::output::progress::Progress;
-use crate::output::{self, Format, Record, counted, note, rupiah};
+use crate::output::{self, Record, counted, rupiah};
 use crate::values::PeriodArgs;
 
 const COLUMNS: [&str; 9] = [
@@ -108,7 +108,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     print_totals(global.output, &totals, reconciliation.not_compared, args.summary);
     let period = reconciliation.period();
     let [from, until] =
-        [period.start, period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
+        [period.start, period.end].map(|ms| terminal::date(ms.unsigned_abs()).unwrap_or_default());
     note!("compared as of log index {log_index}, for the period from {from} to {until}");
     note!("the statement's times that name no zone were read in {}", args.period.zone);
     if totals.sum_for(FindingKind::MissingAtGateway).payments > 0 {
@@ -128,7 +128,7 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
             counted(recordable.payments, "payment"),
             rupiah(recordable.gateway_idr)
         );
-        if !args.yes && !output::agrees(&question) {
+        if !args.yes && !terminal::agrees(&question) {
             return Err(Failure::new(
                 Code::RefusedForSafety,
                 "nothing was recorded",

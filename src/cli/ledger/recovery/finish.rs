@@ -11,16 +11,16 @@ use std::path::{Path, PathBuf};
 use clap::{ArgGroup, Args};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure, has_reason};
+use stampede_client::connection::Call;
+use stampede_client::{Format, Global, note};
 use stampede_proto::admin::{FinishRecoveryRequest, GetRecoveryResponse, PayoutEffect};
 use stampede_reconciliation::payouts::{self, Mode, Payout, Recorder, RowOutcome};
 
 use super::Client;
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::approve::ApproveArgs;
 use crate::ledger::transfers::{self, PayoutFileArgs, RemoteLedger};
 use crate::output::progress::Progress;
-use crate::output::{self, Format, Record, counted, note, rupiah};
+use crate::output::{self, Record, counted, rupiah};
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("source").required(true).multiple(true))]

@@ -8,6 +8,8 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::recovery_service_client::RecoveryServiceClient as Client;
 use stampede_proto::admin::{
@@ -15,10 +17,8 @@ use stampede_proto::admin::{
 };
 
 use super::describe_commit_info;
-use crate::Global;
-use crate::connection::Call;
 use crate::help::examples;
-use crate::output::{self, note};
+use crate::output;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AfterRestoreCommand {

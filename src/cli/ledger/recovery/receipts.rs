@@ -6,17 +6,17 @@ use std::path::Path;
 use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_input as input;
 use stampede_input::receipts::{self, SavedReceipt};
 use stampede_proto::v1::receipt_service_client::ReceiptServiceClient as Client;
 use stampede_proto::v1::{RedeemReceiptRequest, RedeemReceiptResponse};
 
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::has_reason;
 use crate::limits::{RECEIPTS_FILE_BYTES_MAX, ROWS_IN_FLIGHT};
 use crate::output::progress::Progress;
-use crate::output::{self, Record, counted, note};
+use crate::output::{self, Record, counted};
 
 const COLUMNS: [&str; 5] = ["line", "outcome", "order_id", "code", "message"];
 

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::{Format, Global, note, terminal};
 use stampede_proto::admin::{GetRecoveryResponse, RecoveryState, Series};
 
-use crate::Global;
 use crate::ledger::series::{self, Stock};
-use crate::output::{self, Format, Record, counted, note, rupiah};
+use crate::output::{self, Record, counted, rupiah};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
@@ -76,8 +76,10 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     output::print_record(global.output, record);
     if global.output == Format::Table {
         for Step { progress, what, commands, .. } in &steps {
-            output::print_line(&format!("\n{:5}  {what}", progress.name()));
-            commands.iter().for_each(|command| output::print_line(&format!("         {command}")));
+            terminal::print_line(&format!("\n{:5}  {what}", progress.name()));
+            commands
+                .iter()
+                .for_each(|command| terminal::print_line(&format!("         {command}")));
         }
     }
     match recovery.state {
@@ -85,7 +87,7 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
         Some(state) if state.rehearsal => {
             note!("this cluster is a rehearsal: check its data, and then delete it")
         }
-        Some(_) => output::note_lines(&explain_loss(&recovery)),
+        Some(_) => terminal::note_lines(&explain_loss(&recovery)),
     }
     Ok(())
 }
@@ -146,7 +148,7 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
     // The ledger cannot check the manual steps. They count as done once the operator has finished
     // the recovery.
     let manual = if state.open { Check } else { Done };
-    let since = output::date(state.recovery_point_ms.unsigned_abs()).filter(|_| state.open);
+    let since = terminal::date(state.recovery_point_ms.unsigned_abs()).filter(|_| state.open);
     let since = format!("since {}", since.as_deref().unwrap_or("the recovery point"));
     let settings = format!(
         "Repeat the new API keys, key rotations and policy changes {since}, and any revocation, \

@@ -3,20 +3,18 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_domain::refund::payout::AttemptState;
 use stampede_input::typed;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
 use stampede_proto::admin::{AbandonAttemptRequest, RetryRefundRequest};
 use stampede_proto::v1::{RefundAttempt, RefundPayer};
 
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::approve::{self, ApproveArgs, Entry};
-use crate::ledger::confirm;
 use crate::ledger::payment::{self, PaymentArgs, status};
-use crate::ledger::read_index;
-use crate::ledger::{describe_commit_info, describe_present};
-use crate::output::{self, note, rupiah};
+use crate::ledger::{confirm, describe_commit_info, describe_present, read_index};
+use crate::output::{self, rupiah};
 
 #[derive(Debug, Args)]
 pub(crate) struct RetryArgs {

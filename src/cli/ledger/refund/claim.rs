@@ -8,6 +8,8 @@ use clap::Args;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note, terminal};
 use stampede_domain::SettlementReference;
 use stampede_domain::refund::payout::UNREACHABLE_BATCH;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
@@ -16,17 +18,13 @@ use stampede_proto::v1::{Refund, RefundPayer, RefundReason, RefundState};
 use uuid::Uuid;
 
 use super::list::{self, Filter, FilterArgs, each_refund, unpaid_page};
-use crate::Global;
-use crate::connection::Call;
-use crate::ledger::confirm;
 use crate::ledger::payment::status::{is_in_doubt, non_empty, warn_of_other_payments};
 use crate::ledger::payment::{self, PaymentArgs};
-use crate::ledger::read_index;
-use crate::ledger::{has_reason, recovery};
+use crate::ledger::{confirm, has_reason, read_index, recovery};
 use crate::limits::CLAIMS_IN_FLIGHT;
 use crate::output::pages::page_size;
 use crate::output::progress::Progress;
-use crate::output::{self, Record, counted, note, rupiah};
+use crate::output::{self, Record, counted, rupiah};
 
 #[derive(Debug, Args)]
 #[command(mut_arg("payment", |it| it.required(false).conflicts_with_all(["gateway", "account", "from", "until", "limit"])))]
@@ -171,7 +169,7 @@ async fn claim_by_name(
     note!("warning: this refund is in doubt ({}): {}", refund.obstacle, refund.explanation);
     warn_of_other_payments(refund);
     let question = "Type yes if you have checked that the buyer is still owed this money:";
-    if args.yes || output::prompt(question).as_deref() == Some("yes") {
+    if args.yes || terminal::prompt(question).as_deref() == Some("yes") {
         return Ok(claimed);
     }
 

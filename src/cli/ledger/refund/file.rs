@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Global, note};
 use stampede_input::table::Location;
 use stampede_reconciliation::payouts::{Mode, Payout, Recorder, RowOutcome};
 
-use crate::Global;
 use crate::ledger::approve::ApproveArgs;
 use crate::ledger::has_reason;
 use crate::ledger::transfers::{self, PayoutFileArgs, RemoteLedger};
 use crate::output::progress::Progress;
-use crate::output::{self, Record, counted, note, rupiah};
+use crate::output::{self, Record, counted, rupiah};
 
 const COLUMNS: [&str; 7] =
     ["row", "payment", "amount_idr", "reference", "outcome", "message", "sheet"];

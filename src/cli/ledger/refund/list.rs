@@ -6,6 +6,8 @@ use clap::{Args, ValueEnum};
 use futures_util::future::OptionFuture;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Format, Global, note};
 use stampede_input::typed;
 use stampede_proto::admin::admin_service_client::AdminServiceClient;
 use stampede_proto::admin::recovery_service_client::RecoveryServiceClient;
@@ -16,15 +18,13 @@ use stampede_proto::admin::{
 };
 use stampede_proto::v1::{PaymentName, Refund, RefundState};
 
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::list::each_payment;
 use crate::ledger::payment::reason;
 use crate::ledger::payment::status::{non_empty, payer_name, state_name};
 use crate::ledger::recovery::WHY_HELD;
 use crate::output::pages::{self, ListPage, page_size};
 use crate::output::progress::Progress;
-use crate::output::{Format, Record, counted, note, rupiah};
+use crate::output::{Record, counted, rupiah};
 use crate::values::PeriodArgs;
 
 #[derive(Debug, Args)]

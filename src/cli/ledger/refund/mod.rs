@@ -14,12 +14,13 @@ use stampede_proto::admin::{SettleRefundRequest, SettleRefundResponse};
 use stampede_reconciliation::payouts::settlement_entry;
 
 pub(super) use self::list::each_refund;
+use stampede_client::Global;
+use stampede_client::connection::Call;
+
 use super::approve::{self, ApproveArgs};
 use super::describe_commit_info;
 use super::payment::PaymentArgs;
 use super::payment::undo::{self, Undo, UndoArgs};
-use crate::Global;
-use crate::connection::Call;
 use crate::help::examples;
 use crate::output::{self, Record};
 

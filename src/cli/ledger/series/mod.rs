@@ -7,6 +7,9 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::values::parse_duration;
+use stampede_client::{Global, note, terminal};
 use stampede_input as input;
 use stampede_input::typed;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
@@ -14,11 +17,9 @@ use stampede_proto::admin::{ListSeriesRequest, OpenSeriesRequest, Series};
 use stampede_proto::v1::SeriesState;
 
 use super::describe_commit_info;
-use crate::connection::Call;
 use crate::help::examples;
 use crate::limits::PAYMENT_WINDOW_USUAL_MIN;
-use crate::output::{self, Record, note};
-use crate::{Global, values};
+use crate::output::{self, Record};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SeriesCommand {
@@ -76,7 +77,7 @@ pub(crate) struct OpenArgs {
     #[arg(long, value_name = "RUPIAH", default_value_t = STATUTORY_FACE_VALUE_IDR, value_parser = typed::rupiah)]
     face_value: i64,
     /// Time that an order has to be paid before it expires
-    #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = values::duration)]
+    #[arg(long, value_name = "DURATION", default_value = "1day", value_parser = parse_duration)]
     payment_window: Duration,
     /// First number to issue. A restored cluster requires it: give a number above all that the lost
     /// history issued under this code, or the first number if the code is new
@@ -107,7 +108,7 @@ fn confirm_unusual_terms(args: &OpenArgs) -> Result<(), Failure> {
         output::rupiah(args.face_value),
         output::duration(u64::try_from(args.payment_window.as_millis()).unwrap_or(u64::MAX))
     );
-    if is_usual || args.yes || !output::is_interactive() || output::agrees(&question) {
+    if is_usual || args.yes || !terminal::is_interactive() || terminal::agrees(&question) {
         return Ok(());
     }
     Err(Failure::new(

@@ -2,15 +2,15 @@
 
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{Series, SetSeriesStateRequest};
 use stampede_proto::v1::SeriesState;
 
 use super::{Stock, fetch_one, state_name};
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::{confirm, describe_commit_info};
-use crate::output::{self, note};
+use crate::output;
 
 pub(super) async fn pause(global: &Global, code: &str) -> Result<(), Failure> {
     let series = fetch_one(global, code).await?;

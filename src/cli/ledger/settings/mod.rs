@@ -8,15 +8,16 @@ use std::time::Duration;
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::values::parse_duration;
+use stampede_client::{Format, Global, note};
 use stampede_input::typed;
 use stampede_proto::admin::admin_service_client::AdminServiceClient as Client;
 use stampede_proto::admin::{GetPolicyRequest, GetPolicyResponse, Policy, SetPolicyRequest};
 
 use super::describe_commit_info;
-use crate::connection::Call;
 use crate::help::examples;
-use crate::output::{self, Format, note};
-use crate::{Global, values};
+use crate::output;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SettingsCommand {
@@ -41,7 +42,7 @@ pub(crate) struct SetArgs {
     #[arg(long, value_name = "PERCENT", group = "change", value_parser = typed::percent)]
     void_refund_percent: Option<u32>,
     /// Time after issue during which an order can be voided, such as 3days
-    #[arg(long, value_name = "DURATION", group = "change", value_parser = values::duration)]
+    #[arg(long, value_name = "DURATION", group = "change", value_parser = parse_duration)]
     void_window: Option<Duration>,
     /// Version of the void policy to create; defaults to the next one. To retry safely, pass the
     /// same version and terms

@@ -6,6 +6,8 @@ use std::collections::HashSet;
 use clap::{ArgAction, Args};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note, terminal};
 use stampede_input as input;
 use stampede_input::typed;
 use stampede_proto::admin::refund_service_client::RefundServiceClient as Client;
@@ -15,11 +17,9 @@ use stampede_proto::admin::{
 };
 use stampede_proto::v1::RefundPayer;
 
-use crate::Global;
-use crate::connection::Call;
 use crate::ledger::describe_commit_info;
 use crate::ledger::refund::each_refund;
-use crate::output::{self, Record, counted, note, rupiah};
+use crate::output::{Record, counted, rupiah};
 
 #[derive(Debug, Args)]
 #[group(multiple = true, conflicts_with_all = ["void_refund_percent", "void_window", "version"])]
@@ -160,7 +160,7 @@ pub(super) async fn set(
             "a refund that a clerk has paid, but has neither claimed nor settled, would be paid \
              twice"
         );
-        if !is_confirmed && !output::agrees("Change the policy?") {
+        if !is_confirmed && !terminal::agrees("Change the policy?") {
             return Err(Failure::new(
                 Code::RefusedForSafety,
                 "not confirmed: nothing was changed",

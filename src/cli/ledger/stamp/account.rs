@@ -3,6 +3,8 @@
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Format, Global, note};
 use stampede_input::typed;
 use stampede_pdf as pdf;
 use stampede_proto::v1::document_service_client::DocumentServiceClient;
@@ -10,10 +12,8 @@ use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{GetBalanceRequest, ListAccountStampsRequest, SeriesBalance, UsedStamp};
 
 use super::document::{DocumentArgs, parse_reference};
-use crate::Global;
-use crate::connection::Call;
 use crate::output::pages::{self, ListPage};
-use crate::output::{self, Format, Record, counted, note};
+use crate::output::{self, Record, counted};
 
 const COLUMNS: [&str; 8] = [
     "code",

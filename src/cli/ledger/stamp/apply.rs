@@ -3,6 +3,9 @@
 use clap::{ArgGroup, Args};
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::connection::sealer::Source;
+use stampede_client::{Global, note, terminal};
 use stampede_input::placeholder::is_placeholder;
 use stampede_pdf as pdf;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
@@ -11,11 +14,8 @@ use uuid::Uuid;
 
 use super::document::{Contents, Document, DocumentArgs, parse_reference};
 use super::seal::{self, SealArgs};
-use crate::Global;
-use crate::connection::Call;
-use crate::connection::sealer::Source;
 use crate::ledger::{describe_commit_info, describe_present, describe_recovery_receipt};
-use crate::output::{self, note};
+use crate::output;
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("document").required(true).args(["file", "sha256"]))]
@@ -107,7 +107,7 @@ fn confirm_without_label(document: &Document) -> Result<(), Failure> {
     if let Some(cause) = why_sealers_refuse(document) {
         note!("a sealer would refuse this file: {cause}");
         confirm("PDF can never get a label", "pass the corrected file with --out stamped.pdf")
-    } else if output::is_interactive() {
+    } else if terminal::is_interactive() {
         confirm("PDF gets no label without --out", "add --out stamped.pdf")
     } else {
         Ok(())
@@ -124,8 +124,10 @@ fn why_sealers_refuse(document: &Document) -> Option<String> {
 }
 
 fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
-    if output::is_interactive()
-        && output::agrees(&format!("The {cause}, and a used stamp cannot be taken back. Stamp it?"))
+    if terminal::is_interactive()
+        && terminal::agrees(&format!(
+            "The {cause}, and a used stamp cannot be taken back. Stamp it?"
+        ))
     {
         return Ok(());
     }

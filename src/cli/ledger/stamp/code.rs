@@ -2,13 +2,13 @@
 
 use serde_json::{Value, json};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use stampede_proto::v1::{SerialStatus, VerifySerialRequest, VerifySerialResponse};
 
 use super::document::Sha256Digest;
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, Record, note, short_name};
+use crate::output::{self, Record, short_name};
 
 /// A cause and the next step.
 pub(super) type Problem = (&'static str, &'static str);

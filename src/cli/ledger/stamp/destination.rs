@@ -7,8 +7,9 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use stampede_base::exit::{Code, Failure};
+use stampede_client::limits::CLI_PDF_GROWTH_BYTES_MAX;
 
-use crate::limits::{CLI_PDF_GROWTH_BYTES_MAX, CLI_PDF_SPARE_BYTES};
+use crate::limits::CLI_PDF_SPARE_BYTES;
 
 /// The mode of any new file, before the umask.
 const NEW_FILE: u32 = 0o666;

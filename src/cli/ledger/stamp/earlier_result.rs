@@ -5,15 +5,15 @@ use std::path::Path;
 
 use stampede_api::limits::PAGE_SIZE_MAX;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::Global;
+use stampede_client::connection::Call;
+use stampede_client::connection::sealer::Source;
 use stampede_pdf as pdf;
 use stampede_proto::v1::document_service_client::DocumentServiceClient;
 use stampede_proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede_proto::v1::{GetOrderRequest, ListAccountStampsRequest, UsedStamp};
 
 use super::document::Sha256Digest;
-use crate::Global;
-use crate::connection::Call;
-use crate::connection::sealer::Source;
 
 /// Checks that `existing` consists of the original and one update that a sealer appended. Returns
 /// the code of the stamp in that update, or `None` if `existing` is a preview.

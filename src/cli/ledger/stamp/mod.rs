@@ -13,8 +13,8 @@ mod verify;
 
 use clap::Subcommand;
 use stampede_base::exit::Failure;
+use stampede_client::Global;
 
-use crate::Global;
 use crate::help::examples;
 
 #[derive(Debug, Subcommand)]

@@ -8,6 +8,9 @@ use bytes::Bytes;
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::addresses::SEALER;
+use stampede_client::connection::sealer::{Sealed, Source, Upload};
+use stampede_client::{Global, note};
 use stampede_input as input;
 use stampede_input::typed;
 use stampede_pdf::Length;
@@ -15,11 +18,9 @@ use stampede_pdf::Length;
 use super::destination::Destination;
 use super::document::{Contents, Document};
 use super::earlier_result;
-use crate::connection::addresses::SEALER;
-use crate::connection::sealer::{Sealed, Source, Upload};
 use crate::ledger::describe_recovery_receipt;
-use crate::output::{self, Record, note};
-use crate::{Global, values};
+use crate::output::{self, Record};
+use crate::values;
 
 pub(super) const REPLAYED: &str =
     "the document has this stamp, and repeating the command uses no further stamp";

@@ -7,6 +7,8 @@
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use stampede_base::exit::{Code, Failure};
+use stampede_client::Global;
+use stampede_client::connection::{Call, Servers};
 use stampede_pdf as pdf;
 use stampede_pdf::FoundStamp;
 use stampede_pdf::limits::STAMPS_PER_FILE_MAX;
@@ -14,8 +16,6 @@ use stampede_proto::v1::stamp_service_client::StampServiceClient as Client;
 use stampede_proto::v1::{CheckStampRequest, SerialStatus, VerifySerialResponse};
 
 use super::code::{self, REDEEM};
-use crate::Global;
-use crate::connection::{Call, Servers};
 use crate::output::Record;
 
 pub(super) const COLUMNS: [&str; 4] = ["code", "verdict", "face_value_idr", "stamped_at_ms"];

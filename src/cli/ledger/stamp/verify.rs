@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Format, Global, note};
 use stampede_domain::serial_code;
 
 use super::code;
 use super::destination::Destination;
 use super::document::{Document, DocumentArgs};
 use super::sealed_file::{self, SealedFile, Stamp};
-use crate::Global;
-use crate::output::{self, Format, note};
+use crate::output;
 
 #[derive(Debug, Args)]
 pub(crate) struct VerifyArgs {

@@ -3,15 +3,14 @@
 //! The checks run after a change has taken effect, so a failed look-up must not fail the command.
 
 use stampede_base::exit::Failure;
+use stampede_client::connection::Call;
+use stampede_client::{Global, note};
 use stampede_domain::Role;
 use stampede_domain::portal::PortalAccounts;
 use stampede_proto::admin::endpoint_service_client::EndpointServiceClient as Client;
 use stampede_proto::admin::{EndpointState, ListEndpointsRequest, WebhookEndpoint};
 
 use super::{accounts_of, accounts_of_keys, listed};
-use crate::Global;
-use crate::connection::Call;
-use crate::output::note;
 
 /// Warns of an endpoint whose name or accounts match no credentials, as after a typing error.
 pub(crate) async fn compare_with_keys(global: &Global, portal: &str, prefix: &str) {

@@ -6,13 +6,13 @@ use std::path::Path;
 use serde_json::json;
 use stampede_api::wire;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Global, terminal};
 use stampede_config::tls_dir::{self, AUTHORITIES};
 use stampede_net::security::{Certificate, Holder, Identity};
 use stampede_proto::admin::{KeyHolder, ListKeysResponse};
 
 use super::revoke::{found_in_folder, paths_in};
 use super::{describe, has_passed, holder_of, listed, revocation_of};
-use crate::Global;
 use crate::output::{self, Record};
 
 const COLUMNS: [&str; 10] = [
@@ -76,7 +76,7 @@ pub(super) async fn run(global: &Global, ca_folder: Option<&Path>) -> Result<(),
         records.push(row.into_record(&id, "certificate"));
     }
     for revoked in listed.revoked_names {
-        let until = output::date(revoked.valid_from_until_ms.unsigned_abs()).unwrap_or_default();
+        let until = terminal::date(revoked.valid_from_until_ms.unsigned_abs()).unwrap_or_default();
         let row = Row { holder: revoked.holder, is_revoked: true, ..Row::default() };
         records.push(row.into_record(&format!("valid from {until} or earlier"), "certificate"));
     }

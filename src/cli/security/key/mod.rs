@@ -13,6 +13,7 @@ use serde_json::json;
 use stampede_admin::limits::CERTIFICATE_LIFETIME_MAX;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::values::parse_duration;
 use stampede_config::tls_dir::files::{PRIVATE, write_file};
 use stampede_domain::portal::PortalAccounts;
 use stampede_domain::{Caller, Role};
@@ -28,11 +29,13 @@ use stampede_storage::access::life_cycle::EVERY_ROLE;
 
 pub(crate) use self::endpoint::{compare_with_keys, fetch_endpoints};
 pub(super) use self::new_certificate::check_new_certificate;
-use super::{parse_name, parse_role};
-use crate::connection::Call;
+use stampede_client::Global;
+use stampede_client::connection::Call;
+use stampede_client::values::parse_name;
+
+use super::parse_role;
 use crate::help::examples;
 use crate::output::{self, Record};
-use crate::{Global, values};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum KeyCommand {
@@ -95,7 +98,7 @@ pub(crate) enum KeyCommand {
 #[derive(Debug, Args)]
 pub(crate) struct ExpiryArgs {
     /// Time until the key expires [default: it never does]
-    #[arg(long, value_name = "DURATION", conflicts_with = "expires", value_parser = values::duration)]
+    #[arg(long, value_name = "DURATION", conflicts_with = "expires", value_parser = parse_duration)]
     valid_for: Option<Duration>,
     /// Time from which the key is refused: 2027-03-31 (its start, in UTC) or "2027-03-31 17:00 WIB"
     #[arg(long, value_name = "TIME", value_parser = Time::parse_typed)]

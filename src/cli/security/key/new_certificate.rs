@@ -4,6 +4,7 @@ use std::path::Path;
 
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::{Global, note, terminal};
 use stampede_config::tls_dir;
 use stampede_domain::Caller;
 use stampede_domain::portal::PortalAccounts;
@@ -11,9 +12,7 @@ use stampede_proto::admin::ListKeysResponse;
 
 use super::revoke::reusable_at_ms;
 use super::{accounts_of, accounts_of_keys, fetch_endpoints, holder_of, listed, revocation_of};
-use crate::Global;
 use crate::limits::CLI_OPTIONAL_CALL_TIMEOUT;
-use crate::output::{self, note};
 
 /// Refuses a certificate whose name was recently revoked, or whose accounts overlap another
 /// portal's. A CA works without a cluster, so the checks are skipped unless the context or
@@ -53,7 +52,7 @@ fn check_not_revoked(listed: &ListKeysResponse, caller: &Caller) -> Result<(), F
     let reusable_at = revocation_of(listed, &holder_of(caller)).map(reusable_at_ms);
     let Some(reusable_at) = reusable_at.filter(|at| clock::unix_ms() < *at) else { return Ok(()) };
 
-    let date = output::date(reusable_at).unwrap_or_default();
+    let date = terminal::date(reusable_at).unwrap_or_default();
     Err(Failure::new(
         Code::RefusedForSafety,
         format!(

@@ -7,6 +7,8 @@ use hex::FromHex as _;
 use serde_json::json;
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
+use stampede_client::connection::Call;
+use stampede_client::{Global, note, terminal};
 use stampede_config::limits::CERTIFICATE_BACKDATE;
 use stampede_config::tls_dir;
 use stampede_domain::Role;
@@ -22,9 +24,7 @@ use stampede_storage::access::KeyId;
 use stampede_storage::access::life_cycle::EVERY_ROLE;
 
 use super::{covers, endpoint, holder_of, listed};
-use crate::Global;
-use crate::connection::Call;
-use crate::output::{self, note};
+use crate::output;
 
 /// Revokes an API key. `text` is its id or the key itself, so errors never quote `text`.
 pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Result<(), Failure> {
@@ -106,7 +106,8 @@ async fn warn_of_endpoint(global: &Global, id: KeyId) {
 fn confirm_own(global: &Global) -> Result<(), Failure> {
     const OWN: &str = "this revokes the credentials that you are using";
     if global.admin.iter().all(|address| address.starts_with("unix:"))
-        || output::prompt(&format!("Warning: {OWN}. Type yes to go on:")).as_deref() == Some("yes")
+        || terminal::prompt(&format!("Warning: {OWN}. Type yes to go on:")).as_deref()
+            == Some("yes")
     {
         return Ok(());
     }
@@ -333,7 +334,7 @@ pub(super) async fn name(
     output::print_record(global.output, record);
 
     warn_of_remaining_access(&before, role, name);
-    let date = output::date(reusable_at).unwrap_or_default();
+    let date = terminal::date(reusable_at).unwrap_or_default();
     note!("a new API key of {name} works at once, but a certificate only if issued from {date} on");
     if !revoked.endpoint_problem.is_empty() {
         let problem = revoked.endpoint_problem;
