@@ -8,6 +8,8 @@ use stampede_api::handler::Handler;
 use stampede_api::wire;
 use stampede_base::clock;
 use stampede_consensus::{Consistency, MemberError};
+use stampede_domain::access::life_cycle::{EVERY_ROLE, LifeCycleChange, RevokedName};
+use stampede_domain::access::{AccessChange, KeyId, RevokedCertificate};
 use stampede_domain::limits::REVOKED_NAME_MARGIN_MS;
 use stampede_domain::portal::PortalAccounts;
 use stampede_domain::{Caller, Credential, LedgerTime, Role};
@@ -19,8 +21,6 @@ use stampede_proto::admin;
 use stampede_proto::admin::credential_service_server::CredentialService;
 use stampede_proto::admin::key_service_server::KeyService;
 use stampede_storage::RocksView;
-use stampede_storage::access::life_cycle::{EVERY_ROLE, LifeCycleChange, RevokedName};
-use stampede_storage::access::{AccessChange, KeyId, RevokedCertificate};
 use stampede_webhooks::endpoints::Endpoints;
 use tonic::{Request, Response, Status};
 

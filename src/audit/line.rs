@@ -6,13 +6,13 @@
 
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
+use stampede_domain::access::AccessChange;
+use stampede_domain::access::life_cycle::LifeCycleChange;
+use stampede_domain::cluster::{ClusterCommand, ClusterOutcome};
 use stampede_domain::stamping::StampSource;
 use stampede_domain::{Caller, Command, Outcome, PaymentOutcome, SerialRange};
 use stampede_storage::StorageError;
-use stampede_storage::access::AccessChange;
-use stampede_storage::access::life_cycle::LifeCycleChange;
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
-use stampede_storage::cluster::{ClusterCommand, ClusterOutcome};
 use stampede_storage::codec::decode_audit_record;
 
 use super::{documents, money, portals, recovery, refunds};

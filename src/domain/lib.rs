@@ -3,7 +3,8 @@
 //! This layer is pure: no async, clock, randomness, floating point, hash-map iteration or I/O. The
 //! same commands in the same order give the same ledger on every node. The domain decides but never
 //! writes: [`apply`] reads a [`LedgerView`] and returns a [`Decision`], and storage makes its
-//! changes durable in one batch.
+//! changes durable in one batch. [`cluster`] and [`access`] have the rules for the cluster's own
+//! state: node ids, join tokens, the feature level and credentials.
 //!
 //! # Glossary
 //! *Commit*, *term* and *snapshot* have their Raft meanings. The *ledger* is the replicated state.
@@ -59,8 +60,10 @@
 // `tests/tidy.rs` bans the float types by name. This lint catches floats whose type is inferred.
 #![deny(clippy::float_arithmetic)]
 
+pub mod access;
 pub mod books;
 pub mod caller;
+pub mod cluster;
 pub mod command;
 pub mod commands;
 mod decision;

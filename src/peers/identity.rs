@@ -421,7 +421,7 @@ fn check_not_removed(
     ours: &NodeIdentity,
     known: &LedgerMeta,
 ) -> Result<(), Failure> {
-    if known.cluster.was_removed(caller.node_id, known.membership.as_ref()) {
+    if known.was_removed(caller.node_id) {
         let message = format!(
             "node {} was removed from cluster {} ({}), and its id is never reused",
             caller.node_id, ours.cluster_id, ours.cluster_name

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use stampede_consensus::{MemberError, MemberStatus, Peers as _};
+use stampede_domain::access::node_keys::{NodeKeyChange, Removal};
+use stampede_domain::access::{AccessChange, PublicKeyHash};
 use stampede_domain::{Caller, LedgerTime};
 use stampede_net::errors::{Failure, Reason};
 use stampede_net::security::{Acceptor, Certificate, KEY_REFUSED, Remote, Tls, TlsMode};
-use stampede_storage::access::node_keys::{NodeKeyChange, Removal};
-use stampede_storage::access::{AccessChange, PublicKeyHash};
 use stampede_storage::{LedgerStore as _, RocksLedger};
 use tokio::time::{Instant, sleep};
 use tonic::service::Interceptor;
@@ -178,8 +178,8 @@ pub fn describe_removal(
 ) -> Option<(&'static str, String)> {
     let tls = identity.tls()?;
     let meta = ledger.meta();
-    let remaining: Vec<_> =
-        meta.members().iter().filter(|member| member.node_id != node_id).cloned().collect();
+    let members = meta.members().iter().map(|member| member.node_id);
+    let remaining: Vec<_> = members.filter(|id| *id != node_id).collect();
     let open = |why: &str| {
         format!(
             "warning: the certificate of node {node_id} still opens the peer port, because {why}"

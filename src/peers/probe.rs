@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use stampede_consensus::proto::{IdentifyResponse, SecretFingerprints, SummaryResponse};
+use stampede_domain::access::PublicKeyHash;
 use stampede_domain::{KeyCheck, LedgerTime};
-use stampede_storage::access::PublicKeyHash;
 use tokio::time::Instant;
 
 use super::fault::{Cause, Fault};

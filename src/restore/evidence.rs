@@ -6,6 +6,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use stampede_base::exit::{Code, Failure};
+use stampede_domain::cluster::{ClusterCommand, ClusterOutcome};
 use stampede_domain::description::{Description, Effect};
 use stampede_domain::recovery::{RecoveryCommand, RecoveryTerms, SerialLeases};
 use stampede_domain::refund::command::RefundOutcome;
@@ -14,8 +15,7 @@ use stampede_domain::{
     Command, LedgerTime, Outcome, PaymentName, Rupiah, SettlementReference, Undone,
 };
 use stampede_storage::audit::{AuditBody, AuditHash, AuditRecord, AuditedCommand, Chain};
-use stampede_storage::cluster::ClusterOutcome;
-use stampede_storage::{ClusterCommand, LogPosition, StorageError};
+use stampede_storage::{LogPosition, StorageError};
 
 use super::discarded::DiscardedWrites;
 use super::node_keys::DiscardedKeyHistory;

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use stampede_backup::leases::RestoreRecord;
 use stampede_backup::location::Location;
 use stampede_base::exit::{Code, Failure};
+use stampede_domain::access::AccessChange;
+use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::recovery::{RecoveryCommand, RecoveryCounts, RecoveryTerms};
 use stampede_domain::restore::{self, Discarded, FloorError, SeriesGap};
 use stampede_domain::series::SeriesTerms;
@@ -12,8 +14,6 @@ use stampede_domain::{
     Change, Command, FeatureLevel, KeyCheck, LedgerTime, LedgerView as _, MemoryLedger, Outcome,
     Place, Rupiah, Series, SeriesCode, serial_keys,
 };
-use stampede_storage::ClusterCommand;
-use stampede_storage::access::AccessChange;
 use stampede_storage::offline::Committed;
 
 use super::discarded::DiscardedFiles;

@@ -6,17 +6,17 @@
 
 use std::collections::BTreeMap;
 
+use stampede_domain::access::AccessChange;
+use stampede_domain::access::node_keys::{NodeKeyChange, NodeKeys};
+use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::{LedgerTime, Outcome};
-use stampede_storage::ClusterCommand;
-use stampede_storage::access::AccessChange;
-use stampede_storage::access::node_keys::{NodeKeyChange, NodeKeys};
 use stampede_storage::audit::AuditBody;
 use stampede_storage::proto::MemberNode;
 
 #[derive(Debug)]
 enum Step {
     Presented(NodeKeyChange),
-    Members(Vec<MemberNode>),
+    Members(Vec<u64>),
     Restored,
 }
 
@@ -27,7 +27,7 @@ pub(super) struct DiscardedKeyHistory(BTreeMap<String, BTreeMap<u64, Step>>);
 impl DiscardedKeyHistory {
     pub(super) fn note(&mut self, cluster_id: &str, index: u64, body: &AuditBody) {
         let step = match body {
-            AuditBody::Membership(membership) => Step::Members(membership.nodes.clone()),
+            AuditBody::Membership(membership) => Step::Members(ids(&membership.nodes)),
             AuditBody::Commands { batch, commands, .. } => {
                 if let Some(ClusterCommand::ChangeAccess { change, .. }) = batch.cluster
                     && let AccessChange::NodeKey(change) = change
@@ -54,15 +54,16 @@ impl DiscardedKeyHistory {
         kept: &NodeKeys,
         kept_members: &[MemberNode],
     ) -> Vec<ClusterCommand> {
+        let kept_members = ids(kept_members);
         let mut refused = BTreeMap::new();
         for steps in self.0.values() {
             let mut keys = kept.clone();
-            let mut members = kept_members;
+            let mut members = &kept_members;
             for step in steps.values() {
                 match step {
                     // Time 0 keeps `apply` from dropping expired keys.
                     Step::Presented(change) => keys.apply(*change, LedgerTime(0)),
-                    Step::Members(nodes) => members = nodes.as_slice(),
+                    Step::Members(node_ids) => members = node_ids,
                     Step::Restored => keys.forget_members(),
                 }
                 keys.settle(members);
@@ -80,6 +81,10 @@ impl DiscardedKeyHistory {
         });
         revocations.collect()
     }
+}
+
+fn ids(members: &[MemberNode]) -> Vec<u64> {
+    members.iter().map(|member| member.node_id).collect()
 }
 
 #[cfg(test)]

@@ -12,20 +12,20 @@ use stampede_backup::{Amount, Observer};
 use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_base::planted::{Bug, RestoreBug};
+use stampede_domain::cluster::{ClusterCommand, ClusterOutcome};
 use stampede_domain::recovery::RecoveryCommand;
 use stampede_domain::refund::policy::{day_of, start_of_day};
 use stampede_domain::{
     Command, FeatureLevel, LedgerTime, LedgerView as _, Outcome, Payment, Refund, limits,
 };
 use stampede_storage::audit::AuditBody;
-use stampede_storage::cluster::ClusterOutcome;
 use stampede_storage::codec::{corrupt, decode_audit_record};
 use stampede_storage::data_dir::supported_level;
 use stampede_storage::offline::{Committed, RestoredDir};
 use stampede_storage::proto::VoterSet;
 use stampede_storage::{
-    AuditHash, ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerMeta,
-    LedgerStore as _, LogPosition, Membership, StorageError,
+    AuditHash, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LedgerStore as _, LogPosition,
+    Membership, StorageError,
 };
 use uuid::Uuid;
 

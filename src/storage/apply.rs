@@ -12,6 +12,7 @@ use super::audit_record::AuditHash;
 use super::codec::{AuditBodyRef, Expired, encode_audit_parts};
 use super::digest::EncodedRecord;
 use super::{AppliedMembership, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, keys};
+use crate::Membership;
 
 /// The net effect of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -94,11 +95,15 @@ pub(super) fn decide_entry<V: LedgerView>(
 
             if let Some(command) = &batch.cluster {
                 let now = overlay.totals()?.ledger_time;
-                cluster_outcome = Some(meta.cluster.apply(command, meta.membership.as_ref(), now));
+                let members = applied_ids(meta);
+                cluster_outcome = Some(meta.cluster.apply(command, members.as_deref(), now));
             }
         }
         EntryBody::Membership(membership) => {
-            meta.cluster.on_membership_change(meta.membership.as_ref(), membership);
+            let before = applied_ids(meta);
+            let sets = membership.voter_sets.iter();
+            let voters: Vec<u64> = sets.flat_map(|set| &set.node_ids).copied().collect();
+            meta.cluster.on_membership_change(before.as_deref(), &member_ids(membership), &voters);
             meta.membership = Some(AppliedMembership {
                 position: Some(entry.position),
                 membership: Some(membership.clone()),
@@ -174,4 +179,13 @@ fn expired_order(change: &Change) -> Option<OrderId> {
         Change::Order(order) if matches!(order.state, OrderState::Expired { .. }) => Some(order.id),
         _ => None,
     }
+}
+
+/// Returns the ids in the applied membership, if there is one.
+fn applied_ids(meta: &LedgerMeta) -> Option<Vec<u64>> {
+    meta.membership.as_ref()?.membership.as_ref().map(member_ids)
+}
+
+fn member_ids(membership: &Membership) -> Vec<u64> {
+    membership.nodes.iter().map(|node| node.node_id).collect()
 }

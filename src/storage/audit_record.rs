@@ -1,8 +1,8 @@
 //! Audit record types, shared by the codec, the state digest and [`super::audit`].
 
+use stampede_domain::cluster::ClusterOutcome;
 use stampede_domain::{Command, LedgerTime, OrderId, Reply};
 
-use super::cluster::ClusterOutcome;
 use super::{CommandBatch, CommittedEntry, EntryBody, LogPosition, Membership};
 
 /// The BLAKE3 hash of an audit record's bytes. Exports call it the record's `name`.

@@ -9,11 +9,9 @@
 //! implementations, which lose unsynced writes. Every [`StorageError`] is fatal: the node reports
 //! it and stops, or restarts to repair itself.
 
-pub mod access;
 pub mod apply;
 pub mod audit;
 mod audit_record;
-pub mod cluster;
 pub mod codec;
 pub mod crash_point;
 pub mod data_dir;
@@ -44,7 +42,6 @@ use std::time::Duration;
 pub use apply::{AppliedEntry, apply_entry};
 pub use audit_record::AuditHash;
 use bytes::Bytes;
-pub use cluster::{ClusterCommand, ClusterState};
 pub use data_dir::DataDir;
 pub use diagnostics::{StoreDiagnostics, read_file_tail};
 pub use ledger::snapshot::{RocksSnapshot, SnapshotReceiver};
@@ -56,6 +53,7 @@ pub use ledger::{
 pub use log::RocksLog;
 pub use log::integrity::{NoRepair, RepairPolicy};
 pub use memory_budget::MemoryBudget;
+use stampede_domain::cluster::{ClusterCommand, ClusterState};
 use stampede_domain::{Command, DrillId, FeatureLevel, LedgerTime, LedgerView, Reply};
 pub use stats::{DiskStats, StoreStats};
 
@@ -279,6 +277,18 @@ impl LedgerMeta {
     #[must_use]
     pub fn membership_index(&self) -> u64 {
         self.membership.as_ref().map_or(0, AppliedMembership::index)
+    }
+
+    /// See [`ClusterState::next_node_id`].
+    #[must_use]
+    pub fn next_node_id(&self) -> u64 {
+        self.cluster.next_node_id(self.members().iter().map(|member| member.node_id))
+    }
+
+    /// See [`ClusterState::was_removed`].
+    #[must_use]
+    pub fn was_removed(&self, node_id: u64) -> bool {
+        self.cluster.was_removed(node_id, self.members().iter().map(|member| member.node_id))
     }
 }
 

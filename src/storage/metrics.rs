@@ -2,9 +2,9 @@
 
 use stampede_base::metrics::publish::{Page, US_PER_SECOND, as_f64};
 use stampede_domain::LedgerTime;
+use stampede_domain::access::AccessState;
 
 use crate::StoreStats;
-use crate::access::AccessState;
 use crate::ledger::derived::DerivedData;
 use crate::log::LogLatencies;
 

@@ -11,6 +11,7 @@ use stampede_api::handler::{Handler, unexpected_reply};
 use stampede_api::wire;
 use stampede_base::clock;
 use stampede_consensus::Consistency;
+use stampede_domain::access::AccessState;
 use stampede_domain::portal::{
     Endpoint, EndpointChange, EndpointState, EndpointTarget, PortalAccounts, PortalCommand,
     PortalName, SecretSeed,
@@ -25,7 +26,6 @@ use stampede_peers::ClusterNode;
 use stampede_proto::admin::change_endpoint_request::Change;
 use stampede_proto::admin::endpoint_service_server::EndpointService;
 use stampede_proto::{admin, v1};
-use stampede_storage::access::AccessState;
 use stampede_storage::{RocksView, StorageError};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
+use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::portal::PortalName;
 use stampede_domain::portal::command::{EndpointChange, PortalCommand};
 use stampede_domain::portal::endpoint::{EndpointTarget, SecretSeed};
@@ -17,8 +18,7 @@ use stampede_domain::{
 use stampede_storage::offline::RestoredDir;
 use stampede_storage::proto::{MemberNode, VoterSet};
 use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore as _, LogPosition,
-    Membership,
+    CommandBatch, CommittedEntry, EntryBody, LedgerStore as _, LogPosition, Membership,
 };
 use stampede_test_support::gateways::Gateways;
 use stampede_test_support::gateways::script::{Answer, Script};

@@ -12,20 +12,21 @@ mod level_two;
 use std::fmt::Write;
 
 use prost::Message;
+use stampede_domain::cluster::{
+    AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token,
+};
 use stampede_domain::{
     AccountId, Command, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts,
     PaymentOutcome, Place, Policy, PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply,
     Rupiah, SerialRange, Series, Settlement, SettlementReference, StampNumber, Stamping, Totals,
 };
 use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
-use stampede_storage::cluster::{AdmittedNode, ClusterOutcome, ClusterRefusal, Token};
 use stampede_storage::codec::Encoding;
 use stampede_storage::proto::{
     AppliedMembership, MemberNode, Membership, SnapshotFile, SnapshotManifest, Vote, VoterSet,
 };
 use stampede_storage::{
-    AuditHash, ClusterCommand, ClusterState, CommandBatch, DataDir, EntryBody, LedgerMeta,
-    StateDigest, StorageError, codec, keys,
+    AuditHash, CommandBatch, DataDir, EntryBody, LedgerMeta, StateDigest, StorageError, codec, keys,
 };
 
 use self::level_one::{

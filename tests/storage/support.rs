@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use prost::Message as _;
+use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::series::SeriesTerms;
 use stampede_domain::{
     AccountId, Change, Command, CorrectionReason, DocumentDigest, FeatureLevel, Gateway,
@@ -14,9 +15,9 @@ use stampede_domain::{
     StampNumber,
 };
 use stampede_storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, DataDir, DueTotal, EntryBody, LedgerMeta,
-    LedgerStore, LogPosition, LogRecord, LogStore, LogWrite, Membership, MemoryBudget, Page,
-    RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec, keys,
+    CommandBatch, CommittedEntry, DataDir, DueTotal, EntryBody, LedgerMeta, LedgerStore,
+    LogPosition, LogRecord, LogStore, LogWrite, Membership, MemoryBudget, Page, RocksLedger,
+    RocksLog, StateDigest, StorageError, apply_entry, codec, keys,
 };
 use tempfile::TempDir;
 

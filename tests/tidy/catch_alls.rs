@@ -22,9 +22,9 @@ const EXHAUSTIVE: [&str; 12] = [
     "src/domain/description.rs",
     "src/domain/portal/command.rs",
     // Dispatch.
+    "src/domain/access",
+    "src/domain/cluster.rs",
     "src/domain/commands",
-    "src/storage/access",
-    "src/storage/cluster.rs",
     // Codecs.
     "src/storage/codec",
     "src/api/wire",

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use stampede_consensus::MemberError;
 use stampede_domain::caller::ShortText;
+use stampede_domain::cluster::ClusterCommand;
 use stampede_net::Call;
 use stampede_net::errors::Failure;
 use stampede_peers::node_keys;
@@ -13,7 +14,6 @@ use stampede_proto::admin::{
     ChooseLedgerRequest, ChooseLedgerResponse, GiveUpMembersRequest, GiveUpMembersResponse,
     TrustClocksRequest, TrustClocksResponse, TrustDisksRequest, TrustDisksResponse,
 };
-use stampede_storage::ClusterCommand;
 use tonic::{Request, Response, Status};
 
 use super::Members;

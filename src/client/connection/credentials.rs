@@ -12,6 +12,7 @@ use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_config::tls_dir;
 use stampede_config::tls_dir::client::{is_loopback, read_dialer, read_key};
+use stampede_domain::access::KeyId;
 use stampede_input as input;
 use stampede_net::limits::{
     HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT, TLS_HANDSHAKE_TIMEOUT,
@@ -19,7 +20,6 @@ use stampede_net::limits::{
 use stampede_net::security::api_key::SecretKey;
 use stampede_net::security::{self, Connector, Dialer, install_provider};
 use stampede_peers::{Cause, Fault};
-use stampede_storage::access::KeyId;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 use tonic::metadata::{Ascii, MetadataValue};

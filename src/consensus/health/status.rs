@@ -78,7 +78,7 @@ impl<T: NodeTypes> Health<T> {
             supported_level: self.replica.ledger.supported_level(),
             members: members.collect(),
             joint: membership.get_joint_config().len() > 1,
-            removed: ledger.cluster.was_removed(self.replica.id(), ledger.membership.as_ref()),
+            removed: ledger.was_removed(self.replica.id()),
             initialized,
             draining: self.draining.is_local_draining(),
             disk_low: self.low_disks.is_local_low(),

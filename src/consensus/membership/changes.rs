@@ -18,7 +18,7 @@ use openraft::impls::OneshotResponder;
 use openraft::type_config::TypeConfigExt;
 use openraft::vote::leader_id_std::CommittedLeaderId;
 use openraft::{AsyncRuntime, ChangeMembers, Instant, Precondition, ServerState};
-use stampede_storage::cluster::ClusterCommand;
+use stampede_domain::cluster::ClusterCommand;
 use stampede_storage::{CommandBatch, LedgerStore as _};
 use tokio::sync::oneshot;
 
@@ -184,10 +184,7 @@ impl<T: NodeTypes> Membership<T> {
     fn committed_membership(&self) -> Result<Option<(MembershipView, Option<LogId>)>, MemberError> {
         let me = self.replica.id();
         let heard_within = self.reachable_within();
-        let next_node_id = {
-            let meta = self.replica.ledger.meta();
-            meta.cluster.next_node_id(meta.membership.as_ref())
-        };
+        let next_node_id = self.replica.ledger.meta().next_node_id();
         let metrics = self.replica.raft.metrics();
         let metrics = metrics.borrow_watched();
         if let Err(fatal) = &metrics.running_state {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use openraft::ChangeMembers;
 use openraft::type_config::TypeConfigExt;
 use stampede_domain::FeatureLevel;
+use stampede_domain::cluster::{ClusterCommand, ClusterRefusal, JoinerId, Token, TokenId};
 use stampede_storage::LedgerStore as _;
-use stampede_storage::cluster::{ClusterCommand, ClusterRefusal, JoinerId, Token, TokenId};
 use stampede_storage::proto::MemberNode;
 
 use super::Membership;

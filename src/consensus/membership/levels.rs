@@ -18,8 +18,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use openraft::type_config::TypeConfigExt;
 use stampede_domain::FeatureLevel;
+use stampede_domain::cluster::ClusterCommand;
+use stampede_storage::LedgerStore as _;
 use stampede_storage::proto::MemberNode;
-use stampede_storage::{ClusterCommand, LedgerStore as _};
 
 use super::Membership;
 use super::changes::ChangeGuard;

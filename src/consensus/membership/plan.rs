@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use stampede_domain::cluster::ClusterRefusal;
 use stampede_domain::{FeatureLevel, LevelTooLow};
 use stampede_input::endpoint;
-use stampede_storage::cluster::ClusterRefusal;
 use stampede_storage::proto::MemberNode;
 
 use crate::limits;

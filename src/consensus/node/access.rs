@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use openraft::type_config::TypeConfigExt;
 use stampede_domain::Caller;
+use stampede_domain::access::AccessChange;
 use stampede_domain::caller::ShortText;
-use stampede_storage::access::AccessChange;
-use stampede_storage::cluster::ClusterRefusal;
+use stampede_domain::cluster::{ClusterCommand, ClusterRefusal};
+use stampede_storage::LedgerStore as _;
 use stampede_storage::codec::{cluster_command_from_proto, cluster_command_to_proto};
 use stampede_storage::proto::ClusterCommand as StoredCommand;
-use stampede_storage::{ClusterCommand, LedgerStore as _};
 
 use super::Node;
 use crate::api::PeerError;

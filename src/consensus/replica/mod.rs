@@ -81,7 +81,7 @@ impl<T: NodeTypes> Replica<T> {
     #[must_use]
     pub fn was_removed(&self, node_id: u64) -> bool {
         let meta = self.ledger.meta();
-        meta.cluster.was_removed(node_id, meta.membership.as_ref())
+        meta.was_removed(node_id)
     }
 
     /// The feature level in force after the entries that this node has applied.

@@ -20,10 +20,11 @@ use openraft::vote::leader_id_std::CommittedLeaderId;
 use openraft::{AnyError, AsyncRuntime, OptionalSend, RaftTypeConfig};
 use parking_lot::Mutex;
 use stampede_base::trace::Spans;
+use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::{FeatureLevel, Reply};
 use stampede_storage::codec::payload_checksum;
 use stampede_storage::proto::log_entry;
-use stampede_storage::{ClusterCommand, CommandBatch, LedgerStore, LogStore};
+use stampede_storage::{CommandBatch, LedgerStore, LogStore};
 
 use crate::peer_link::{PeerLink, Peers};
 

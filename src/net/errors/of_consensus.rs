@@ -5,8 +5,8 @@ use stampede_consensus::{
     InitError, MemberError, PeerError, ReadError, RetryReason, SnapshotError, SubmitError,
     TransferError, UnknownReason,
 };
-use stampede_storage::access::AccessRefusal;
-use stampede_storage::cluster::ClusterRefusal;
+use stampede_domain::access::AccessRefusal;
+use stampede_domain::cluster::ClusterRefusal;
 
 use super::{Failure, Reason};
 

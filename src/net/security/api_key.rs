@@ -3,7 +3,7 @@
 use std::fmt;
 
 use hex::FromHex as _;
-use stampede_storage::access::KeyId;
+use stampede_domain::access::KeyId;
 
 /// The start of every key. Secret scanners recognise a key by this prefix, and a node uses it to
 /// tell keys from other systems' tokens.

@@ -10,8 +10,8 @@
 use std::fmt;
 use std::net::IpAddr;
 
+use stampede_domain::access::PublicKeyHash;
 use stampede_domain::{Caller, Credential, Role};
-use stampede_storage::access::PublicKeyHash;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 

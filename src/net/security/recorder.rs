@@ -9,12 +9,12 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use stampede_consensus::{MemberError, Node, NodeTypes};
+use stampede_domain::access::AccessState;
+use stampede_domain::access::certificates::SeenCertificate;
+use stampede_domain::access::life_cycle::LifeCycleChange;
 use stampede_domain::caller::{CredentialId, ShortText};
+use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::{Caller, LedgerTime};
-use stampede_storage::ClusterCommand;
-use stampede_storage::access::AccessState;
-use stampede_storage::access::certificates::SeenCertificate;
-use stampede_storage::access::life_cycle::LifeCycleChange;
 
 use super::revocable::{Basis, Grant};
 use crate::errors::repeats::Repeats;
@@ -148,8 +148,8 @@ mod tests {
     use std::sync::atomic::AtomicBool;
     use std::sync::atomic::Ordering::Relaxed;
 
+    use stampede_domain::access::AccessChange;
     use stampede_domain::{Credential, Role};
-    use stampede_storage::access::AccessChange;
 
     use super::*;
 

@@ -9,9 +9,9 @@ use bytes::Bytes;
 use hyper::Response;
 use hyper::body::{Body as HttpBody, Frame};
 use stampede_base::clock;
+use stampede_domain::access::{AccessState, KeyId, PublicKeyHash};
 use stampede_domain::caller::CredentialId;
 use stampede_domain::{Caller, LedgerTime};
-use stampede_storage::access::{AccessState, KeyId, PublicKeyHash};
 use tokio::time::{Instant, Interval, interval_at};
 use tonic::Status;
 use tonic::body::Body;
@@ -169,9 +169,9 @@ impl HttpBody for WatchedBody {
 
 #[cfg(test)]
 mod tests {
+    use stampede_domain::access::life_cycle::{LifeCycleChange, RevokedName};
     use stampede_domain::limits::REVOKED_NAME_MARGIN_MS;
     use stampede_domain::{Credential, Role};
-    use stampede_storage::access::life_cycle::{LifeCycleChange, RevokedName};
 
     use super::*;
 

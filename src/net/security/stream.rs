@@ -12,7 +12,7 @@ use std::task::{Context, Poll, ready};
 
 use futures_util::future::BoxFuture;
 use rustls::pki_types::{CertificateDer, UnixTime};
-use stampede_storage::access::PublicKeyHash;
+use stampede_domain::access::PublicKeyHash;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::certificate::Certificate;

@@ -8,7 +8,7 @@ use arc_swap::ArcSwap;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, ServerConfig};
-use stampede_storage::access::PublicKeyHash;
+use stampede_domain::access::PublicKeyHash;
 
 use super::certificate::{Certificate, Holder};
 use super::check::{Findings, any_host, first_host, handshake, hosts_of};

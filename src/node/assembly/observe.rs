@@ -38,7 +38,7 @@ impl Observed for ClusterNode {
         self.health().unheard_voters()
     }
 
-    fn access(&self) -> Arc<stampede_storage::access::AccessState> {
+    fn access(&self) -> Arc<stampede_domain::access::AccessState> {
         self.ledger().access()
     }
 

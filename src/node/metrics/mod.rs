@@ -26,6 +26,7 @@ use stampede_base::metrics::{Counter, Histogram};
 use stampede_consensus::NodeStatus;
 use stampede_consensus::health::fitness::FitnessStatus;
 use stampede_consensus::repair::report::RepairReport;
+use stampede_domain::access::AccessState;
 use stampede_domain::portal::{PortalName, Quota};
 use stampede_domain::{LedgerTime, Series, Totals};
 use stampede_gateways::WebhookMetrics;
@@ -33,7 +34,6 @@ use stampede_net::CallMetrics;
 use stampede_net::errors::OnStorageError;
 use stampede_peers::PeerMetrics;
 use stampede_refunds::survey::RefundSurvey;
-use stampede_storage::access::AccessState;
 use stampede_storage::log::LogLatencies;
 use stampede_storage::{RefundsDue, StorageError};
 

@@ -63,8 +63,8 @@ impl Observed for Fresh {
 
     /// A fixture with a series also has an expiring key of each role.
     fn access(&self) -> Arc<AccessState> {
+        use stampede_domain::access::life_cycle::LifeCycleChange::CreateExpiringKey;
         use stampede_domain::{Caller, Credential, Role};
-        use stampede_storage::access::life_cycle::LifeCycleChange::CreateExpiringKey;
         let mut access = AccessState::default();
         for (number, role) in (0..).zip(
             Role::ALL

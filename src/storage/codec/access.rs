@@ -1,12 +1,12 @@
 //! Encoding of callers, API keys, client certificates and revoked names.
 
 use bytes::Bytes;
+use stampede_domain::access::certificates::SeenCertificate;
+use stampede_domain::access::life_cycle::{LifeCycles, RevokedName};
+use stampede_domain::access::{AccessState, ApiKey, KeyId, PublicKeyHash, RevokedCertificate};
 use stampede_domain::{Caller, Credential, LedgerTime, Role};
 
 use super::{checked, corrupt, fixed_bytes, node_keys, required};
-use crate::access::certificates::SeenCertificate;
-use crate::access::life_cycle::{LifeCycles, RevokedName};
-use crate::access::{AccessState, ApiKey, KeyId, PublicKeyHash, RevokedCertificate};
 use crate::{StorageError, proto};
 
 const CALLER: &str = "caller";

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use prost::Message;
+use stampede_domain::cluster::ClusterOutcome;
 use stampede_domain::{LedgerTime, OrderId, Reply};
 
 use super::cluster::{outcome_from_proto, outcome_to_proto};
@@ -9,7 +10,6 @@ use super::fields::Fields;
 use super::reply::write_reply;
 use super::{corrupt, fixed_bytes, message, order_id, order_id_bytes, reply_from_proto, required};
 use crate::audit_record::{AuditBody, AuditHash, AuditRecord, AuditedCommand};
-use crate::cluster::ClusterOutcome;
 use crate::proto::audit_record::Body;
 use crate::{CommandBatch, CommittedEntry, EntryBody, LogPosition, StorageError, limits, proto};
 

@@ -1,15 +1,15 @@
 //! Encoding of cluster commands, their outcomes and the cluster state.
 
+use stampede_domain::access::AccessChange;
+use stampede_domain::access::life_cycle::LifeCycleChange;
 use stampede_domain::caller::ShortText;
+use stampede_domain::cluster::{
+    AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token,
+};
 use stampede_domain::{FeatureLevel, LedgerTime, limits};
 
 use super::access::{self, caller_from_proto, caller_to_proto};
 use super::{checked, corrupt, fixed_bytes, node_keys, required};
-use crate::access::AccessChange;
-use crate::access::life_cycle::LifeCycleChange;
-use crate::cluster::{
-    AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token,
-};
 use crate::proto::cluster_command::Command as Kind;
 use crate::proto::cluster_outcome::Outcome as OutcomeKind;
 use crate::{StorageError, proto};

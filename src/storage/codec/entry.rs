@@ -3,13 +3,13 @@
 
 use bytes::Bytes;
 use prost::Message;
+use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::{Command, LedgerTime, limits};
 
 use super::cluster::{
     command_from_proto as command_from_cluster_proto, command_to_proto as command_to_cluster_proto,
 };
 use super::{command_from_proto, command_to_proto, corrupt, message, required};
-use crate::cluster::ClusterCommand;
 use crate::proto::log_entry::Payload;
 use crate::{CommandBatch, CommittedEntry, EntryBody, LogPosition, StorageError, proto};
 

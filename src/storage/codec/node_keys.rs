@@ -2,9 +2,9 @@
 
 use bytes::Bytes;
 use stampede_domain::LedgerTime;
+use stampede_domain::access::node_keys::{NodeKey, NodeKeyChange, NodeKeys};
 
 use super::fixed_bytes;
-use crate::access::node_keys::{NodeKey, NodeKeyChange, NodeKeys};
 use crate::{StorageError, proto};
 
 const KEY: &str = "node key";

@@ -84,6 +84,7 @@ pub(super) use scan::digest_of_checkpoint;
 use snapshot::{RocksSnapshot, Snapshots};
 pub use sorted_keys::SortedKeys;
 pub use spellings::SpellingSearch;
+use stampede_domain::access::AccessState;
 use stampede_domain::{DrillId, FeatureLevel, LedgerTime, Reply};
 use tokio::sync::oneshot;
 pub use trail_index::{TrailCommand, TrailList};
@@ -92,7 +93,6 @@ use view::PublishedState;
 pub use view::RocksView;
 use worker::{Job, SharedWorker, Worker};
 
-use super::access::AccessState;
 use super::files::io;
 use super::format::supported_level;
 use super::identity_file::IdentityFile;

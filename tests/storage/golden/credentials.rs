@@ -1,11 +1,11 @@
 //! Samples of what feature levels 2 and 6 store of credentials.
 
+use stampede_domain::access::AccessState;
+use stampede_domain::access::certificates::SeenCertificate;
+use stampede_domain::access::life_cycle::{LifeCycleChange, RevokedName};
+use stampede_domain::cluster::{ClusterCommand, ClusterOutcome, ClusterState};
 use stampede_domain::{Caller, Credential, LedgerTime, Role};
-use stampede_storage::access::AccessState;
-use stampede_storage::access::certificates::SeenCertificate;
-use stampede_storage::access::life_cycle::{LifeCycleChange, RevokedName};
 use stampede_storage::audit::{AuditBody, AuditRecord};
-use stampede_storage::cluster::{ClusterCommand, ClusterOutcome, ClusterState};
 use stampede_storage::{CommandBatch, LedgerMeta, codec};
 
 use super::{audit_record, meta};

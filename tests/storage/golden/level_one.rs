@@ -1,7 +1,9 @@
 //! Samples of what only feature level 1 stores: the level, restores, key rotations, callers,
 //! keys, fees, reversals, corrections, drill ledgers and stamping from an account.
 
+use stampede_domain::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede_domain::caller::{Caller, Credential, Role, ShortText};
+use stampede_domain::cluster::{ClusterCommand, ClusterOutcome, ClusterState};
 use stampede_domain::serial_keys::KeyRotation;
 use stampede_domain::series::{SerialGap, SeriesTerms};
 use stampede_domain::{
@@ -10,12 +12,10 @@ use stampede_domain::{
     Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber, Totals,
     apply,
 };
-use stampede_storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede_storage::audit::{AuditBody, AuditRecord, AuditedCommand};
-use stampede_storage::cluster::ClusterOutcome;
 use stampede_storage::codec::Encoding;
 use stampede_storage::digest::EncodedRecord;
-use stampede_storage::{ClusterCommand, ClusterState, CommandBatch, LedgerMeta, codec};
+use stampede_storage::{CommandBatch, LedgerMeta, codec};
 
 use super::{audit_record, meta, place, series, totals};
 use crate::support::{

@@ -15,6 +15,7 @@ use stampede_base::clock;
 use stampede_base::exit::{Code, Failure};
 use stampede_client::values::parse_duration;
 use stampede_config::tls_dir::files::{PRIVATE, write_file};
+use stampede_domain::access::life_cycle::EVERY_ROLE;
 use stampede_domain::portal::PortalAccounts;
 use stampede_domain::{Caller, Role};
 use stampede_input::typed::time::{Time, Zone};
@@ -25,7 +26,6 @@ use stampede_proto::admin::{
     CreateExpiringKeyRequest, CreateKeyRequest, KeyHolder, ListKeysRequest, ListKeysResponse,
     RevokedName,
 };
-use stampede_storage::access::life_cycle::EVERY_ROLE;
 
 pub(crate) use self::endpoint::{compare_with_keys, fetch_endpoints};
 pub(super) use self::new_certificate::check_new_certificate;

@@ -12,6 +12,8 @@ use stampede_client::{Global, note, terminal};
 use stampede_config::limits::CERTIFICATE_BACKDATE;
 use stampede_config::tls_dir;
 use stampede_domain::Role;
+use stampede_domain::access::KeyId;
+use stampede_domain::access::life_cycle::EVERY_ROLE;
 use stampede_input as input;
 use stampede_net::security::{Certificate, Holder, Identity, api_key};
 use stampede_proto::admin::credential_service_client::CredentialServiceClient;
@@ -20,8 +22,6 @@ use stampede_proto::admin::{
     ApiKey, Intermediates, KeyHolder, ListKeysResponse, RevocationBackup, RevokeCertificateRequest,
     RevokeKeyRequest, RevokeNameRequest, RevokedName,
 };
-use stampede_storage::access::KeyId;
-use stampede_storage::access::life_cycle::EVERY_ROLE;
 
 use super::{covers, endpoint, holder_of, listed};
 use crate::output;

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::thread::{self, JoinHandle};
 
 use stampede_domain::FeatureLevel;
+use stampede_domain::cluster::ClusterCommand;
 use stampede_domain::invariants::Violation;
 
 use super::VerifyError;
@@ -19,8 +20,8 @@ use crate::codec::{corrupt, decode_audit_record};
 use crate::files::io;
 use crate::ledger::snapshot::backup::adopt_checkpoint;
 use crate::{
-    AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, MemoryBudget,
-    RocksLedger, StorageError, limits, parallel,
+    AuditHash, CommittedEntry, EntryBody, LedgerStore as _, MemoryBudget, RocksLedger,
+    StorageError, limits, parallel,
 };
 
 pub(super) struct DiskReplay {

@@ -3,10 +3,9 @@
 //! A CA issues certificates without the cluster, so the cluster learns of each at its first use.
 //! The inventory grants nothing: a node accepts a certificate whether or not it is listed.
 
-use stampede_domain::limits::API_KEYS_MAX;
-use stampede_domain::{Caller, LedgerTime};
-
 use super::{AccessState, PublicKeyHash};
+use crate::limits::API_KEYS_MAX;
+use crate::{Caller, LedgerTime};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SeenCertificate {
@@ -66,9 +65,8 @@ impl AccessState {
 
 #[cfg(test)]
 mod tests {
-    use stampede_domain::{Credential, Role};
-
     use super::*;
+    use crate::{Credential, Role};
 
     fn public_key(number: usize) -> PublicKeyHash {
         *blake3::hash(&number.to_be_bytes()).as_bytes()

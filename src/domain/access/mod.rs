@@ -8,13 +8,12 @@ pub mod node_keys;
 
 use std::collections::BTreeMap;
 
-use stampede_domain::limits::{API_KEYS_MAX, REVOKED_NAMES_MAX};
-use stampede_domain::portal::PortalAccounts;
-use stampede_domain::{Caller, FeatureLevel, LedgerTime, Role};
-
 use self::certificates::SeenCertificate;
 use self::life_cycle::{LifeCycleChange, LifeCycles};
 use self::node_keys::{NodeKeyChange, NodeKeys};
+use crate::limits::{API_KEYS_MAX, REVOKED_NAMES_MAX};
+use crate::portal::PortalAccounts;
+use crate::{Caller, FeatureLevel, LedgerTime, Role};
 
 /// Chosen by the caller that creates the key. It is not secret.
 pub type KeyId = [u8; 8];
@@ -187,7 +186,7 @@ impl AccessState {
 
     /// Returns the accounts of each portal's key and known certificate that is valid at `now`. A
     /// portal's orders outlast its keys, so ended keys count too, except those of `asking`.
-    pub(crate) fn portal_accounts(&self, asking: &str, now: LedgerTime) -> Vec<PortalAccounts> {
+    pub fn portal_accounts(&self, asking: &str, now: LedgerTime) -> Vec<PortalAccounts> {
         let certificates = self.certificates.iter();
         let valid = certificates.filter(|(hash, seen)| self.is_valid_certificate(hash, seen, now));
         let of_others = self.keys.values().map(|key| &key.holder);
@@ -226,9 +225,8 @@ impl AccessState {
 
 #[cfg(test)]
 mod tests {
-    use stampede_domain::Credential;
-
     use super::*;
+    use crate::Credential;
 
     fn create(number: usize, secret: u8) -> AccessChange {
         let holder = Caller::new(Role::Clerk, "refunds", Credential::ApiKey).unwrap();

@@ -1,8 +1,8 @@
 //! Node id allocation, join tokens, API keys and the feature level.
 //!
-//! This state belongs to the cluster, and the domain is told only the level. It is stored next to
-//! the membership in the ledger's metadata and replicated through the log. Its commands and their
-//! outcomes are audited like any others.
+//! This state belongs to the cluster, and the ledger's rules are told only the level. It is stored
+//! next to the membership in the ledger's metadata and replicated through the log. Its commands and
+//! their outcomes are audited like any others.
 //!
 //! - Each node id is allocated once. It then lies below `next_node_id` and is never reused.
 //! - A node that was admitted but has not joined yet counts as neither a member nor removed.
@@ -10,12 +10,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use stampede_domain::caller::ShortText;
-use stampede_domain::{Caller, FeatureLevel, LedgerTime, LevelTooLow, limits};
-
 use crate::access::life_cycle::LifeCycleChange;
 use crate::access::{AccessChange, AccessRefusal, AccessState};
-use crate::{AppliedMembership, Membership};
+use crate::caller::ShortText;
+use crate::{Caller, FeatureLevel, LedgerTime, LevelTooLow, limits};
 
 /// Chosen by the caller that requests the token.
 pub type TokenId = [u8; 16];
@@ -201,11 +199,11 @@ pub struct AdmittedNode {
 
 impl ClusterState {
     /// Applies `command` at the entry's ledger time `now`. Before this call, the entry has changed
-    /// nothing except that time.
-    pub(super) fn apply(
+    /// nothing except that time. `members` has the ids in the applied membership, if there is one.
+    pub fn apply(
         &mut self,
         command: &ClusterCommand,
-        membership: Option<&AppliedMembership>,
+        members: Option<&[u64]>,
         now: LedgerTime,
     ) -> ClusterOutcome {
         // A token is dropped at its expiry. If its node was admitted but is not a member yet, the
@@ -221,16 +219,12 @@ impl ClusterState {
             ClusterCommand::IssueToken { token, secret, valid_for_ms } => {
                 self.issue(token, secret, valid_for_ms, now)
             }
-            ClusterCommand::AdmitNode { token, joiner } => {
-                self.admit(token, joiner, membership, now)
-            }
+            ClusterCommand::AdmitNode { token, joiner } => self.admit(token, joiner, members, now),
             ClusterCommand::RaiseLevel { level } => {
                 self.level = self.level.max(level);
                 Ok(ClusterOutcome::LevelRaised { level: self.level })
             }
-            ClusterCommand::ChangeAccess { change, .. } => {
-                self.change_access(change, membership, now)
-            }
+            ClusterCommand::ChangeAccess { change, .. } => self.change_access(change, members, now),
             ClusterCommand::RecordRequest { .. } => Ok(ClusterOutcome::Done),
         };
         outcome.unwrap_or_else(ClusterOutcome::Refused)
@@ -239,17 +233,13 @@ impl ClusterState {
     fn change_access(
         &mut self,
         change: AccessChange,
-        membership: Option<&AppliedMembership>,
+        members: Option<&[u64]>,
         now: LedgerTime,
     ) -> Result<ClusterOutcome, ClusterRefusal> {
         let access = Arc::make_mut(&mut self.access);
         access.apply(change, now).map_err(ClusterRefusal::Access)?;
-        if let (
-            AccessChange::NodeKey(_),
-            Some(AppliedMembership { membership: Some(members), .. }),
-        ) = (change, membership)
-        {
-            access.node_keys.settle(&members.nodes);
+        if let (AccessChange::NodeKey(_), Some(members)) = (change, members) {
+            access.node_keys.settle(members);
         }
         Ok(ClusterOutcome::Done)
     }
@@ -285,10 +275,10 @@ impl ClusterState {
         &mut self,
         token: TokenId,
         joiner: JoinerId,
-        membership: Option<&AppliedMembership>,
+        members: Option<&[u64]>,
         now: LedgerTime,
     ) -> Result<ClusterOutcome, ClusterRefusal> {
-        let node_id = self.next_node_id(membership);
+        let node_id = self.next_node_id(members.unwrap_or_default().iter().copied());
         let token = self.tokens.get_mut(&token).ok_or(ClusterRefusal::TokenUnknown)?;
         let node_id = match token.admitted {
             // Succeeds even after the expiry: the node has an id but may have missed the response.
@@ -306,49 +296,40 @@ impl ClusterState {
         Ok(ClusterOutcome::NodeAdmitted { node_id })
     }
 
-    /// Records that membership `after` replaces `before`.
-    pub(super) fn on_membership_change(
-        &mut self,
-        before: Option<&AppliedMembership>,
-        after: &Membership,
-    ) {
+    /// Records that the members `after` replace those `before`. During a joint configuration,
+    /// `voters` has the voters of both sets.
+    pub fn on_membership_change(&mut self, before: Option<&[u64]>, after: &[u64], voters: &[u64]) {
         // Leave `next_node_id` at 0 for the first membership, which comes from `init`. No cluster
         // record is then stored, so a ledger whose membership never changed keeps the encoding of
         // format 3.
-        if before.is_some_and(|before| before.membership.is_some()) {
-            self.next_node_id = self.next_node_id(before).max(id_after_highest(after));
+        if let Some(before) = before {
+            self.next_node_id = self.next_node_id(before.iter().chain(after).copied());
         }
         if !self.access.node_keys.0.is_empty() {
-            Arc::make_mut(&mut self.access).node_keys.settle(&after.nodes);
+            Arc::make_mut(&mut self.access).node_keys.settle(after);
         }
-        let is_member = |id: u64| after.nodes.iter().any(|node| node.node_id == id);
-        let is_voter = |id: u64| after.voter_sets.iter().any(|set| set.node_ids.contains(&id));
         self.tokens.retain(|_, token| {
             let Some(admitted) = &mut token.admitted else { return true };
-            let stays = is_member(admitted.node_id);
+            let stays = after.contains(&admitted.node_id);
             let was_removed = admitted.was_member && !stays;
             admitted.was_member |= stays;
             // Drop the token once its node is removed or becomes a voter. A voter that asks for its
             // id again has lost its disk and forgotten its votes, so it must not get the same id.
-            !was_removed && !is_voter(admitted.node_id)
+            !was_removed && !voters.contains(&admitted.node_id)
         });
     }
 
     /// Returns an id greater than every id ever allocated.
     #[must_use]
-    pub fn next_node_id(&self, membership: Option<&AppliedMembership>) -> u64 {
-        let members =
-            membership.and_then(|applied| applied.membership.as_ref()).map_or(1, id_after_highest);
-        self.next_node_id.max(members)
+    pub fn next_node_id(&self, members: impl Iterator<Item = u64>) -> u64 {
+        self.next_node_id.max(members.max().map_or(1, |highest| highest + 1))
     }
 
     /// Returns whether the id belonged to a member that has left. Such an id is never used again.
     #[must_use]
-    pub fn was_removed(&self, node_id: u64, membership: Option<&AppliedMembership>) -> bool {
-        let nodes = membership
-            .and_then(|applied| applied.membership.as_ref())
-            .map_or(&[][..], |membership| &membership.nodes);
-        let is_member = nodes.iter().any(|node| node.node_id == node_id);
+    pub fn was_removed(&self, node_id: u64, members: impl Iterator<Item = u64> + Clone) -> bool {
+        let has_members = members.clone().next().is_some();
+        let is_member = members.clone().any(|member| member == node_id);
         let is_pending = self
             .tokens
             .values()
@@ -356,31 +337,16 @@ impl ClusterState {
         // An id that `init` skipped also counts as removed, because no node may take it.
         !is_member
             && !is_pending
-            && !nodes.is_empty()
-            && (1..self.next_node_id(membership)).contains(&node_id)
+            && has_members
+            && (1..self.next_node_id(members)).contains(&node_id)
     }
-}
-
-fn id_after_highest(membership: &Membership) -> u64 {
-    membership.nodes.iter().map(|node| node.node_id).max().map_or(1, |highest| highest + 1)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::{MemberNode, VoterSet};
 
     const NOW: LedgerTime = LedgerTime(1_000);
-
-    fn with_voters(ids: &[u64]) -> Membership {
-        let nodes =
-            ids.iter().map(|id| MemberNode { node_id: *id, ..MemberNode::default() }).collect();
-        Membership { voter_sets: vec![VoterSet { node_ids: ids.to_vec() }], nodes }
-    }
-
-    fn applied(ids: &[u64]) -> AppliedMembership {
-        AppliedMembership { position: None, membership: Some(with_voters(ids)) }
-    }
 
     fn issue(token: u8) -> ClusterCommand {
         ClusterCommand::IssueToken { token: [token; 16], secret: [token; 32], valid_for_ms: 500 }
@@ -397,7 +363,7 @@ mod tests {
     #[test]
     fn id_is_allocated_once_and_retry_gets_same_id() {
         let mut state = ClusterState::default();
-        let three = applied(&[1, 2, 3]);
+        let three = [1, 2, 3];
         let mut apply = |command, at| state.apply(&command, Some(&three), at);
         let refused = ClusterOutcome::Refused;
         assert_eq!(apply(admit(1, 1), NOW), refused(ClusterRefusal::TokenUnknown));
@@ -422,7 +388,7 @@ mod tests {
 
     #[test]
     fn command_has_only_what_its_level_can_store() {
-        use stampede_domain::{Credential, Role};
+        use crate::{Credential, Role};
 
         let named = Caller::new(Role::Admin, "ops", Credential::ApiKey).unwrap();
         let identified = named.with_credential_id(Some([1; 8]));
@@ -457,23 +423,22 @@ mod tests {
     #[test]
     fn removed_id_is_never_reused() {
         let mut state = ClusterState::default();
-        state.on_membership_change(None, &with_voters(&[1, 2, 3]));
+        state.on_membership_change(None, &[1, 2, 3], &[1, 2, 3]);
         assert_eq!(state, ClusterState::default(), "as in format 3");
-        state.on_membership_change(Some(&applied(&[1, 2, 3])), &with_voters(&[1, 2]));
-        let two = applied(&[1, 2]);
+        state.on_membership_change(Some(&[1, 2, 3]), &[1, 2], &[1, 2]);
+        let two = [1, 2];
         assert!(
-            state.was_removed(3, Some(&two))
-                && !state.was_removed(2, Some(&two))
-                && !state.was_removed(4, Some(&two))
+            state.was_removed(3, two.into_iter())
+                && !state.was_removed(2, two.into_iter())
+                && !state.was_removed(4, two.into_iter())
         );
         state.apply(&issue(1), Some(&two), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&two), NOW), admitted(4));
-        assert!(!state.was_removed(4, Some(&two)), "it is still joining");
-        let with_learner =
-            Membership { nodes: with_voters(&[1, 2, 4]).nodes, ..with_voters(&[1, 2]) };
-        state.on_membership_change(Some(&two), &with_learner);
-        state.on_membership_change(Some(&applied(&[1, 2, 4])), &with_voters(&[1, 2]));
-        assert!(state.was_removed(4, Some(&two)));
+        assert!(!state.was_removed(4, two.into_iter()), "it is still joining");
+        let with_learner = [1, 2, 4];
+        state.on_membership_change(Some(&two), &with_learner, &two);
+        state.on_membership_change(Some(&with_learner), &two, &two);
+        assert!(state.was_removed(4, two.into_iter()));
         assert_eq!(
             state.apply(&admit(1, 1), Some(&two), NOW),
             ClusterOutcome::Refused(ClusterRefusal::TokenUnknown)
@@ -485,22 +450,15 @@ mod tests {
     #[test]
     fn voter_cannot_get_its_id_again() {
         let mut state = ClusterState::default();
-        let three = applied(&[1, 2, 3]);
+        let three = [1, 2, 3];
         state.apply(&issue(1), Some(&three), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&three), NOW), admitted(4));
-        let with_learner =
-            Membership { nodes: with_voters(&[1, 2, 3, 4]).nodes, ..with_voters(&[1, 2, 3]) };
-        state.on_membership_change(Some(&three), &with_learner);
-        let four = AppliedMembership { position: None, membership: Some(with_learner) };
+        let four = [1, 2, 3, 4];
+        state.on_membership_change(Some(&three), &four, &three);
         assert_eq!(state.apply(&admit(1, 1), Some(&four), NOW), admitted(4), "a learner");
         // The token becomes invalid as soon as node 4 is a voter, even in a joint configuration.
-        let joint = Membership {
-            voter_sets: [with_voters(&[1, 2, 3]), with_voters(&[1, 2, 4])]
-                .map(|config| config.voter_sets[0].clone())
-                .into(),
-            ..with_voters(&[1, 2, 3, 4])
-        };
-        state.on_membership_change(Some(&four), &joint);
+        let joint = [[1, 2, 3], [1, 2, 4]].concat();
+        state.on_membership_change(Some(&four), &four, &joint);
         let refused = ClusterOutcome::Refused(ClusterRefusal::TokenUnknown);
         assert_eq!(state.apply(&admit(1, 1), Some(&four), NOW), refused);
     }
@@ -508,7 +466,7 @@ mod tests {
     #[test]
     fn outstanding_tokens_are_bounded_until_they_expire() {
         let mut state = ClusterState::default();
-        let three = applied(&[1, 2, 3]);
+        let three = [1, 2, 3];
         let most = u8::try_from(limits::JOIN_TOKENS_MAX).unwrap();
         for token in 0..most {
             assert!(matches!(

@@ -6,11 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use stampede_domain::limits::{REVOKED_NAME_MARGIN_MS, REVOKED_NAMES_MAX};
-use stampede_domain::{Caller, FeatureLevel, LedgerTime};
-
 use super::certificates::SeenCertificate;
 use super::{AccessRefusal, AccessState, ApiKey, KeyId, PublicKeyHash};
+use crate::limits::{REVOKED_NAME_MARGIN_MS, REVOKED_NAMES_MAX};
+use crate::{Caller, FeatureLevel, LedgerTime};
 
 /// Stands in place of the role of a name that is revoked in every role.
 pub const EVERY_ROLE: &str = "*";
@@ -75,8 +74,8 @@ impl RevokedName {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LifeCycles {
-    pub(crate) expiries: BTreeMap<KeyId, LedgerTime>,
-    pub(crate) last_uses: BTreeMap<KeyId, LedgerTime>,
+    pub expiries: BTreeMap<KeyId, LedgerTime>,
+    pub last_uses: BTreeMap<KeyId, LedgerTime>,
     /// Sorted by role and name.
     pub revoked_names: Vec<RevokedName>,
 }
@@ -148,7 +147,7 @@ impl AccessState {
     }
 
     /// The keys that are valid at `now` and will expire, with their expiries.
-    pub(crate) fn expiring_keys(
+    pub fn expiring_keys(
         &self,
         now: LedgerTime,
     ) -> impl Iterator<Item = (&KeyId, &ApiKey, LedgerTime)> {
@@ -166,11 +165,10 @@ impl AccessState {
 
 #[cfg(test)]
 mod tests {
-    use stampede_domain::limits::API_KEYS_MAX;
-    use stampede_domain::{Credential, Role};
-
     use super::*;
     use crate::access::AccessChange;
+    use crate::limits::API_KEYS_MAX;
+    use crate::{Credential, Role};
 
     fn holder(role: Role, name: &str) -> Caller {
         Caller::new(role, name, Credential::ApiKey).unwrap()

@@ -11,11 +11,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stampede_domain::LedgerTime;
-use stampede_domain::limits::NODE_KEYS_MAX;
-
 use super::PublicKeyHash;
-use crate::proto::MemberNode;
+use crate::LedgerTime;
+use crate::limits::NODE_KEYS_MAX;
 
 /// A change that records a member's key, or revokes a key. It needs feature level 2.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -95,8 +93,8 @@ impl NodeKeys {
 
     /// Refuses the keys of each removed member, unless one of the remaining `members` may still
     /// need them.
-    pub fn settle(&mut self, members: &[MemberNode]) {
-        let is_member = |node_id: &u64| members.iter().any(|member| member.node_id == *node_id);
+    pub fn settle(&mut self, members: &[u64]) {
+        let is_member = |node_id: &u64| members.contains(node_id);
         self.0.values_mut().for_each(|key| key.users.retain(is_member));
         let holders = self.0.values().filter(|key| !key.is_refused).flat_map(|key| &key.holders);
         let locked_out: BTreeSet<u64> = holders
@@ -110,9 +108,9 @@ impl NodeKeys {
 
     /// Returns what the removal of `node_id` means for its keys. `members` are the remaining
     /// members.
-    pub fn removal(&self, node_id: u64, members: &[MemberNode]) -> Removal {
+    pub fn removal(&self, node_id: u64, members: &[u64]) -> Removal {
         let held = || self.0.values().filter(|key| key.holders.contains(&node_id));
-        let ids = || members.iter().map(|member| member.node_id);
+        let ids = || members.iter().copied();
         let sharing: Vec<u64> =
             ids().filter(|id| held().any(|key| key.users.contains(id))).collect();
         let unknown: Vec<u64> = ids().filter(|id| self.key_of(*id).is_none()).collect();
@@ -142,10 +140,6 @@ impl NodeKeys {
 mod tests {
     use super::*;
 
-    fn members(ids: &[u64]) -> Vec<MemberNode> {
-        ids.iter().map(|id| MemberNode { node_id: *id, ..MemberNode::default() }).collect()
-    }
-
     fn change(presented_by: Option<u64>, key: u8) -> NodeKeyChange {
         NodeKeyChange { public_key: [key; 32], expires_at: LedgerTime(100), presented_by }
     }
@@ -154,7 +148,7 @@ mod tests {
     fn present(keys: &mut NodeKeys, ids: &[u64], presented: &[(u64, u8)]) {
         for (node_id, key) in presented {
             keys.apply(change(Some(*node_id), *key), LedgerTime(1));
-            keys.settle(&members(ids));
+            keys.settle(ids);
         }
     }
 
@@ -179,9 +173,9 @@ mod tests {
             let mut keys = NodeKeys::default();
             present(&mut keys, &[1, 2, 3], presented);
             assert_eq!(refused(&keys), [0; 0], "{presented:?}");
-            keys.settle(&members(&[1, 2]));
+            keys.settle(&[1, 2]);
             assert_eq!(
-                (keys.removal(3, &members(&[1, 2])), &refused(&keys)[..]),
+                (keys.removal(3, &[1, 2]), &refused(&keys)[..]),
                 (removal, expected),
                 "{presented:?}"
             );
@@ -193,7 +187,7 @@ mod tests {
         let mut keys = NodeKeys::default();
         present(&mut keys, &[1, 2, 3], &[(1, 9), (2, 9), (3, 9)]);
         present(&mut keys, &[1, 2], &[(1, 8)]);
-        assert_eq!(keys.removal(3, &members(&[1, 2])), Removal::Shared(vec![2]));
+        assert_eq!(keys.removal(3, &[1, 2]), Removal::Shared(vec![2]));
         present(&mut keys, &[1, 2], &[(2, 8)]);
         assert_eq!(refused(&keys), [9]);
         present(&mut keys, &[1, 2], &[(2, 9)]);
